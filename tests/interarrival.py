@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from netsim.scenario.schema.load import ArrivalRate
-from netsim.simulation.dataplane.random_streams import (
+from netsim.simulation.dataplane.randomness.random_streams import (
     INTERARRIVAL_DISTRIBUTIONS,
     make_random_stream_key,
     sample_distribution,

@@ -12,11 +12,11 @@ from netsim.core.jit.records import init_row
 from netsim.network.build import build_model
 from netsim.network.stage import PacketPath, PacketStage
 from netsim.results.records.run_record import ResourceRecord
-from netsim.simulation.dataplane.collect import collect_resource_table
+from netsim.simulation.dataplane.driver.memory import DataPlaneMemory
 from netsim.simulation.dataplane.handlers.devices import skb as skb_handlers
 from netsim.simulation.dataplane.handlers.engine.opcodes import PacketKind
 from netsim.simulation.dataplane.handlers.engine.primitives import allocate_row
-from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.measurement.collect import collect_resource_table
 from netsim.simulation.dataplane.setup.route import PacketRoute
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables.hosts import ResourceCounters

@@ -14,7 +14,7 @@ from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from netsim.network.linux.flow_hash import select_parallel_link
 from netsim.network.path.trace import trace
-from netsim.simulation.controlplane.underlay import HOST_STACK_DELAY_PS, Underlay
+from netsim.simulation.controlplane.network.underlay import HOST_STACK_DELAY_PS, Underlay
 
 TWO_RACKS_TEMPLATE = """netsim: 1
 name: racks

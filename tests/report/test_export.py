@@ -22,7 +22,7 @@ from netsim.cli.export import ExportFormat, write_exports
 from netsim.network.build import build_model
 from netsim.report.export.openmetrics import format_openmetrics
 from netsim.report.export.otlp import format_otlp_lines
-from netsim.simulation.dataplane.request_tracer import RequestTracer
+from netsim.simulation.dataplane.measurement.request_tracer import RequestTracer
 from netsim.simulation.run import SimulationRun
 from netsim.simulation.runner import sample_traces
 from tests.cli.helpers import invoke

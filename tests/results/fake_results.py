@@ -24,7 +24,7 @@ from netsim.results.records.run_record import (
 )
 from netsim.results.schema.summary import Summary
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.dataplane.request_stats import (
+from netsim.simulation.dataplane.tables.request_stats import (
     FIRST_LATENCY_COMPONENT_COLUMN,
     REQUEST_ROW_COLUMN_COUNT,
     RequestAggregator,

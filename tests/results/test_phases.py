@@ -15,7 +15,7 @@ from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.simulation.run import simulate
 from tests.helpers import REPO_ROOT
-from tests.simulation.controlplane.test_replica_sets import TEXT as REPLICA_SET
+from tests.simulation.controlplane.recovery.test_replica_sets import TEXT as REPLICA_SET
 
 PULL_FILE = REPO_ROOT / "tests/data/failover-pull.yaml"
 APP = """netsim: 1

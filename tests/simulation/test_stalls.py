@@ -14,7 +14,7 @@ from netsim.core import watchdog
 from netsim.core.errors import StalledSimulationError
 from netsim.network.build import build_model
 from netsim.simulation import environment
-from netsim.simulation.dataplane import memory
+from netsim.simulation.dataplane.driver import memory
 from netsim.simulation.run import SimulationRun
 
 PACKET_LOSS_YAML = """

@@ -18,8 +18,8 @@ from netsim.network.build import build_model
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.driver.memory import DataPlaneMemory
 from netsim.simulation.dataplane.handlers.engine.opcodes import ServerSocketState
-from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.sessions import STOP_ON_DISCONNECT
 from netsim.simulation.run import SimulationRun

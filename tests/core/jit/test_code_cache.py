@@ -107,7 +107,7 @@ def test_damaged_cache_file_is_recompiled(
 
 SHUTDOWN_PROGRAM = """
 import gc
-from netsim.simulation.dataplane.keys import derive_key
+from netsim.simulation.dataplane.randomness.keys import derive_key
 from netsim.core.jit import python_binding as builtin
 
 derive_key(1, 2, 3)

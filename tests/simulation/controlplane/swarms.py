@@ -121,7 +121,7 @@ def _build_cached_swarms(
     with (
         patch("netsim.simulation.controlplane.swarm.load_swarm_constants", lambda: table),
         patch(
-            "netsim.simulation.controlplane.context.get_dockerd_behavior",
+            "netsim.simulation.controlplane.shared.context.get_dockerd_behavior",
             lab.build_dockerd_behavior,
         ),
     ):

@@ -21,7 +21,7 @@ from netsim.network.devices.switch import DIRECTION_WAN, fabric_port_name
 from netsim.network.model.gossip_load import steady_gossip_bps
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.simulation.controlplane.gossip.traffic import build_idle_gossip_commands
-from netsim.simulation.controlplane.transmitters import ParallelLinkGroups
+from netsim.simulation.controlplane.network.transmitters import ParallelLinkGroups
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology

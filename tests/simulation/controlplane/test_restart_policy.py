@@ -4,7 +4,7 @@ import pytest
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits import check_limits
-from netsim.simulation.controlplane.outcomes import evaluate_recovery_outcomes
+from netsim.simulation.controlplane.reporting.outcomes import evaluate_recovery_outcomes
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from tests.simulation.controlplane.swarms import disable_gossip, scenario_yaml, swarm_from_yaml
 

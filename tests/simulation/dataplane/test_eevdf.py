@@ -17,7 +17,7 @@ from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.handlers.cpu import eevdf, softirq, threads
 from netsim.simulation.dataplane.handlers.engine import primitives
 from netsim.simulation.dataplane.handlers.engine.registry import Event
-from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.randomness.keys import hash_name
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import Operation
 

@@ -12,6 +12,7 @@ import pytest
 from netsim.analysis.loading import loads
 from netsim.core.jit.compiled import entry_point
 from netsim.network.build import build_model
+from netsim.simulation.dataplane.driver.memory import DataPlaneMemory
 from netsim.simulation.dataplane.events.queue import (
     enqueue_event,
     move_heap_events_to_wheel,
@@ -19,7 +20,6 @@ from netsim.simulation.dataplane.events.queue import (
     pop_event,
     resize_timing_wheel_buckets,
 )
-from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import NEVER, view_memory_as_run_state
 from tools.minimal_scenario import MINIMAL_SCENARIO

@@ -13,7 +13,7 @@ from netsim.network.build import build_model
 from netsim.network.linux.conntrack.layout import SERVER_NAMESPACE_INDEX, namespace_at
 from netsim.network.stage import PacketStage, StageExecutionContext
 from netsim.simulation.dataplane import tables
-from netsim.simulation.dataplane.memory import DataPlaneMemory
+from netsim.simulation.dataplane.driver.memory import DataPlaneMemory
 from netsim.simulation.dataplane.setup.connection_routes import SANDBOX_NETNS, ConnectionRoutes
 from netsim.simulation.dataplane.setup.route import MAX_CONSECUTIVE_STAGES, RouteHop
 from netsim.simulation.dataplane.setup.topology import Topology

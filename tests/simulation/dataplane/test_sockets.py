@@ -19,11 +19,11 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RequestOutcome
 from netsim.scenario.schema.client import ClientSpec
+from netsim.simulation.dataplane.driver.memory import DataPlaneMemory
 from netsim.simulation.dataplane.handlers.engine import primitives, upcalls
 from netsim.simulation.dataplane.handlers.engine.opcodes import ServerSocketState
 from netsim.simulation.dataplane.handlers.transport import sockets, tcp_handshake
-from netsim.simulation.dataplane.memory import DataPlaneMemory
-from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE
+from netsim.simulation.dataplane.randomness.random_streams import PROBABILITY_FIXED_POINT_SCALE
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import NEVER
 

@@ -12,11 +12,11 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.core.jit.interpreted import Interpreter
 from netsim.network.build import build_model
+from netsim.simulation.dataplane.driver.memory import DataPlaneMemory
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.handlers.application.servers import workers
 from netsim.simulation.dataplane.handlers.cpu import threads
 from netsim.simulation.dataplane.handlers.engine.registry import Event
-from netsim.simulation.dataplane.memory import DataPlaneMemory
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import Operation
 from tests.simulation.dataplane.planes import run_to_completion

@@ -15,7 +15,7 @@ from netsim.scenario.call_graph import list_route_handlers
 from netsim.scenario.schema.events import OperationSpec
 from netsim.scenario.schema.services import ServiceSpec, estimate_startup_ps
 from netsim.scenario.schema.targets import Selector
-from netsim.simulation.controlplane.failover_timeline import FailoverRecord
+from netsim.simulation.controlplane.recovery.failover_timeline import FailoverRecord
 from netsim.simulation.run import SimulationRun
 
 #: The operator looks at the swarm every second, and sends the next command this much later.

@@ -20,7 +20,7 @@ from netsim.results.impact.harm import Scale, Segment
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.dataplane.dead_connections import count_dead_connections
+from netsim.simulation.dataplane.measurement.dead_connections import count_dead_connections
 from netsim.simulation.run import SimulationRun
 
 _DEAD_COUNTS, _BATCH_TIMES = "dead_connections", "batch_times_ps"

@@ -27,10 +27,10 @@ from netsim.scenario.loader import EventListKey, add_event
 from netsim.scenario.problems import suggest_valid_names
 from netsim.scenario.schema.load import MAX_USERS_PER_WORKLOAD
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.dataplane.device_counters import attach_hosts
+from netsim.simulation.dataplane.driver.load_control import LoadControl
 from netsim.simulation.dataplane.engine import Notification
 from netsim.simulation.dataplane.handlers.engine.opcodes import NotificationKind
-from netsim.simulation.dataplane.load_control import LoadControl
+from netsim.simulation.dataplane.measurement.device_counters import attach_hosts
 from netsim.simulation.run import SimulationRun
 from netsim.simulation.runner.engines import resolve_engine, select_and_compile_engine
 

@@ -17,13 +17,12 @@ from netsim.network.linux.flow_hash import get_packet_hash, select_receive_hash,
 from netsim.network.stage import StageExecutionContext
 from netsim.simulation.analytic.connections import BulkFlow
 from netsim.simulation.dataplane.setup.route import (
-    FRAGMENT_OVERHEAD_BYTES,
-    MIN_FRAME_BYTES,
     PacketRoute,
     RouteHop,
     StageNamesAndTimesPs,
 )
 from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.dataplane.tables.routes import FRAGMENT_OVERHEAD_BYTES, MIN_FRAME_BYTES
 
 BITS_PER_BYTE = 8
 #: An skb holds one tick of data at the pacing rate, which is 1.2 times the flow's rate

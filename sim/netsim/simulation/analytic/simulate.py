@@ -29,14 +29,14 @@ from netsim.scenario.schema.root import Scenario
 from netsim.simulation.analytic.connections import BulkConnectionOpener, BulkFlow
 from netsim.simulation.analytic.flow_costs import FlowCost, FlowCostCalculator
 from netsim.simulation.analytic.fluid import FluidSimulation, Transfers
-from netsim.simulation.dataplane.request_stats import (
+from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.dataplane.tables import TCP
+from netsim.simulation.dataplane.tables.request_stats import (
     FIRST_LATENCY_COMPONENT_COLUMN,
     RequestAggregator,
     build_request_rows,
     choose_time_slice_ps,
 )
-from netsim.simulation.dataplane.setup.topology import Topology
-from netsim.simulation.dataplane.tables import TCP
 
 #: The cost of a byte depends on the skb size, which depends on the rate. The run is therefore
 #: solved this many times, each time with the mean rates of the previous solution.

@@ -10,7 +10,7 @@ from typing import TypeVar
 import numpy as np
 
 from netsim.scenario.schema.distributions import Distribution
-from netsim.simulation.dataplane.random_streams import make_random_stream_key, uniform
+from netsim.simulation.dataplane.randomness.random_streams import make_random_stream_key, uniform
 
 ItemT = TypeVar("ItemT")
 

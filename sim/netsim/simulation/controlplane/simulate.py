@@ -11,12 +11,12 @@ from netsim.simulation.controlplane.faults.injection import FaultInjector
 from netsim.simulation.controlplane.faults.operations import OperationRunner
 from netsim.simulation.controlplane.faults.power import NodePower
 from netsim.simulation.controlplane.kv.cluster import KvCluster
-from netsim.simulation.controlplane.outcomes import (
+from netsim.simulation.controlplane.reporting.outcomes import (
     collect_final_services,
     evaluate_recovery_outcomes,
 )
-from netsim.simulation.controlplane.repairs import collect_repairs
-from netsim.simulation.controlplane.service_counters import collect_service_counters
+from netsim.simulation.controlplane.reporting.repairs import collect_repairs
+from netsim.simulation.controlplane.reporting.service_counters import collect_service_counters
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.environment import PicosecondEnvironment
 

@@ -15,16 +15,14 @@ from netsim.simulation.controlplane.agents.standalone import (
     StandaloneContainer,
     StandaloneContainers,
 )
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.cpu_feedback import CpuMonitor
-from netsim.simulation.controlplane.failover_timeline import FailoverTimeline
 from netsim.simulation.controlplane.faults.vrrp import VrrpGroup
+from netsim.simulation.controlplane.feedback.cpu_feedback import CpuMonitor
+from netsim.simulation.controlplane.feedback.link_feedback import LinkMonitor
 from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
 from netsim.simulation.controlplane.gossip.loop import MembershipLoop
 from netsim.simulation.controlplane.gossip.memberlist import Memberlist
 from netsim.simulation.controlplane.gossip.networkdb import NetworkDB
 from netsim.simulation.controlplane.gossip.traffic import GossipTraffic
-from netsim.simulation.controlplane.link_feedback import LinkMonitor
 from netsim.simulation.controlplane.managers.allocator import AddressAllocator
 from netsim.simulation.controlplane.managers.autoscale import Autoscaler
 from netsim.simulation.controlplane.managers.dispatcher import Dispatcher, SessionTracker
@@ -35,8 +33,10 @@ from netsim.simulation.controlplane.managers.scheduler import TaskScheduler
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
 from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
 from netsim.simulation.controlplane.managers.updates import ServiceUpdater
-from netsim.simulation.controlplane.pending_reasons import MissingTaskCauseTracker
-from netsim.simulation.controlplane.replica_sets import ReplicaSet
+from netsim.simulation.controlplane.recovery.failover_timeline import FailoverTimeline
+from netsim.simulation.controlplane.recovery.pending_reasons import MissingTaskCauseTracker
+from netsim.simulation.controlplane.recovery.replica_sets import ReplicaSet
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.environment import PicosecondEnvironment, SimpyProcessGenerator
 

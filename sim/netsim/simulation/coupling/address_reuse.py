@@ -24,11 +24,11 @@ from netsim.network.build import TaskAddedDuringRun
 from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.work import CallSpec
-from netsim.simulation.controlplane.context import SwarmComponent
 from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
 from netsim.simulation.controlplane.gossip.views import NO_NODE
 from netsim.simulation.controlplane.managers.store import StoredTask
-from netsim.simulation.controlplane.reachability import Bools
+from netsim.simulation.controlplane.network.reachability import Bools
+from netsim.simulation.controlplane.shared.context import SwarmComponent
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, ReusedIpAddressOwner
 
 #: The holder ID of an address at which nothing answers. Task IDs start at 1.

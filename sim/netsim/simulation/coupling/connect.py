@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from netsim.network.build import add_runtime_task, copy_model_with_runtime_tasks
-from netsim.simulation.controlplane.channel import CommandSink
+from netsim.simulation.controlplane.shared.channel import CommandSink
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.coupling.address_reuse import ReusedAddressTracker
 from netsim.simulation.coupling.host_ports import ExternalHostPortRouter, LocalhostPortRouter

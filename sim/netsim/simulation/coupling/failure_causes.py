@@ -13,7 +13,7 @@ from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.network.model.entities import Model
 from netsim.network.path.blockages import list_traffic_blockages
-from netsim.simulation.controlplane.outcomes import find_blocked_services
+from netsim.simulation.controlplane.reporting.outcomes import find_blocked_services
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.dataplane.failures.causes import NamedFailure
 from netsim.simulation.dataplane.failures.history import TaskHistory

@@ -22,8 +22,8 @@ from netsim.network.path.reachability import (
     uses_node_address,
 )
 from netsim.scenario.schema.work import LOCALHOST
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.store import StoredTask
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.coupling.lb_health_checks import HealthCheckTarget, LoadBalancerHealthChecks
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, ReusedIpAddressOwner
 

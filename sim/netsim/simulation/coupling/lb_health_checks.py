@@ -10,7 +10,7 @@ from netsim.network.traffic import TrafficKind
 from netsim.results.records.recovery_steps import BALANCER_CHECK_SETTING, RecoveryStep, Repair
 from netsim.results.schema.phases import PhaseKind
 from netsim.simulation.controlplane.agents.process import Phase
-from netsim.simulation.controlplane.context import SwarmComponent
+from netsim.simulation.controlplane.shared.context import SwarmComponent
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.environment import AFTER_OTHER_EVENTS, SimpyProcessGenerator

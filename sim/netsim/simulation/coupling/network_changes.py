@@ -21,10 +21,10 @@ from netsim.network.path.network_choices import (
 from netsim.network.path.reachability import determine_how_target_is_reached
 from netsim.scenario.call_graph import iter_calls
 from netsim.scenario.schema.targets import Target
-from netsim.simulation.controlplane.context import SwarmComponent
 from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
 from netsim.simulation.controlplane.managers.store import StoredTask
-from netsim.simulation.controlplane.reachability import Bools
+from netsim.simulation.controlplane.network.reachability import Bools
+from netsim.simulation.controlplane.shared.context import SwarmComponent
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.environment import AFTER_OTHER_EVENTS
 

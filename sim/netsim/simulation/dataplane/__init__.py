@@ -1,15 +1,18 @@
 """The data plane: the requests, packets and queues of one simulation run.
 
-`engine.DataPlane` is the only class that the control plane uses. It advances the clock, applies
-`commands` to its `state`, and samples links and cores. `tables` defines rows in one integer array,
-`setup` fills the rows from the network model, `layout` places and grows them, and `memory` drives
-the loop in which the `handlers` process the `events`. They are compiled to machine code; `--engine
-reference` runs them as plain Python, where breakpoints work. `device_counters` reads the tables for
-the live counters of `netsim.network.devices`, and `accounting` for the work in progress.
-`steady_start` opens the connections with which a run begins.
+Start with `engine.DataPlane`, the only class that the control plane uses. It advances the clock,
+applies `commands`, and samples links and cores. Then read the packages in this order:
 
-The package `failures` names the causes of failed requests. docs/internals/dataplane.md follows a
-request through the layers of `handlers`.
+1. `tables` defines all state as rows in one integer array.
+2. `setup` fills the rows from the network model.
+3. `driver` places and grows the tables, and drives the event loop.
+4. `handlers` process the `events`, with random numbers from `randomness`. They are compiled to
+   machine code; `--engine reference` runs them as plain Python, where breakpoints work.
+5. `control` applies the commands between two events.
+6. `measurement` reads the results from the tables, and `failures` names the causes of failed
+   requests.
+
+docs/internals/dataplane.md follows a request through the layers of `handlers`.
 
 When a node removes a backend from IPVS, new connections go to other backends, and the next request
 on a pooled connection to it gets an RST. A request in flight continues unless its task exits or one

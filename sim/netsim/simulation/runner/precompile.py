@@ -38,8 +38,8 @@ from netsim.simulation.dataplane.handlers.application.workloads import (
 from netsim.simulation.dataplane.handlers.cpu import threads
 from netsim.simulation.dataplane.handlers.devices import route_cache, routing
 from netsim.simulation.dataplane.handlers.engine import primitives
-from netsim.simulation.dataplane.request_stats import aggregate_requests
 from netsim.simulation.dataplane.tables import RunState
+from netsim.simulation.dataplane.tables.request_stats import aggregate_requests
 from netsim.simulation.run import simulate
 
 #: A scenario that uses every compiled function of the control plane.

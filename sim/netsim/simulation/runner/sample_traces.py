@@ -9,7 +9,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.results.records.attempt_trace import RequestTrace
 from netsim.results.result import ResultData
-from netsim.simulation.dataplane.request_tracer import RequestTracer
+from netsim.simulation.dataplane.measurement.request_tracer import RequestTracer
 from netsim.simulation.run import SimulationRun
 
 #: The expected number of requests in a sample.

@@ -11,7 +11,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RunRecord
 from netsim.scenario.problems import ScenarioError
-from netsim.simulation.controlplane.outcomes import evaluate_recovery_outcomes
+from netsim.simulation.controlplane.reporting.outcomes import evaluate_recovery_outcomes
 from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.run import simulate
 from tests.helpers import load_scenario_text

@@ -18,10 +18,10 @@ from netsim.simulation.controlplane.agents.memory import OomKiller
 from netsim.simulation.controlplane.agents.process import MainProcess, MainProcesses
 from netsim.simulation.controlplane.agents.pulls import ImagePulls
 from netsim.simulation.controlplane.agents.service_bindings import ServiceBindings
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.gossip.networkdb import NetworkDB
 from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
 from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.environment import SimpyProcessGenerator
 

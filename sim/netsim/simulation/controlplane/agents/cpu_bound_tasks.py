@@ -5,7 +5,7 @@ Each container is a cgroup with the same weight (Docker's cpu-shares of 1024), a
 virtual machine on a hypervisor. The kernel divides CPU time between groups first and between
 threads second (Documentation/scheduler/sched-design-CFS.rst, group scheduling). A container never
 gets more than its threads, its CPU limit or its node's cores allow. Where requests compete for
-the cores, `netsim.simulation.controlplane.cpu_feedback` reduces all shares.
+the cores, `netsim.simulation.controlplane.feedback.cpu_feedback` reduces all shares.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from netsim.core.grouping import group_by_key
 from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
 from netsim.simulation.controlplane.agents.dockerd_cpu import MachineCpu
 from netsim.simulation.controlplane.agents.fair_share import FairShareJob, compute_fair_share
-from netsim.simulation.controlplane.cpu_feedback import (
+from netsim.simulation.controlplane.feedback.cpu_feedback import (
     CPU_SAMPLE_INTERVAL_PS,
     MIN_GRANTED_CPU_FRACTION,
 )

@@ -15,7 +15,7 @@ from netsim.simulation.controlplane.agents.fair_share import (
     FairShareResource,
     compute_fair_share,
 )
-from netsim.simulation.controlplane.cpu_feedback import CpuLoad
+from netsim.simulation.controlplane.feedback.cpu_feedback import CpuLoad
 from netsim.simulation.environment import PicosecondEnvironment, SimpyProcessGenerator
 
 #: How often the background threads are sampled per expected change of their number.

@@ -17,8 +17,8 @@ from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.simulation.controlplane.agents.container import TaskContainer
 from netsim.simulation.controlplane.agents.process import MainProcesses, Phase
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.store import TaskState
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.environment import SimpyProcessGenerator
 

@@ -17,7 +17,7 @@ from functools import partial
 from netsim.core.messages import Message, message
 from netsim.network.model.entities import Model
 from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.environment import SimpyProcessGenerator
 

@@ -7,8 +7,8 @@ from functools import partial
 
 from netsim.simulation.controlplane.agents.cpu_bound_tasks import CpuBoundThreadScheduler
 from netsim.simulation.controlplane.agents.dockerd_cpu import CompetingBackgroundThreads, DockerdCpu
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.cpu_feedback import CpuMonitor
+from netsim.simulation.controlplane.feedback.cpu_feedback import CpuMonitor
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.environment import SimpyProcessGenerator
 

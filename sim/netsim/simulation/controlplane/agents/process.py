@@ -20,7 +20,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.services import EndpointSpec, Image, estimate_startup_ps
 from netsim.simulation.controlplane.agents.fair_share import FairShareJob
 from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.commands import CommandKind, Drain
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.environment import SimpyProcessGenerator

@@ -14,9 +14,9 @@ from netsim.simulation.controlplane.agents.fair_share import (
     FairShareResource,
     compute_fair_share,
 )
-from netsim.simulation.controlplane.context import SwarmContext
-from netsim.simulation.controlplane.link_feedback import LinkMonitor
-from netsim.simulation.controlplane.reachability import DIRECTION_RX
+from netsim.simulation.controlplane.feedback.link_feedback import LinkMonitor
+from netsim.simulation.controlplane.network.reachability import DIRECTION_RX
+from netsim.simulation.controlplane.shared.context import SwarmContext
 
 
 class ImagePulls(FairShareResource):

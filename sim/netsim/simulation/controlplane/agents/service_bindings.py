@@ -17,10 +17,10 @@ import numpy as np
 
 from netsim.core.arrays import Int64Array
 from netsim.simulation.controlplane.agents.node_cpus import NodeCpus
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
 from netsim.simulation.controlplane.gossip.traffic import GossipTraffic
 from netsim.simulation.controlplane.managers.store import StoredTask
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.environment import SimpyProcessGenerator
 
 

@@ -18,7 +18,7 @@ from netsim.results.records.recovery_steps import RecoveryStep, Repair
 from netsim.scenario.schema.services import ContainerSpec
 from netsim.simulation.controlplane.agents.memory import ContainerMemoryAccountingEntry, OomKiller
 from netsim.simulation.controlplane.agents.process import MainProcess, MainProcesses
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.environment import SimpyProcessGenerator
 

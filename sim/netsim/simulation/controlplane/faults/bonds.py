@@ -7,7 +7,7 @@ The bonding driver polls its links every `miimon` interval and then moves traffi
 from __future__ import annotations
 
 from netsim.core.messages import message
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.commands import CommandKind, LinkState
 from netsim.simulation.environment import SimpyProcessGenerator
 

@@ -23,8 +23,8 @@ from netsim.network.devices.switch import (
 from netsim.network.model.fabric import nodes_by_rack
 from netsim.scenario.fabric_parts import FabricLink, list_fabric_links
 from netsim.scenario.schema.fault_spec import FaultSpec
-from netsim.simulation.controlplane.context import SwarmComponent
-from netsim.simulation.controlplane.reachability import DIRECTION_RX, DIRECTION_TX
+from netsim.simulation.controlplane.network.reachability import DIRECTION_RX, DIRECTION_TX
+from netsim.simulation.controlplane.shared.context import SwarmComponent
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
 

@@ -8,7 +8,7 @@ from contextlib import suppress
 import simpy
 
 from netsim.core.messages import message
-from netsim.simulation.controlplane.context import SwarmComponent
+from netsim.simulation.controlplane.shared.context import SwarmComponent
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.dataplane.commands import CommandKind, DaemonState
 from netsim.simulation.environment import SimpyProcessGenerator

@@ -16,9 +16,9 @@ from functools import cache
 from netsim.core.data_files import extract_data_table_values, load_data_table
 from netsim.core.time_units import NEVER_PS
 from netsim.scenario.schema.ingress import VRRP_OWNER_PRIORITY, TrackScript, VrrpSpec
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.raft import ROLE_LEADER, RaftGroup
-from netsim.simulation.controlplane.reachability import DIRECTION_TX
+from netsim.simulation.controlplane.network.reachability import DIRECTION_TX
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.environment import SimpyProcessGenerator
 
 

@@ -16,7 +16,7 @@ import numpy as np
 
 from netsim.core.arrays import Int64Array
 from netsim.simulation.controlplane.gossip.memberlist import Memberlist
-from netsim.simulation.controlplane.reachability import Bools
+from netsim.simulation.controlplane.network.reachability import Bools
 
 
 class NetworkAttachments:

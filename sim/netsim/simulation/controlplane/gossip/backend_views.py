@@ -19,12 +19,12 @@ import numpy as np
 from netsim.core.arrays import Int64Array
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import view_ints_at
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.gossip.attachments import NetworkAttachments
 from netsim.simulation.controlplane.gossip.memberlist import Memberlist
 from netsim.simulation.controlplane.gossip.views import is_networkdb_peer
 from netsim.simulation.controlplane.managers.store import StoredTask
-from netsim.simulation.controlplane.reachability import Bools
+from netsim.simulation.controlplane.network.reachability import Bools
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.environment import AFTER_OTHER_EVENTS
 

@@ -4,8 +4,11 @@
 from __future__ import annotations
 
 from netsim.core.jit.records import Row
-from netsim.simulation.controlplane.reachability import can_reach_daemon, get_delivery_probability
-from netsim.simulation.dataplane.random_streams import uniform
+from netsim.simulation.controlplane.network.reachability import (
+    can_reach_daemon,
+    get_delivery_probability,
+)
+from netsim.simulation.dataplane.randomness.random_streams import uniform
 
 
 class GossipRandomGenerator(Row, line=False):

@@ -10,12 +10,12 @@ from collections.abc import Callable
 import numpy as np
 
 from netsim.core.arrays import Int64Array
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.gossip.memberlist import (
     STEP_HAS_STATE_CHANGES,
     STEP_HAS_SYNC_REQUESTS,
 )
 from netsim.simulation.controlplane.gossip.networkdb import NetworkDB
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.environment import SimpyProcessGenerator
 
 

@@ -15,7 +15,6 @@ from netsim.core.time_units import NEVER_PS
 from netsim.network.model.gossip_load import push_pull_interval_ps
 from netsim.network.model.swarm_constants import SwarmConstants
 from netsim.network.traffic import TrafficKind
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.gossip import broadcasts, probes, push_pull, suspicion, views
 from netsim.simulation.controlplane.gossip.draws import draw_datagram_delivery_success
 from netsim.simulation.controlplane.gossip.push_pull import dial_peer
@@ -29,7 +28,8 @@ from netsim.simulation.controlplane.gossip.views import (
     NO_NODE,
     PICK_FROM_GOSSIP_TARGETS,
 )
-from netsim.simulation.controlplane.reachability import Bools, get_one_way_delay_ps
+from netsim.simulation.controlplane.network.reachability import Bools, get_one_way_delay_ps
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 
 #: Result flags of `run_memberlist_step`. With the first, the step has done nothing.
 STEP_NEEDS_LARGER_ARRAYS, STEP_HAS_STATE_CHANGES, STEP_HAS_SYNC_REQUESTS = 1, 2, 4

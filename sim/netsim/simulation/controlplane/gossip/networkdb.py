@@ -16,7 +16,6 @@ from netsim.core.arrays import Int64Array
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import Row
 from netsim.network.traffic import TrafficKind
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.gossip import broadcasts, views
 from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
 from netsim.simulation.controlplane.gossip.broadcasts import BroadcastQueues, pad_with_zeros
@@ -25,7 +24,8 @@ from netsim.simulation.controlplane.gossip.memberlist import Memberlist
 from netsim.simulation.controlplane.gossip.traffic import GossipTraffic
 from netsim.simulation.controlplane.gossip.views import NO_NODE, PICK_FROM_NETWORKDB_PEERS
 from netsim.simulation.controlplane.managers.store import StoredTask
-from netsim.simulation.controlplane.reachability import Bools, get_one_way_delay_ps
+from netsim.simulation.controlplane.network.reachability import Bools, get_one_way_delay_ps
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.environment import SimpyProcessGenerator
 

@@ -29,7 +29,7 @@ from netsim.simulation.controlplane.gossip.views import (
     get_belief_about_member,
     pick_random_members,
 )
-from netsim.simulation.controlplane.reachability import (
+from netsim.simulation.controlplane.network.reachability import (
     can_connect,
     get_delivery_probability,
     get_one_way_delay_ps,

@@ -24,7 +24,7 @@ from netsim.simulation.controlplane.gossip.views import (
     pick_dead_member,
     pick_random_member,
 )
-from netsim.simulation.controlplane.reachability import can_connect, get_round_trip_ps
+from netsim.simulation.controlplane.network.reachability import can_connect, get_round_trip_ps
 
 #: The stages of a connection. After reconnecting, a node announces its join before a bulk sync.
 STAGE_DIALING, STAGE_STREAMING_STATE, STAGE_ANNOUNCING_JOIN = range(3)

@@ -16,8 +16,8 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.network.model.gossip_load import BITS_PER_BYTE, NetworkDbSizes, steady_gossip_bps
 from netsim.network.model.swarm_constants import load_swarm_constants
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.transmitters import ParallelLinkGroups
+from netsim.simulation.controlplane.network.transmitters import ParallelLinkGroups
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.commands import DataPlaneCommand
 from netsim.simulation.environment import SimpyProcessGenerator
 

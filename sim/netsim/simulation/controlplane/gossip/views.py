@@ -16,7 +16,7 @@ from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import Row
 from netsim.simulation.controlplane.gossip.broadcasts import BroadcastQueues
 from netsim.simulation.controlplane.gossip.draws import draw_integer_below
-from netsim.simulation.controlplane.reachability import Bools, UnderlayArrays
+from netsim.simulation.controlplane.network.reachability import Bools, UnderlayArrays
 
 #: Values of `MemberBelief.state`.
 MEMBER_ALIVE, MEMBER_SUSPECT, MEMBER_DEAD = 0, 1, 2

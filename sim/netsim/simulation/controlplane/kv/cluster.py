@@ -17,11 +17,13 @@ from netsim.core.messages import message
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.simulation.controlplane.agents.standalone import StandaloneContainer
-from netsim.simulation.controlplane.failover_timeline import FailoverRecord
 from netsim.simulation.controlplane.kv.constants import load_kv_constants
 from netsim.simulation.controlplane.kv.discovery import KvDiscovery
 from netsim.simulation.controlplane.kv.stale_state import KvStoreWatchConnections, OverlayAddresses
-from netsim.simulation.controlplane.pending_reasons import prepend_consequence_to_cause_message
+from netsim.simulation.controlplane.recovery.failover_timeline import FailoverRecord
+from netsim.simulation.controlplane.recovery.pending_reasons import (
+    prepend_consequence_to_cause_message,
+)
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.environment import PicosecondEnvironment, SimpyProcessGenerator
 

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from netsim.scenario.schema.nodes import ClusterStore
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.kv.constants import load_kv_constants
 from netsim.simulation.controlplane.managers.raft import RaftGroup
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.environment import SimpyProcessGenerator
 
 PINGS_PER_SESSION_TIMEOUT = 3

@@ -12,8 +12,8 @@ import numpy as np
 import simpy
 
 from netsim.scenario.schema.attachments import get_static_address
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.dispatcher import SessionTracker
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.environment import SimpyProcessGenerator
 
 

@@ -17,8 +17,8 @@ from netsim.network.drivers.ipam import AddressPool, address_to_int, int_to_addr
 from netsim.network.drivers.registry import GWBRIDGE_NAME
 from netsim.network.model.addresses import create_address_pool
 from netsim.network.model.entities import DeployedNetwork
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.store import StoredTask
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 
 #: A network name, and a node name if each node has its own pool (otherwise "").
 AddressPoolKey = tuple[str, str]

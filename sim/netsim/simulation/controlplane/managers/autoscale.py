@@ -12,8 +12,8 @@ from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.scenario.schema.services import Autoscale
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.updates import ServiceUpdater
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.environment import SAMPLING_EVENT_PRIORITY, SimpyProcessGenerator
 

@@ -9,8 +9,8 @@ from typing import Protocol
 import simpy
 
 from netsim.core.time_units import NEVER_PS
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.raft import RaftGroup
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.environment import SimpyProcessGenerator
 
 #: The weight of a manager, which one failed session takes away (SwarmKit remotes/remotes.go).

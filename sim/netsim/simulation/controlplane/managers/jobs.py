@@ -12,8 +12,6 @@ import heapq
 
 from netsim.core.messages import message
 from netsim.scenario.schema.services import ServiceSpec
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.failover_timeline import FailoverTimeline
 from netsim.simulation.controlplane.managers.orchestrator import Orchestrator
 from netsim.simulation.controlplane.managers.store import (
     JobIteration,
@@ -21,6 +19,8 @@ from netsim.simulation.controlplane.managers.store import (
     StoredTask,
     TaskState,
 )
+from netsim.simulation.controlplane.recovery.failover_timeline import FailoverTimeline
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.environment import SimpyProcessGenerator
 
 

@@ -11,12 +11,12 @@ from collections.abc import Callable, Sequence
 from functools import partial
 
 from netsim.network.model.manager_costs import ManagerOperation
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.peer_links import RaftTransport
 from netsim.simulation.controlplane.managers.snapshots import RaftSnapshots
 from netsim.simulation.controlplane.managers.work import ManagerWork
+from netsim.simulation.controlplane.network.reachability import Bools
 from netsim.simulation.controlplane.random_streams import ItemT, SwarmRandomStreams
-from netsim.simulation.controlplane.reachability import Bools
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.environment import SimpyProcessGenerator
 
 #: The term and index of the last entry of a log.

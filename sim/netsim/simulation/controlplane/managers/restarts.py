@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from netsim.core.cause import CauseCode
 from netsim.core.messages import message
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
 from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
 from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 
 
 class RestartSupervisor(SwarmComponent):

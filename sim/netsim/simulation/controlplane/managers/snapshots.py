@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 
 
 class RaftSnapshots(SwarmComponent):

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from netsim.core.messages import message
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.failover_timeline import FailoverTimeline
 from netsim.simulation.controlplane.managers.dispatcher import SessionTracker
 from netsim.simulation.controlplane.managers.scheduler import TaskScheduler
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
-from netsim.simulation.controlplane.pending_reasons import MissingTaskCauseTracker
+from netsim.simulation.controlplane.recovery.failover_timeline import FailoverTimeline
+from netsim.simulation.controlplane.recovery.pending_reasons import MissingTaskCauseTracker
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.environment import SimpyProcessGenerator
 
 #: How many tasks a service may have beyond twice its replicas before ended ones are pruned.

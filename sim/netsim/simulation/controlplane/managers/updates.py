@@ -8,14 +8,14 @@ from itertools import filterfalse
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.services import ServiceSpec
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
-from netsim.simulation.controlplane.failover_timeline import FailoverTimeline
 from netsim.simulation.controlplane.managers.jobs import JobOrchestrator
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
-from netsim.simulation.controlplane.pending_reasons import (
+from netsim.simulation.controlplane.recovery.failover_timeline import FailoverTimeline
+from netsim.simulation.controlplane.recovery.pending_reasons import (
     MissingTaskCauseTracker,
     prepend_consequence_to_cause_message,
 )
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.environment import SimpyProcessGenerator
 
 #: How often an update checks its new task (20 ms). SwarmKit uses store events instead.

@@ -11,7 +11,7 @@ from netsim.network.model.manager_costs import (
     get_manager_constant,
     get_operation_cpu_s,
 )
-from netsim.simulation.controlplane.context import SwarmComponent, SwarmContext
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.commands import CommandKind
 
 #: The data plane gets the work in pieces of this size, because each piece pauses it.

@@ -18,11 +18,11 @@ from netsim.results.schema.causes import SampleHop, SampleRequest
 from netsim.simulation.dataplane.failures.causes import Failure, NamedFailure, RecordedReason
 from netsim.simulation.dataplane.failures.history import TaskHistory
 from netsim.simulation.dataplane.failures.names import RowNames
-from netsim.simulation.dataplane.keys import hash_name
-from netsim.simulation.dataplane.request_stats import IN_FLIGHT_SENTINEL
+from netsim.simulation.dataplane.randomness.keys import hash_name
 from netsim.simulation.dataplane.setup.builder import TableBuilder
 from netsim.simulation.dataplane.tables import RunState
 from netsim.simulation.dataplane.tables.failures import CELLS_PER_HOP, FIRST_HOP_CELL, FailureRow
+from netsim.simulation.dataplane.tables.request_stats import IN_FLIGHT_SENTINEL
 
 _REASON_CELLS = len(RecordedReason._fields)
 #: Grouping rows by a 64-bit hash is many times as fast as sorting whole rows.

@@ -1,7 +1,7 @@
 """Applies changes of the swarm, such as a task exit, to the traffic that is in flight.
 
-`dataplane.apply_commands` calls these functions between two events. A function that can finish many
-requests returns False when memory runs short, and is then called again.
+`dataplane.control.apply_commands` calls these functions between two events. A function that can
+finish many requests returns False when memory runs short, and is then called again.
 """
 
 from netsim.core.jit.compiled import accesses_free_rows, entry_point
@@ -47,7 +47,11 @@ from netsim.simulation.dataplane.handlers.engine.registry import Event
 from netsim.simulation.dataplane.handlers.loop import are_tables_nearly_full
 from netsim.simulation.dataplane.handlers.transport.listener import leave_accept_queue
 from netsim.simulation.dataplane.handlers.transport.tcp_close import send_reset
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
+from netsim.simulation.dataplane.randomness.keys import (
+    RandomKeyPurpose,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import (
     EVENT_NOT_QUEUED,
     NEVER,

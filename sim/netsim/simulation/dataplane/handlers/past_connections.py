@@ -49,7 +49,7 @@ from netsim.simulation.dataplane.handlers.transport.listener import (
 )
 from netsim.simulation.dataplane.handlers.transport.tcp_handshake import record_handshake_rtt
 from netsim.simulation.dataplane.handlers.transport.tcp_stream import restore_congestion_state
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
+from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.tables import (
     DNS_MODE_NONE,
     NEVER,

@@ -21,7 +21,7 @@ from netsim.simulation.dataplane.handlers.devices.skb import compute_hop_process
 from netsim.simulation.dataplane.handlers.engine.primitives import cancel_busy_time
 from netsim.simulation.dataplane.handlers.engine.registry import NO_OP, Event
 from netsim.simulation.dataplane.handlers.transport.tcp_stream import schedule_stream_timer
-from netsim.simulation.dataplane.keys import RandomKeyPurpose
+from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose
 from netsim.simulation.dataplane.tables import EVENT_NOT_QUEUED, UNSET, RunState
 from netsim.simulation.dataplane.tables.ids import (
     EventId,

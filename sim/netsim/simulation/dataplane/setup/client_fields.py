@@ -27,7 +27,7 @@ from netsim.scenario.schema.client import RETRY_CONDITIONS, ClientSpec
 from netsim.scenario.schema.work import CANDIDATES_BY_ALGORITHM, DISCOVERY_ONLY_AT_STARTUP, CallSpec
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.handlers.engine.opcodes import DisconnectFlag
-from netsim.simulation.dataplane.random_streams import (
+from netsim.simulation.dataplane.randomness.random_streams import (
     PROBABILITY_FIXED_POINT_SCALE,
     make_random_stream_key,
 )

@@ -31,7 +31,7 @@ from netsim.scenario.schema.services import ServiceSpec
 from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
-from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.randomness.keys import hash_name
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet
 
 #: The address of the first external client, from the benchmarking range of RFC 2544.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.scenario.schema.services import ServiceSpec
-from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.randomness.keys import hash_name
 from netsim.simulation.dataplane.setup.server import SimulatedServer
 from netsim.simulation.dataplane.setup.table_rows import TableRows
 

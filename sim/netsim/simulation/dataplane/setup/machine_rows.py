@@ -16,7 +16,7 @@ from netsim.network.linux.sysctl import (
 from netsim.network.model.fabric import iter_bond_and_ecmp_link_groups
 from netsim.network.stage import LinkSpec
 from netsim.simulation.dataplane import tables
-from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.randomness.keys import hash_name
 from netsim.simulation.dataplane.setup.resources import ReceiveRingSpec, SimulatedResource
 from netsim.simulation.dataplane.setup.row_buffer import encode_none_as_unset, pack_int64_row
 from netsim.simulation.dataplane.setup.table_rows import TableRows

@@ -5,7 +5,7 @@ from __future__ import annotations
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.scenario.schema.call_limits import ConcurrencyLimit, RateLimit
 from netsim.scenario.schema.work import ActiveCheck, CallSpec, PassiveCheck
-from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.randomness.keys import hash_name
 from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.setup.table_rows import TableRows, describe_token_bucket
 from netsim.simulation.dataplane.tables import NEVER

@@ -19,11 +19,7 @@ from netsim.simulation.dataplane.tables import StageRow
 FS_PER_PS = 1000
 #: Compiled code keeps one bit for each of the consecutive stages that run on one core.
 MAX_CONSECUTIVE_STAGES = 62
-BYTE_TRANSMIT_TIME_AT_1_BPS_PS = 8 * 10**12  # The transmission time of one byte at 1 bit/s.
 UNLIMITED_BYTES = 1 << 62
-#: The overhead of each further fragment: an IPv4 header (RFC 791) and Ethernet framing.
-FRAGMENT_OVERHEAD_BYTES = 20 + 38
-MIN_FRAME_BYTES = 84  # A 64-byte frame, the preamble and the interframe gap (IEEE 802.3).
 #: Stands for the sending thread on routes that have none, such as those of external clients.
 EXTERNAL_SENDER_PLACEHOLDER_STAGE = PacketStage(
     "wire", OUTSIDE_ENDPOINT, StageExecutionContext.DELAY, None

@@ -5,7 +5,7 @@ from __future__ import annotations
 from netsim.core.time_units import NEVER_PS
 from netsim.network.linux.cpu_speed import CPU_QUOTA_PERIOD_PS
 from netsim.network.model.entities import Task
-from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.randomness.keys import hash_name
 from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.setup.resources import ResourceInventory
 

@@ -13,7 +13,7 @@ from netsim.scenario.call_graph import (
 )
 from netsim.scenario.schema.external import NatGatewaySpec
 from netsim.simulation.dataplane import tables
-from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.randomness.keys import hash_name
 from netsim.simulation.dataplane.setup.row_buffer import (
     Int64RowValues,
 )

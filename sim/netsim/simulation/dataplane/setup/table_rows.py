@@ -17,7 +17,7 @@ from netsim.scenario.schema.external import ExternalSpec
 from netsim.scenario.schema.work import ActiveCheck
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.commands import ReusedIpAddressOwner
-from netsim.simulation.dataplane.random_streams import DistributionKind
+from netsim.simulation.dataplane.randomness.random_streams import DistributionKind
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet
 from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.setup.route_rows import RouteTables

@@ -11,7 +11,7 @@ from netsim.simulation.dataplane.handlers.engine.primitives import (
     release_connection,
 )
 from netsim.simulation.dataplane.handlers.engine.upcalls import implements
-from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.randomness.keys import hash_name
 from netsim.simulation.dataplane.tables import (
     UNSET,
     AttemptKind,

@@ -4,8 +4,11 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.simulation.dataplane.handlers.engine.primitives import call_unit
 from netsim.simulation.dataplane.handlers.engine.registry import Event
 from netsim.simulation.dataplane.handlers.transport import sockets
-from netsim.simulation.dataplane.keys import derive_key
-from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE, uniform
+from netsim.simulation.dataplane.randomness.keys import derive_key
+from netsim.simulation.dataplane.randomness.random_streams import (
+    PROBABILITY_FIXED_POINT_SCALE,
+    uniform,
+)
 from netsim.simulation.dataplane.tables import RunState
 from netsim.simulation.dataplane.tables.ids import AttemptId, ConnectionId, TransferId
 

@@ -19,7 +19,6 @@ from netsim.simulation.dataplane.handlers.application.attempt import (
 from netsim.simulation.dataplane.handlers.engine.primitives import call_unit, copy_ints
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
 from netsim.simulation.dataplane.handlers.transport.tcp_stream import is_server_write_blocked
-from netsim.simulation.dataplane.request_stats import IN_FLIGHT_SENTINEL
 from netsim.simulation.dataplane.tables import (
     NEVER,
     AttemptKind,
@@ -44,6 +43,7 @@ from netsim.simulation.dataplane.tables.ids import (
     RequestId,
     ServerId,
 )
+from netsim.simulation.dataplane.tables.request_stats import IN_FLIGHT_SENTINEL
 
 #: Services that call each other can wait in a circle.
 MAX_SEARCH_STEPS = 64

@@ -5,7 +5,11 @@ from netsim.network.linux.cpu_speed import CPU_QUOTA_PERIOD_PS, CPU_QUOTA_SLICE_
 from netsim.simulation.dataplane.handlers.cpu import eevdf, run_queue
 from netsim.simulation.dataplane.handlers.engine import primitives
 from netsim.simulation.dataplane.handlers.engine.registry import Event
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
+from netsim.simulation.dataplane.randomness.keys import (
+    RandomKeyPurpose,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import CpuCore, CpuQuota, CpuThread, RunState
 from netsim.simulation.dataplane.tables.ids import Ps, ThreadId
 

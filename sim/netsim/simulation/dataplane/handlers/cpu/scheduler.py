@@ -16,7 +16,11 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.simulation.dataplane.handlers.cpu import cpu_quota, eevdf, run_queue, thread_limit
 from netsim.simulation.dataplane.handlers.engine import primitives, upcalls
 from netsim.simulation.dataplane.handlers.engine.registry import HOLDS_OWNER, Event, Work, event
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
+from netsim.simulation.dataplane.randomness.keys import (
+    RandomKeyPurpose,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import CpuCore, CpuThread, RunState
 from netsim.simulation.dataplane.tables.ids import CoreId, NodeId, Ps, ThreadId
 

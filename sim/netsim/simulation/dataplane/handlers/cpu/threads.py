@@ -12,7 +12,7 @@ from netsim.simulation.dataplane.handlers.cpu.scheduler import (
 from netsim.simulation.dataplane.handlers.cpu.speed import compute_duration_with_steal_and_smt_ps
 from netsim.simulation.dataplane.handlers.engine import primitives
 from netsim.simulation.dataplane.handlers.engine.registry import Event, Work, event
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
+from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.tables import NEVER, Operation, RunState, has_exited
 from netsim.simulation.dataplane.tables.ids import CoreId, NodeId, Ps, QuotaId, ServerId, ThreadId
 

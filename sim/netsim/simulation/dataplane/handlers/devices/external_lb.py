@@ -8,7 +8,7 @@ from netsim.network.linux.conntrack.names import (
     is_destination_available,
 )
 from netsim.simulation.dataplane.handlers.engine.opcodes import ExternalLbPolicy
-from netsim.simulation.dataplane.random_streams import uniform
+from netsim.simulation.dataplane.randomness.random_streams import uniform
 from netsim.simulation.dataplane.tables import RunState
 from netsim.simulation.dataplane.tables.ids import ConnectionId
 

@@ -42,9 +42,11 @@ from netsim.simulation.dataplane.handlers.engine.primitives import (
     count_drop_at_resource,
 )
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key, hash_name
-from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE, uniform
-from netsim.simulation.dataplane.setup.route import BYTE_TRANSMIT_TIME_AT_1_BPS_PS
+from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose, derive_key, hash_name
+from netsim.simulation.dataplane.randomness.random_streams import (
+    PROBABILITY_FIXED_POINT_SCALE,
+    uniform,
+)
 from netsim.simulation.dataplane.tables import (
     NEVER,
     NO_FLOATING_VIP,
@@ -56,6 +58,7 @@ from netsim.simulation.dataplane.tables import (
 from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.hosts import LinkTransmitQueue
 from netsim.simulation.dataplane.tables.ids import HopId, LinkId, NodeId, Ps, RouteId, SkbId
+from netsim.simulation.dataplane.tables.routes import BYTE_TRANSMIT_TIME_AT_1_BPS_PS
 from netsim.simulation.dataplane.tables.sockets import ConnectionRow
 
 REORDER_RANDOM_KEY = hash_name("late")

@@ -14,8 +14,12 @@ from netsim.simulation.dataplane.handlers.devices.drops import (
 from netsim.simulation.dataplane.handlers.engine.opcodes import DropCause, PacketKind
 from netsim.simulation.dataplane.handlers.engine.primitives import schedule_event
 from netsim.simulation.dataplane.handlers.engine.registry import Event
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
-from netsim.simulation.dataplane.random_streams import uniform
+from netsim.simulation.dataplane.randomness.keys import (
+    RandomKeyPurpose,
+    SimultaneousEventPriority,
+    derive_key,
+)
+from netsim.simulation.dataplane.randomness.random_streams import uniform
 from netsim.simulation.dataplane.tables import TCP, RunState
 from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import HopId, NodeId, SkbId

@@ -35,7 +35,7 @@ from netsim.simulation.dataplane.handlers.engine.primitives import (
     schedule_event,
 )
 from netsim.simulation.dataplane.handlers.engine.registry import Event
-from netsim.simulation.dataplane.keys import SimultaneousEventPriority
+from netsim.simulation.dataplane.randomness.keys import SimultaneousEventPriority
 from netsim.simulation.dataplane.tables import NEVER, RunState
 from netsim.simulation.dataplane.tables.hosts import FlowQueue, LinkTransmitQueue
 from netsim.simulation.dataplane.tables.ids import FlowQueueId, LinkId, Ps, SkbId

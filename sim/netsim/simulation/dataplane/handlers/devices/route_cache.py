@@ -22,7 +22,7 @@ CACHE_KIND_HOP = 5
 CACHE_KIND_NAMESPACE = 6
 # The bit positions of the entry's kind and the client's equivalence class in the high key word.
 CACHE_KEY_KIND_SHIFT, CACHE_KEY_CLIENT_GROUP_BIT_OFFSET = 60, 40
-#: A cached value that sends every lookup to Python; see `dataplane.address_holders`.
+#: A cached value that sends every lookup to Python; see `dataplane.control.address_holders`.
 CACHE_ENTRY_INVALIDATED = -2
 #: The free rows that one new route set may need in each table.
 MIN_FREE_ROUTE_TABLE_ROWS, MIN_FREE_HOP_TABLE_ROWS, MIN_FREE_CACHE_ENTRIES = 256, 256, 512

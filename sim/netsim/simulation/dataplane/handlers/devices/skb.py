@@ -25,7 +25,11 @@ from netsim.simulation.dataplane.handlers.engine.primitives import (
     schedule_event,
 )
 from netsim.simulation.dataplane.handlers.engine.registry import Event
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
+from netsim.simulation.dataplane.randomness.keys import (
+    RandomKeyPurpose,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import (
     SKB_LATENCY_NOT_TRACKED,
     SKB_TRACKS_LATENCY,

@@ -11,8 +11,11 @@ from netsim.simulation.dataplane.handlers.devices.skb import (
 from netsim.simulation.dataplane.handlers.engine import upcalls
 from netsim.simulation.dataplane.handlers.engine.opcodes import PacketKind
 from netsim.simulation.dataplane.handlers.engine.primitives import copy_ints
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
-from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE, uniform
+from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose, derive_key
+from netsim.simulation.dataplane.randomness.random_streams import (
+    PROBABILITY_FIXED_POINT_SCALE,
+    uniform,
+)
 from netsim.simulation.dataplane.tables import RunState
 from netsim.simulation.dataplane.tables.ids import Ps, SkbId
 

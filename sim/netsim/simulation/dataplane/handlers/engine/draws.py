@@ -6,8 +6,8 @@ import numpy as np
 
 from netsim.core.jit.records import float64_view_at
 from netsim.core.units import MAX_SIZE_BYTES
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key, hash_name
-from netsim.simulation.dataplane.random_streams import (
+from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose, derive_key, hash_name
+from netsim.simulation.dataplane.randomness.random_streams import (
     MAX_DRAWN_DURATION_PS,
     DistributionKind,
     sample_distribution,

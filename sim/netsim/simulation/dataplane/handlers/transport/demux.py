@@ -41,7 +41,7 @@ from netsim.simulation.dataplane.handlers.transport.tcp_timers import (
     record_lost_skb,
 )
 from netsim.simulation.dataplane.handlers.transport.tsq import uncharge_dropped_skb_from_tsq
-from netsim.simulation.dataplane.keys import RandomKeyPurpose
+from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose
 from netsim.simulation.dataplane.tables import NEVER, SKB_TRACKS_LATENCY_AND_TSQ, RunState, Skb
 from netsim.simulation.dataplane.tables.ids import Ps, SkbId
 

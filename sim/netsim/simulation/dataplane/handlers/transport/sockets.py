@@ -33,8 +33,12 @@ from netsim.simulation.dataplane.handlers.transport.tcp_stream import (
     open_stream,
     schedule_stream_timer,
 )
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
-from netsim.simulation.dataplane.random_streams import uniform
+from netsim.simulation.dataplane.randomness.keys import (
+    RandomKeyPurpose,
+    SimultaneousEventPriority,
+    derive_key,
+)
+from netsim.simulation.dataplane.randomness.random_streams import uniform
 from netsim.simulation.dataplane.tables import NEVER, UNSET, ConnectionRow, RunState, TcpTransfer
 from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import (

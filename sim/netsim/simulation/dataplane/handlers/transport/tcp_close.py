@@ -19,7 +19,7 @@ from netsim.simulation.dataplane.handlers.engine.opcodes import (
     ServerSocketState,
 )
 from netsim.simulation.dataplane.handlers.transport.implied_acks import get_ack_route_id
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
+from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.tables import ConnectionRow, RunState
 from netsim.simulation.dataplane.tables.ids import ConnectionId
 

@@ -46,7 +46,11 @@ from netsim.simulation.dataplane.handlers.engine.primitives import (
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
 from netsim.simulation.dataplane.handlers.transport import listener
 from netsim.simulation.dataplane.handlers.transport.implied_acks import charge_acks
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
+from netsim.simulation.dataplane.randomness.keys import (
+    RandomKeyPurpose,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import NEVER, NO_FLOATING_VIP, TCP, ConnectionRow, RunState
 from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import (

@@ -11,7 +11,11 @@ from netsim.simulation.dataplane.handlers.engine import upcalls
 from netsim.simulation.dataplane.handlers.engine.opcodes import ServerSocketState
 from netsim.simulation.dataplane.handlers.engine.primitives import allocate_row, schedule_event
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
+from netsim.simulation.dataplane.randomness.keys import (
+    RandomKeyPurpose,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import (
     NEVER,
     TCP,

@@ -17,7 +17,7 @@ from netsim.simulation.dataplane.handlers.transport.tcp_stream import (
     compute_rto_ps,
     schedule_stream_timer,
 )
-from netsim.simulation.dataplane.keys import RandomKeyPurpose
+from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose
 from netsim.simulation.dataplane.tables import NEVER, TCP, ConnectionRow, RunState, Skb, TcpStream
 from netsim.simulation.dataplane.tables.ids import Ps, StreamId
 

@@ -15,7 +15,7 @@ from netsim.simulation.dataplane.handlers.engine.primitives import (
 from netsim.simulation.dataplane.handlers.engine.registry import Event
 from netsim.simulation.dataplane.handlers.engine.upcalls import implements
 from netsim.simulation.dataplane.handlers.transport.tcp_stream import schedule_stream_timer
-from netsim.simulation.dataplane.keys import RandomKeyPurpose
+from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose
 from netsim.simulation.dataplane.tables import SKB_TRACKS_LATENCY, RunState
 from netsim.simulation.dataplane.tables.ids import Ps, SkbId, StreamId
 

@@ -11,7 +11,7 @@ from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.engine.draws import draw_uniform
 from netsim.simulation.dataplane.handlers.engine.primitives import append_queue_entry, clear_queue
 from netsim.simulation.dataplane.handlers.engine.registry import event
-from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.randomness.keys import hash_name
 from netsim.simulation.dataplane.tables import (
     DNS_MODE_API_DISCOVERY,
     NEVER,

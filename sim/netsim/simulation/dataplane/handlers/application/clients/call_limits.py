@@ -15,7 +15,11 @@ from netsim.simulation.dataplane.handlers.application.clients.requests import fi
 from netsim.simulation.dataplane.handlers.devices.route_cache import get_first_node
 from netsim.simulation.dataplane.handlers.engine import primitives
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
+from netsim.simulation.dataplane.randomness.keys import (
+    RandomKeyPurpose,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import (
     NEVER,
     NO_SNAT_PORT_POOL,

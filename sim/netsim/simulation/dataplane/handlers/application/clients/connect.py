@@ -41,7 +41,7 @@ from netsim.simulation.dataplane.handlers.engine.primitives import (
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
 from netsim.simulation.dataplane.handlers.transport import sockets
 from netsim.simulation.dataplane.handlers.transport.tcp_handshake import start_handshake
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
+from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.tables import DNS_MODE_NONE, NEVER, AttemptKind, RunState
 from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import AttemptId, ReachId, SlotId

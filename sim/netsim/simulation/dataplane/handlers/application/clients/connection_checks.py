@@ -31,7 +31,7 @@ from netsim.simulation.dataplane.handlers.engine import primitives
 from netsim.simulation.dataplane.handlers.engine.draws import draw_uniform
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
 from netsim.simulation.dataplane.handlers.transport.tcp_timers import is_waiting_for_tcp_retransmit
-from netsim.simulation.dataplane.keys import RandomKeyPurpose
+from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose
 from netsim.simulation.dataplane.tables import NEVER, AttemptKind, ConnectionManager, RunState
 from netsim.simulation.dataplane.tables.ids import AttemptId, ConnectionId, Ps
 

@@ -22,7 +22,7 @@ from netsim.simulation.dataplane.handlers.engine.primitives import (
     release_connection,
 )
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
+from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.tables import (
     POOL_ON_DEMAND,
     POOL_ROUND_ROBIN,

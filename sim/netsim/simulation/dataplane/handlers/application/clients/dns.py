@@ -27,7 +27,7 @@ from netsim.simulation.dataplane.handlers.engine.primitives import (
     schedule_after,
 )
 from netsim.simulation.dataplane.handlers.engine.registry import Event, Work, event
-from netsim.simulation.dataplane.keys import (
+from netsim.simulation.dataplane.randomness.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,

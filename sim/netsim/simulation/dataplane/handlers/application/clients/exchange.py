@@ -20,7 +20,7 @@ from netsim.simulation.dataplane.handlers.devices.conntrack import refresh_flow
 from netsim.simulation.dataplane.handlers.devices.routing import get_connection_routes
 from netsim.simulation.dataplane.handlers.engine.primitives import call_unit, push_operation
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
-from netsim.simulation.dataplane.keys import RandomKeyPurpose
+from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose
 from netsim.simulation.dataplane.tables import CONNECT_ONLY, TCP, AttemptKind, RunState
 from netsim.simulation.dataplane.tables.ids import AttemptId
 

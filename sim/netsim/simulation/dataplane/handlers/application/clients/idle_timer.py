@@ -13,7 +13,7 @@ from netsim.simulation.dataplane.handlers.engine.primitives import (
 )
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
 from netsim.simulation.dataplane.handlers.transport.listener import has_connection_limit
-from netsim.simulation.dataplane.keys import SimultaneousEventPriority
+from netsim.simulation.dataplane.randomness.keys import SimultaneousEventPriority
 from netsim.simulation.dataplane.tables import RunState
 from netsim.simulation.dataplane.tables.ids import ClientId, ConnectionId, Ps, SlotId
 

@@ -12,7 +12,7 @@ from netsim.simulation.dataplane.handlers.application.clients.dns import count_l
 from netsim.simulation.dataplane.handlers.engine import upcalls
 from netsim.simulation.dataplane.handlers.engine.draws import draw_uniform
 from netsim.simulation.dataplane.handlers.engine.upcalls import implements
-from netsim.simulation.dataplane.keys import hash_name
+from netsim.simulation.dataplane.randomness.keys import hash_name
 from netsim.simulation.dataplane.tables import DNS_MODE_ROUND_ROBIN, NEVER, AttemptKind, RunState
 from netsim.simulation.dataplane.tables.ids import AttemptId, Ps
 

@@ -11,7 +11,11 @@ from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.application.clients.requests import start_request
 from netsim.simulation.dataplane.handlers.engine import primitives
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
+from netsim.simulation.dataplane.randomness.keys import (
+    RandomKeyPurpose,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import RunState, has_exited
 from netsim.simulation.dataplane.tables.ids import BackendId, Ps
 

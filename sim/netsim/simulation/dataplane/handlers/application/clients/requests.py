@@ -46,7 +46,7 @@ from netsim.simulation.dataplane.handlers.engine.draws import compute_backoff_ps
 from netsim.simulation.dataplane.handlers.engine.opcodes import NotificationKind
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
 from netsim.simulation.dataplane.handlers.engine.upcalls import implements
-from netsim.simulation.dataplane.keys import (
+from netsim.simulation.dataplane.randomness.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,

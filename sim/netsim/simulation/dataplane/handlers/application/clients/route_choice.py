@@ -10,8 +10,8 @@ from netsim.simulation.dataplane.handlers.application.clients.requests import st
 from netsim.simulation.dataplane.handlers.application.servers.server import get_url_route_handler
 from netsim.simulation.dataplane.handlers.engine.draws import draw_uniform
 from netsim.simulation.dataplane.handlers.engine.registry import event
-from netsim.simulation.dataplane.keys import hash_name
-from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE
+from netsim.simulation.dataplane.randomness.keys import hash_name
+from netsim.simulation.dataplane.randomness.random_streams import PROBABILITY_FIXED_POINT_SCALE
 from netsim.simulation.dataplane.tables import NEVER, ClientRow, RunState
 from netsim.simulation.dataplane.tables.ids import AttemptId, ClientId
 

@@ -36,7 +36,7 @@ from netsim.simulation.dataplane.handlers.engine.draws import (
 )
 from netsim.simulation.dataplane.handlers.engine.opcodes import DisconnectFlag
 from netsim.simulation.dataplane.handlers.engine.registry import Event
-from netsim.simulation.dataplane.keys import (
+from netsim.simulation.dataplane.randomness.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,

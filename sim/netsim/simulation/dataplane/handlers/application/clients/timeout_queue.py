@@ -3,7 +3,11 @@
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.simulation.dataplane.handlers.engine import primitives
 from netsim.simulation.dataplane.handlers.engine.registry import Event
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
+from netsim.simulation.dataplane.randomness.keys import (
+    RandomKeyPurpose,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import ClientRow, RunState
 from netsim.simulation.dataplane.tables.ids import AttemptId, TimeoutQueueId
 

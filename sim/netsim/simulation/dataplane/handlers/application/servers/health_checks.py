@@ -17,7 +17,11 @@ from netsim.simulation.dataplane.handlers.engine import primitives
 from netsim.simulation.dataplane.handlers.engine.draws import draw_uniform
 from netsim.simulation.dataplane.handlers.engine.opcodes import NotificationKind
 from netsim.simulation.dataplane.handlers.engine.registry import Event, Work, event
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
+from netsim.simulation.dataplane.randomness.keys import (
+    RandomKeyPurpose,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import (
     NEVER,
     HealthCheckStep,

@@ -3,8 +3,9 @@
 A publisher sends a request to the broker and continues once the broker has the message. The broker
 delivers messages to the consumers in turn over pooled connections, with one message per consumer
 worker, so the queue behaves like M/M/c. A prefetched message is reserved for its consumer, and sent
-when a worker is free. `dataplane.redelivery` decides what happens to the messages of a consumer
-that exits. Without delivery settings, they return to the queue when the connection is reset.
+when a worker is free. `dataplane.control.redelivery` decides what happens to the messages of a
+consumer that exits. Without delivery settings, they return to the queue when the connection is
+reset.
 """
 
 from netsim.core.jit.compiled import entry_point
@@ -14,7 +15,7 @@ from netsim.simulation.dataplane.handlers.application.attempt import release_att
 from netsim.simulation.dataplane.handlers.application.clients.requests import start_request
 from netsim.simulation.dataplane.handlers.engine import primitives
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
+from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.tables import (
     OVERFLOW_BLOCK,
     OVERFLOW_REJECT,

@@ -48,13 +48,13 @@ from netsim.simulation.dataplane.handlers.transport.listener import (
     join_accept_queue,
 )
 from netsim.simulation.dataplane.handlers.transport.sockets import block_server_write
-from netsim.simulation.dataplane.keys import (
+from netsim.simulation.dataplane.randomness.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,
     hash_name,
 )
-from netsim.simulation.dataplane.random_streams import PROBABILITY_FIXED_POINT_SCALE
+from netsim.simulation.dataplane.randomness.random_streams import PROBABILITY_FIXED_POINT_SCALE
 from netsim.simulation.dataplane.tables import (
     EMPTY_ROUTE,
     TCP,

@@ -14,7 +14,11 @@ from netsim.simulation.dataplane.handlers.cpu.threads import create_thread
 from netsim.simulation.dataplane.handlers.engine import primitives
 from netsim.simulation.dataplane.handlers.engine.primitives import push_operation
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
+from netsim.simulation.dataplane.randomness.keys import (
+    RandomKeyPurpose,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import NEVER, RunState, ServerRow, has_exited
 from netsim.simulation.dataplane.tables.failures import ServingPhase
 from netsim.simulation.dataplane.tables.ids import AttemptId, HealthCheckId, Ps, ServerId, WorkerId

@@ -5,13 +5,6 @@ import numpy as np
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX, float64_view_at
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.arrival_process import (
-    RATE_PROFILE_HEADER_LENGTH,
-    RATE_PROFILE_LAST_ARRIVAL_OFFSET,
-    RATE_PROFILE_NEXT_ARRIVAL_OFFSET,
-    RATE_PROFILE_SEGMENT_INDEX_OFFSET,
-    invert_rate_integral,
-)
 from netsim.simulation.dataplane.handlers.application.clients.requests import start_request
 from netsim.simulation.dataplane.handlers.application.workloads.senders import (
     schedule_closed_loop_user_request,
@@ -24,8 +17,19 @@ from netsim.simulation.dataplane.handlers.engine.prefetch_queue import (
 )
 from netsim.simulation.dataplane.handlers.engine.primitives import call_unit, notify, schedule_event
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
-from netsim.simulation.dataplane.random_streams import sample_distribution
+from netsim.simulation.dataplane.randomness.arrival_process import (
+    RATE_PROFILE_HEADER_LENGTH,
+    RATE_PROFILE_LAST_ARRIVAL_OFFSET,
+    RATE_PROFILE_NEXT_ARRIVAL_OFFSET,
+    RATE_PROFILE_SEGMENT_INDEX_OFFSET,
+    invert_rate_integral,
+)
+from netsim.simulation.dataplane.randomness.keys import (
+    RandomKeyPurpose,
+    SimultaneousEventPriority,
+    derive_key,
+)
+from netsim.simulation.dataplane.randomness.random_streams import sample_distribution
 from netsim.simulation.dataplane.tables import NEVER, RunState
 from netsim.simulation.dataplane.tables.ids import Ps, RequestId, WorkloadId
 

@@ -48,7 +48,11 @@ from netsim.simulation.dataplane.handlers.transport.tcp_stream import (
     DUPLICATE_SEGMENT,
     has_complete_message,
 )
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, SimultaneousEventPriority, derive_key
+from netsim.simulation.dataplane.randomness.keys import (
+    RandomKeyPurpose,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import UNREAD_SKB_SIZE_BIT_WIDTH, AttemptKind, RunState
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,

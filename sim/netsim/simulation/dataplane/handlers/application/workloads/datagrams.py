@@ -37,7 +37,7 @@ from netsim.simulation.dataplane.handlers.engine.primitives import (
 from netsim.simulation.dataplane.handlers.engine.registry import Event, Work, event
 from netsim.simulation.dataplane.handlers.transport import udp
 from netsim.simulation.dataplane.handlers.transport.tcp_handshake import get_connect_failure_outcome
-from netsim.simulation.dataplane.keys import RandomKeyPurpose, derive_key
+from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose, derive_key
 from netsim.simulation.dataplane.tables import (
     DNS_MODE_NONE,
     UNSET,

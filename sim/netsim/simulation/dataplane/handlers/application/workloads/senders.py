@@ -8,7 +8,7 @@ from netsim.simulation.dataplane.handlers.engine.draws import (
     draw_residual_duration_ps,
 )
 from netsim.simulation.dataplane.handlers.engine.registry import Event
-from netsim.simulation.dataplane.keys import (
+from netsim.simulation.dataplane.randomness.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,

@@ -28,7 +28,7 @@ from netsim.simulation.dataplane.handlers.engine.draws import (
 from netsim.simulation.dataplane.handlers.engine.opcodes import ServerSocketState
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
 from netsim.simulation.dataplane.handlers.transport.tcp_stream import compute_rto_ps
-from netsim.simulation.dataplane.keys import (
+from netsim.simulation.dataplane.randomness.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,
     derive_key,

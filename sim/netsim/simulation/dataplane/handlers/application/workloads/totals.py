@@ -6,7 +6,9 @@ from netsim.simulation.dataplane.handlers.application.attempt import draw_sizes
 from netsim.simulation.dataplane.handlers.application.failure_notes import needs_reason
 from netsim.simulation.dataplane.handlers.engine import primitives
 from netsim.simulation.dataplane.handlers.engine.registry import Event
-from netsim.simulation.dataplane.request_stats import (
+from netsim.simulation.dataplane.tables import UNSET, RunState
+from netsim.simulation.dataplane.tables.ids import RequestId, WorkloadId
+from netsim.simulation.dataplane.tables.request_stats import (
     COLUMN_ATTEMPT_COUNT,
     COLUMN_BYTES,
     COLUMN_FINISH_PS,
@@ -17,8 +19,6 @@ from netsim.simulation.dataplane.request_stats import (
     COLUMN_WORKLOAD_ID,
     FIRST_LATENCY_COMPONENT_COLUMN,
 )
-from netsim.simulation.dataplane.tables import UNSET, RunState
-from netsim.simulation.dataplane.tables.ids import RequestId, WorkloadId
 
 
 def add_request_to_workload_totals(

@@ -1,0 +1,304 @@
+"""Times the milestones of each failover, from the fault or operation to full recovery."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+
+import numpy as np
+
+from netsim.core.arrays import Int64Array
+from netsim.core.cause import Cause
+from netsim.core.time_units import PS_PER_S
+from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
+from netsim.simulation.controlplane.gossip.memberlist import Memberlist
+from netsim.simulation.controlplane.managers.store import StoredTask
+from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
+
+#: Removal times by node are not tracked for events that end more tasks, such as large updates.
+MAX_TASKS_TRACKED_PER_FAILOVER = 8
+
+
+@dataclass(eq=False, slots=True)
+class FailoverRecord:
+    """One fault or operation, such as a node crash, and how far the swarm has recovered from it.
+
+    Attributes:
+        verb: The kind of event, such as `crash` or `update`.
+        target: What it is aimed at, as the scenario names it. Empty if it has no single target.
+        at_ps: When the event happened.
+        failed_nodes: The nodes that the event took down.
+        ended_tasks: The tasks that the event ends.
+        affected_services: The services that must get back to their desired number of replicas.
+        took_down_leader: Whether the Raft leader is among the failed nodes.
+        drained_nodes: Nodes whose tasks do not count as replicas although they are running.
+        detail: What the label adds to the target, such as `to 6` for `scale web to 6`.
+        replicas: The number of replicas that a scaling asks for.
+        labeled_node: The node that a label selector took down, if it was only one.
+        waits_for_job_completion: Whether a job's tasks must complete, rather than only start.
+        is_waiting_for_kv_store: Whether the operation is waiting for the key-value store.
+        is_operation_refused: Whether the operation was refused.
+        is_rolled_back: Whether the update failed and was rolled back.
+        is_fault_active: Whether the fault has not ended yet.
+        waits_for_fault_end: Whether the fault is known to end, and nothing else repairs it.
+        fault_ended_at_ps: When the fault ended.
+        cause: Why the operation was refused or rolled back, or what lasting damage it did.
+        blocked_traffic_cause: What a firewall rule or a VPN restart drops, if the swarm needs it.
+        max_task_id_before_fault: The highest task ID before the event.
+        milestone_times_s: The time from the event to each milestone reached, by name.
+        nodes_marked_down: The failed nodes that the managers have marked Down.
+        nodes_returned: The nodes that were marked Down or drained, and take tasks again.
+        backend_removed_at_ps_by_node: When each node stopped sending traffic to the lost tasks.
+    """
+
+    verb: str
+    target: str
+    at_ps: int
+    failed_nodes: frozenset[int] = frozenset()
+    ended_tasks: tuple[StoredTask, ...] = ()
+    affected_services: tuple[str, ...] = ()
+    took_down_leader: bool = False
+    drained_nodes: frozenset[int] = frozenset()
+    detail: str = ""
+    replicas: int | None = None
+    labeled_node: str = ""
+    waits_for_job_completion: bool = False
+    is_waiting_for_kv_store: bool = False
+    is_operation_refused: bool = False
+    is_rolled_back: bool = False
+    is_fault_active: bool = False
+    waits_for_fault_end: bool = False
+    fault_ended_at_ps: int | None = None
+    cause: Cause | None = None
+    blocked_traffic_cause: Cause | None = None
+    max_task_id_before_fault: int = 0
+    milestone_times_s: dict[str, float] = field(default_factory=dict)
+    nodes_marked_down: set[int] = field(default_factory=set)
+    nodes_returned: set[int] = field(default_factory=set)
+    backend_removed_at_ps_by_node: dict[int, int] = field(default_factory=dict)
+
+    @property
+    def label(self) -> str:
+        """The event's name for display, such as `crash worker-1`."""
+        return " ".join(filter(None, (self.verb, self.target, self.detail)))
+
+    @property
+    def subject(self) -> str:
+        """The target, with a label that selects one node replaced by that node."""
+        return self.labeled_node or self.target
+
+    @property
+    def is_awaiting_recovery(self) -> bool:
+        """Whether the swarm has not yet recovered from this fault or operation."""
+        return "recovered_s" not in self.milestone_times_s and not self.is_operation_refused
+
+    def record_milestone(self, milestone: str, now_ps: int) -> None:
+        """Record the time of a recovery milestone, such as `node_down_s`, if it is not yet set."""
+        self.milestone_times_s.setdefault(milestone, (now_ps - self.at_ps) / PS_PER_S)
+
+
+class FailoverTimeline(SwarmComponent):
+    """Records how long the swarm takes to recover from each fault and operation of a run.
+
+    Each one gets a `FailoverRecord` with the times of its milestones, such as the node being marked
+    Down or its tasks being replaced.
+
+    Attributes:
+        record_added: Triggers when the next record is added.
+    """
+
+    def __init__(
+        self, context: SwarmContext, members: Memberlist, views: PerNodeLoadBalancerBackends
+    ) -> None:
+        super().__init__(context)
+        self.members = members
+        self.views = views
+        views.on_backend_removed.append(self._on_backend_removed)
+        self.records: list[FailoverRecord] = []
+        self._unrecovered: list[FailoverRecord] = []  # A rollout can have thousands of records.
+        self.record_added = self.env.event()
+        self._last_vip_holder: int | None = None
+
+    def add_record(self, record: FailoverRecord) -> FailoverRecord:
+        """Start tracking a fault or operation that is happening now, and return its record."""
+        record.max_task_id_before_fault = self.store.last_task_id
+        self.records.append(record)
+        self._unrecovered.append(record)
+        self.record_added.succeed()
+        self.record_added = self.env.event()
+        return record
+
+    def has_unrecovered_failovers(self) -> bool:
+        """Return whether the swarm is still recovering from any fault or operation."""
+        return any(record.is_awaiting_recovery for record in self._unrecovered)
+
+    def on_oom_kill(self, task: StoredTask) -> None:
+        """Track the first out-of-memory kill in each service as a separate fault."""
+        if not any(
+            (record.verb, record.target) == ("oom_kill", task.service) for record in self.records
+        ):
+            self.add_record(
+                FailoverRecord(
+                    "oom_kill",
+                    task.service,
+                    self.env.now_ps,
+                    ended_tasks=(task,),
+                    affected_services=(task.service,),
+                )
+            )
+
+    def on_task_exit(self, task: StoredTask) -> None:
+        """Record when the managers learned of a task's exit, for the faults that caused it."""
+        for record in self.records:
+            if task in record.ended_tasks and not record.failed_nodes:
+                record.record_milestone("exit_detected_s", self.env.now_ps)
+
+    def on_node_down(self, node: int) -> None:
+        """Record that the managers have marked a node Down.
+
+        A fault reaches its `node_down_s` milestone once all of its nodes are marked Down.
+        """
+        for record in self.records:
+            if node in record.failed_nodes:
+                record.nodes_marked_down.add(node)
+                if record.nodes_marked_down == record.failed_nodes:
+                    record.record_milestone("node_down_s", self.env.now_ps)
+
+    def on_node_ready(self, node: int) -> None:
+        """Record that a node which was marked Down is Ready again."""
+        for record in self.records:
+            if node in record.nodes_marked_down:
+                record.nodes_returned.add(node)
+                if record.nodes_returned == record.failed_nodes:
+                    record.record_milestone("node_back_s", self.env.now_ps)
+
+    def on_node_registered(self, node: int) -> None:
+        """Count a node's tasks as replicas again after its new dockerd has reported them."""
+        for record in self.records:
+            if record.verb in ("kill_daemon", "restart_daemon") and node in record.failed_nodes:
+                record.nodes_returned.add(node)
+                self.update_replacement_milestones()
+
+    def on_node_activated(self, node: int) -> None:
+        """Record that a drained node takes tasks again, so that those count as replicas."""
+        for record in self.records:
+            record.nodes_returned.update(record.drained_nodes & {node})
+
+    def on_leader_elected(self) -> None:
+        """Record that a new Raft leader has been elected.
+
+        Every fault that took down a leader reaches its `leader_elected_s` milestone.
+        """
+        for record in self.records:
+            if record.took_down_leader:
+                record.record_milestone("leader_elected_s", self.env.now_ps)
+
+    def on_vip_moved(self, previous: int | None, holder: int | None) -> None:
+        """Record the `takeover_s` milestone when the VRRP virtual IP moves to a new node.
+
+        `previous` and `holder` are the nodes that have the IP before and after the move; None means
+        no node. The milestone is recorded for the faults that took down the previous node. If there
+        are none, it is recorded for the latest fault or operation.
+        """
+        if previous is not None:
+            self._last_vip_holder = previous
+        if holder is not None:
+            faults = [r for r in self.records if self._last_vip_holder in r.failed_nodes]
+            for record in faults or self.records[-1:]:
+                record.record_milestone("takeover_s", self.env.now_ps)
+
+    def _on_backend_removed(self, task_ids: Int64Array, nodes: Int64Array) -> None:
+        removed = set(task_ids.tolist())
+        for record in self.records:
+            tasks = record.ended_tasks
+            if record.failed_nodes or len(tasks) > MAX_TASKS_TRACKED_PER_FAILOVER:
+                continue
+            for task in tasks:
+                for node in nodes[task_ids == task.id].tolist() if task.id in removed else ():
+                    if not any(self.views.has_backend(node, other) for other in tasks):
+                        record.backend_removed_at_ps_by_node.setdefault(node, self.env.now_ps)
+
+    def on_member_dead(self, observers: Int64Array) -> None:
+        """Update the failover records after the nodes in `observers` have declared a node dead.
+
+        For each fault, this records when an observer first considers all of the fault's failed
+        nodes dead. Once every surviving node does, the fault reaches its `gossip_removed_s`
+        milestone.
+        """
+        for record in self.records:
+            failed = list(record.failed_nodes - self.context.kv_nodes)
+            if not failed or "gossip_removed_s" in record.milestone_times_s:
+                continue
+            informed = self.members.find_nodes_considering_dead(np.array(failed))
+            for observer in observers[informed[observers]].tolist():
+                if observer not in record.failed_nodes:
+                    record.backend_removed_at_ps_by_node.setdefault(observer, self.env.now_ps)
+            survivors = self.underlay.live.copy()
+            survivors[failed] = False
+            if 0 < np.count_nonzero(survivors) == np.count_nonzero(informed & survivors):
+                record.record_milestone("gossip_removed_s", self.env.now_ps)
+
+    def update_replacement_milestones(self) -> None:
+        """Record the time at which a fault's affected services have all their replicas again.
+
+        The time is stored as the `replaced_s` milestone of each such fault or operation.
+        """
+        for record in self.records:
+            if (
+                record.affected_services
+                and "replaced_s" not in record.milestone_times_s
+                and self.env.now_ps > record.at_ps
+                and all(self.has_all_replicas(record, name) for name in record.affected_services)
+            ):
+                record.record_milestone("replaced_s", self.env.now_ps)
+
+    def has_all_replicas(self, record: FailoverRecord, service_name: str) -> bool:
+        """Return whether a service has its desired replicas again after a fault or operation.
+
+        Tasks that the event ended, and tasks on failed or drained nodes, do not count.
+        """
+        service = self.store.services[service_name]
+        ended = record.ended_tasks
+        if service.spec.is_job and record.waits_for_job_completion:
+            return self.store.is_job_complete(service)
+        lost_nodes = (record.failed_nodes | record.drained_nodes) - record.nodes_returned
+        running = service.running_tasks
+        if service.spec.is_job:
+            count = sum(task.node not in lost_nodes and task not in ended for task in running)
+            return count >= service.job_concurrency
+        if service.spec.mode == "replicated":
+            if len(running) < service.replicas:
+                return False
+            lost = {task for node in lost_nodes for task in self.store.nodes[node].tasks}
+            count = len(running) - len(lost.union(ended) & running)
+            return (
+                count == service.replicas if record.verb == "scale" else count >= service.replicas
+            )
+        wanted = self.store.find_eligible_nodes(service) - lost_nodes
+        is_ending = any(task.is_runnable and task.service == service_name for task in ended)
+        return not is_ending and wanted <= {task.slot for task in running}
+
+    def update_recovery_milestones(self, has_converged: Callable[[], bool]) -> None:
+        """Record the `recovered_s` milestone of each fault or operation that is now overcome.
+
+        Recovery requires that the lost tasks have been replaced, that a lost Raft leader has a
+        successor, and that gossip has converged, which the callback `has_converged` reports.
+        """
+        for record in self._unrecovered:
+            reached = record.milestone_times_s
+            awaits_gossip = record.failed_nodes - self.context.kv_nodes and not (
+                "gossip_removed_s" in reached or record.nodes_returned
+            )
+            if (
+                record.is_awaiting_recovery
+                and not record.is_waiting_for_kv_store
+                and not (record.waits_for_fault_end and record.is_fault_active)
+                and not awaits_gossip
+                and (not record.affected_services or "replaced_s" in reached)
+                and (not record.took_down_leader or "leader_elected_s" in reached)
+                and has_converged()
+            ):
+                record.record_milestone("recovered_s", self.env.now_ps)
+        self._unrecovered = [
+            x for x in self._unrecovered if "recovered_s" not in x.milestone_times_s
+        ]

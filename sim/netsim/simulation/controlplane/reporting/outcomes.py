@@ -1,0 +1,348 @@
+"""Judges at the end of a run whether the swarm recovered from each fault and operation."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Literal
+
+from netsim.core.cause import Cause, CauseCode
+from netsim.core.grouping import group_by_key
+from netsim.core.messages import Message, message
+from netsim.core.time_units import PS_PER_S
+from netsim.network.model.entities import PlacedService
+from netsim.results.records.run_record import RecoveryOutcome
+from netsim.scenario.replica_sets import find_replica_set_of
+from netsim.simulation.controlplane.managers.store import TaskState
+from netsim.simulation.controlplane.recovery.failover_timeline import FailoverRecord
+from netsim.simulation.controlplane.recovery.pending_reasons import (
+    prepend_consequence_to_cause_message,
+)
+from netsim.simulation.controlplane.recovery.replica_sets import ReplicaSet
+from netsim.simulation.controlplane.swarm import SwarmCluster
+
+#: Causes that retries cannot remove. They persist until another fault or operation occurs.
+PERSISTENT_CAUSE_CODES = ("no_majority", "no_suitable_node", "no_address", "port_taken")
+MAX_CAUSES_REPORTED = 2
+
+
+def evaluate_recovery_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
+    """Return how well the swarm has recovered from each fault and operation so far.
+
+    The outcomes are in the order in which the faults and operations began.
+    """
+    is_settled = _has_no_upcoming_swarm_changes(swarm)
+    outcomes = []
+    for record in swarm.failovers.records:
+        incomplete = _list_incomplete_services(swarm, record)
+        is_leaderless = record.took_down_leader and swarm.raft.leader_with_quorum is None
+        due = {
+            "exit_detected_s": record.ended_tasks and not record.failed_nodes,
+            "node_down_s": _has_unreachable_node(swarm, record.failed_nodes),
+            "gossip_removed_s": _has_unreachable_node(
+                swarm, record.failed_nodes - swarm.context.kv_nodes
+            ),
+            "leader_elected_s": is_leaderless,
+            "replaced_s": incomplete,
+            "promoted_s": _list_replica_sets_without_primary(swarm, record),
+        }
+        missed = {name for name, is_due in due.items() if is_due} - record.milestone_times_s.keys()
+        state, cause = _classify_recovery(
+            swarm, record, incomplete, awaits_leader="leader_elected_s" in missed
+        )
+        if state != "recovered" and "recovered_s" not in record.milestone_times_s:
+            missed.add("recovered_s")
+        is_permanent = is_settled and cause is not None and cause.code in PERSISTENT_CAUSE_CODES
+        outcomes.append(
+            RecoveryOutcome(state, cause, frozenset(missed), is_permanent, record.is_rolled_back)
+        )
+    return outcomes
+
+
+def find_blocked_services(swarm: SwarmCluster, record: FailoverRecord) -> dict[str, Cause]:
+    """Return what keeps each service from its replicas, and each replica set from a primary."""
+    return _find_blockers(swarm, record, _list_incomplete_services(swarm, record)) | {
+        each.name: cause
+        for each in _list_replica_sets_without_primary(swarm, record)
+        if (cause := each.explain_missing_primary())
+    }
+
+
+def _list_incomplete_services(swarm: SwarmCluster, record: FailoverRecord) -> list[str]:
+    names = () if "replaced_s" in record.milestone_times_s else record.affected_services
+    return [name for name in names if _is_service_missing_replicas(swarm, record, name)]
+
+
+def _find_blockers(
+    swarm: SwarmCluster, record: FailoverRecord, services: Sequence[str]
+) -> dict[str, Cause]:
+    explain = swarm.blockers.explain_missing_tasks
+    last_id = record.max_task_id_before_fault
+    return {name: cause for name in services if (cause := explain(name, record.at_ps, last_id))}
+
+
+def collect_final_services(
+    swarm: SwarmCluster, outcomes: Sequence[RecoveryOutcome]
+) -> dict[str, PlacedService]:
+    """Return the services as the events with these outcomes left them, if that state is final."""
+    is_decided = outcomes and all(each.state for each in outcomes)
+    if not (is_decided and _has_no_upcoming_swarm_changes(swarm)) or _has_returning_node(swarm):
+        return {}
+    names = swarm.underlay.names
+    return {
+        name: PlacedService(
+            service.spec,
+            tuple(names[t.node] for t in service.tasks if t.is_runnable and t.node is not None),
+        )
+        for name, service in swarm.store.services.items()
+    }
+
+
+def _has_returning_node(swarm: SwarmCluster) -> bool:
+    """Return whether a healthy node is marked as down only until its agent has reconnected."""
+    leader = swarm.raft.leader_with_quorum
+    underlay = swarm.underlay
+    return leader is not None and any(
+        node.state == "down"
+        and underlay.is_daemon_active_in_swarm(index)
+        and underlay.can_connect(index, leader)
+        for index, node in enumerate(swarm.store.nodes)
+    )
+
+
+def _classify_recovery(
+    swarm: SwarmCluster, record: FailoverRecord, incomplete: Sequence[str], *, awaits_leader: bool
+) -> tuple[Literal["recovered", "degraded", "not_recovered"] | None, Cause | None]:
+    """Classify the swarm after a fault or operation as recovered, degraded or not recovered.
+
+    `incomplete` names the services that still lack replicas, and `awaits_leader` says whether a new
+    Raft leader has yet to be elected.
+
+    Returns the classification and its cause, if any. The classification is None if the run ended
+    while recovery was still in progress.
+    """
+    if record.is_operation_refused:
+        return "not_recovered", record.cause
+    for replica_set in _list_replica_sets_without_primary(swarm, record):
+        if cause := replica_set.explain_missing_primary():
+            return "not_recovered", cause
+        reason = message("cause.run_ended_in_election", replica_set=replica_set.name)
+        return None, Cause(code=CauseCode.RUN_ENDED, where=replica_set.name, message=reason)
+    # A replica set with a primary serves its clients although some of its tasks are missing.
+    sets = {name: find_replica_set_of(swarm.scenario, name) for name in incomplete}
+    if cause := _explain_missing_replicas(swarm, record, [n for n in sets if not sets[n]]):
+        return "not_recovered", cause
+    if all(sets.values()) and (cause := _explain_missing_replicas(swarm, record, incomplete)):
+        name = str(sets[cause.where if cause.where in sets else incomplete[0]])
+        reason = message("cause.member_lost", replica_set=name, cause=cause.message)
+        return "degraded", Cause(code=CauseCode.MEMBER_LOST, where=name, message=reason)
+    no_quorum = swarm.blockers.explain_lost_quorum()
+    if incomplete or (awaits_leader and no_quorum is None):
+        elapsed_s = (swarm.env.now_ps - record.at_ps) / PS_PER_S
+        reason = message(
+            "cause.run_ended", services=incomplete, event=record.label, elapsed_s=elapsed_s
+        )
+        where = incomplete[0] if incomplete else swarm.context.raft_group
+        unfinished = Cause(code=CauseCode.RUN_ENDED, where=where, message=reason)
+        return None, _explain_health_check_kills(swarm, record) or unfinished
+    if no_quorum is not None and _has_caused_quorum_loss(swarm, record):
+        return "degraded", prepend_consequence_to_cause_message(
+            no_quorum, message("cause.swarm_frozen")
+        )
+    if record.verb == "block" or record.blocked_traffic_cause:
+        is_lasting = record.is_fault_active and record.blocked_traffic_cause
+        return "degraded" if is_lasting else "recovered", record.blocked_traffic_cause
+    if cause := record.cause or _explain_degradation(swarm, record):
+        return "degraded", cause
+    if cause := _explain_health_check_kills(swarm, record):
+        return "recovered", cause
+    for name in record.affected_services:
+        kill = swarm.blockers.last_forced_kills.get(name)
+        if kill is not None and kill.at_ps >= record.at_ps:
+            consequence = message("cause.drops_requests", service=name)
+            return "recovered", prepend_consequence_to_cause_message(kill.cause, consequence)
+    return "recovered", None
+
+
+def _list_replica_sets_without_primary(
+    swarm: SwarmCluster, record: FailoverRecord
+) -> list[ReplicaSet]:
+    """Return the database replica sets that still have no primary after a fault or operation.
+
+    `record` is that fault or operation. Sets that lost their primary to another one are left out.
+    """
+    return [s for s in swarm.replica_sets if s.affected_by is record and not s.has_primary]
+
+
+def _explain_health_check_kills(swarm: SwarmCluster, record: FailoverRecord) -> Cause | None:
+    """Return why health checks first killed a task after the fault or operation in `record`.
+
+    Only kills up to the start of the next fault or operation count. Returns None if there are none.
+    """
+    later_ps = (each.at_ps for each in swarm.failovers.records if each.at_ps > record.at_ps)
+    until_ps = min(later_ps, default=swarm.env.now_ps)
+    kills = swarm.blockers.health_check_kills
+    return next((kill.cause for kill in kills if record.at_ps <= kill.at_ps <= until_ps), None)
+
+
+def _explain_degradation(swarm: SwarmCluster, record: FailoverRecord) -> Cause | None:
+    """Return why a fault or operation has left the swarm degraded although all tasks run.
+
+    An example is a node that could not rejoin. Returns None if the swarm is not degraded.
+    """
+    for name in record.affected_services:
+        failure = swarm.blockers.last_failures.get(name)
+        if (
+            failure
+            and failure.cause.code == "memory"
+            and failure.task_id > record.max_task_id_before_fault
+        ):
+            return prepend_consequence_to_cause_message(
+                failure.cause, message("cause.killed_repeatedly", service=name)
+            )
+    rejoin_errors = swarm.underlay.rejoin_errors
+    if excluded := sorted(record.failed_nodes & rejoin_errors.keys()):
+        names = [swarm.underlay.names[node] for node in excluded]
+        reason = message("cause.rejoin_error", error=rejoin_errors[excluded[0]])
+        cause = Cause(code=CauseCode.REJOIN_FAILED, where=names[0], message=reason)
+        return prepend_consequence_to_cause_message(
+            cause, message("cause.not_rejoined", nodes=names)
+        )
+    if record.is_fault_active and (
+        record.verb == "link" or not (record.failed_nodes or record.affected_services)
+    ):
+        where = record.subject or "registry"
+        reason = message("cause.permanent_fault", event=record.label)
+        return Cause(code=CauseCode.PERMANENT_FAULT, where=where, message=reason)
+    return None
+
+
+def _explain_missing_replicas(
+    swarm: SwarmCluster, record: FailoverRecord, incomplete: Sequence[str]
+) -> Cause | None:
+    """Return why the services in `incomplete` still lack replicas after a fault or operation.
+
+    If there are several causes, the one that affects the most services is named first. Returns None
+    if nothing blocks any of the services.
+    """
+    causes = _find_blockers(swarm, record, incomplete)
+    services_by_reason = group_by_key((cause.message, name) for name, cause in causes.items())
+    groups = sorted(services_by_reason.values(), key=len, reverse=True)
+    explained = [
+        prepend_consequence_to_cause_message(
+            causes[names[0]],
+            _build_service_impact_message(swarm, record, names, causes[names[0]].code),
+        )
+        for names in groups[:MAX_CAUSES_REPORTED]
+    ]
+    if len(explained) < 2:
+        return explained[0] if explained else None
+    combined = message("cause.several", causes=[cause.message for cause in explained])
+    return Cause(code=explained[0].code, where=explained[0].where, message=combined)
+
+
+def _build_service_impact_message(
+    swarm: SwarmCluster, record: FailoverRecord, names: Sequence[str], cause_code: str
+) -> Message:
+    """Build the message that says how a fault or operation affected the services in `names`.
+
+    Examples are a stuck rollout or replicas that were not replaced. `cause_code` identifies the
+    reason, such as "no_address".
+    """
+    services = swarm.store.services
+    if cause_code == "no_address":
+        if len(names) == 1 and services[names[0]].replicas == 1:
+            return message("cause.service_without_address", service=names[0])
+        if count := sum(task.service in names for task in swarm.allocator.waiting_tasks):
+            return message("cause.tasks_without_address", services=names, tasks=count)
+    if record.verb in ("update", "rollback"):
+        return message("cause.rollout_stuck", operation=record.verb, services=names)
+    if record.verb == "scale":
+        return message("cause.not_scaled", services=names, replicas=services[names[0]].replicas)
+    serving = {name: len(_list_serving_nodes(swarm, name)) for name in names}
+    if down := [name for name in names if not serving[name]]:
+        return message("cause.services_not_replaced", services=down)
+    desired = sum(max(services[name].replicas, serving[name] + 1) for name in names)
+    missing = desired - sum(serving.values())
+    return message("cause.tasks_not_replaced", services=names, missing=missing, desired=desired)
+
+
+def _is_service_missing_replicas(swarm: SwarmCluster, record: FailoverRecord, name: str) -> bool:
+    """Return whether the service `name` still has too few tasks after a fault or operation."""
+    if not record.failed_nodes:
+        return not swarm.failovers.has_all_replicas(record, name)
+    # If the nodes came back before they were marked Down, missing tasks belong to a later event.
+    if (
+        any(
+            later.at_ps > record.at_ps and name in later.affected_services
+            for later in swarm.failovers.records
+        )
+        and "node_down_s" not in record.milestone_times_s
+        and not _has_unreachable_node(swarm, record.failed_nodes)
+    ):
+        return False
+    service = swarm.store.services[name]
+    serving = _list_serving_nodes(swarm, name)
+    if service.spec.is_job:
+        return not swarm.store.is_job_complete(service) and len(serving) < service.job_concurrency
+    if service.spec.is_global:
+        reachable = swarm.raft.find_reachable_nodes()
+        eligible = swarm.store.find_eligible_nodes(service)
+        return any(reachable[node] and node not in serving for node in eligible)
+    return len(serving) < service.replicas
+
+
+def _list_serving_nodes(swarm: SwarmCluster, service: str) -> list[int]:
+    """Return the node of each task of a service that is running, healthy and reachable."""
+    reachable = swarm.raft.find_reachable_nodes()
+    return [
+        container.node
+        for task in swarm.store.services[service].tasks
+        if task.started_at_ps is not None
+        and task.desired_state == TaskState.RUNNING
+        and (container := swarm.agents.get_container(task))
+        and container.is_serving
+        and reachable[container.node]
+    ]
+
+
+def _has_unreachable_node(swarm: SwarmCluster, nodes: frozenset[int]) -> bool:
+    return not swarm.raft.find_reachable_nodes()[list(nodes)].all()
+
+
+def _has_caused_quorum_loss(swarm: SwarmCluster, record: FailoverRecord) -> bool:
+    """Return whether a fault or operation is to blame for the current loss of the Raft quorum.
+
+    The blame goes to the last fault or operation that began before the quorum was lost.
+    """
+    lost_at_ps = swarm.blockers.quorum_lost_at_ps
+    return (
+        lost_at_ps is not None
+        and record is [r for r in swarm.failovers.records if r.at_ps <= lost_at_ps][-1]
+    )
+
+
+def _has_no_upcoming_swarm_changes(swarm: SwarmCluster) -> bool:
+    """Return whether nothing that could change the swarm's state is still to come.
+
+    Such a change could come from a fault, an operation, the autoscaler or a task that exits.
+    """
+    scenario = swarm.scenario
+    now_ps = swarm.env.now_ps
+    boot_ps = swarm.constants.boot_ps
+    return not (
+        any(
+            fault.random is not None
+            or (
+                (fault.for_ or fault.reboot or fault.restart_daemon)
+                and fault.at + (fault.for_ or 0) + boot_ps > now_ps
+            )
+            for fault in swarm.context.faults
+        )
+        or any(operation.at > now_ps for operation in scenario.operations)
+        or any(
+            service.spec.autoscale is not None
+            or service.spec.image.job_duration is not None
+            or swarm.store.has_stopping_tasks(service)
+            for service in swarm.store.services.values()
+        )
+    )

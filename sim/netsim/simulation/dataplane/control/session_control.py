@@ -1,0 +1,129 @@
+"""Starts the sessions of a run, lets them react to faults, and collects what they did."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+import numpy as np
+
+from netsim.results.records.run_record import OUTAGE_CONTINUES, OUTAGE_IS_PERMANENT, SessionRecord
+from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.control.command_registry import register_handler
+from netsim.simulation.dataplane.control.state import DataPlaneState
+from netsim.simulation.dataplane.driver.memory import DataPlaneMemory
+from netsim.simulation.dataplane.handlers.application.workloads import sessions
+from netsim.simulation.dataplane.tables import NEVER, UNSET, ConnectionRow, QueueEntry
+from netsim.simulation.dataplane.tables.ids import SessionGroupId
+from netsim.simulation.dataplane.tables.sessions import SessionRow, SessionState
+
+#: The commands that can break a session, or repair one that nobody has given up on yet.
+COMMANDS_THAT_AFFECT_SESSIONS = frozenset(
+    {
+        CommandKind.TASK_EXITED,
+        CommandKind.SANDBOX_REMOVED,
+        CommandKind.NODE_DOWN,
+        CommandKind.LINK_STATE,
+        CommandKind.UNUSED_SPINES,
+        CommandKind.PARTITION,
+        CommandKind.DROP_RULES,
+        CommandKind.FLOATING_VIP_MOVED,
+        CommandKind.NETWORK_DISCONNECT,
+        CommandKind.CLOSE_SESSIONS,
+    }
+)
+
+
+def start_sessions(memory: DataPlaneMemory) -> None:
+    """Schedule the first connection attempt of every long-lived session, such as a WebSocket."""
+    memory.reserve_events_and_queue_entries(memory.run.sessions.rows)
+    memory.call(sessions.start_sessions)
+
+
+def update_all_sessions_connectivity(plane: DataPlaneState) -> None:
+    """Check which long-lived sessions have failed or recovered after a change in the cluster."""
+    memory = plane.memory
+    for node in plane.link_conditions.states.keys() & memory.builder.node_ids.keys():
+        states = plane.link_conditions.states[node]
+        is_cut_off = any(not state.up or state.loss == 1 for state in states)
+        memory.run.nodes[memory.builder.node_ids[node]].is_cut_off = is_cut_off
+    memory.reserve_events_and_queue_entries(memory.run.sessions.rows)
+    memory.call(sessions.update_all_sessions_connectivity)
+
+
+@register_handler(CommandKind.CLOSE_SESSIONS)
+def _close_sessions(plane: DataPlaneState, command: DataPlaneCommand) -> None:
+    """Reset the long-lived sessions at all tasks of the service that the command names."""
+    memory = plane.memory
+    for name, server in plane.topology.servers.items() if memory.run.sessions.rows else ():
+        if server.task.endpoint == command.subject:
+            memory.call(sessions.reset_sessions_at_server, memory.builder.server_ids[name])
+
+
+def has_recovering_sessions(memory: DataPlaneMemory) -> bool:
+    """Return whether any long-lived session, such as a WebSocket, is down but may reconnect."""
+    rows = memory.view_table("sessions", SessionRow)
+    return bool(np.any((rows["state"] != SessionState.OPEN) & ~_is_session_permanently_down(rows)))
+
+
+def _is_session_permanently_down(rows: np.ndarray) -> np.ndarray:
+    """Return a mask of the sessions whose client has given up or will never notice a failure."""
+    is_unnoticed = (rows["state"] == SessionState.BROKEN) & (rows["deadline_ps"] == NEVER)
+    return np.asarray(is_unnoticed | (rows["state"] == SessionState.STOPPED))
+
+
+def collect_session_records(memory: DataPlaneMemory) -> dict[str, SessionRecord]:
+    """Return the statistics of long-lived sessions, such as WebSockets, by workload name.
+
+    They cover outages, reconnection attempts and the number of open connections at each task.
+    """
+    records = {}
+    for group_id, name in enumerate(sorted(memory.topology.scenario.sessions)):
+        group = memory.run.session_groups[SessionGroupId(group_id)]
+        rows = memory.view_table("sessions", SessionRow)
+        rows = rows[rows["group_id"] == group_id]
+        # A session that still waits for its first response has not been served since its start.
+        down = rows[(rows["state"] != SessionState.OPEN) & (rows["attempt_count"] > 0)]
+        lost_at_ps = np.where(down["lost_at_ps"] == NEVER, 0, down["lost_at_ps"])
+        ongoing = np.column_stack(
+            [
+                lost_at_ps,
+                np.where(down["state"] == SessionState.BROKEN, UNSET, down["detected_at_ps"]),
+                np.where(_is_session_permanently_down(down), OUTAGE_IS_PERMANENT, OUTAGE_CONTINUES),
+            ]
+        )
+        ended = np.array(memory.list_queue_entries(group.outages.head), np.int64).reshape(-1, 3)
+        records[name] = SessionRecord(
+            count=len(rows),
+            outages_ps=np.vstack([ended[ended[:, 2] > 0], ongoing]),
+            attempts_by_bucket={
+                at: n for at, n, _ in memory.list_queue_entries(group.attempts.head)
+            },
+            stopped_count=int(np.sum(rows["state"] == SessionState.STOPPED)),
+            connections_by_task=_count_connections(
+                memory, rows[rows["state"] == SessionState.OPEN]
+            ),
+        )
+    return records
+
+
+def _count_connections(memory: DataPlaneMemory, rows: np.ndarray) -> dict[str, int]:
+    """Return how many connections the sessions in `rows` have open to each task, by task name.
+
+    A listening task without connections is included with 0 if another task of its service has some.
+    """
+    server_ids = memory.view_table("connections", ConnectionRow)["server_id"].tolist()
+    entries = memory.view_table("queue_entries", QueueEntry)
+    counts: Counter[int] = Counter()
+    entry_ids = rows["hops"]["head"]
+    while (entry_ids := entry_ids[entry_ids >= 0]).size:
+        counts.update(server_ids[conn_id] for conn_id in entries["first"][entry_ids].tolist())
+        entry_ids = entries["next_id"][entry_ids]
+    servers = memory.topology.servers
+    ids = memory.builder.server_ids
+    used = {server.task.endpoint for name, server in servers.items() if counts[ids[name]]}
+    return {
+        name: counts[ids[name]]
+        for name, server in sorted(servers.items())
+        if server.task.endpoint in used
+        and (counts[ids[name]] or memory.run.servers[ids[name]].is_listening)
+    }

@@ -1,0 +1,9 @@
+"""The Python code that holds the tables of a run and drives the compiled event loop.
+
+Read in this order:
+
+1. `layout` places the tables in one array, and grows them.
+2. `memory` runs the event loop, and does for it what compiled code cannot, such as building routes.
+3. `steady_start` opens the connections with which a run begins.
+4. `load_control` changes the offered load while the clock runs.
+"""

@@ -1,0 +1,197 @@
+"""Reads the counters of clients, workers and queues during a run, and adds them up by place."""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from collections.abc import Iterator
+from itertools import takewhile
+
+import numpy as np
+
+from netsim.core.arrays import Int64Array
+from netsim.core.grouping import group_by_key
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.core.time_units import PS_PER_S
+from netsim.results.records.accounts import Account, ConnectionUsage, Place
+from netsim.scenario.call_graph import iter_endpoint_calls, resolve_target_to_endpoint
+from netsim.simulation.dataplane import tables
+from netsim.simulation.dataplane.control.redelivery import Redelivery
+from netsim.simulation.dataplane.driver.memory import DataPlaneMemory
+from netsim.simulation.dataplane.setup.client import SimulatedClient
+
+#: The readings before the first fault or operation, after the last one, and over the whole run.
+READINGS_PER_PERIOD = 16
+#: Jobs and asynchronous calls need one each second to time their outages, up to this many.
+MAX_TIMING_READINGS = 600
+
+
+class Accounting:
+    """Keeps the accounts of a run. Reading the counters changes no other result.
+
+    Attributes:
+        due_ps: The times of the remaining readings, the next one last.
+        depth_by_queue: The messages at the brokers of each queue at the latest reading.
+    """
+
+    def __init__(self, memory: DataPlaneMemory, redelivery: Redelivery) -> None:
+        self._redelivery = redelivery
+        scenario = memory.topology.scenario
+        self._memory = memory
+        end_ps = scenario.duration
+        events = (*scenario.faults, *scenario.operations)
+        last_ps = max((event.at for event in events if 0 < event.at < end_ps), default=0)
+        times_ps = {
+            since_ps + (until_ps - since_ps) * step // READINGS_PER_PERIOD
+            for since_ps, until_ps in ((0, scenario.undisturbed_ps), (last_ps, end_ps), (0, end_ps))
+            for step in range(READINGS_PER_PERIOD + 1)
+        }
+        calls = (call for _, _, call in iter_endpoint_calls(scenario))
+        if last_ps and (scenario.queues or any(not call.wait for call in calls)):
+            step_ps = math.ceil(end_ps / PS_PER_S / MAX_TIMING_READINGS) * PS_PER_S
+            times_ps.update(range(0, end_ps, step_ps))
+        self.due_ps = sorted((at_ps for at_ps in times_ps if at_ps >= 0), reverse=True)
+        self.depth_by_queue: Counter[str] = Counter()
+        #: By time: for clients, servers and queues, the totals of `Account` with a column per row.
+        self._readings: dict[int, tuple[Int64Array, ...]] = {}
+
+    def read_counters(self) -> None:
+        """Record the current totals."""
+        run = self._memory.run
+        self._readings[run.now_ps] = (
+            self._read_clients(),
+            self._read_servers(),
+            self.read_queues(),
+        )
+        self.depth_by_queue.clear()
+        for (name, _), row in self._memory.builder.queue_ids.items():
+            self.depth_by_queue[name] += run.message_queues[row].depth
+        self.due_ps = [at_ps for at_ps in self.due_ps if run.now_ps < at_ps <= run.duration_ps]
+
+    def collect_accounts(self) -> dict[Place, Account]:
+        """Return the account of each place. There are none until the warm-up has ended."""
+        if not self._readings:
+            return {}
+        run = self._memory.run
+        times_ps = np.array(list(self._readings))
+        stacks = []
+        for readings, rows in zip(
+            zip(*self._readings.values(), strict=True),
+            (run.clients.rows, run.servers.rows, run.message_queues.rows),
+            strict=True,
+        ):
+            stacks.append(np.zeros((len(readings[0]), len(readings), rows), np.int64))
+            for index, reading in enumerate(readings):  # New tasks have added rows.
+                stacks[-1][:, index, : reading.shape[1]] = reading
+        rows_by_place: dict[tuple[Place, int], list[int]] = {}
+        for place, table, row in self._iter_rows():
+            rows_by_place.setdefault((place, table), []).append(row)
+        accounts = {}
+        for (place, table), row_ids in rows_by_place.items():
+            started, completed, failed, in_progress, waiting = stacks[table][..., row_ids].sum(2)
+            started += in_progress[0] - started[0]
+            accounts[place] = Account(
+                times_ps,
+                started,
+                completed - completed[0],
+                failed - failed[0],
+                in_progress,
+                waiting,
+            )
+        return accounts
+
+    def collect_connection_usage(self) -> dict[Place, ConnectionUsage]:
+        """Return how each workload and call has used its connections."""
+        memory = self._memory
+        usage = {}
+        clients = memory.view_table("clients", tables.ClientRow)
+        opened = clients["socket"]["opened_connection_count"]
+        delayed = clients["socket"]["delayed"]
+        client_rows = takewhile(lambda each: each[1] == 0, self._iter_rows())
+        places = ((place, row) for place, _, row in client_rows)
+        for place, rows in group_by_key(places).items():
+            client, network = memory.builder.client_and_network_by_row[rows[0]]
+            usage[place] = ConnectionUsage(
+                resolve_target_to_endpoint(memory.topology.scenario, client.target, client.source),
+                _name_balancer(client, network),
+                int(clients["started_count"][rows].sum()),
+                int(opened[rows].sum()),
+                {name: n for name in delayed.dtype.names if (n := int(delayed[name][rows].sum()))},
+            )
+        return usage
+
+    def _iter_rows(self) -> Iterator[tuple[Place, int, int]]:
+        """Yield each place with the position of its table in a reading, and one of its rows."""
+        builder = self._memory.builder
+        topology = self._memory.topology
+        scenario = topology.scenario
+        places = dict[SimulatedClient | None, Place]()
+        for client, row in builder.client_ids.items():
+            if client.like in places:
+                yield places[client.like], 0, row
+            elif call := client.call:
+                caller = topology.servers[client.source].task.endpoint
+                places[client] = Place.of_call(scenario, caller, call)
+                yield places[client], 0, row
+            elif not client.delivered_queue and (
+                (name := client.name.partition("@")[0]) in scenario.workloads
+            ):
+                yield Place("workload" if name in scenario.load else "session", name), 0, row
+        for name, server_id in builder.server_ids.items():
+            yield Place("service", topology.servers[name].task.endpoint), 1, server_id
+        for (name, _), queue_id in builder.queue_ids.items():
+            yield Place("queue", name), 2, queue_id
+
+    def _read_clients(self) -> Int64Array:
+        rows = self._memory.view_table("clients", tables.ClientRow)
+        started = rows["started_count"]
+        ended = rows["ended_count"]
+        failed = rows["failed_count"]
+        is_full = rows["pool"]["waiting_attempts"]["head"] != NULL_ROW_INDEX
+        at_limits = rows["proxy"]["waiting_count"]
+        surplus = started - ended - at_limits - rows["pool"]["max_connections"]
+        waiting = at_limits + is_full * np.maximum(0, surplus)
+        return np.array([started, ended - failed, failed, started - ended, waiting])
+
+    def _read_servers(self) -> Int64Array:
+        servers = self._memory.view_table("servers", tables.ServerRow)
+        pools = self._memory.view_table("resources", tables.ResourceCounters)
+        started, completed, failed = (
+            pools[counter][servers["resource_counters_id"]]
+            for counter in ("arrival_count", "served_count", "total_drop_count")
+        )
+        in_progress = started - completed - failed
+        waiting = np.maximum(0, in_progress - servers["max_workers"])
+        return np.array([started, completed, failed, in_progress, waiting])
+
+    def read_queues(self) -> Int64Array:
+        """Return the current totals of `Account`, with a column for each queue at each broker."""
+        memory = self._memory
+        run = self._memory.run
+        totals = np.zeros((len(Account._fields) - 1, run.message_queues.rows), np.int64)
+        unacked_by_queue = self._redelivery.count_unacked_messages()
+        for key, row in memory.builder.queue_ids.items():
+            queue = run.message_queues[row]
+            waiting = queue.depth
+            taken = unacked_by_queue.get(row, 0)
+            failed = queue.failed_count + queue.dropped_count + queue.lost_count
+            for delivery in memory.topology.deliveries[key]:
+                client = run.clients[memory.builder.client_ids[delivery]]
+                waiting += len(memory.list_queue_entries(client.delivery.prefetched_messages.head))
+                taken += client.started_count - client.ended_count
+                failed -= self._redelivery.stranded_jobs[delivery]
+            totals[:, row] = (
+                queue.published_count,
+                queue.done_count,
+                failed,
+                waiting + taken,
+                waiting,
+            )
+        return totals
+
+
+def _name_balancer(client: SimulatedClient, network: str) -> str:
+    reach = client.get_reachability(network)
+    if reach.balancer:
+        return "ingress" if reach.entry_nodes else "vip"
+    return "dns" if client.dns_lookup and len(reach.candidates) > 1 else ""

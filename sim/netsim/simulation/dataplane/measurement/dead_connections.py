@@ -1,0 +1,43 @@
+"""Finds pooled connections whose other end is gone, and that have yet to fail a request."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+import numpy as np
+
+from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.simulation.dataplane.driver.memory import DataPlaneMemory
+from netsim.simulation.dataplane.handlers.engine.opcodes import ServerSocketState
+from netsim.simulation.dataplane.tables import ConnectionRow, Reach
+from netsim.simulation.dataplane.tables.clients import POOL_ORDER_FIFO, ClientRow
+from netsim.simulation.dataplane.tables.hosts import NodeRow
+
+
+def count_dead_connections(memory: DataPlaneMemory) -> dict[str, int]:
+    """Count, by task, the idle connections whose task or entry node no longer exists.
+
+    Connections that their pool will not use again at the current load are left out: those that
+    exceed its idle timeout, and those of a pool that prefers some of its connections.
+    """
+    run = memory.run
+    rows = memory.view_table("connections", ConnectionRow)
+    is_idle = (rows["app"]["attempt_id"] == NULL_ROW_INDEX) & (rows["app"]["carries_session"] == 0)
+    idle = np.flatnonzero((rows["reference_count"] > 0) & (rows["is_closed"] == 0) & is_idle)
+    clients = memory.view_table("clients", ClientRow)
+    client_ids = rows["app"]["client_id"][idle]
+    is_dead = rows["server_socket_state"][idle] >= ServerSocketState.RESET
+
+    reaches = memory.view_table("reaches", Reach)[rows["reach_id"][idle]]
+    pool = clients["pool"]
+    uses_mesh = reaches["ingress_node_count"] > 0
+    offsets = reaches["ingress_node_list_offset"] + rows["ingress_node_index"][idle]
+    entry_nodes = memory.cells[run.int_lists.first + offsets[uses_mesh]]
+    is_dead[uses_mesh] |= memory.view_table("nodes", NodeRow)["is_down"][entry_nodes] != 0
+
+    timeout_ps = pool["idle_timeout_ps"][client_ids]
+    has_expired = (timeout_ps >= 0) & (run.now_ps - rows["last_used_ps"][idle] > timeout_ps)
+    is_dead &= ~has_expired & (pool["pool_order"][client_ids] == POOL_ORDER_FIFO)
+    counts = Counter(rows["server_id"][idle[is_dead]].tolist())
+    names = {row: task for task, row in memory.builder.server_ids.items()} if counts else {}
+    return {names.get(row, str(row)): count for row, count in counts.items()}

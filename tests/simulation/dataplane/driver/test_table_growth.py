@@ -1,0 +1,43 @@
+"""Tests that the way in which tables move when they grow changes no result."""
+
+from __future__ import annotations
+
+import pytest
+
+from netsim.analysis.loading import loads
+from netsim.network.build import build_model
+from netsim.simulation.dataplane.driver import layout
+from netsim.simulation.run import SimulationRun
+from tests.run_summary import RunSummary, summarize_run
+
+# Thousands of requests pile up, and each new task adds rows.
+OVERLOADED = """netsim: 1
+duration: 4s
+warmup: 0s
+nodes: {node: {count: 2, role: manager}}
+services: {web: {ports: ['80:80'], work: {cpu: 5ms, workers: 1}}}
+load: {users: {from: outside, to: 'web:80', rate: 2000/s, timeout: 3s}}
+operations: [{at: 0s, scale: {web: 4}}]
+"""
+
+
+def run_overloaded() -> tuple[RunSummary, bool]:
+    """Return the results, and whether the tables that grew stayed in their first array."""
+    run = SimulationRun(build_model(loads(OVERLOADED)), 1, 0, keep_requests=True)
+    assert run.data_plane is not None
+    tables = run.data_plane.memory
+    cells = tables.cells
+    first_request_cell = tables.run.requests.first
+    summary = summarize_run(run.run())
+    assert tables.run.requests.first != first_request_cell
+    return summary, tables.cells is cells
+
+
+def test_moving_single_tables_equals_moving_all_to_a_new_array(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    expected, has_stayed = run_overloaded()
+    monkeypatch.setattr(layout, "SPARE_INTS_AFTER_COMPACT_TABLES", 0)
+
+    assert has_stayed
+    assert run_overloaded() == (expected, False)
