@@ -23,11 +23,9 @@ DECISIONS_BY_OWNER = {
         "scale_scenario_load",
         "hold_peak",
     },
-    "experiment/runner.py": {
-        "SimulationJob",
-        "RunCache",
-        "Executor",
-        "Runner",
+    "experiment/runner.py": {"RunCache", "Executor", "Runner"},
+    "experiment/run_store.py": {"SimulationJob"},
+    "experiment/judging.py": {
         "Evidence",
         "judge",
         "build_condition_verdict",
@@ -45,7 +43,9 @@ def iter_decisions(file: Path) -> Iterator[str]:
             yield RUN_LENGTH if keys & {"duration", "warmup"} else ""
 
 
-@pytest.mark.parametrize(("owner", "decisions"), DECISIONS_BY_OWNER.items(), ids=["what", "how"])
+@pytest.mark.parametrize(
+    ("owner", "decisions"), DECISIONS_BY_OWNER.items(), ids=list(DECISIONS_BY_OWNER)
+)
 def test_decisions_have_one_owner(owner: str, decisions: set[str]) -> None:
     found = {
         file.relative_to(ANALYSIS).as_posix(): made

@@ -8,7 +8,7 @@ from functools import lru_cache
 import numpy as np
 
 from netsim.analysis.experiment.experiment import Experiment
-from netsim.analysis.experiment.runner import judge_runs, list_reported_checks
+from netsim.analysis.experiment.judging import judge_runs, list_reported_checks
 from netsim.analysis.loading import loads
 from netsim.api.result import Result
 from netsim.network.build import build_model

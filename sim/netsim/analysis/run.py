@@ -12,14 +12,9 @@ from netsim.analysis.advice.placement_range import list_placement_warnings
 from netsim.analysis.experiment.effort import get_effort
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.judging import judge_runs, list_reported_checks
 from netsim.analysis.experiment.replay import describe_command
-from netsim.analysis.experiment.runner import (
-    Execution,
-    Runner,
-    judge_runs,
-    list_reported_checks,
-    open_runner,
-)
+from netsim.analysis.experiment.runner import Execution, Runner, open_runner
 from netsim.analysis.experiment.stopping import Stopping, StoppingRule, read_stopping_rule
 from netsim.analysis.first_estimate import estimate_capacity
 from netsim.analysis.loading import InputFiles, load

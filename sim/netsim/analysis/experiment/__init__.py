@@ -6,8 +6,9 @@ experiment comes next, but changes neither the system nor the checks. Read these
 1. `experiment` decides what is simulated, for how long, and which thresholds apply. Its parts are
    `run_length`, `short_runs` and `autoscaling`, and for events `cases`, `observation`,
    `maintenance` and `sampling`.
-2. `runner` simulates the missing runs and calls `judge`. `stopping` and `zero_failure` say how
-   many.
+2. `runner` chooses the runs, and `peak_rules` the peaks of a verdict. `batches` and `event_runs`
+   get runs from `run_store` until `stopping` and `zero_failure` are satisfied. `judging` checks
+   them.
 3. `effort` has the numbers that trade time for precision.
 4. `evidence` holds the checks and measurements, and `replay` writes them as `netsim run` commands.
 """

@@ -21,7 +21,7 @@ from netsim.scenario.schema.root import Scenario
 
 @dataclass(frozen=True, eq=False)
 class Evidence:
-    """The checks and measurements of one experiment. Only the runner creates it.
+    """The checks and measurements of one experiment. Only `judging` creates it.
 
     Attributes:
         experiment: What was simulated, with the length that it had in the end.

@@ -8,11 +8,12 @@ from typing import Self
 
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.judging import judge_matrix
 from netsim.analysis.experiment.observation import (
     estimate_run_events,
     find_worst_run,
 )
-from netsim.analysis.experiment.runner import Runner, judge_matrix
+from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.failure_matrix.availability import compute_availability
 from netsim.analysis.failure_matrix.classes import (

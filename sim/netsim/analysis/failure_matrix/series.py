@@ -24,6 +24,7 @@ from netsim.analysis.experiment.experiment import (
     override_duration,
     select_held_peaks,
 )
+from netsim.analysis.experiment.judging import judge_as
 from netsim.analysis.experiment.maintenance import estimate_replacement_s
 from netsim.analysis.experiment.observation import (
     RECOVERY_CONFIRMATION_PERIOD_S,
@@ -32,7 +33,7 @@ from netsim.analysis.experiment.observation import (
 )
 from netsim.analysis.experiment.rates import count_requests
 from netsim.analysis.experiment.replay import describe_case, list_overrides
-from netsim.analysis.experiment.runner import Runner, judge_as
+from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.zero_failure import count_zero_failure_runs
 from netsim.analysis.failure_matrix.classes import NEARLY_FULL
 from netsim.analysis.failure_matrix.rows import build_failure_matrix_row, build_screened_row

@@ -13,7 +13,8 @@ from netsim.analysis.advice.explain import explain_failure
 from netsim.analysis.experiment.cases import Case
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.experiment import Experiment
-from netsim.analysis.experiment.runner import Runner, reject
+from netsim.analysis.experiment.judging import reject
+from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.experiment.zero_failure import count_lossless_runs
 from netsim.analysis.failure_matrix.build import has_matrix_thresholds

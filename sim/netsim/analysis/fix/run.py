@@ -11,7 +11,8 @@ from netsim.analysis.advice.bottlenecks.base import TARGET_UTILIZATION
 from netsim.analysis.advice.patch import Patcher
 from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.evidence import Evidence
-from netsim.analysis.experiment.runner import Execution, judge_matrix, open_runner
+from netsim.analysis.experiment.judging import judge_matrix
+from netsim.analysis.experiment.runner import Execution, open_runner
 from netsim.analysis.failure_matrix.build import FailureMatrix
 from netsim.analysis.first_estimate import estimate_capacity
 from netsim.analysis.fix.fixer import Aim, Fixer

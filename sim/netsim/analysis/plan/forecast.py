@@ -14,10 +14,10 @@ from netsim.analysis.advice.trial import get_trial
 from netsim.analysis.experiment.cases import explain_unsupported
 from netsim.analysis.experiment.evidence import Evidence, find_worst, take_until_failure
 from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
+from netsim.analysis.experiment.judging import check_deployment
 from netsim.analysis.experiment.observation import CaseRun
 from netsim.analysis.experiment.rates import compute_load_rps
 from netsim.analysis.experiment.replay import describe_command
-from netsim.analysis.experiment.runner import check_deployment
 from netsim.analysis.experiment.stopping import Stopping, StoppingRule
 from netsim.analysis.plan.planner import CapacityPlanner
 from netsim.analysis.plan.result import Forecast, ForecastStep, Growth, Runway

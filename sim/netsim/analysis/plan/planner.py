@@ -11,7 +11,8 @@ from netsim.analysis.advice.slowdowns import explain_slowdowns
 from netsim.analysis.advice.trial import get_trial
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.experiment import SATURATION_THRESHOLD, Experiment
-from netsim.analysis.experiment.runner import Runner, reject
+from netsim.analysis.experiment.judging import reject
+from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.plan.result import (
     PlanPoint,

@@ -22,6 +22,7 @@ from netsim.analysis.advice.explain import predict_capacity
 from netsim.analysis.advice.trial import Trial, get_trial
 from netsim.analysis.experiment.evidence import Evidence, find_worst, take_until_failure
 from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
+from netsim.analysis.experiment.judging import judge_as, reject
 from netsim.analysis.experiment.ramp import (
     RAMP_FRACTIONS,
     SHORT_RAMP_FRACTIONS,
@@ -36,7 +37,7 @@ from netsim.analysis.experiment.run_length import (
     find_feedback_period_ps,
     may_fail_in_bursts,
 )
-from netsim.analysis.experiment.runner import Runner, judge_as, reject
+from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import MIN_RUNS_FOR_VERDICT, StoppingRule
 from netsim.analysis.search.bisection import (
     SearchPointVerdict,

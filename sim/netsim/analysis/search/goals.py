@@ -15,8 +15,9 @@ from netsim.analysis.experiment.cases import (
 )
 from netsim.analysis.experiment.evidence import Evidence, take_until_failure
 from netsim.analysis.experiment.experiment import Event, Experiment, select_held_peaks
+from netsim.analysis.experiment.judging import check_deployment, judge_matrix, reject
 from netsim.analysis.experiment.observation import CaseRun, find_worst_run
-from netsim.analysis.experiment.runner import Runner, check_deployment, judge_matrix, reject
+from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.failure_matrix.build import FailureMatrix, has_matrix_thresholds
 from netsim.core.cause import Cause

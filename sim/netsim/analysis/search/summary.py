@@ -16,13 +16,14 @@ from netsim.analysis.advice.slowdowns import explain_slowdowns
 from netsim.analysis.advice.trial import get_trial
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.experiment import SATURATION_THRESHOLD
+from netsim.analysis.experiment.judging import judge_as
 from netsim.analysis.experiment.ramp import find_crossing
 from netsim.analysis.experiment.rates import (
     compute_load_rps,
     has_only_users_without_think_time,
     measure_rps,
 )
-from netsim.analysis.experiment.runner import Runner, judge_as
+from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.failure_matrix.build import FailureMatrix
 from netsim.analysis.search.assumed_clients import search_with_renewed_connections
 from netsim.analysis.search.assumption_ranges import (

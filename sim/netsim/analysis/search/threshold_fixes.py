@@ -10,7 +10,8 @@ from typing import NamedTuple
 from netsim.analysis.advice.change import ScenarioChange, join_changes
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
-from netsim.analysis.experiment.runner import Runner, check_deployment
+from netsim.analysis.experiment.judging import check_deployment
+from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import CLEAR_MARGIN, StoppingRule
 from netsim.analysis.search.changes import Changes, ChangeSearch, Goal
 from netsim.analysis.search.violations import Violations, list_exhausted

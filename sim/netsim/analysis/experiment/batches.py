@@ -1,0 +1,118 @@
+"""Simulates the runs of an experiment in batches, until its stopping rule is satisfied.
+
+After each batch, all runs so far are judged, and the rule says how many there should be in total.
+Idle workers simulate ahead, but such a run counts only once the rule asks for it. The evidence
+therefore does not depend on the number of jobs.
+"""
+
+from __future__ import annotations
+
+import math
+import time
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+
+from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.experiment import (
+    Experiment,
+)
+from netsim.analysis.experiment.judging import judge_runs
+from netsim.analysis.experiment.run_store import NoRunError, RunStore, fingerprint_scenario
+from netsim.analysis.experiment.short_runs import (
+    is_too_short,
+)
+from netsim.analysis.experiment.stopping import StoppingRule
+from netsim.core.errors import NetsimError
+from netsim.core.stats.sequential import INITIAL_REPLICATIONS
+from netsim.network.model.entities import Model
+from netsim.results.records.run_record import RunRecord
+
+
+class BatchSampler:
+    """The runs of one experiment, which all have the same length.
+
+    Attributes:
+        records: The finished runs that the rule has asked for, by their number from 0.
+        is_short: Whether these are short runs, which stand in for those of a large scenario.
+    """
+
+    def __init__(
+        self, store: RunStore, experiment: Experiment, model: Model, rule: StoppingRule
+    ) -> None:
+        """Prepare the first batch. The rule's time limit starts now."""
+        self._store = store
+        self._experiment = experiment
+        self._model = model
+        self._rule = rule
+        self._job = store.create_job(experiment, model)
+        self._scenario_key = fingerprint_scenario(model.scenario)
+        self._deadline_s = time.perf_counter() + (rule.max_time_s or math.inf)
+        self._wanted_runs = rule.min_runs
+        self._runs_after_each_batch: list[int] = []
+        self._ahead_by_index: dict[int, RunRecord] = {}
+        self.records: dict[int, RunRecord] = {}
+        self.is_short = bool(experiment.period and rule.early_precision)
+
+    def sample(self) -> Evidence:
+        """Add batches until the rule wants no more, time is up, or short runs prove too short."""
+        while True:
+            self._simulate_batch()
+            finished = self._list_consecutive_runs()
+            self._runs_after_each_batch.append(len(finished))
+            evidence = judge_runs(self._experiment, self._model, finished)
+            evidence = replace(evidence, batches=tuple(self._runs_after_each_batch))
+            self._wanted_runs = self._rule.count_runs(evidence)
+            if self._wanted_runs <= len(finished) or self._is_late():
+                return evidence
+            if self.is_short and is_too_short(evidence):
+                return evidence
+
+    def _simulate_batch(self) -> None:
+        """Simulate the runs that are missing, and let idle workers start on the next batch."""
+        executor = self._store.executor
+        rule = self._rule
+        first = len(self.records)
+        idle_workers = (first - self._wanted_runs) % executor.jobs
+        likely_runs = max(self._wanted_runs, rule.runs, min(rule.max_runs, INITIAL_REPLICATIONS))
+        end = min(self._wanted_runs + idle_workers, likely_runs)
+        executor.map(self._add_run, range(first, end))
+
+    def _add_run(self, number: int) -> None:
+        index = self._experiment.first_run + number
+        if number >= self._wanted_runs:
+            self._simulate_ahead(index)
+            return
+        run_key = (self._scenario_key, self._job.seed, index)
+        create = partial(self._fetch_and_count, index)
+        with suppress(NoRunError):  # Time is up.
+            self.records[number] = self._store.get_or_create_run(run_key, self._model, create)
+
+    def _simulate_ahead(self, index: int) -> None:
+        """Simulate a run that is not wanted yet, if a worker would otherwise wait for the batch."""
+        if not self._store.executor.has_spare_worker:
+            return
+        if len(self.records) >= self._wanted_runs or index in self._ahead_by_index:
+            return
+        with suppress(NetsimError):  # It is raised again if the run is needed.
+            self._ahead_by_index[index] = self._store.fetch_run(self._job, index, self._is_late)
+
+    def _fetch_and_count(self, index: int) -> RunRecord:
+        record = self._ahead_by_index.get(index)
+        if record is None:
+            record = self._store.fetch_run(self._job, index, self._is_late)
+        self._store.count_run(self._job, self._scenario_key, record)
+        return record
+
+    def _list_consecutive_runs(self) -> list[RunRecord]:
+        """Return the runs before the first gap. Keeping later ones would favor the quick ones."""
+        records = []
+        for number in range(self._wanted_runs):
+            if number not in self.records:
+                break
+            records.append(self.records[number])
+        return records
+
+    def _is_late(self) -> bool:
+        """Return whether time is up. The first batch always finishes."""
+        return bool(self._runs_after_each_batch) and time.perf_counter() >= self._deadline_s

@@ -1,0 +1,198 @@
+"""Turns finished runs into evidence. Only this module creates evidence or calls `judge`.
+
+Nothing here simulates. An experiment that cannot be deployed gets evidence without runs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from statistics import fmean
+
+from netsim.analysis.experiment.evidence import Evidence, find_worst
+from netsim.analysis.experiment.experiment import (
+    Event,
+    Experiment,
+)
+from netsim.analysis.experiment.models import describe_invalid_scenario
+from netsim.analysis.experiment.observation import (
+    CaseRun,
+)
+from netsim.analysis.experiment.rates import compute_load_rps
+from netsim.analysis.experiment.run_length import (
+    RunPeriod,
+)
+from netsim.core.messages import Message, message
+from netsim.network.build import build_model
+from netsim.network.limits import check_limits
+from netsim.network.model.entities import Model
+from netsim.results.metrics.run_metrics import RunMetrics, compute_run_metrics
+from netsim.results.metrics.samples import collect_per_run_values_by_metric
+from netsim.results.records.run_record import RunRecord
+from netsim.results.result import MAX_RESOURCES_IN_JSON
+from netsim.results.schema.summary import Summary
+from netsim.results.schema.thresholds import Status, ThresholdResult
+from netsim.results.thresholds.baseline import BaselineAndCurrentSamples
+from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
+from netsim.results.thresholds.judge import judge, select_reported
+from netsim.results.thresholds.verdict import build_condition_verdict, combine_statuses
+from netsim.scenario.problems import ScenarioError
+from netsim.scenario.thresholds import parse_thresholds
+
+#: Thresholds of these kinds need the intervals of resources, which brief metrics lack.
+RESOURCE_THRESHOLD_KINDS = ("node", "resource", "bottleneck")
+
+
+def judge_runs(experiment: Experiment, model: Model, records: Sequence[RunRecord]) -> Evidence:
+    """Return the evidence of some finished runs of an experiment."""
+    metrics = _compute_metrics(experiment, model, records)
+    samples = None
+    baseline = experiment.baseline
+    if baseline:
+        current = collect_per_run_values_by_metric(metrics, MAX_RESOURCES_IN_JSON)
+        is_paired = baseline.manifest.seed == records[0].seed
+        samples = BaselineAndCurrentSamples(baseline.samples, current, is_paired=is_paired)
+    checks = [check for check in judge(metrics, samples) if experiment.counts(check)]
+    return Evidence(experiment, checks, metrics)
+
+
+def _compute_metrics(
+    experiment: Experiment, model: Model, records: Sequence[RunRecord]
+) -> RunMetrics:
+    """Return full metrics for the scenario's own runs, and brief ones for others if possible."""
+    if experiment.event == "planned":
+        return compute_run_metrics(model, records, brief=False)
+    kinds = {threshold.kind for threshold in parse_thresholds(model.scenario)}
+    metrics = compute_run_metrics(model, records, brief=kinds.isdisjoint(RESOURCE_THRESHOLD_KINDS))
+    return replace(metrics, count_period_ps=experiment.scenario.duration)
+
+
+def judge_as(experiment: Experiment, known: Evidence) -> Evidence:
+    """Return the evidence of an experiment that differs from a known one only in its thresholds."""
+    assert known.metrics is not None
+    period = RunPeriod(known.scenario.warmup_ps, known.scenario.duration)
+    experiment = replace(experiment, period=period)
+    model = replace(known.metrics.model, scenario=experiment.build())
+    model.cached_function_results.update(known.metrics.model.cached_function_results)
+    metrics = replace(known.metrics, model=model)
+    checks = [check for check in judge(metrics) if experiment.counts(check)]
+    return Evidence(experiment, checks, metrics)
+
+
+def judge_matrix(base: Experiment, matrix: Summary) -> Evidence:
+    """Return the evidence on a scenario's thresholds that refer to the failure matrix."""
+    checks = []
+    for index, threshold in enumerate(parse_thresholds(base.system)):
+        if threshold.needs_matrix:
+            line, column = base.system.get_position(("thresholds", index))
+            check = evaluate_failure_matrix_threshold(threshold, matrix)
+            checks.append(check.model_copy(update={"line": line, "column": column}))
+    return Evidence(base, checks)
+
+
+def judge_event_runs(
+    experiment: Experiment, event: Event, model: Model, runs: Sequence[CaseRun]
+) -> Evidence:
+    """Return the evidence of runs during a crash, update or drain. A sample gets no checks."""
+    checks: list[ThresholdResult] = []
+    if not event.sample:
+        checks += _find_failed_recovery_checks(model, runs)
+        if event.is_lossless:
+            checks.append(_judge_losses(runs))
+    return Evidence(experiment, checks, case_runs=tuple(runs))
+
+
+def _find_failed_recovery_checks(model: Model, runs: Sequence[CaseRun]) -> list[ThresholdResult]:
+    """Return the failed checks on recovery of the first run that has any."""
+    for run in runs:
+        if not run.impact.problem:
+            continue
+        run_model = replace(model, scenario=run.scenario)
+        checks = judge(compute_run_metrics(run_model, [run.record], brief=True))
+        failed = [check for check in checks if check.status == "fail" and check.kind == "recovery"]
+        if failed:
+            return failed
+    return []
+
+
+def _judge_losses(runs: Sequence[CaseRun]) -> ThresholdResult:
+    """Return the check that every run recovered without losing a request, call or job."""
+    lost = fmean(run.impact.failed for run in runs)
+    have_recovered = all(run.impact.outcome.state == "recovered" for run in runs)
+    reason = None
+    if lost or not have_recovered:
+        reason = message("implicit.loses_work", count=lost)
+    return build_condition_verdict("lossless", "lossless", message("implicit.lossless"), reason)
+
+
+def list_reported_checks(verdict: Sequence[Evidence], matrix: Summary) -> list[ThresholdResult]:
+    """Return the checks that a result lists, given the evidence of `Runner.iter_verdict`."""
+    original, *peaks = verdict
+    texts = [each.text for each in parse_thresholds(original.experiment.system)]
+    checks = [*original.checks, *judge_matrix(original.experiment, matrix).checks]
+    # The scenario's thresholds keep their order, and the default checks follow.
+    checks.sort(key=lambda check: len(texts) if check.implicit else texts.index(check.text))
+    reported = select_reported(checks)
+    if not peaks:
+        return reported
+    peak = find_worst(peaks)
+    is_peak_worse = combine_statuses([original.status, peak.status]) != original.status
+    if peak.worst_check and is_peak_worse:
+        reported.append(_build_peak_check(peak, peak.worst_check))
+    return reported
+
+
+def _build_peak_check(peak: Evidence, worst_check: ThresholdResult) -> ThresholdResult:
+    """Return the check that says what would fail if the load stayed at a peak."""
+    rps = compute_load_rps(peak.scenario, peak.records) if peak.runs else None
+    reason = message(
+        "implicit.fails_if_lasting",
+        rps=rps,
+        reason=peak.reason,
+        threshold=worst_check.text,
+        is_final=peak.status == "fail",
+    )
+    condition = message("implicit.peak")
+    return build_condition_verdict(
+        "peak", "peak", condition, reason, peak.status, margin=peak.margin
+    )
+
+
+def reject(
+    experiment: Experiment,
+    reason: Message,
+    obstacles: Sequence[tuple[str, str]] = (),
+    status: Status = "fail",
+) -> Evidence:
+    """Return the evidence of an experiment that need not or cannot be simulated."""
+    check = build_condition_verdict(
+        "feasibility", "feasible", message("implicit.feasible"), reason, status
+    )
+    return Evidence(experiment, [check], obstacles=obstacles)
+
+
+def check_deployment(experiment: Experiment) -> Evidence | None:
+    """Return failing evidence if tasks fit on no node, or a hard limit is exceeded."""
+    try:
+        model = build_model(experiment.loaded, audit=True)
+    except ScenarioError as error:
+        return _reject_unplaced_tasks(experiment, error)
+    if model.scenario.ignores_limits:
+        return None
+    exceeded = [limit for limit in check_limits(model) if limit.blocks_simulation]
+    if not exceeded:
+        return None
+    obstacles = []
+    for limit in exceeded:
+        code = "no_address" if limit.id == "addresses" else limit.id
+        obstacles.append((code, limit.where))
+    return reject(experiment, exceeded[0].detail, obstacles)
+
+
+def _reject_unplaced_tasks(experiment: Experiment, error: ScenarioError) -> Evidence | None:
+    """Return failing evidence if an error says that the tasks of a service fit on no node."""
+    paths = [problem.path for problem in error.problems if problem.code == "NO_SUITABLE_NODE"]
+    if not paths:
+        return None
+    obstacles = [("no_suitable_node", path.split(".")[1]) for path in paths]
+    return reject(experiment, describe_invalid_scenario(error), obstacles)

@@ -1,0 +1,180 @@
+"""Supplies single runs, and counts what they cost.
+
+A run comes from memory if it is still there, or else from the cache on disk, or else from the
+simulator. Each distinct run is charged to the budgets once, wherever it came from, so that no
+decision depends on what happens to be cached.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import math
+from collections import deque
+from collections.abc import Callable, Hashable
+from dataclasses import dataclass, field, replace
+from functools import partial
+from typing import Any, Self, TypeVar
+from weakref import WeakValueDictionary
+
+from netsim.analysis.experiment.effort import Effort
+from netsim.analysis.experiment.experiment import (
+    Experiment,
+)
+from netsim.analysis.experiment.observation import (
+    CaseRun,
+    estimate_setup_events,
+)
+from netsim.core.errors import Interrupted, NetsimError
+from netsim.network.model.entities import Model
+from netsim.results.records.run_record import RunRecord
+from netsim.scenario.schema.root import Scenario
+from netsim.simulation.runner.cache import RunCache
+from netsim.simulation.runner.engines import check_engine, fit_executor
+from netsim.simulation.runner.executor import Executor
+from netsim.simulation.runner.models import ModelCache
+from netsim.simulation.runner.run import SimulationJob, simulate_replication
+
+#: The latest runs are kept even if no evidence refers to them, up to this many tasks in total.
+MAX_KEPT_TASKS = 20_000
+#: A run of a smaller swarm counts as this many tasks.
+MIN_TASKS_PER_RUN = 200
+
+_Run = TypeVar("_Run", RunRecord, CaseRun)
+
+
+class NoRunError(NetsimError):
+    """A run was not simulated, for lack of time or budget."""
+
+
+@dataclass
+class RunStore:
+    """The runs of one command, with the means to simulate more and the totals of their cost.
+
+    Read the totals only while nothing is being simulated, so that no decision depends on the
+    number of jobs.
+
+    Attributes:
+        executor: Where the runs are simulated.
+        effort: The budgets and the usual stopping rules.
+        seed: The seed that all experiments share, so that they differ only by their changes.
+        engine: The simulation engine.
+        stop: Returns True to interrupt.
+        on_progress: Receives each further fraction of a run that is done.
+        setup_fraction: The part of a run that is done when its clock starts.
+        cache: Where runs are kept between commands.
+        fitted_size: The number of jobs is fitted again to a swarm with more nodes and tasks.
+        runs: The distinct runs so far.
+        events: Their events.
+        work: Their events, and the cost of setting them up in events.
+    """
+
+    executor: Executor = field(default_factory=Executor)
+    effort: Effort = field(default_factory=Effort)
+    seed: int = 1
+    engine: str = "fast"
+    stop: Callable[[], bool] = lambda: False
+    on_progress: Callable[[float], None] = lambda runs: None
+    setup_fraction: float = 0.0
+    cache: RunCache | None = None
+    fitted_size: float = math.inf
+    runs: int = 0
+    events: int = 0
+    work: float = 0.0
+
+    def __post_init__(self) -> None:
+        """Start without models and runs."""
+        self.models = ModelCache()
+        self._kept = WeakValueDictionary[Hashable, Any]()
+        self._latest = deque[object]()
+        self._counted = set[Hashable]()
+
+    def fork(self) -> Self:
+        """Return a copy with budgets of its own, to work on another question meanwhile."""
+        other = replace(self)
+        other.models = self.models
+        other._counted = self._counted.copy()
+        other._kept.update(self._kept)
+        return other
+
+    def join(self, other: RunStore) -> None:
+        """Count the runs of a copy from `fork`, once it has finished."""
+        self.runs += len(other._counted - self._counted)
+        self._counted |= other._counted
+
+    def allow(self, events: float) -> Callable[[], bool]:
+        """Return a test of whether this many further events, or the total, are spent."""
+        limit = min(self.events + events, self.effort.total_events)
+        return lambda: self.events > limit
+
+    def create_job(self, experiment: Experiment, model: Model) -> SimulationJob:
+        """Return the job for an experiment's runs, and fit the executor to its swarm."""
+        size = len(model.nodes) + len(model.tasks)
+        if size > self.fitted_size:
+            self.fitted_size = size
+            fit_executor(self.executor, model)
+        is_trial = experiment.event != "planned" or bool(experiment.changes)
+        engine = self.engine
+        if is_trial:
+            # The compiled engine gives the same numbers as the reference engine, 100 times as fast.
+            engine = engine.replace("reference", "fast")
+        seed = self.seed + experiment.seed_offset
+        return SimulationJob(model, check_engine(engine, model.scenario), seed, is_trial)
+
+    def fetch_run(
+        self, job: SimulationJob, index: int, is_late: Callable[[], bool] = lambda: False
+    ) -> RunRecord:
+        """Return a run from the cache on disk, or else simulate it.
+
+        Raises:
+            Interrupted: `stop` returned True before the run had finished.
+            NoRunError: `is_late` returned True before the run had finished.
+        """
+        reported = 0.0
+
+        def report(fraction: float) -> None:
+            nonlocal reported
+            fraction += self.setup_fraction * (1 - fraction)
+            self.on_progress(max(0.0, fraction - reported))
+            reported = max(reported, fraction)
+
+        def should_stop() -> bool:
+            return self.stop() or is_late()
+
+        simulate = partial(simulate_replication, job, index, self.executor, should_stop, report)
+        if self.cache and not should_stop():
+            record = self.cache.get(job, index, simulate)
+        else:
+            record = simulate()
+        if record is None:
+            if is_late() and not self.stop():
+                raise NoRunError
+            raise Interrupted
+        report(1.0)
+        return record
+
+    def count_run(self, job: SimulationJob, scenario_key: Hashable, record: RunRecord) -> None:
+        """Charge a run to the budgets, unless it has been charged before."""
+        run_key = (scenario_key, job.seed, record.replication, record.events)
+        if run_key in self._counted:  # It was dropped from memory, and has been fetched again.
+            return
+        self._counted.add(run_key)
+        self.runs += 1
+        self.events += record.events
+        self.work += record.events + estimate_setup_events(job.model) / 2
+
+    def get_or_create_run(self, key: Hashable, model: Model, create: Callable[[], _Run]) -> _Run:
+        """Return the run that is in memory under a key, or else create it and keep it there."""
+        run: _Run = self._kept.get(key) or create()
+        self._kept[key] = run
+        # `_kept` holds weak references, so a run lasts only while `_latest` or evidence has it.
+        self._latest.append(run)
+        tasks_per_run = max(MIN_TASKS_PER_RUN, len(model.tasks))
+        while len(self._latest) * tasks_per_run > MAX_KEPT_TASKS:
+            self._latest.popleft()
+        return run
+
+
+def fingerprint_scenario(scenario: Scenario) -> bytes:
+    """Return a hash of everything that affects a scenario's runs. Its thresholds do not."""
+    fields = vars(scenario) | {"thresholds": None}
+    return hashlib.sha256(repr((fields, scenario.sessions)).encode()).digest()
