@@ -426,14 +426,14 @@ def has_custom_backend_selection(client: ClientSpec) -> bool:
     These rules are DNS address selection, health checks, and when and where to retry.
     """
     retries = client.retries
-    return (
-        client.dns.address_selection != "any"
-        or retries.retry_on != "any"
+    has_retry_rules = (
+        retries.retry_on != "any"
         or retries.try_all_backends
         or retries.same_backend
         or retries.other_backend
-        or getattr(client, "tracks_backends", False)
     )
+    selects_address = client.dns.address_selection != "any"
+    return selects_address or has_retry_rules or getattr(client, "tracks_backends", False)
 
 
 def list_called_externals(scenario: Scenario) -> list[str]:

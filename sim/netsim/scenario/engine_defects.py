@@ -63,7 +63,9 @@ def find_safe_upgrade(current: str, minimum: str) -> str:
     """
     for defect in load_engine_defects():
         is_new = defect.severity != "note" and defect.find_release_with_fix(current) is None
-        if is_new and (fixed := defect.find_release_with_fix(minimum)):
+        if not is_new:
+            continue
+        if fixed := defect.find_release_with_fix(minimum):
             return find_safe_upgrade(current, fixed)
     return minimum
 

@@ -296,7 +296,10 @@ def find_required_endpoints(scenario: Scenario) -> set[str]:
     ]
     required: set[str] = set()
     while pending:
-        if (name := pending.pop()) not in required and (spec := get_endpoint_spec(scenario, name)):
+        name = pending.pop()
+        if name in required:
+            continue
+        if spec := get_endpoint_spec(scenario, name):
             required.add(name)
             calls = (call for _, call in iter_calls(spec) if call.wait and not call.optional)
             pending += (resolve_target_to_endpoint(scenario, call.to) for call in calls)

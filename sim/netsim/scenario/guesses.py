@@ -56,10 +56,16 @@ def list_choices(guesses: Mapping[int, Guess]) -> list[Choice]:
     """
     others = {index: each.values[1:] for index, each in guesses.items() if each.values[1:]}
     choices: list[Choice] = [((i, value),) for i, values in others.items() for value in values]
+    if len(others) <= 1:
+        return choices
     counts = dict(sorted((guesses[i].kind, len(values)) for i, values in others.items()))
-    for ranks in product(*map(range, counts.values())) if len(others) > 1 else ():
-        rank = dict(zip(counts, ranks, strict=True))
-        choices.append(tuple((i, x[rank[guesses[i].kind] % len(x)]) for i, x in others.items()))
+    for ranks in product(*map(range, counts.values())):
+        rank_by_kind = dict(zip(counts, ranks, strict=True))
+        all_wrong = []
+        for index, values in others.items():
+            rank = rank_by_kind[guesses[index].kind]
+            all_wrong.append((index, values[rank % len(values)]))
+        choices.append(tuple(all_wrong))
     return choices
 
 
@@ -81,19 +87,20 @@ def _guess_stop_and_startup(scenario: Scenario, name: str, check: Guess | None) 
     spec = scenario.services[name]
     program = identify_endpoint(scenario, name)
     path = ("services", name, "image")
-    written = image if isinstance(image := scenario.get_input_at(path), dict) else {}
-    if "shutdown_time" not in written and program.is_stop_guessed(spec.software_options):
+    image = scenario.get_input_at(path)
+    explicit = image if isinstance(image, dict) else {}
+    if "shutdown_time" not in explicit and program.is_stop_guessed(spec.software_options):
         value = {None: "never", 0: "0s"}.get(spec.image.shutdown_time, "drain")
         yield Guess("stop", ((*path, "shutdown_time"),), STOP_VALUES[value])
-    is_open = not (
-        written.keys() & {"startup_time", "startup_cpu"} or program.is_stateful or spec.consume
-    )
+    has_explicit_startup = not explicit.keys().isdisjoint({"startup_time", "startup_cpu"})
+    is_startup_guessed = not (has_explicit_startup or program.is_stateful or spec.consume)
     slow_ps = estimate_startup_ps(spec) + parse_duration(program.facts["slow_startup"]["value"])
     values = tuple(map(format_exact_duration, (estimate_startup_ps(spec), slow_ps)))
     startup = Guess("startup", ((*path, "startup_time"),), values)
     # With a readiness check, a slower start only delays the task's first request.
     if not spec.readiness_check:
-        yield from [startup] * is_open
+        if is_startup_guessed:
+            yield startup
     elif check and not spec.readiness_check.test:
-        slow = startup.to_overrides(values[1]).items() if is_open else ()
+        slow = startup.to_overrides(values[1]).items() if is_startup_guessed else ()
         yield check._replace(implied=(*check.implied, *slow))

@@ -33,8 +33,10 @@ def replace_hostnames_with_node_names(tree: YamlNode) -> None:
         for (_, group, _, index), hostname in tree.find_all("nodes", "*", "hostnames", "*")
         if isinstance(index, int)
     }
+    if not node_names:
+        return
     reserved = {*node_names.values(), *(path[1] for path, _ in tree.find_all("nodes", "*"))}
-    for pattern in _KEY_PATHS_NAMING_NODES if node_names else ():
+    for pattern in _KEY_PATHS_NAMING_NODES:
         for _, node in tree.find_all(*pattern):
             if isinstance(node.value, str) and node.value not in reserved:
                 node.value = node_names.get(node.value, node.value)

@@ -38,12 +38,15 @@ def read_ignore_rules(tree: YamlNode) -> tuple[list[IgnoreRule], list[Finding]]:
     findings = []
     owners = [((), tree), *tree.find_all("services", "*"), *tree.find_all("containers", "*")]
     for path, owner in owners:
-        if (settings := owner.get_child(NETSIM_EXTENSION_KEY)) is None or settings.value is None:
+        settings = owner.get_child(NETSIM_EXTENSION_KEY)
+        if settings is None or settings.value is None:
             continue
         codes = settings.get_child("ignore")
         keys = set(settings.get_children())
-        is_valid = keys and keys <= {"ignore", *(_SOFTWARE_KEYS if path else ())}
-        if not is_valid or (codes is not None and not isinstance(codes.value, list)):
+        allowed_keys = {"ignore", *_SOFTWARE_KEYS} if path else {"ignore"}
+        has_valid_keys = keys and keys <= allowed_keys
+        has_valid_codes = codes is None or isinstance(codes.value, list)
+        if not (has_valid_keys and has_valid_codes):
             findings.append(
                 make_finding("invalid-ignore", settings, message("scenario.ignore_form"))
             )

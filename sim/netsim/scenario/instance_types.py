@@ -60,15 +60,15 @@ def apply_machine_defaults(group: dict[str, Any]) -> dict[str, Any]:
     merged = select("cores", "cpu_baseline", "cpu_model", "memory") | group
     if _matches_instance_type_size(merged, select("cores", "memory")):
         merged = select("price") | merged
-    if isinstance(nic := group.get("nic"), dict | None):
-        burst = select("baseline", "credit")
-        merged["nic"] = (
-            select("rate", "flow_rate", "offloads")
-            | ({"burst": burst} if burst else {})
-            | (nic or {})
-        )
+    nic = group.get("nic")
+    if isinstance(nic, dict | None):
+        nic_defaults = select("rate", "flow_rate", "offloads")
+        if burst := select("baseline", "credit"):
+            nic_defaults["burst"] = burst
+        merged["nic"] = nic_defaults | (nic or {})
     limit = load_machine_catalog()[name].get("resolver_qps")
-    if limit and isinstance(resolver := group.get("resolver"), dict | None):
+    resolver = group.get("resolver")
+    if limit and isinstance(resolver, dict | None):
         merged["resolver"] = {"qps": limit.value} | (resolver or {})
     return merged
 

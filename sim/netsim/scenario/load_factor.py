@@ -72,10 +72,15 @@ def _scale_workload(workload: WorkloadSpec, factor: float) -> WorkloadSpec:
     if workload.rate is not None:
         points = tuple((time_ps, rate * factor) for time_ps, rate in workload.rate.points)
         return workload.model_copy(update={"rate": replace(workload.rate, points=points)})
-    keys = ("users",) if workload.users is not None else ("bulk", "flows")
-    keys = ("sessions",) if workload.sessions else keys
+    if workload.sessions:
+        keys = ["sessions"]
+    elif workload.users is not None:
+        keys = ["users"]
+    else:
+        keys = ["bulk", "flows"]
     update = {key: max(1, round(getattr(workload, key) * factor)) for key in keys}
-    if factor < 1 and (pool := workload.connection.pool) and pool > update.get("users", pool):
+    pool = workload.connection.pool
+    if factor < 1 and pool and "users" in update and pool > update["users"]:
         # A pool opens all its connections in turn, so those of the removed users must go too.
         connection = workload.connection.replace(pool=max(update["users"], round(pool * factor)))
         workload = workload.model_copy(update={"connection": connection})

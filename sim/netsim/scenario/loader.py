@@ -304,7 +304,7 @@ def _build_scenario(
         return None
     if scenario.warmup is None:
         scenario = scenario.model_copy(update={"warmup": scenario.warmup_ps})
-        scenario.model_fields_set.discard("warmup")  # Unlike a written one, it may be shortened.
+        scenario.model_fields_set.discard("warmup")  # Unlike an explicit one, it may be shortened.
     scenario, alias_problems = resolve_network_aliases(
         resolve_replica_set_targets(point_publish_calls_at_brokers(scenario)), tree, driver_checks
     )

@@ -28,28 +28,31 @@ def resolve_node_selectors(scenario: Scenario) -> Scenario:
 
     def resolve(path: PathTuple, source: str, client: ClientSpecT) -> ClientSpecT:
         to = client.to
-        written = dict.fromkeys(
+        originals = dict.fromkeys(
             Target(x.selector, x.port) if x.selector else x for x in list_targets(to)
         )
         members = [
             x if name == x.name else replace(x, name=name, selector=x.name)
-            for x in written
+            for x in originals
             for name in expand(x.name)
         ]
-        if len(senders := expand(source)) == 1 and senders != [source]:
+        senders = expand(source)
+        if len(senders) == 1 and senders != [source]:
             values[(*path, "from")] = senders[0]
-        if not (to.group or members[1:]):
+        has_several_members = len(members) > 1
+        if not (to.group or has_several_members):
             return client if members == [to] else client.replace(to=members[0])
         if not isinstance(client, CallSpec) or all(x.name in scenario.endpoints for x in members):
             return client
-        if not members[1:]:  # Only one node is left, so there is nothing to balance.
+        if not has_several_members:  # Only one node is left, so there is nothing to balance.
             return client.replace(to=members[0], discovery=None)
         # No DNS name has these addresses, so the caller takes them in turn.
         group = Target.for_group(to.label, members, is_replica_set=False)
         return client.replace(to=group, discovery=client.discovery or DISCOVERY_ONLY_AT_STARTUP)
 
     for name, spec in scenario.containers.items():
-        if len(nodes := scenario.match_nodes(spec.node)) == 1 and nodes != [spec.node]:
+        nodes = scenario.match_nodes(spec.node)
+        if len(nodes) == 1 and nodes != [spec.node]:
             values["containers", name, "node"] = nodes[0]
     if vrrp := scenario.outside.load_balancer.vrrp:
         members = set(scenario.list_ingress_nodes())

@@ -46,10 +46,9 @@ def find_unmodeled_features(scenario: Scenario) -> Iterator[Finding]:
             is_answered=all(get_engine_behavior_value("mesh_answers_ipv6", x) for x in releases),
         )
         yield make_finding("ipv6", scenario.get_location(("load", name, "to")), detail)
-    for name, written in (
-        (scenario.to_input_data() or {})["load"] if scenario.sessions else {}
-    ).items():
-        if needs_default_session_client(written):
+    workloads = (scenario.to_input_data() or {})["load"] if scenario.sessions else {}
+    for name, workload in workloads.items():
+        if needs_default_session_client(workload):
             detail = message("sessions.assumed_client", workload=name)
             yield make_finding("session-client", scenario.get_location(("load", name)), detail)
 

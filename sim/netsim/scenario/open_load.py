@@ -54,7 +54,9 @@ def split_endpoints_by_load(scenario: Scenario) -> tuple[set[str], set[str]]:
         if name in reached[is_open]:
             continue
         reached[is_open].add(name)
-        for _, call in iter_calls(specs[name]) if name in specs else ():
+        if name not in specs:
+            continue
+        for _, call in iter_calls(specs[name]):
             is_call_open = is_open or not call.wait
             targets = (resolve_target_to_endpoint(scenario, t) for t in list_targets(call.to))
             pending += ((target, is_call_open) for target in targets)
@@ -89,12 +91,18 @@ def list_awaited_endpoints(scenario: Scenario, workload: str) -> set[str]:
     specs = scenario.endpoints
     pending = {resolve_target_to_endpoint(scenario, t, load.from_) for t in list_targets(load.to)}
     reached: set[str] = set()
-    while pending := pending - reached:
-        reached.add(name := pending.pop())
-        for _, call in iter_calls(specs[name]) if name in specs else ():
-            if call.wait:
-                pending |= {resolve_target_to_endpoint(scenario, t) for t in list_targets(call.to)}
-                queue = scenario.queues.get(call.publish or "")
-                if queue and queue.size and queue.overflow == "block":
-                    pending.update(list_queue_consumers(scenario, call.publish))
+    while pending:
+        name = pending.pop()
+        if name in reached:
+            continue
+        reached.add(name)
+        if name not in specs:
+            continue
+        for _, call in iter_calls(specs[name]):
+            if not call.wait:
+                continue
+            pending |= {resolve_target_to_endpoint(scenario, t) for t in list_targets(call.to)}
+            queue = scenario.queues.get(call.publish or "")
+            if queue and queue.size and queue.overflow == "block":
+                pending.update(list_queue_consumers(scenario, call.publish))
     return reached | {load.from_}

@@ -146,11 +146,11 @@ def list_program_and_ancestors(name: str) -> list[str]:
 
     The descriptions are the files in `data/software`, which inherit through their `extends` key.
     """
-    parents = load_program_files()[name].get("extends", ()) if name else ()
-    return [
-        *(each for parent in parents for each in list_program_and_ancestors(parent)),
-        *filter(None, [name]),
-    ]
+    if not name:
+        return []
+    parents = load_program_files()[name].get("extends", ())
+    ancestors = [each for parent in parents for each in list_program_and_ancestors(parent)]
+    return [*ancestors, name]
 
 
 def _list_inherited_program_files(*names: str) -> list[str]:

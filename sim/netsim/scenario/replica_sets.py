@@ -90,12 +90,13 @@ def apply_replica_set_preset(spec: ReplicaSetSpec) -> ReplicaSetSpec:
 
 def _list_sentinels(scenario: Scenario) -> tuple[str, ...]:
     """Return the services that run Sentinel, going by their software or their name."""
-    return tuple(
-        name
-        for name in scenario.services
-        if "monitors" in (program := identify_endpoint(scenario, name)).facts
-        or (_SENTINEL in name.lower() and program.name in _SENTINEL_CANDIDATES)
-    )
+    sentinels = []
+    for name in scenario.services:
+        program = identify_endpoint(scenario, name)
+        is_named_sentinel = _SENTINEL in name.lower() and program.name in _SENTINEL_CANDIDATES
+        if "monitors" in program.facts or is_named_sentinel:
+            sentinels.append(name)
+    return tuple(sentinels)
 
 
 def add_sentinels_as_voters(scenario: Scenario, spec: ReplicaSetSpec) -> ReplicaSetSpec:

@@ -179,7 +179,8 @@ def _apply_to_operation(scenario: Scenario, operation: OperationSpec) -> Operati
             identify_endpoint(scenario, name).facts,
             parse_service_update(changes).image,
         )
-        image, old = _select_section(values, "image"), scenario.services[name].image
+        image = _select_section(values, "image")
+        old = scenario.services[name].image
         if "shutdown_time" in image and "shutdown_time" in old.model_fields_set:
             # The stop signal takes the same path, such as through a shell.
             time_ps = old.shutdown_time
@@ -221,8 +222,9 @@ def compute_preset_values(scenario: Scenario, name: str, callee: str = "") -> _V
     )
     shutdown = program.facts.get("image.shutdown_time", {})
     drains = "formula" not in shutdown or values.get("image.shutdown_time") == "drain"
-    if drains and (entry := shutdown.get("after_last_request")):
-        time_ps = MIN_DRAIN_TIME_PS + parse_duration(entry)
+    after_last_request = shutdown.get("after_last_request")
+    if drains and after_last_request:
+        time_ps = MIN_DRAIN_TIME_PS + parse_duration(after_last_request)
         values["image.shutdown_time"] = format_exact_duration(time_ps)
         values.setdefault("image.drain_timeout", UNLIMITED_DRAIN_TIMEOUT)
     if spec.image.model_fields_set & {"shutdown_time", "drain_timeout"} == {"shutdown_time"}:

@@ -35,12 +35,13 @@ def _hide(item: Any, values: dict[str, str]) -> Any:
         return tuple(_hide(each, values) for each in item)
     if isinstance(item, Message):
         return Message(code=item.code, params={k: _hide(x, values) for k, x in item.params.items()})
-    for name, value in values.items() if isinstance(item, str) else ():
+    if not isinstance(item, str):
+        return item
+    for name, value in values.items():
         # A message can quote one field of a value, or shorten it.
         shortened = [word for word in re.findall(r"(\w+)(?:\.\.\.|…)", item) if word in value]
-        parts = [
-            x for x in (value, *re.split(r"\W", value), *shortened) if x[MIN_HIDDEN_LENGTH - 1 :]
-        ]
+        candidates = [value, *re.split(r"\W", value), *shortened]
+        parts = [each for each in candidates if len(each) >= MIN_HIDDEN_LENGTH]
         if pattern := "|".join(map(re.escape, sorted(parts, key=len, reverse=True))):
             item = re.sub(pattern, f"${{{name}}}", item, flags=re.IGNORECASE)
     return item

@@ -252,8 +252,10 @@ def read_text(
     Raises:
         ScenarioError: The file cannot be read, is too large, or is not text.
     """
-    if (texts := _SUBSTITUTED_TEXTS.get()) and (real := os.path.realpath(path)) in texts:
-        return decode_text(texts[real].encode(), path)
+    if texts := _SUBSTITUTED_TEXTS.get():
+        real_path = os.path.realpath(path)
+        if real_path in texts:
+            return decode_text(texts[real_path].encode(), path)
     try:
         raw = scope.read(path, MAX_FILE_BYTES + 1)
     except OutsideRepositoryError as error:

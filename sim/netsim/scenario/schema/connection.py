@@ -218,7 +218,8 @@ class ConnectionPolicy(SchemaModel):
         size = None if self.requests == 1 else default_size
         size = MIN_SIZED_POOL if self.reuse_interval else size
         keys = _REUSE_KEYS if self.requests == 1 else (*_REUSE_KEYS, "requests")
-        if size is None and (key := min(self.changed_fields.intersection(keys), default=None)):
+        key = min(self.changed_fields.intersection(keys), default=None)
+        if size is None and key:
             text = f'the key "{key}" requires a connection pool'
             help = 'add the size of the pool, such as "pool: 100"'
             raise make_schema_error("BAD_VALUE", text, help=help, at=(key,))

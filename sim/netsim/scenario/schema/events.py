@@ -154,7 +154,8 @@ def apply_service_update(spec: ServiceSpec, update: Mapping[str, Any]) -> Servic
     changes = {key: getattr(parsed, key) for key in parsed.model_fields_set}
     for key in changes.keys() & {"work", "memory", "resources"}:
         changes[key] = _merge_sections(getattr(spec, key), changes[key])
-    if isinstance(name := update.get("image"), str):
+    name = update.get("image")
+    if isinstance(name, str):
         changes["image"] = spec.image.model_copy(update={"name": name, "fails_after": None})
     return spec.model_copy(update=changes)
 

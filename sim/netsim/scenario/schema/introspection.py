@@ -40,10 +40,13 @@ def find_schema_model_at_path(path: PathTuple) -> type[SchemaModel] | None:
     for part in path:
         if containers:
             containers -= 1
-        elif model is None or (field := model.get_fields_by_key().get(str(part))) is None:
+            continue
+        if model is None:
             return None
-        else:
-            model, containers = _find_inner_model(field.annotation, field.metadata)
+        field = model.get_fields_by_key().get(str(part))
+        if field is None:
+            return None
+        model, containers = _find_inner_model(field.annotation, field.metadata)
     return None if containers else model
 
 

@@ -25,7 +25,8 @@ def shorten_sysctl_names(given: dict[Any, Any]) -> dict[Any, Any]:
     short: dict[Any, Any] = {}
     for key, value in given.items():
         name = _SYSCTL_PREFIX_PATTERN.sub("", key) if isinstance(key, str) else key
-        if name == "ip_local_port_range" and (ends := _PORT_RANGE_PATTERN.fullmatch(str(value))):
+        ends = _PORT_RANGE_PATTERN.fullmatch(str(value)) if name == "ip_local_port_range" else None
+        if ends:
             short |= {"ip_local_port_first": int(ends[1]), "ip_local_port_last": int(ends[2])}
         else:
             short[name] = value

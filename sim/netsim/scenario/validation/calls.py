@@ -72,7 +72,8 @@ def _check_call(collector: ProblemCollector, path: PathTuple, caller: str, call:
         (*path, "publish"), call.publish, scenario.queues, "queue"
     ):
         return
-    name, target = call.to.host, call.to.name
+    name = call.to.host
+    target = call.to.name
     if call.to.is_tasks and target in scenario.containers:
         text = f'"{name}" needs a service, but "{target}" is a container'
         collector.report(to_path, "UNKNOWN_SERVICE", text, f'use "to: {target}"')
@@ -95,21 +96,17 @@ def check_url_route_exists(
 ) -> None:
     """Report a problem if a call or workload requests a URL route that its target lacks."""
     routes = getattr(collector.scenario.services.get(target), "routes", {})
-    if route is not None and route not in routes:
-        help = (
-            suggest_valid_names(route, routes, "routes")
-            if routes
-            else "remove the route"
-            if collector.scenario.is_external(target)
-            else f'add "routes: {{{route}: {{}}}}" to it'
-        )
-        key = "to" if collector.tree.find((*path, "route")) is None else "route"
-        collector.report(
-            (*path, key),
-            "UNKNOWN_ROUTE",
-            f'{format_name_with_kind(collector.scenario, target)} has no route "{route}"',
-            help,
-        )
+    if route is None or route in routes:
+        return
+    if routes:
+        help = suggest_valid_names(route, routes, "routes")
+    elif collector.scenario.is_external(target):
+        help = "remove the route"
+    else:
+        help = f'add "routes: {{{route}: {{}}}}" to it'
+    key = "to" if collector.tree.find((*path, "route")) is None else "route"
+    text = f'{format_name_with_kind(collector.scenario, target)} has no route "{route}"'
+    collector.report((*path, key), "UNKNOWN_ROUTE", text, help)
 
 
 def _check_url_route_fractions(collector: ProblemCollector, name: str) -> None:

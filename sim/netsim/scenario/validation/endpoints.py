@@ -43,7 +43,9 @@ def check_endpoints(collector: ProblemCollector) -> None:
 def _check_ipvs_weights(collector: ProblemCollector, name: str, service: ServiceSpec) -> None:
     groups = collector.scenario.nodes
     weights = service.ipvs.weights
-    for group in weights if isinstance(weights, dict) else ():
+    if not isinstance(weights, dict):
+        return
+    for group in weights:
         if group not in groups:
             path = ("services", name, "ipvs", "weights", group)
             text = f'unknown node group "{group}"'
@@ -145,18 +147,23 @@ def _check_autoscale(
 
 def check_published_ports(collector: ProblemCollector) -> None:
     """Report ports that are published twice, and routing mesh ports of services without a VIP."""
-    scenario = collector.scenario
+    service_by_port = _check_service_ports(collector)
+    _check_container_ports(collector, service_by_port)
 
-    def report_clash(path: PathTuple, key: tuple[int, str], owner: str) -> None:
-        text = (
-            f"port {key[0]}/{key[1]} is already published by "
-            f"{format_name_with_kind(scenario, owner)}"
-        )
-        collector.report(path, "PORT_CLASH", text, "publish a different port")
 
+def _report_port_clash(
+    collector: ProblemCollector, path: PathTuple, key: tuple[int, str], owner: str
+) -> None:
+    number, protocol = key
+    publisher = format_name_with_kind(collector.scenario, owner)
+    text = f"port {number}/{protocol} is already published by {publisher}"
+    collector.report(path, "PORT_CLASH", text, "publish a different port")
+
+
+def _check_service_ports(collector: ProblemCollector) -> dict[tuple[int, str], str]:
+    """Check the services' ports, and return the first service for each port and protocol."""
     first_service: dict[tuple[int, str], tuple[str, str]] = {}
-    mesh_ports = set()
-    for name, service in scenario.services.items():
+    for name, service in collector.scenario.services.items():
         own_keys = set()
         for index, port in enumerate(service.ports):
             path = ("services", name, "ports", index)
@@ -165,24 +172,39 @@ def check_published_ports(collector: ProblemCollector) -> None:
                 owner, mode = first_service.setdefault(key, (name, port.mode))
                 # Host-mode services can share a port by running on different nodes
                 # (checkPortConflicts in SwarmKit's manager/controlapi/service.go).
-                if key in own_keys or (owner != name and not mode == port.mode == "host"):
-                    report_clash(path, key, owner)
+                can_share = mode == "host" and port.mode == "host"
+                if key in own_keys or (owner != name and not can_share):
+                    _report_port_clash(collector, path, key, owner)
                 own_keys.add(key)
-            if port.mode == "ingress":
-                mesh_ports.add(port.published)
             if port.mode == "ingress" and service.endpoint_mode == "dnsrr":
                 text = (
                     'the routing mesh needs a virtual IP, but "endpoint_mode: dnsrr" provides none'
                 )
                 help = 'publish the port with "mode: host", or use "endpoint_mode: vip"'
                 collector.report(path, "DNSRR_INGRESS", text, help)
+    return {key: name for key, (name, _) in first_service.items()}
+
+
+def _check_container_ports(
+    collector: ProblemCollector, service_by_port: dict[tuple[int, str], str]
+) -> None:
+    """Report container ports that the routing mesh or another container on the node has taken."""
+    scenario = collector.scenario
+    mesh_ports = {
+        port.published
+        for service in scenario.services.values()
+        for port in service.ports
+        if port.mode == "ingress"
+    }
     first_container: dict[tuple[str, int, str], str] = {}
     for name, container in scenario.containers.items():
         for index, port in enumerate(container.ports):
-            if port.published is not None:
-                path = ("containers", name, "ports", index)
-                key = (port.published, port.protocol)
-                if (owner := first_container.setdefault((container.node, *key), name)) != name:
-                    report_clash(path, key, owner)
-                elif key in first_service and port.published in mesh_ports:
-                    report_clash(path, key, first_service[key][0])
+            if port.published is None:
+                continue
+            path = ("containers", name, "ports", index)
+            key = (port.published, port.protocol)
+            owner = first_container.setdefault((container.node, *key), name)
+            if owner != name:
+                _report_port_clash(collector, path, key, owner)
+            elif key in service_by_port and port.published in mesh_ports:
+                _report_port_clash(collector, path, key, service_by_port[key])

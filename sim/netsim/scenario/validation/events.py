@@ -43,7 +43,8 @@ def _check_event_time(collector: ProblemCollector, path: PathTuple, event: Sched
 def _check_operation(
     collector: ProblemCollector, path: PathTuple, operation: OperationSpec
 ) -> None:
-    scenario, services = collector.scenario, collector.scenario.services
+    scenario = collector.scenario
+    services = scenario.services
     if operation.verb in OPERATIONS_TARGETING_NODES:
         check_multi_node_target(collector, path, getattr(operation, operation.verb))
     if operation.verb in ("rollback", "reload"):

@@ -23,16 +23,7 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
         path: Location of the fault in the scenario, such as `("faults", 0)`.
         fault: The fault to check.
     """
-    for option in FaultSpec.model_fields:
-        verbs = sorted(verb for verb, kind in FAULT_KINDS.items() if option in kind.options)
-        if verbs and option in fault.changed_fields and fault.verb not in verbs:
-            valid = join_quoted(verbs, "or")
-            collector.report(
-                (*path, option),
-                "BAD_VALUE",
-                f'the key "{option}" is not valid for fault type "{fault.verb}"',
-                f"remove it; it is valid only for fault type {valid}",
-            )
+    _check_options_belong_to_kind(collector, path, fault)
     target_path = (*path, fault.verb)
     if fault.silent and "silent" in fault.kind.options and not _names_fabric_part(collector, fault):
         text = "only a spine or an uplink can fail silently"
@@ -45,6 +36,27 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
     if fault.degrade_task and fault.changed_fields.isdisjoint(fault.kind.options):
         text = 'a "degrade_task" fault needs an effect'
         collector.report(path, "MISSING", text, 'add "errors: 100%", "delay: 1s" or "refuse: true"')
+    _check_rules_of_kind(collector, path, fault)
+
+
+def _check_options_belong_to_kind(
+    collector: ProblemCollector, path: PathTuple, fault: FaultSpec
+) -> None:
+    for option in FaultSpec.model_fields:
+        verbs = sorted(verb for verb, kind in FAULT_KINDS.items() if option in kind.options)
+        if verbs and option in fault.changed_fields and fault.verb not in verbs:
+            valid = join_quoted(verbs, "or")
+            collector.report(
+                (*path, option),
+                "BAD_VALUE",
+                f'the key "{option}" is not valid for fault type "{fault.verb}"',
+                f"remove it; it is valid only for fault type {valid}",
+            )
+
+
+def _check_rules_of_kind(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) -> None:
+    """Check the target and the options that only one or two kinds of fault have."""
+    target_path = (*path, fault.verb)
     match fault.verb:
         case "link_down" if fault.cable is not None:
             _check_bond_link(collector, (*path, "cable"), fault.target.text, fault.cable)
@@ -62,8 +74,9 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
             collector.report(target_path, "BAD_VALUE", "expected true", "or remove the fault")
         case "kill_task" | "degrade_task":
             scenario = collector.scenario
-            external = (*scenario.external, *scenario.list_external_hosts())
-            others = (*scenario.containers, *(external if fault.degrade_task else ()))
+            others = tuple(scenario.containers)
+            if fault.degrade_task:
+                others += (*scenario.external, *scenario.list_external_hosts())
             check_task_target(collector, target_path, fault.target, others)
         case "unhealthy":
             _check_has_healthcheck(collector, target_path, fault.target)
@@ -184,7 +197,8 @@ def _check_random_fault(collector: ProblemCollector, path: PathTuple, fault: Fau
     scenario = collector.scenario
     target = fault.target.text
     names = [*scenario.nodes, *scenario.services, *scenario.node_names(), "worker", "manager"]
-    if (name := fault.target.random_of or target) not in names and not scenario.match_nodes(name):
+    name = fault.target.random_of or target
+    if name not in names and not scenario.match_nodes(name):
         hint = suggest_valid_names(target, names, "names")
         collector.report_mismatch(
             (*path, "random"), "UNKNOWN_TARGET", "a node group or a service", target, hint

@@ -78,8 +78,9 @@ def check_multi_service_targets(collector: ProblemCollector) -> None:
         ]
         specs = [scenario.endpoints[name] for name in names if name in scenario.endpoints]
         is_external = sender not in scenario.endpoints
-        for name in names[1:] if path[0] == "load" and not is_external else ():
-            check_shared_network(collector, (*path, "to"), sender, name)
+        if path[0] == "load" and not is_external:
+            for name in names[1:]:
+                check_shared_network(collector, (*path, "to"), sender, name)
         if is_external and not all(_has_own_mesh_port(collector, name) for name in names):
             reason = "not all its members have one replica and a port in the routing mesh"
             help = "send from a service on the members' network"

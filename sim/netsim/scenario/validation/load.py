@@ -114,17 +114,16 @@ def _check_key_combination(
 def _resolve_workload_target(
     collector: ProblemCollector, path: PathTuple, workload: WorkloadSpec
 ) -> str | None:
-    name, service = workload.to.host, workload.to.name
+    name = workload.to.host
+    service = workload.to.name
     if name == LOCALHOST and workload.from_ in collector.scenario.node_names():
         return LOCALHOST
     if _LOOPBACK_PATTERN.fullmatch(name) and name not in collector.scenario.endpoints:
         _report_loopback_target(collector, path, workload)
         return None
-    return (
-        service
-        if service in collector.scenario.services
-        else resolve_host_name(collector, path, name)
-    )
+    if service in collector.scenario.services:
+        return service
+    return resolve_host_name(collector, path, name)
 
 
 def _report_loopback_target(
@@ -149,7 +148,8 @@ def _report_loopback_target(
 def _check_target_is_reachable(
     collector: ProblemCollector, path: PathTuple, workload: WorkloadSpec, source: str, target: str
 ) -> None:
-    scenario, endpoints = collector.scenario, collector.scenario.endpoints
+    scenario = collector.scenario
+    endpoints = scenario.endpoints
     if source in endpoints:
         if target in endpoints:
             check_shared_network(collector, path, source, target)

@@ -40,7 +40,8 @@ def _check_currencies(collector: ProblemCollector) -> None:
     used = {x.price.currency: f"nodes.{name}" for name, x in scenario.nodes.items() if x.price}
     for kind, price in scenario.traffic_prices.by_kind.items():
         used.setdefault(price.currency, f"traffic_prices.{kind}")
-        if len(named := [f"{key} is in {code}" for code, key in used.items() if code]) > 1:
+        named = [f"{key} is in {code}" for code, key in used.items() if code]
+        if len(named) > 1:
             text = f"cannot add up prices: {', and '.join(named)}"
             help = "convert them to one currency"
             collector.report(("traffic_prices", kind), "BAD_VALUE", text, help)
@@ -98,7 +99,8 @@ def _check_cluster_store(collector: ProblemCollector, store: ClusterStore) -> No
 
     Docker refuses `docker swarm init` and `docker swarm join` if a cluster store is set.
     """
-    scenario, names = collector.scenario, collector.scenario.node_names()
+    scenario = collector.scenario
+    names = scenario.node_names()
 
     def report_swarm_feature(feature: str, *path: str | int, of_key: bool = True) -> None:
         text = f'{feature} requires swarm mode, which cannot be used with "cluster_store"'

@@ -19,7 +19,8 @@ def check_software_options(collector: ProblemCollector) -> None:
     for name, spec in scenario.endpoints.items():
         base = scenario.get_endpoint_path(name)
         for key in getattr(spec, "proxy_options", ()):
-            if key not in (known := load_program_files()["traefik"]["labels"]):
+            known = load_program_files()["traefik"]["labels"]
+            if key not in known:
                 path = (*base, "proxy_options", key)
                 help = suggest_valid_names(key, known, "options")
                 collector.report(path, "UNKNOWN_KEY", f'unknown option "{key}"', help, of_key=True)

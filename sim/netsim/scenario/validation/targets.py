@@ -16,10 +16,12 @@ def resolve_host_name(collector: ProblemCollector, path: PathTuple, name: str) -
     and the result is None.
     """
     scenario = collector.scenario
-    names = ["outside", *scenario.endpoints, *(scenario.external if path[-1] == "to" else ())]
+    names = ["outside", *scenario.endpoints]
+    if path[-1] == "to":
+        names += scenario.external
     if name in names or name in scenario.node_names():
         return name
-    if scenario.match_nodes(name)[1:]:
+    if len(scenario.match_nodes(name)) > 1:
         check_one_node(collector, path, name)
         return None
     match = TASK_NAME_PATTERN.fullmatch(name)
@@ -37,7 +39,8 @@ def resolve_host_name(collector: ProblemCollector, path: PathTuple, name: str) -
 
 def check_one_node(collector: ProblemCollector, path: PathTuple, selector: str) -> None:
     """Report a selector that does not stand for exactly one node."""
-    if len(nodes := collector.match_nodes(path, selector)) > 1:
+    nodes = collector.match_nodes(path, selector)
+    if len(nodes) > 1:
         text = f'"{selector}" selects {len(nodes)} nodes, but only one is possible here'
         collector.report(path, "BAD_VALUE", text, f'name one, such as "{nodes[0]}"')
 

@@ -161,18 +161,24 @@ def _iter_updates_breaking_connectivity(scenario: Scenario) -> Iterator[Unsuppor
                     )
 
 
-def iter_features_unsupported_with_task_changes(scenario: Scenario) -> Iterator[UnsupportedFeature]:
-    """Yield the features that cannot be simulated if tasks or nodes change during the run."""
-    when = "in a scenario that has faults or operations"
+def _iter_traffic_to_host_network(scenario: Scenario, when: str) -> Iterator[UnsupportedFeature]:
+    """Yield the traffic from containers to services on the host network.
+
+    Such a service is reached at its node's address. A replacement task may be on another node.
+    """
     endpoints = scenario.endpoints
     on_host = {name for name, spec in scenario.services.items() if spec.networks == ("host",)}
-    # Such a service is reached at its node's address. A replacement task may be on another node.
-    for path, source, target in (
-        () if scenario.has_only_connect_events else _iter_source_target_pairs(scenario)
-    ):
+    for path, source, target in _iter_source_target_pairs(scenario):
         if target in on_host and source in endpoints and "host" not in endpoints[source].networks:
             text = f'traffic from a container to service "{target}" on the host network {when}'
             yield UnsupportedFeature(path, text, f'attach "{target}" to an overlay network')
+
+
+def iter_features_unsupported_with_task_changes(scenario: Scenario) -> Iterator[UnsupportedFeature]:
+    """Yield the features that cannot be simulated if tasks or nodes change during the run."""
+    when = "in a scenario that has faults or operations"
+    if not scenario.has_only_connect_events:
+        yield from _iter_traffic_to_host_network(scenario, when)
     nodes = set(scenario.node_names())
     ends = ((x, y, to) for x, y, client in iter_clients(scenario) for to in list_targets(client.to))
     for key_path, source, to in ends:
