@@ -119,8 +119,10 @@ def parse_spans(text: str) -> Span:
 
     def read_collection(event: Any) -> Span:
         items = []
-        while not isinstance(last := next(events), yaml.CollectionEndEvent):
+        last = next(events)
+        while not isinstance(last, yaml.CollectionEndEvent):
             items.append(read(last))
+            last = next(events)
         is_mapping = isinstance(event, yaml.MappingStartEvent)
         opened = event.end_mark.index
         if event.flow_style:
@@ -158,7 +160,8 @@ def set_value(text: str, path: KeyPath, value: str | None) -> str:
     results = []
     for edit in (_write_and_restore_others, _write_beside_anchor):
         with suppress(YamlEditError):
-            if parse_spans(edited := edit(text, path, new, expected)).to_data() == expected:
+            edited = edit(text, path, new, expected)
+            if parse_spans(edited).to_data() == expected:
                 results.append(edited)
     if not results:
         raise YamlEditError(f"cannot change {'.'.join(map(str, path))} and nothing else")
@@ -182,7 +185,9 @@ def _write_and_restore_others(text: str, path: KeyPath, new: Span | None, expect
     old = parse_spans(text)
     text = _write(text, path, new)
     for other in list(_list_differences(parse_spans(text).to_data(), expected)):
-        if other == path[: len(other)] or not (value := old.find(other)):
+        is_on_path = other == path[: len(other)]
+        value = None if is_on_path else old.find(other)
+        if not value:
             raise YamlEditError("the edit missed its target")
         text = _write(text, other, value)
     return text
@@ -220,7 +225,8 @@ def _write(text: str, path: KeyPath, new: Span | None) -> str:
         rest = path[depth + 1 :]
         child = parent.list_own_children().get(key)
         if child is None:
-            if rest and (inherited := parent.list_children().get(key)):
+            inherited = parent.list_children().get(key) if rest else None
+            if inherited:
                 return _write(_insert(text, parent, key, _refer_to(inherited)), path, new)
             return _insert(text, parent, key, _nest(rest, new))
         if not rest and new is None:
@@ -256,12 +262,12 @@ def _replace(text: str, parent: Span, old: Span, new: Span) -> str:
         return _add_lines(head.rstrip(" ") + tail, len(head.rstrip(" ")), lines)
     # Only the text of a block scalar has the indentation that its place needs.
     keeps_lines = "\n" in old.source and "\n" in new.source
-    written = new.source if keeps_lines else _format_flow(new, is_nested=parent.is_flow)
-    if old.source[:1] == "'" and written[0] == '"' and not re.search(r"['\\]", written):
-        written = f"'{new.value}'"
+    source = new.source if keeps_lines else _format_flow(new, is_nested=parent.is_flow)
+    if old.source.startswith("'") and source[0] == '"' and not re.search(r"['\\]", source):
+        source = f"'{new.value}'"
     if _is_block(old) or not (old.source or old.is_flow):
         head = head.rstrip() + " "
-    return head + written + tail
+    return head + source + tail
 
 
 def _insert(text: str, parent: Span, key: str | int, new: Span) -> str:
@@ -272,7 +278,8 @@ def _insert(text: str, parent: Span, key: str | int, new: Span) -> str:
         lines = _format_block(entry, _get_column(text, parent.start), _get_indent_step(text))
         return _add_lines(text, parent.end, lines)
     at = parent.items[-1].end if parent.items else parent.start + 1
-    return text[:at] + ", " * bool(parent.items) + _format_flow(entry)[1:-1] + text[at:]
+    separator = ", " if parent.items else ""
+    return text[:at] + separator + _format_flow(entry)[1:-1] + text[at:]
 
 
 def _remove(text: str, parent: Span, child: Span) -> str:

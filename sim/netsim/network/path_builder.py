@@ -199,9 +199,9 @@ class PathBuilder:
 
     def add_extra_stages_after(self, name: str) -> None:
         """Append the extra steps, such as hypervisor processing, that follow the step `name`."""
-        for stage in (
-            self.list_extra_stages_after(name) if name in STAGES_FOLLOWED_BY_EXTRA_STAGES else ()
-        ):
+        if name not in STAGES_FOLLOWED_BY_EXTRA_STAGES:
+            return
+        for stage in self.list_extra_stages_after(name):
             self.add_cpu_stage(stage)
 
     def add_delay(self, location: str, name: str, delay_ps: int, bytes_added: int = 0) -> None:

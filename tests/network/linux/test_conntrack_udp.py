@@ -194,6 +194,22 @@ def test_conntrack_at_limit_evicts_unanswered_flows_but_ipvs_keeps_them() -> Non
     assert [node.send_datagram(flow_id, 2 * SECOND_PS) for flow_id in flow_ids] == backends
 
 
+def change_random_backend(
+    node: UdpBalancerNode, weights: dict[int, int], rng: random.Random, now_ps: int
+) -> None:
+    """Reweight, remove or add a backend, both on the node and in `weights`."""
+    backend = rng.randrange(3)
+    if backend in weights and rng.random() < 0.5:
+        weights[backend] = 1 - weights[backend]
+        node.change_backend(layout.CHANGE_SET_WEIGHT, backend, weights[backend], now_ps)
+    elif backend in weights:
+        del weights[backend]
+        node.change_backend(layout.CHANGE_REMOVE_DESTINATION, backend, 0, now_ps)
+    else:
+        weights[backend] = 1
+        node.change_backend(layout.CHANGE_ADD_DESTINATION, backend, 1, now_ps)
+
+
 @pytest.mark.parametrize("kernel_version", [5.4, 6.1])
 @pytest.mark.parametrize("expire_nodest", [True, False])
 def test_random_histories_match_reference_model(
@@ -214,16 +230,7 @@ def test_random_histories_match_reference_model(
         for _ in range(200):
             now_ps += round(rng.choice([0.1, 1, 20, 100]) * SECOND_PS)
             if rng.random() < 0.2:
-                backend = rng.randrange(3)
-                if backend in weights and rng.random() < 0.5:
-                    weights[backend] = 1 - weights[backend]
-                    node.change_backend(layout.CHANGE_SET_WEIGHT, backend, weights[backend], now_ps)
-                elif backend in weights:
-                    del weights[backend]
-                    node.change_backend(layout.CHANGE_REMOVE_DESTINATION, backend, 0, now_ps)
-                else:
-                    weights[backend] = 1
-                    node.change_backend(layout.CHANGE_ADD_DESTINATION, backend, 1, now_ps)
+                change_random_backend(node, weights, rng, now_ps)
                 continue
             flow = rng.randrange(6)
             actual = node.send_datagram(flow_ids[flow], now_ps)

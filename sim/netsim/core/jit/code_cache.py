@@ -69,13 +69,15 @@ def _hash_source_and_list_imports(module: str) -> tuple[bytes, frozenset[str]]:
     except OSError:
         return b"", frozenset()
     text = content.decode("utf-8", "replace")
-    for name in _DATA_FILE_PATTERN.findall(text) if "table(" in text else ():
-        content += (files("netsim") / "data" / name).read_bytes()
+    if "table(" in text:
+        for name in _DATA_FILE_PATTERN.findall(text):
+            content += (files("netsim") / "data" / name).read_bytes()
     content += repr(getattr(sys.modules.get(module), "CODE_CACHE_KEY", None)).encode()
     packages = {module.partition(".")[0], "netsim"}
     candidates = set(getattr(sys.modules.get(module), "CODE_CACHE_IMPORTS", ()))
     for base, names, plain_import in _IMPORT_PATTERN.findall("\n" + text):
-        if (imported := base or plain_import).partition(".")[0] in packages:
+        imported = base or plain_import
+        if imported.partition(".")[0] in packages:
             candidates.add(imported)
             source = _find_source(imported)
             if source is None or source.endswith("__init__.py"):  # The names may be submodules.

@@ -225,7 +225,12 @@ class ExpressionEmitter(AccessEmitter):
             b = self.cast(b, UINT)
         if UINT in (a.kind, b.kind) and a.kind != b.kind:
             raise CompileError("cannot mix signed and unsigned integers")
-        sign = "" if name in ("eq", "ne") else "u" if a.kind == UINT else "s"
+        if name in ("eq", "ne"):
+            sign = ""
+        elif a.kind == UINT:
+            sign = "u"
+        else:
+            sign = "s"
         x, y = (a, b) if a.kind == UINT else (self.to_int(a), self.to_int(b))
         return self.emit(f"icmp {sign}{name} i64 {x.text}, {y.text}")
 

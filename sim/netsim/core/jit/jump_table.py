@@ -24,7 +24,10 @@ class JumpTable:
         interpreter passes `wrap` to substitute its own version of the function.
         """
         function = self.functions.get(number)
-        return (function and wrap(function)(*args[: function.__code__.co_argcount])) or 0
+        if function is None:
+            return 0
+        result = wrap(function)(*args[: function.__code__.co_argcount])
+        return result or 0
 
     def _emit_switch(self, body: FunctionEmitter, args: list[IrValue]) -> IrValue:
         labels = {number: body.new_label() for number in self.functions}

@@ -207,7 +207,12 @@ class Table(Row, Generic[IdT, _ItemT], line=False):
 def _make_table_class(item_type: Any) -> Any:
     """Create the class `Table[item_type]`, for a table whose elements have that type."""
     is_row = isinstance(item_type, type) and issubclass(item_type, Row)
-    width = item_type.WIDTH if is_row else 1 if item_type is int else item_type
+    if is_row:
+        width = item_type.WIDTH
+    elif item_type is int:
+        width = 1
+    else:
+        width = item_type
     kind: Any = jit_types.get_record_type(item_type) if is_row else _INT64_POINTER_TYPE
     table_class: Any = type(
         "Table",
@@ -318,9 +323,10 @@ def make_root_struct_accessor(row_class: type[_RowT]) -> Callable[[MemoryBlockRe
     def get_root(memory: Any) -> Any:
         address = get_address(memory)
         root = view_at(address)
-        if get_table_offsets is not None and vars(root).get("table_offsets") != (
-            offsets := get_table_offsets(int64_view_at(address))
-        ):
+        if get_table_offsets is None:
+            return root
+        offsets = get_table_offsets(int64_view_at(address))
+        if vars(root).get("table_offsets") != offsets:
             vars(root).clear()
             root.table_offsets = offsets
         return root

@@ -1,8 +1,9 @@
 """Sequential stopping: add replications until every confidence interval is narrow enough.
 
 The rule is from Chow and Robbins, Annals of Mathematical Statistics 36 (1965). An interval from few
-replications can be narrow by luck, which lowers its coverage. The first check therefore waits for
-several replications, and each later one for as many as the observed variance calls for.
+replications can be narrow through sampling error, which lowers its coverage. The first check
+therefore waits for several replications, and each later one for as many as the observed variance
+calls for.
 tests/core/stats/test_sequential.py measures the coverage.
 """
 

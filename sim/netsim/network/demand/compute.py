@@ -70,12 +70,17 @@ class Demand:
         return 1 / self.limiting[0].utilization if self.limiting else math.inf
 
 
+def _get_highest_utilization(demand: Demand) -> float:
+    """Return the utilization of the busiest resource, or -1 if no resource is used."""
+    return demand.resources[0].utilization if demand.resources else -1.0
+
+
 @cached_per_model
 def compute_demand(model: Model) -> Demand:
     """Calculate the demand on a model's initial tasks. Faults and scaling are not considered."""
-    if len(peaks := list_peak_models(model)) > 1:
-        demands = map(compute_demand, peaks)
-        return max(demands, key=lambda each: [x.utilization for x in each.resources[:1]])
+    peaks = list_peak_models(model)
+    if len(peaks) > 1:
+        return max(map(compute_demand, peaks), key=_get_highest_utilization)
     times = ResponseTimes(model, is_lower_bound=False)
     loads = {name: load for name, load in model.scenario.load.items() if load.bulk is None}
     time_s = {name: times.get_response_time_s(times.flows.get(("load", name))) for name in loads}

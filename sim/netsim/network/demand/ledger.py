@@ -56,12 +56,19 @@ class Ledger:
         if not self._keeps_sets:
             for resource, amount in amounts:
                 self._by_resource[resource] += amount
-        elif (split := list(amounts)) and (total := sum(amount for _, amount in split)) > 0:
+            return
+        split = list(amounts)
+        total = sum(amount for _, amount in split)
+        if total > 0:
             self._by_set[frozenset(resource for resource, _ in split)] += total
 
     def iter_utilizations(self) -> Iterator[tuple[Resource, float]]:
         """Yield each capacity that is used, and its utilization with the expected split."""
-        return ((r, share) for r, x in self._by_resource.items() if x and (share := x / r.capacity))
+        for resource, amount in self._by_resource.items():
+            if not amount:
+                continue
+            if utilization := amount / resource.capacity:
+                yield resource, utilization
 
     def list_utilizations(self) -> tuple[ResourceDemand, ...]:
         """Return the utilization of each resource with the expected split, the busiest first."""

@@ -62,7 +62,8 @@ def compute_initial_loads(model: Model) -> dict[PathTuple, InitialLoad]:
     peak_usage = estimate_table_usage(model) if has_churn else {}
     loads = {}
     for path, flow in times.flows.items():
-        if (rps := flow.compute_rps(rates)) and len(flow.message_bytes) > 1:
+        rps = flow.compute_rps(rates)
+        if rps and len(flow.message_bytes) > 1:
             origins = [specs[name] for name in flow.visits]
             loads[path] = InitialLoad(
                 flow,
@@ -107,7 +108,8 @@ def _get_max_concurrency(load: WorkloadSpec) -> float:
 
 
 def _get_call_limit(model: Model, flow: Flow) -> float:
-    if isinstance(call := flow.client, WorkloadSpec):
+    call = flow.client
+    if isinstance(call, WorkloadSpec):
         return math.inf
     work = model.tasks[flow.stops[0][0]].spec.work
     sizes = (x.size for x in call.limits if x.kind == "concurrency_limit")

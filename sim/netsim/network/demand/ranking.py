@@ -64,6 +64,8 @@ def _find_owner(model: Model, resource: str) -> str:
     if task := model.tasks.get(place):
         return task.endpoint
     if resource.startswith("switch/") and place not in model.nodes:
-        return "wan" if re.search(r"\.wan\d*$", place) else "spine" if "." in place else place
+        if re.search(r"\.wan\d*$", place):
+            return "wan"
+        return "spine" if "." in place else place
     # The name of a range of ports can contain a node.
     return " ".join(model.nodes[x].group if x in model.nodes else x for x in place.split(" "))

@@ -53,7 +53,8 @@ def estimate_transit(model: Model, flow: Flow) -> Transit:
     settings = client.to, client.connection, client.dns, task and task.spec.work.connect_cpu
     key = "transit", flow.stops[0][0], flow.key_path
     inputs = [share_by_node(model, stop) for stop in flow.stops], flow.message_bytes, settings
-    if (known := model.packet_routes.get(key)) is None or known[0] != inputs:
+    known = model.packet_routes.get(key)
+    if known is None or known[0] != inputs:
         known = model.packet_routes[key] = inputs, _compute_transit(model, flow)
     transit: Transit = known[1]
     return transit

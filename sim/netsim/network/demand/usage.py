@@ -37,7 +37,9 @@ class Usage(Ledger):
 
     def __init__(self, times: ResponseTimes, rps_by_workload: Mapping[str, float]) -> None:
         super().__init__(keeps_sets=times.is_lower_bound)
-        self.times, self.model, self.rps_by_workload = times, times.model, rps_by_workload
+        self.times = times
+        self.model = times.model
+        self.rps_by_workload = rps_by_workload
         self.cpus_by_name = defaultdict[str, float](float)
         self._max_mtu_bytes = max(group.nic.mtu for group in self.model.scenario.nodes.values())
         self._pool_keys = {
@@ -74,10 +76,12 @@ class Usage(Ledger):
         rps_by_handler = compute_rps_by_handler(scenario, rates)
         for name, spec in self.times.specs.items():
             tasks = [task.name for task in self.model.tasks_of(name)]
-            tasks = tasks if getattr(spec, "consume", None) else list(reached[name]) or tasks
+            if not getattr(spec, "consume", None) and reached[name]:
+                tasks = list(reached[name])
             total_rps = cpus = waiting = 0.0
             for index, handler in enumerate(list_route_handlers(spec)):
-                if tasks and (rps := rps_by_handler.get((name, index))):
+                rps = rps_by_handler.get((name, index))
+                if tasks and rps:
                     calls_s = spec.work.blocking * self.times.sum_calls_s(name, handler)
                     total_rps += rps
                     cpus += rps * handler.cpu.mean / PS_PER_S
@@ -121,7 +125,9 @@ class Usage(Ledger):
         self.add(allowed)
 
     def _add_pool(self, flow: Flow, rps: float) -> None:
-        client, policy, senders = flow.client, flow.client.connection, flow.stops[0]
+        client = flow.client
+        policy = client.connection
+        senders = flow.stops[0]
         if policy.kind == "new" or len(flow.message_bytes) == 1:
             return
         size = policy.max_size
@@ -138,7 +144,8 @@ class Usage(Ledger):
 
     def _add_call_limits(self, flow: Flow, rps: float) -> None:
         """Add a call's tokens, and its places in a concurrency limit by Little's law."""
-        if not isinstance(call := flow.client, CallSpec):
+        call = flow.client
+        if not isinstance(call, CallSpec):
             return
         for limit in call.limits:
             size = limit.size
@@ -176,7 +183,10 @@ class Usage(Ledger):
         for crossing in iter_link_crossings(self.model, flow):
             if is_bound and not crossing.is_certain:
                 continue
-            packets, bits = crossing.count_packets_and_bits(*(leanest if is_bound else ()))
+            if is_bound:
+                packets, bits = crossing.count_packets_and_bits(*leanest)
+            else:
+                packets, bits = crossing.count_packets_and_bits()
             shares = crossing.share_by_link
             for links, amount in (self._link_bits, bits), (self._link_packets, packets):
                 # Work that may take a link without a limit bounds nothing.

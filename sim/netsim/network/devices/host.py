@@ -48,7 +48,8 @@ class Host:
         bridged_networks: Iterable[str] = (),
         is_forwarding: Callable[[SwarmNode], bool] = lambda node: True,
     ) -> None:
-        self.node, self.name = node, node.name
+        self.node = node
+        self.name = node.name
         self.nic = Nic(node, source)
         self._socket = Socket(node)
         self._source = source

@@ -196,7 +196,9 @@ class Nic:
 
         RPS hands a received packet to another CPU after GRO (netif_receive_skb_list_internal).
         """
-        for name in ("rps", "rps.backlog") if self.node.uses_rps else ():
+        if not self.node.uses_rps:
+            return
+        for name in ("rps", "rps.backlog"):
             cost = self.node.profile.cost(name)
             cost = convert_to_per_packet_cost(cost) if path.is_segmented else cost
             path.add_cpu_time(

@@ -55,7 +55,8 @@ class Socket:
         fixed_ps = cost.fixed_ps + sum(stage.fixed_ps + stage.per_packet_ps for stage in passed)
         per_packet_ps = cost.per_packet_ps
         if path.is_segmented:
-            fixed_ps, per_packet_ps = 0, per_packet_ps + fixed_ps // SEGMENTS_PER_ACK
+            per_packet_ps += fixed_ps // SEGMENTS_PER_ACK
+            fixed_ps = 0
         path.add_cpu_time(
             "tcp.ack", fixed_ps, per_packet_ps, skip_up_to_payload_bytes=path.mss_bytes
         )

@@ -20,7 +20,8 @@ def check_ipvs_scheduler_settings(collector: ProblemCollector) -> None:
     }
     for index, operation in enumerate(scenario.operations):
         for name, update in (operation.update or {}).items():
-            if isinstance(ipvs := update.get("ipvs"), dict):
+            ipvs = update.get("ipvs")
+            if isinstance(ipvs, dict):
                 used["operations", index, "update", name] = ipvs.get("scheduler", "rr")
     for service_path, scheduler in used.items():
         if scheduler in IPVS_SCHEDULERS:  # Skips the slow search for plug-ins.

@@ -87,7 +87,8 @@ class SubinterfaceDriver(Driver):
 
     @override
     def underlay_devices(self, network: NetworkSpec) -> Devices:
-        return (*self.local_devices(network), *((Vlan(),) if self.vlan(network) else ()))
+        devices = tuple(self.local_devices(network))
+        return (*devices, Vlan()) if self.vlan(network) else devices
 
     @override
     def egress_devices(self, network: NetworkSpec) -> Devices:

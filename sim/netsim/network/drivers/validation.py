@@ -216,6 +216,17 @@ def _check_only_one_ingress_network(collector: ProblemCollector) -> None:
         )
 
 
+def _can_share_parent(scenario: Scenario, network: NetworkSpec, other: NetworkSpec) -> bool:
+    """Return whether two networks can have the same parent interface."""
+    if other.driver != network.driver or "passthru" in (network.mode, other.mode):
+        return False
+    # ipvlan rejects any second network (createNetwork in drivers/ipvlan/ipvlan_network.go),
+    # and so does macvlan in older versions.
+    if network.driver == "macvlan":
+        return bool(_min_setting_across_engine_versions(scenario, "macvlan_shares"))
+    return network.driver != "ipvlan"
+
+
 def _check_parent_interfaces(collector: ProblemCollector) -> None:
     """Check the parent interfaces (host NICs) of macvlan and ipvlan networks.
 
@@ -237,17 +248,7 @@ def _check_parent_interfaces(collector: ProblemCollector) -> None:
             )
         other_name = first_user.setdefault(network.parent, name)
         other = scenario.networks[other_name]
-        # ipvlan rejects any second network (createNetwork in drivers/ipvlan/ipvlan_network.go),
-        # and so does macvlan in older versions.
-        if other_name != name and (
-            other.driver != network.driver
-            or "passthru" in (network.mode, other.mode)
-            or network.driver == "ipvlan"
-            or (
-                network.driver == "macvlan"
-                and not _min_setting_across_engine_versions(scenario, "macvlan_shares")
-            )
-        ):
+        if other_name != name and not _can_share_parent(scenario, network, other):
             collector.report(
                 path,
                 "PARENT_CLASH",

@@ -134,7 +134,8 @@ def check_round_robin_alignment(model: Model) -> Iterator[Limit]:
     """Find pools that have enough connections for all tasks, but too few on each node."""
     aligned = find_target_that_stays_aligned(model, filter(_is_renewing, list_flows(model)))
     for spot in list_hot_spots(model):
-        flow, caller = spot.flow, str(spot.flow.key_path[1])
+        flow = spot.flow
+        caller = str(flow.key_path[1])
         tasks = len(flow.stops[-1])
         is_mesh = len(flow.stops) > 2
         # The other cases are `uneven-balancing`.

@@ -147,7 +147,8 @@ def check_limits(model: Model) -> Sequence[Limit]:
     Returns:
         The limits, sorted by status from worst to best and then in the order of the rules.
     """
-    if len(peaks := list_peak_models(model)) > 1:
+    peaks = list_peak_models(model)
+    if len(peaks) > 1:
         found = sorted((x for each in peaks for x in check_limits(each)), key=lambda x: x.used)
         return _sort_by_status({(x.id, x.where, x.path): x for x in found}.values())
     limits = [
@@ -174,7 +175,8 @@ def scenario_key_path_of_network(model: Model, network: str) -> PathTuple:
         publishers = (port.endpoint for port in model.ports if port.mode == "ingress")
         return ("services", next(publishers, ""), "ports")
     for name, spec in scenario.services.items():
-        if any(task.gateway_network == network for task in model.services[name][:1]):
+        tasks = model.services[name]
+        if tasks and tasks[0].gateway_network == network:
             return ("services", name, "networks") if spec.networks else ("services", name)
     users = [
         name

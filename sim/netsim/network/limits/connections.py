@@ -428,8 +428,10 @@ def is_masqueraded(model: Model, task: str, destination: Target) -> bool:
 @limit_rule
 def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
     """Compare the time between requests, and that until a response, with IPVS's idle timeout."""
+    if not model.scenario.swarm.uses_ipvs:
+        return
     timeout_s = load_conntrack_timeouts_ps()["idle"] / PS_PER_S
-    for flow in list_flows(model) if model.scenario.swarm.uses_ipvs else ():
+    for flow in list_flows(model):
         ends = filter(None, (model.tasks.get(stop[0]) for stop in flow.stops))
         if not flow.reachability.balancer or any(task.refreshes_ipvs_entries for task in ends):
             continue
@@ -443,7 +445,8 @@ def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
         wait_ps = min(x.cpu.mean + x.io_wait.mean for x in handlers if x.get_share(client.route))
         idle_s = min(wait_ps, probe_ps, client.timeout or math.inf) / PS_PER_S
         rate = peak_request_rate(client) if isinstance(client, WorkloadSpec) else 0
-        if idle_s > timeout_s and flow.message_bytes[1:]:
+        has_response = len(flow.message_bytes) > 1
+        if idle_s > timeout_s and has_response:
             detail = message("limit.ipvs_late", service=callee, idle_s=idle_s, timeout_s=timeout_s)
             fix = message("limit.fix_ipvs_late", service=callee)
         elif policy.kind == "pool" and rate:

@@ -40,10 +40,10 @@ def estimate_gateway_ports(model: Model) -> dict[tuple[str, str], dict[PathTuple
     for flow, demand, name in iter_internet_pools(model):
         spec = scenario.external.get(name, ExternalSpec.defaults())
         open_ps = 0.0
-        if (policy := flow.client.connection).kind == "new":
-            open_ps = (2 + policy.tls) * scenario.get_external_rtt_ps(
-                name
-            ) + spec.response_time.mean
+        policy = flow.client.connection
+        if policy.kind == "new":
+            round_trips = 3 if policy.tls else 2
+            open_ps = round_trips * scenario.get_external_rtt_ps(name) + spec.response_time.mean
         hold_ps = min(open_ps, flow.client.timeout or math.inf) + gateway.reuse_delay
         count = demand.new_connections_per_s * hold_ps / PS_PER_S
         count += estimate_held_connections(model, demand)
@@ -84,7 +84,8 @@ def iter_gateway_limits(model: Model) -> Iterator[tuple[str, Limit]]:
 @limit_rule
 def check_gateway_idle_timeout(model: Model) -> Iterator[Limit]:
     """Compare the mean silence on a connection with the NAT gateway's idle timeout."""
-    scenario, gateway = model.scenario, model.scenario.outside.nat_gateway
+    scenario = model.scenario
+    gateway = scenario.outside.nat_gateway
     if gateway is None or gateway.idle_timeout is None:
         return
     for flow, demand, name in iter_internet_pools(model):

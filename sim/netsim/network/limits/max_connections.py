@@ -214,19 +214,22 @@ def _find_default_connection_limits(model: Model) -> dict[str, int]:
     Otherwise, a pool size that netsim merely assumed could make requests fail.
     """
     scenario = model.scenario
+    if any("connection" in each.path for each in scenario.assumptions):
+        return {}
     calls = [call for spec in scenario.endpoints.values() for _, call in iter_calls(spec)]
     assumed = {
         resolve_target_to_endpoint(scenario, call.to)
         for call in calls
         if call.connection.is_pool_assumed
     }
-    is_pool_assumed = any("connection" in each.path for each in scenario.assumptions)
     callees = {resolve_target_to_endpoint(scenario, call.to) for call in calls}
-    return {
-        name: maximum
-        for name in (() if is_pool_assumed else callees - assumed)
-        if name in scenario.endpoints and (maximum := _max_connections(scenario, name))
-    }
+    limits = {}
+    for name in callees - assumed:
+        if name not in scenario.endpoints:
+            continue
+        if maximum := _max_connections(scenario, name):
+            limits[name] = maximum
+    return limits
 
 
 def enforced_connection_limits(model: Model, *, are_pools_full: bool = False) -> Iterator[Limit]:

@@ -21,14 +21,15 @@ def count_neighbor_entries(model: Model) -> Counter[str]:
 
     Both ends of a connection need an entry for the other.
     """
-    groups = {
-        (frozenset(map(tuple, flow.stops)), network.has_bridge)
-        for flow in list_flows(model)
-        if flow.reachability.kind == "direct"
-        and (network := model.networks.get(flow.reachability.network))
-        and network.driver.scope != "swarm"
-        and all(name in model.tasks for stop in flow.stops for name in stop)
-    }
+    groups = set()
+    for flow in list_flows(model):
+        if flow.reachability.kind != "direct":
+            continue
+        network = model.networks.get(flow.reachability.network)
+        if not network or network.driver.scope == "swarm":
+            continue
+        if all(name in model.tasks for stop in flow.stops for name in stop):
+            groups.add((frozenset(map(tuple, flow.stops)), network.has_bridge))
     entries: Counter[str] = Counter()
     for ends, is_node_local in groups:
         sides = [Counter(model.tasks[name].node.name for name in end) for end in ends]
@@ -36,7 +37,9 @@ def count_neighbor_entries(model: Model) -> Counter[str]:
         for own, peers in zip(sides, reversed(sides), strict=True):
             for node, count in own.items():
                 reachable = peers[node] if is_node_local else peers.total()
-                entries[node] += count * (reachable - (own is peers))
+                if own is peers:
+                    reachable -= 1  # A task needs no entry for itself.
+                entries[node] += count * reachable
     return entries
 
 

@@ -82,7 +82,9 @@ def check_room_for_start_first_updates(model: Model) -> Iterator[Limit]:
     ranker = TaskPlacementRanker(model.nodes.values())
     running: dict[str, Counter[str]] = defaultdict(Counter)
     for name, spec in scenario.services.items():
-        for task in () if spec.is_job else model.services[name]:
+        if spec.is_job:
+            continue
+        for task in model.services[name]:
             ranker.add_tasks(task.node, spec, running[name])
     is_assumed = any(assumption.path[0] == "nodes" for assumption in scenario.assumptions)
     for name, spec in services.items():

@@ -145,17 +145,16 @@ class _SubnetAllocator:
     ) -> None:
         self.network = deployed_network
         self.node = node
+        containers = [task for task in members if task.service is None]
         self.static_addresses = {
             task.name: address
-            for task in members
-            if task.service is None and (address := _static_address(task, deployed_network.name))
+            for task in containers
+            if (address := _static_address(task, deployed_network.name))
         }
-        self.pool = deployed_network.pools[node] = create_address_pool(
-            deployed_network, self.static_addresses.values()
-        )
-        deployed_network.requested_address_counts[node] = 1 + len(
-            self.static_addresses
-        )  # The gateway has one too.
+        self.pool = create_address_pool(deployed_network, self.static_addresses.values())
+        deployed_network.pools[node] = self.pool
+        # The gateway has an address too.
+        deployed_network.requested_address_counts[node] = 1 + len(self.static_addresses)
 
     def allocate(self, count: int) -> list[str | None]:
         """Return the next `count` addresses, padded with None if the subnet runs out."""

@@ -329,7 +329,8 @@ def _count_initial_endpoints(model: Model) -> dict[str, Counter[str]]:
 
 def list_peak_models(model: Model) -> list[Model]:
     """Return the model at each peak of its load, or only itself if the peaks coincide."""
-    if len(peaks := list_peaks(model.scenario)) == 1:
+    peaks = list_peaks(model.scenario)
+    if len(peaks) == 1:
         return [model]
     return [replace(model, scenario=hold_peak(model.scenario, each)) for each in peaks]
 

@@ -61,14 +61,19 @@ def _find_typical(deployments: Deployments, preferred: Deployment, load: CpuLoad
     samples: list[tuple[float, int]] = []
     no_better = no_worse = 0
     for number in range(count):
-        if not (sample := deployments.sample(number)).errors:
-            samples.append((utilization := load.compute_peak(sample.nodes), number))
+        sample = deployments.sample(number)
+        if not sample.errors:
+            utilization = load.compute_peak(sample.nodes)
+            samples.append((utilization, number))
             no_better += utilization * EQUAL_UTILIZATION_RATIO >= own
             no_worse += utilization <= own * EQUAL_UTILIZATION_RATIO
         most_samples = len(samples) + count - 1 - number
         if not preferred.errors and 3 * min(no_better, no_worse) >= most_samples:
             return preferred
-    return deployments.sample(sorted(samples)[len(samples) // 2][1]) if samples else preferred
+    if not samples:
+        return preferred
+    _, median_number = sorted(samples)[len(samples) // 2]
+    return deployments.sample(median_number)
 
 
 def _sort_callers_first(scenario: Scenario) -> list[str]:

@@ -65,8 +65,10 @@ class _PreferenceTree(NamedTuple):
 
 
 def _build_tree(nodes: list[SwarmNode], preferences: Sequence[str]) -> _PreferenceTree:
+    if not preferences:
+        return _PreferenceTree(nodes, [])
     by_value: dict[str, list[SwarmNode]] = {}
-    for node in nodes if preferences else ():
+    for node in nodes:
         by_value.setdefault(get_node_label_value(node, preferences[0]), []).append(node)
     return _PreferenceTree(nodes, [_build_tree(x, preferences[1:]) for x in by_value.values()])
 

@@ -132,8 +132,8 @@ def find_port_publishing_network(
     Docker uses the network of the default route (updateExternalConnectivity in
     daemon/libnetwork/sandbox.go).
     """
-    for task in tasks[:1]:
-        gateway = requested_network or task.gateway_network
+    if tasks:
+        gateway = requested_network or tasks[0].gateway_network
         if gateway is not None and can_publish_ports(model, gateway):
             return gateway
     return find_externally_reachable_network(model, tasks)
@@ -141,7 +141,9 @@ def find_port_publishing_network(
 
 def find_externally_reachable_network(model: Model, tasks: list[Task]) -> str | None:
     """Return the network on which the tasks are reachable without a published port, if any."""
-    for name in tasks[0].networks if tasks else ():
+    if not tasks:
+        return None
+    for name in tasks[0].networks:
         deployed_network = model.networks[name]
         if (
             deployed_network.driver.is_on_underlay
@@ -158,12 +160,14 @@ def find_directly_routed_bridge(model: Model, tasks: list[Task]) -> str | None:
     The gateway mode "nat-unprotected" opens all ports, and "routed" the published ones. The hosts
     are assumed to have a route to the bridge's subnet.
     """
-    for task in tasks[:1]:
-        for name in task.networks:
-            mode = get_bridge_gateway_mode(model.networks[name].spec)
-            is_open = mode == "nat-unprotected" or (mode == "routed" and task.spec.ports)
-            if is_open and can_publish_ports(model, name):
-                return name
+    if not tasks:
+        return None
+    task = tasks[0]
+    for name in task.networks:
+        mode = get_bridge_gateway_mode(model.networks[name].spec)
+        is_open = mode == "nat-unprotected" or (mode == "routed" and task.spec.ports)
+        if is_open and can_publish_ports(model, name):
+            return name
     return None
 
 

@@ -246,15 +246,13 @@ def _resolve_for_external_client(
         if reachability is not None
         else find_externally_reachable_network(model, tasks)
     )
-    if network is None and (bridge := find_directly_routed_bridge(model, tasks)):
-        names = tuple(task.name for task in tasks)
-        return Reachability("host", None, names, (), bridge, uses_container_address=True)
     if network is None:
-        raise (
-            _no_publishing_network_error(name)
-            if reachability
-            else _make_no_published_port_error(model, name)
-        )
+        if bridge := find_directly_routed_bridge(model, tasks):
+            names = tuple(task.name for task in tasks)
+            return Reachability("host", None, names, (), bridge, uses_container_address=True)
+        if reachability:
+            raise _no_publishing_network_error(name)
+        raise _make_no_published_port_error(model, name)
     deployed_network = model.networks[network]
     # A macvlan or ipvlan address is reachable on any node, a published port only on entry nodes.
     entries = set(
@@ -453,9 +451,9 @@ def _resolve_through_shared_network(
     if is_on_host_network(model, source, name):
         return _resolve_host_network_task(model, source, name, tasks, requested_network)
     shared = shared_networks(model, source, name)
-    if not shared and (routed := _resolve_container_to_routed_bridge(model, source, tasks)):
-        return routed
     if not shared:
+        if routed := _resolve_container_to_routed_bridge(model, source, tasks):
+            return routed
         raise UnreachableError(
             f'"{source.name}" and "{name}" have no network in common; attach both to one network'
         )
@@ -482,8 +480,9 @@ def _resolve_through_shared_network(
                     model, deployed_network, name, reachable, use_vip=use_vip
                 ),
             )
-        for _, isolation in attached[:1]:
-            first_reason = first_reason or f'network "{network}" {isolation}'
+        if attached and first_reason is None:
+            _, isolation = attached[0]
+            first_reason = f'network "{network}" {isolation}'
     where = "the same node" if tasks[0].node is source.node else "different nodes"
     raise UnreachableError(f'"{source.name}" and "{name}" are on {where}, and {first_reason}')
 

@@ -45,7 +45,7 @@ def iter_reachability_by_sender_node(model: Model) -> Iterator[tuple[str, Reacha
 
 
 def _connections_to_check_reachability(model: Model) -> Iterator[tuple[PathTuple, str, Target]]:
-    """Yield the scenario path, source and target of each connection whose reachability is in doubt.
+    """Yield the scenario path, source and target of each connection that may be unreachable.
 
     Calls between services that have VIPs and use only overlay networks need no check and are
     skipped.

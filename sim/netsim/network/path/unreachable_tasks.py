@@ -49,8 +49,10 @@ class UnreachableTasks(NamedTuple):
 def list_unreachable_tasks(model: Model) -> list[UnreachableTasks]:
     """Return the calls and workloads with broken paths, for the initial placement of the tasks."""
     rules = _list_lasting_overlay_rules(model)
+    if not rules:
+        return []
     found = []
-    for path, source, client in iter_clients(model.scenario) if rules else ():
+    for path, source, client in iter_clients(model.scenario):
         are_broken = [
             is_broken
             for target in list_targets(client.to)
@@ -75,14 +77,11 @@ def choose_connection_policy(model: Model, caller: str, call: CallSpec) -> Conne
 def _skips_silent_tasks(model: Model, client: ClientSpec) -> bool:
     """Return whether a client sees the tasks' addresses, and tries another one in time."""
     service = model.scenario.services.get(client.to.name)
+    if service is None or getattr(client, "discovery", None) is not None:
+        return False
+    sees_tasks = client.to.is_tasks or service.endpoint_mode == "dnsrr"
     delay = client.dns.next_address
-    return (
-        service is not None
-        and (client.to.is_tasks or service.endpoint_mode == "dnsrr")
-        and getattr(client, "discovery", None) is None
-        and isinstance(delay, int)
-        and delay < (client.timeout or 0)
-    )
+    return sees_tasks and isinstance(delay, int) and delay < (client.timeout or 0)
 
 
 def _has_default_pool(client: object) -> bool:

@@ -130,84 +130,106 @@ def read_destination_counters() -> dict[int, list[int]]:
     return counters
 
 
+class CaseRunner:
+    """The virtual service of one case, and the client connections that are open to it."""
+
+    def __init__(self, case: dict, subnet: str, servers: TcpBackends) -> None:
+        self.case = case
+        self.subnet = subnet
+        self.servers = servers
+        self.service = f"{VIP}:{PORT}"
+        self.kind = "-u" if case.get("udp") else "-t"
+        self.conns: dict[int, socket.socket] = {}
+
+    def create_service(self) -> None:
+        case = self.case
+        run_command("ipvsadm", "-C")
+        for name, value in {**DEFAULT_SYSCTLS, **case.get("sysctls", {})}.items():
+            (SYSCTL_DIR / name).write_text(str(value))
+        flags = ["-b", case["flags"]] if case.get("flags") else []
+        if case.get("persistent"):
+            mask = ((1 << 32) - (1 << (32 - case.get("mask", 32)))).to_bytes(4, "big")
+            flags += ["-p", str(case["persistent"]), "-M", socket.inet_ntoa(mask)]
+        run_command("ipvsadm", "-A", self.kind, self.service, "-s", case["scheduler"], *flags)
+        upper = ["-x", str(case["u"]), "-y", "0"] if case.get("u") else []
+        for number, weight in case["dests"]:
+            self.edit("-a", number, "-m", "-w", str(weight), *upper)
+
+    def edit(self, verb: str, number: int, *extra: str) -> None:
+        destination = f"{self.subnet}.{number}:{PORT}"
+        run_command("ipvsadm", verb, self.kind, self.service, "-r", destination, *extra)
+
+    def open(self, conn: int, source: int, port: int) -> Any:
+        """Open a connection, and return its destination or the name of the error."""
+        case = self.case
+        client = socket.socket(type=socket.SOCK_DGRAM if case.get("udp") else socket.SOCK_STREAM)
+        client.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        client.settimeout(1)
+        try:
+            client.bind((f"10.2.0.{source}", port))
+            client.connect((VIP, PORT))
+            if case.get("udp"):
+                client.send(b"?")
+                destination = int(client.recv(64))
+            else:
+                destination = self.servers.wait_for_destination(client.getsockname())
+        except OSError as error:
+            # Without a destination, sending a local datagram fails with EPERM.
+            refused = isinstance(error, PermissionError)
+            return "ConnectionRefusedError" if refused else type(error).__name__
+        self.conns[conn] = client
+        if "sysctls" in case and case["sysctls"].get("drop_entry", 0) == 0:
+            # The entry of a reused port is still counted until the next timer tick.
+            time.sleep(0.03)
+        return destination
+
+    def close(self, conn: int, *, server_first: bool) -> None:
+        if conn not in self.conns:
+            return
+        client = self.conns.pop(conn)
+        if server_first:
+            client.send(CLOSE_REQUEST)
+            client.recv(64)
+        client.close()
+        time.sleep(0.01)
+
+    def perform(self, verb: str, operands: list[Any]) -> Any:
+        """Perform an operation, and return its result if it has one."""
+        if verb == "open":
+            return self.open(*operands)
+        if verb == "templates":
+            return list_templates(self.subnet)
+        if verb == "entries":
+            return count_connections(self.subnet)
+        if verb in ("close", "hang_up"):
+            self.close(operands[0], server_first=verb == "hang_up")
+        elif verb == "wait":
+            time.sleep(operands[0])
+        elif verb == "weight":
+            self.edit("-e", operands[0], "-m", "-w", str(operands[1]))
+        elif verb == "add":
+            self.edit("-a", operands[0], "-m", "-w", str(operands[1]))
+        elif verb == "del":
+            self.edit("-d", operands[0])
+        return None
+
+
 def record_trace(case: dict, subnet: str, servers: TcpBackends) -> dict:
     """Run a case with destinations in the given /24, and return it with the kernel's results."""
-    service = f"{VIP}:{PORT}"
-    kind = "-u" if case.get("udp") else "-t"
-    run_command("ipvsadm", "-C")
-    for name, value in {**DEFAULT_SYSCTLS, **case.get("sysctls", {})}.items():
-        (SYSCTL_DIR / name).write_text(str(value))
-    flags = ["-b", case["flags"]] if case.get("flags") else []
-    if case.get("persistent"):
-        mask = ((1 << 32) - (1 << (32 - case.get("mask", 32)))).to_bytes(4, "big")
-        flags += ["-p", str(case["persistent"]), "-M", socket.inet_ntoa(mask)]
-    run_command("ipvsadm", "-A", kind, service, "-s", case["scheduler"], *flags)
-    upper = ["-x", str(case["u"]), "-y", "0"] if case.get("u") else []
-
-    def edit(verb: str, number: int, *extra: str) -> None:
-        run_command("ipvsadm", verb, kind, service, "-r", f"{subnet}.{number}:{PORT}", *extra)
-
-    for number, weight in case["dests"]:
-        edit("-a", number, "-m", "-w", str(weight), *upper)
-    conns: dict[int, socket.socket] = {}
-    results: list[Any] = []
+    runner = CaseRunner(case, subnet, servers)
+    runner.create_service()
+    results = []
     start_s = time.monotonic()
     times = []
     for verb, *operands in case["ops"]:
         times.append(round(time.monotonic() - start_s, 3))
-        result: Any = None
-        if verb == "open":
-            conn, source, port = operands
-            client = socket.socket(
-                type=socket.SOCK_DGRAM if case.get("udp") else socket.SOCK_STREAM
-            )
-            client.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            client.settimeout(1)
-            try:
-                client.bind((f"10.2.0.{source}", port))
-                client.connect((VIP, PORT))
-                if case.get("udp"):
-                    client.send(b"?")
-                    result = int(client.recv(64))
-                else:
-                    result = servers.wait_for_destination(client.getsockname())
-                conns[conn] = client
-                if case.get("sysctls", {}).get("drop_entry", 0) == 0 and "sysctls" in case:
-                    # The entry of a reused port is still counted until the next timer tick.
-                    time.sleep(0.03)
-            except OSError as error:
-                # Without a destination, sending a local datagram fails with EPERM.
-                refused = isinstance(error, PermissionError)
-                result = "ConnectionRefusedError" if refused else type(error).__name__
-        elif verb == "close":
-            if operands[0] in conns:
-                conns.pop(operands[0]).close()
-                time.sleep(0.01)
-        elif verb == "hang_up":
-            if operands[0] in conns:
-                conns[operands[0]].send(CLOSE_REQUEST)
-                conns[operands[0]].recv(64)
-                conns.pop(operands[0]).close()
-                time.sleep(0.01)
-        elif verb == "wait":
-            time.sleep(operands[0])
-        elif verb == "templates":
-            result = list_templates(subnet)
-        elif verb == "entries":
-            result = count_connections(subnet)
-        elif verb == "weight":
-            edit("-e", operands[0], "-m", "-w", str(operands[1]))
-        elif verb == "add":
-            edit("-a", operands[0], "-m", "-w", str(operands[1]))
-        elif verb == "del":
-            edit("-d", operands[0])
-        results.append(result)
+        results.append(runner.perform(verb, operands))
     final = read_destination_counters()
-    for conn in conns.values():
+    for conn in runner.conns.values():
         conn.close()
     time.sleep(0.1)
     extra: dict[str, Any] = {
-        "vip": service,
+        "vip": runner.service,
         "dest_ip": subnet + ".{dest}",
         "src_ip": "10.2.0.{src}",
     }

@@ -238,4 +238,6 @@ def check_index(frame: Frame, index: int, size: int, name: int) -> int:
     """
     if not -size <= index < size:
         report(frame, Violation.OUT_OF_BOUNDS, name, index, size)
-    return 0 if has_failed(frame) else index + size if index < 0 else index
+    if has_failed(frame):
+        return 0
+    return index + size if index < 0 else index

@@ -29,10 +29,8 @@ HYSTART_MIN_SAMPLES = 8  # HYSTART_MIN_SAMPLES
 HYSTART_ACK_DELTA_PS = 2 * PS_PER_MS  # hystart_ack_delta_us
 # hystart_ack_delay allows for four skbs of 64 KiB at twice the current rate, at most 1 ms.
 HYSTART_ACK_DELAY_PACKETS = 181
-HYSTART_MIN_RTT_INCREASE_PS, HYSTART_MAX_RTT_INCREASE_PS = (
-    4 * PS_PER_MS,
-    16 * PS_PER_MS,
-)  # HYSTART_DELAY_MIN, HYSTART_DELAY_MAX
+HYSTART_MIN_RTT_INCREASE_PS = 4 * PS_PER_MS  # HYSTART_DELAY_MIN
+HYSTART_MAX_RTT_INCREASE_PS = 16 * PS_PER_MS  # HYSTART_DELAY_MAX
 
 
 def reset_state(flow: CongestionState) -> None:

@@ -49,7 +49,12 @@ def change_entry(
     position = find_position(tables, records, number)
     address, _, old = read_entry(tables, records, position)
     if (old == ABSENT) == (kind == CHANGE_ADD_DESTINATION):
-        new = ABSENT if kind == CHANGE_REMOVE_DESTINATION else LISTED if weight > 0 else DRAINED
+        if kind == CHANGE_REMOVE_DESTINATION:
+            new = ABSENT
+        elif weight > 0:
+            new = LISTED
+        else:
+            new = DRAINED
         entries = view_ints_at(tables, records.backend_id_list_offset)
         entries[position] = pack_entry(address, number, new)
         records.listed_count += int(new == LISTED) - int(old == LISTED)

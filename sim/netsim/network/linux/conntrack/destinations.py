@@ -71,12 +71,8 @@ def change_destination(
         elif state == lazy.STATE_ABSENT and kind == CHANGE_ADD_DESTINATION:
             dest_id = lazy.create_destination(tables, service, number)
         else:
-            if state != lazy.STATE_ABSENT and kind == CHANGE_REMOVE_DESTINATION:
-                lazy.set_state(tables, service, number, lazy.STATE_ABSENT)
-                service.num_dests -= 1
-            elif state != lazy.STATE_ABSENT and kind == CHANGE_SET_WEIGHT:
-                state = lazy.STATE_UNCHANGED if weight else lazy.STATE_DRAINED
-                lazy.set_state(tables, service, number, state)
+            if state != lazy.STATE_ABSENT:
+                _change_destination_without_record(tables, service_id, number, kind, weight)
             return
     dest = dest_at(tables, dest_id)
     if not dest.flags & DEST_FLAG_AVAILABLE:
@@ -88,6 +84,19 @@ def change_destination(
         remove_destination(tables, service_id, dest_id)
         if balancer.backend_id_list_offset == NULL_ROW_INDEX:
             lazy.release_removed_destination(tables, service, dest_id)
+
+
+def _change_destination_without_record(
+    tables: ConntrackState, service_id: int, number: int, kind: int, weight: int
+) -> None:
+    """Remove or reweight a backend for which a lazy list stores only a state."""
+    service = virtual_service_at(tables, service_id)
+    if kind == CHANGE_REMOVE_DESTINATION:
+        lazy.set_state(tables, service, number, lazy.STATE_ABSENT)
+        service.num_dests -= 1
+    elif kind == CHANGE_SET_WEIGHT:
+        state = lazy.STATE_UNCHANGED if weight else lazy.STATE_DRAINED
+        lazy.set_state(tables, service, number, state)
 
 
 def schedule_destination_change(

@@ -287,26 +287,19 @@ def create_conntrack_entries_for_syn(
         set_flow_state_and_start_timeout(tables, flow_id, flow.state, now_ps)
         return RESULT_ACCEPTED
     if flow.state != STATE_NEW:  # Some entries have expired, or the server's RST was lost.
-        free_nat_tuple(tables, flow_id)
-        remove_conntrack_entries(
-            tables, flow, unassured=1 if flow.state == STATE_SYN_CONNTRACK_ONLY else 0
-        )
-        flow.state = STATE_UNTRACKED
-        if flow.dest_id != NULL_ROW_INDEX and flow.active == 0:
-            flow.active = 1
-            set_connection_active(dest_at(tables, flow.dest_id), 1)
+        _remove_remaining_entries(tables, flow_id)
     can_reuse_time_wait_nat_ports = port_count = nat_node_id = 0
     for i in range(MAX_NAMESPACES_PER_FLOW):
         namespace_id = get_namespace_id(tables, namespaces, flow.client_namespace_id, i)
         if namespace_id == 0:
             continue
         namespace = namespace_at(tables, namespace_id)
-        if i < SERVER_NAMESPACE_INDEX:  # Containers apply no source NAT.
-            if i == 0 or namespace.has_ipvs:
-                can_reuse_time_wait_nat_ports = namespace.can_reuse_time_wait_nat_ports
-                nat_node_id = namespace.node_id
-            if i == 0 and nat_port_pool_id != NAT_PORT_POOL_PER_BACKEND:
-                port_count = namespace.masquerade_port_count
+        # Containers apply no source NAT.
+        if i < SERVER_NAMESPACE_INDEX and (i == 0 or namespace.has_ipvs):
+            can_reuse_time_wait_nat_ports = namespace.can_reuse_time_wait_nat_ports
+            nat_node_id = namespace.node_id
+        if i == 0 and nat_port_pool_id != NAT_PORT_POOL_PER_BACKEND:
+            port_count = namespace.masquerade_port_count
         if namespace.count >= namespace.max_entries:
             victim_id = find_early_drop_victim(tables, namespace_id)
             if victim_id == NULL_ROW_INDEX:
@@ -323,8 +316,7 @@ def create_conntrack_entries_for_syn(
             tables, flow.nat_port_pool_id, flow.port, can_reuse_time_wait_nat_ports, port_count
         )
         if port == 0:
-            if nat_node_id:
-                conntrack_node_at(tables, nat_node_id).no_nat_port_count += now_ps >= 0
+            _count_missing_nat_port(tables, nat_node_id, now_ps)
             return RESULT_NO_NAT_PORT
         flow.nat_source_port = port
         insert_into_hash_table(tables, make_nat_tuple_key(flow.nat_port_pool_id, port), flow_id)
@@ -340,6 +332,25 @@ def create_conntrack_entries_for_syn(
         now_ps,
     )
     return RESULT_ACCEPTED
+
+
+def _remove_remaining_entries(tables: ConntrackState, flow_id: int) -> None:
+    """Remove the entries of an earlier attempt, so that a SYN can create them again."""
+    flow = tracked_flow_at(tables, flow_id)
+    free_nat_tuple(tables, flow_id)
+    remove_conntrack_entries(
+        tables, flow, unassured=1 if flow.state == STATE_SYN_CONNTRACK_ONLY else 0
+    )
+    flow.state = STATE_UNTRACKED
+    if flow.dest_id != NULL_ROW_INDEX and flow.active == 0:
+        flow.active = 1
+        set_connection_active(dest_at(tables, flow.dest_id), 1)
+
+
+def _count_missing_nat_port(tables: ConntrackState, node_id: int, now_ps: int) -> None:
+    """Count a SYN for which a node has no free source port, except during the warm-up."""
+    if node_id != 0 and now_ps >= 0:
+        conntrack_node_at(tables, node_id).no_nat_port_count += 1
 
 
 def send_request_on_connection(tables: ConntrackState, flow_id: int, now_ps: int) -> bool:

@@ -237,7 +237,8 @@ class FlowTable:
 
         Equal lists are stored once and shared by all flows that pass through those namespaces.
         """
-        set_id = self._sets.get(key := tuple(namespaces))
+        key = tuple(namespaces)
+        set_id = self._sets.get(key)
         if set_id is None:
             assert len(key) <= layout.SERVER_NAMESPACE_INDEX
             set_id = self._sets[key] = self._allocate_zeroed_integers(
