@@ -1,1 +1,1 @@
-"""Maintenance scripts: documentation generators, baseline recorders and a fuzzer."""
+"""Maintenance scripts: documentation generators, baseline recorders, a linter and a fuzzer."""
