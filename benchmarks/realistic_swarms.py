@@ -186,9 +186,8 @@ def generate(size, seed):
     specs = {}
     addresses = Counter()
     for each in [*services, ledger]:
-        addresses.update(
-            dict.fromkeys([*each.networks, *["mesh"] * bool(each.port)], each.replicas)
-        )
+        attached = [*each.networks, "mesh"] if each.port else each.networks
+        addresses.update(dict.fromkeys(attached, each.replicas))
         specs[each.name] = describe_service(each, cpu_s[each.name])
     specs["ledger"]["placement"] = {
         "constraints": [f"node.hostname == data-{1 + int(rng.random() * counts['data'])}"]

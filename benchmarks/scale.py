@@ -173,7 +173,8 @@ def compare_with_baseline(case: str, figures: Figures, baseline: Settings) -> st
     key = f"{case}, {baseline}"
     old = read_results(BASELINE_FILE).get(key)
     if old is None:
-        save_result(BASELINE_FILE, key, old := measure(case, baseline))
+        old = measure(case, baseline)
+        save_result(BASELINE_FILE, key, old)
     cpu, memory = (figures[name] / old[name] for name in ("cpu_s", "peak_mib"))
     return f"  baseline: {json.dumps(old)}\n  ratios: CPU time {cpu:.2f}, peak memory {memory:.2f}"
 
@@ -194,7 +195,8 @@ def main() -> int:
     settings = Settings(ROOT, args.max_cpu_s, args.points)
     for case in args.cases:
         try:
-            save_result(RESULTS_FILE, case, figures := measure(case, settings))
+            figures = measure(case, settings)
+            save_result(RESULTS_FILE, case, figures)
             write_table("benchmarks.scale", format_results(read_results(RESULTS_FILE)))
             print(f"{case}: {json.dumps(figures)}", flush=True)
             if args.baseline:

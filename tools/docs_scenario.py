@@ -378,7 +378,8 @@ def _format_default(schema: Schema) -> str:
     value = schema.get("default")
     units = _UNITS_BY_TYPE.get(_describe_type(schema))
     if isinstance(value, dict) and "kind" in value:
-        value, units = value["mean"], _UNITS_BY_TYPE["size" if value["is_size"] else "duration"]
+        units = _UNITS_BY_TYPE["size" if value["is_size"] else "duration"]
+        value = value["mean"]
     if isinstance(value, dict) and "pool" in value:
         return f"`{{pool: {value['pool']}}}`" if value["pool"] else "`new`"
     if value in (None, []) or isinstance(value, dict):

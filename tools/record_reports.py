@@ -78,11 +78,15 @@ def run_example(name: str, directory: Path) -> str:
 def shorten_output(output: str) -> str:
     """Return the README's excerpt: the first lines of the main sections, and the verdict."""
     header, *sections, verdict = re.sub(r"(?m)^Report: .*\n+", "", output).split("\n\n")
-    excerpts = [
-        "\n".join(lines[:count] + ["  ..."] * (len(lines) > count))
-        for lines in map(str.splitlines, sections)
-        if (count := EXCERPT_LINES_BY_SECTION.get(lines[0].split()[0]))
-    ]
+    excerpts = []
+    for section in sections:
+        lines = section.splitlines()
+        count = EXCERPT_LINES_BY_SECTION.get(lines[0].split()[0])
+        if not count:
+            continue
+        if len(lines) > count:
+            lines = [*lines[:count], "  ..."]
+        excerpts.append("\n".join(lines))
     return "\n\n".join([header, *excerpts, verdict])
 
 
@@ -136,7 +140,8 @@ def record_reports(names: Sequence[str] = ()) -> None:
     for name in names or EXAMPLES:
         with tempfile.TemporaryDirectory() as scratch:
             start_s = _read_children_cpu_s()
-            print(output := run_example(name, Path(scratch)), flush=True)
+            output = run_example(name, Path(scratch))
+            print(output, flush=True)
             html = Path(scratch, "out", name, REPORT_FILE).read_text(encoding="utf-8")
         if name == README_EXAMPLE:
             update_readme(output, _read_children_cpu_s() - start_s)

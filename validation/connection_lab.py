@@ -81,7 +81,8 @@ class Lab:
                 client.close()
                 return
             server = self.listener.accept()[0]
-            counts[address := server.getsockname()[0]] += 1
+            address = server.getsockname()[0]
+            counts[address] += 1
             self.events.enter(hold_s(address), 0, lambda: (client.close(), server.close()))
 
         self.events.enterabs(self.start_s + at_s, 0, connect)
@@ -123,7 +124,8 @@ def measure_nat(
 
 def measure_weights(duration_s: float = 150) -> list[dict]:
     """Count the connections of three backends with weights 1, 2 and 4. The last is slower."""
-    weights, holds_s = (1, 2, 4), {"1": 0.2, "2": 0.2, "4": 0.4}  # An address ends in its weight.
+    weights = (1, 2, 4)
+    holds_s = {"1": 0.2, "2": 0.2, "4": 0.4}  # An address ends in its weight.
     lanes = {(name, rate): Counter() for name in ("wrr", "wlc", "sed") for rate in (20, 60)}
     script = ""
     for port, (scheduler, _) in enumerate(lanes, 1):

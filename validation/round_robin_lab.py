@@ -60,8 +60,9 @@ def count_reached_tasks(case: str) -> list[int]:
         pool.append((listener.accept()[0], client))
         if (number + 1) % SAMPLE_INTERVAL == POOL:
             samples.append(len({server.getsockname() for server, _ in pool}))
-        for end in pool.popleft() if len(pool) == POOL else ():
-            end.close()
+        if len(pool) == POOL:
+            for end in pool.popleft():
+                end.close()
     return samples
 
 

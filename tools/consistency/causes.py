@@ -46,7 +46,9 @@ def check_causes(case: Case) -> Iterator[Observation]:
     yield HEALTHY.observe(is_served and not _list_causes(before))
     # A planted event has its own list of causes, which must be right too.
     has_event = "faults" in site.scenario or "operations" in site.scenario
-    lists = [_list_causes(result), *([result.failovers[0].causes] if has_event else [])]
+    lists = [_list_causes(result)]
+    if has_event:
+        lists.append(result.failovers[0].causes)
     is_right = all(is_listed(expected, causes[:1]) for causes in lists)
     yield FIRST_IS_RIGHT.observe(is_right, f"{kind}: {expected}, got {[*map(_describe, lists)]}")
     yield from _check_shares(result, kind)

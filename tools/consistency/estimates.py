@@ -42,11 +42,12 @@ def check_scenario(scenario: Scenario) -> Iterator[Observation]:
     """Yield the observations on each row of a scenario's matrix, and on its worst rows."""
     runner = Runner(effort=EFFORTS["quick"], seed=scenario.seed)
     base = Experiment(scenario)
-    written = runner.decide(base, runner.choose_rule(base, None, Stopping()))
-    rows = FailureMatrix(runner, base, written).simulate().list_rows()
+    original = runner.decide(base, runner.choose_rule(base, None, Stopping()))
+    rows = FailureMatrix(runner, base, original).simulate().list_rows()
     pairs = [(row, simulate_in_full(runner, series)) for row, series in rows]
     for row, full in pairs:
-        value, exact = row.failed.value or 0.0, full.failed.value or 0.0
+        value = row.failed.value or 0.0
+        exact = full.failed.value or 0.0
         if row.is_ongoing and full.is_ongoing:  # The counts grow with the length of the run.
             value *= full.observed_s / (row.observed_s or 1)
         low, high = sorted((value, exact))

@@ -125,7 +125,8 @@ def iter_missed_goals(
     A goal is the name of an updated service, or "" for the thresholds. `first` is checked first.
     """
     scenario = netsim.load(file, overrides)
-    assert (rate := scenario.load["users"].rate) is not None
+    rate = scenario.load["users"].rate
+    assert rate is not None
     for name in sorted(("", *APPLICATIONS), key=lambda each: each != first):
         try:
             if not name:

@@ -268,7 +268,7 @@ def try_mutations(deployment: Deployment, mutations: list[str]) -> Iterator[Outc
             yield Outcome(name, "caught", reasons)
         else:
             capacity = _run_baseline(deployment).summary.capacity
-            max_rps = (capacity and capacity.rps.value) or 0.0
+            max_rps = (capacity.rps.value or 0.0) if capacity else 0.0
             is_harmful = shows_harm(deployment, change(deployment), exposure, max_rps)
             yield Outcome(name, "missed" if is_harmful else "no harm", reasons)
 

@@ -25,9 +25,7 @@ def check_service_order(case: Case) -> Iterator[Observation]:
     )
     statuses = case.result.status, other.status
     yield SAME_VERDICT.observe(statuses[0] == statuses[1], f"{statuses} with {list(order)}")
-    first, second = (
-        (each.summary.capacity and each.summary.capacity.rps.value) or 0.0
-        for each in (case.result, other)
-    )
+    capacities = case.result.summary.capacity, other.summary.capacity
+    first, second = ((each.rps.value or 0.0) if each else 0.0 for each in capacities)
     is_same = abs(first - second) <= RELATIVE_TOLERANCE * first
     yield SAME_MAX_LOAD.observe(is_same, f"{first} and {second} with {list(order)}")

@@ -58,7 +58,9 @@ def iter_failures_in_counts(result: netsim.Result, *, is_steady: bool) -> Iterat
         allowed = 2 * limits.get(f"{name}.errors", DEFAULT_ERROR_RATE)
         if unserved > (allowed if is_steady else max(allowed, CLEAR_MARGIN)) * load.sent:
             yield f"{name}: {unserved} of {load.sent} requests were not served"
-        for percentile in (50, 95, 99) if is_steady else ():
+        if not is_steady:
+            continue
+        for percentile in (50, 95, 99):
             if limit_s := limits.get(f"{name}.latency.p{percentile}"):
                 late = _count_slower_than(load, (1 + CLEAR_MARGIN) * limit_s)
                 if late > (1 + CLEAR_MARGIN) * (1 - percentile / 100) * load.sent:

@@ -26,8 +26,9 @@ def check_max_load(case: Case) -> Iterator[Observation]:
     """Compare the max load with the bound, and simulate the low end of its interval for long."""
     capacity = case.result.summary.capacity
     load = case.steady.load
-    if capacity is None or not (low := capacity.factor.low):
+    if capacity is None or not capacity.factor.low:
         return
+    low = capacity.factor.low
     rates = case.demand.rps_by_workload
     # The bound assumes a fixed mix of workloads, which a closed loop changes as it slows down,
     # and a fixed number of replicas.

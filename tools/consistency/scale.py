@@ -2,8 +2,8 @@
 
 Usage: `python -m tools.consistency.scale FILE...`
 
-Such swarms get short runs and a coarse search. The plain runs have neither. The files need a
-constant load. `tools.consistency.estimates` checks their failure matrix.
+Such swarms get short runs and a low-precision search. The plain runs have neither. The files need
+a constant load. `tools.consistency.estimates` checks their failure matrix.
 """
 
 from __future__ import annotations

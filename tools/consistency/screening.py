@@ -75,7 +75,9 @@ def compare_rows(
             yield AGREES.observe(_overlaps(row, full), figures)
         elif row.outcome == "not_recovered":
             yield NO_FALSE_LOSS.observe(row.outcome == full.outcome, detail)
-        for metric in ("errors_for", "failed_requests") if row.method == "screened" else ():
+        if row.method != "screened":
+            continue
+        for metric in ("errors_for", "failed_requests"):
             if other := find_screening_bound(row, simulated, metric):
                 bound = SCREENING_MARGIN * (get_estimate(other, metric).high or 0)
                 value = get_estimate(full, metric).value or 0

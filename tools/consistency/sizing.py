@@ -58,12 +58,14 @@ def generate_swarm(seed: int) -> dict[str, Any]:
         web |= rng.choice([{"mode": "global"}, {"replicas": 6}]) | {"work": {"cpu": time}}
     if kind == "tls-pool":
         load["users"]["connection"] = {"pool": rng.choice([100, 300, 600]), "tls": True}
-    for name in ("users", "apps") if kind == "profiles" else ():
-        top_s = rng.choice([4, 12, 3600])
+    if kind == "profiles":
         low = f"{0.2 * rps}/s"
         high = f"{0.6 * rps}/s"
-        points = [["0s", low], [f"{top_s}s", high], [f"{top_s + 3}s", high], [f"{top_s + 6}s", low]]
-        load[name] = users | {"rate": {"poisson": points}}
+        for name in ("users", "apps"):
+            top_s = rng.choice([4, 12, 3600])
+            peak = [[f"{top_s}s", high], [f"{top_s + 3}s", high]]
+            points = [["0s", low], *peak, [f"{top_s + 6}s", low]]
+            load[name] = users | {"rate": {"poisson": points}}
     return {
         "netsim": 1,
         "seed": seed,

@@ -122,10 +122,14 @@ def _shorten_scenario(scenario: dict[str, Any], random: Random) -> None:
         scenario.pop(key, None)
     for section in ("faults", "operations"):
         events = scenario.get(section)
-        for event in events if isinstance(events, list) else ():
-            if isinstance(event, dict):
-                event |= {"at": random.choice(("0s", "100ms", "300ms", "500ms"))}
-                event |= {"for": random.choice(("1ms", "200ms", "5s"))} if "for" in event else {}
+        if not isinstance(events, list):
+            continue
+        for event in events:
+            if not isinstance(event, dict):
+                continue
+            event["at"] = random.choice(("0s", "100ms", "300ms", "500ms"))
+            if "for" in event:
+                event["for"] = random.choice(("1ms", "200ms", "5s"))
 
 
 def _serialize_tree(tree: Any) -> str:

@@ -242,16 +242,11 @@ def find_invariant_violations(data: Mapping[str, Any]) -> Iterator[str]:
 
 
 def _find_non_finite_numbers(data: Any, path: str) -> Iterator[str]:
-    items = (
-        data.items()
-        if isinstance(data, dict)
-        else enumerate(data)
-        if isinstance(data, list)
-        else ()
-    )
-    for key, value in items:
-        yield from _find_non_finite_numbers(value, f"{path}.{key}")
-    if isinstance(data, float) and not math.isfinite(data):
+    if isinstance(data, dict | list):
+        items = data.items() if isinstance(data, dict) else enumerate(data)
+        for key, value in items:
+            yield from _find_non_finite_numbers(value, f"{path}.{key}")
+    elif isinstance(data, float) and not math.isfinite(data):
         yield f"non-finite number: {path}"
 
 

@@ -35,17 +35,12 @@ def walk_tree(
 ) -> Iterator[tuple[KeyPath, Any, Schema | None]]:
     """Yield the key path, value and schema of every node in a tree."""
     yield path, tree, schema
-    items = (
-        tree.items()
-        if isinstance(tree, dict)
-        else enumerate(tree)
-        if isinstance(tree, list)
-        else ()
-    )
+    if not isinstance(tree, dict | list):
+        return
+    items = tree.items() if isinstance(tree, dict) else enumerate(tree)
     for key, item in items:
-        yield from walk_tree(
-            item, None if schema is None else get_child_schema(schema, key), (*path, key)
-        )
+        child_schema = None if schema is None else get_child_schema(schema, key)
+        yield from walk_tree(item, child_schema, (*path, key))
 
 
 def get_at_path(tree: Any, path: KeyPath) -> Any:

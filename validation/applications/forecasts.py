@@ -219,16 +219,16 @@ def _list_capacity_rows(cases: Sequence[Case]) -> Iterator[Sequence[str]]:
             continue
         value, low, high = forecast_capacity(case)
         least, most = case.capacity_rps
-        is_inside = (
-            "Yes"
-            if low <= least and most <= high
-            else "Partly"
-            if low <= most and least <= high
-            else "**No**"
-        )
+        if low <= least and most <= high:
+            is_inside = "Yes"
+        elif low <= most and least <= high:
+            is_inside = "Partly"
+        else:
+            is_inside = "**No**"
+        suffix = " (ramp)" if case.second == "ramp" else ""
         yield (
             case.title,
-            _describe_loads(case) + " (ramp)" * (case.second == "ramp"),
+            _describe_loads(case) + suffix,
             _format(value),
             f"{_format(low)} to {_format(high)}",
             " to ".join(map(_format, dict.fromkeys(case.capacity_rps))),

@@ -268,12 +268,12 @@ def record_light_load(folder: Path) -> dict[str, Any]:
 
 def repeat_until_undisturbed(measure_once: Callable[[], dict[str, Any]]) -> dict[str, Any]:
     """Repeat a measurement until other processes do not interfere with it."""
-    while (measurement := measure_once())["late_s"][1] > MAX_PROBE_DELAY_S:
-        print(
-            f"Repeating the measurement: the probe's delays were {measurement['late_s']} s",
-            flush=True,
-        )
-    return measurement
+    while True:
+        measurement = measure_once()
+        late_s = measurement["late_s"]
+        if late_s[1] <= MAX_PROBE_DELAY_S:
+            return measurement
+        print(f"Repeating the measurement: the probe's delays were {late_s} s", flush=True)
 
 
 def run_experiments(

@@ -45,7 +45,7 @@ def describe_service(name: str, cgroup: str) -> dict[str, Any]:
         "Name": f"{name}_{SERVICE_BY_CGROUP[cgroup]}",
         "Labels": {"com.docker.stack.namespace": name},
         "Mode": {"Replicated": {"Replicas": 1}},
-        "EndpointSpec": {"Mode": "dnsrr", "Ports": [port] * (cgroup == "web")},
+        "EndpointSpec": {"Mode": "dnsrr", "Ports": [port] if cgroup == "web" else []},
         "TaskTemplate": {
             "ContainerSpec": container,
             "Resources": {"Limits": {"NanoCPUs": CPU_LIMITS[cgroup] * 1e9}},

@@ -123,7 +123,8 @@ async def measure(cases: list[Case]) -> None:
 
     class Server(asyncio.Protocol):
         def connection_made(self, transport: Any) -> None:
-            self.transport, self.address = transport, transport.get_extra_info("sockname")[0]
+            self.transport = transport
+            self.address = transport.get_extra_info("sockname")[0]
             connections[tasks[self.address][0]["name"]] += 1
 
         def data_received(self, data: bytes) -> None:
@@ -169,7 +170,8 @@ def run_isolated(cases: list[Case], nginx: str) -> None:
         for vip in case["vips"]:
             if add := {"ipvs": add_ipvs_service, "nftables": add_nftables_service}.get(case["via"]):
                 add(vip, case["backends"])
-            blocks += [configure_nginx(case, vip)] * (case["client"] == "nginx")
+            if case["client"] == "nginx":
+                blocks.append(configure_nginx(case, vip))
     with tempfile.TemporaryDirectory() as folder:
         blocks += (
             f"{x}_temp_path .;" for x in ("client_body", "proxy", "fastcgi", "scgi", "uwsgi")

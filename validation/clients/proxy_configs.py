@@ -142,14 +142,15 @@ def write_stack(row: Row, folder: Path) -> Path:
         proxy["command"] = [f"--providers.file.filename={target}"]
     client = {"image": "example/client", "ports": ["80:80"], "deploy": on_manager}
     services = {"client": client | {"environment": {"URL": "http://proxy:8080"}}, "proxy": proxy}
-    for number in row.numbers if row.has_fixed_servers else ():
-        deploy = {
-            "endpoint_mode": "dnsrr",
-            "restart_policy": {"condition": "none"},
-            "placement": {"constraints": [f"node.hostname == worker-{number}"]},
-        }
-        services[f"app{number}"] = {"image": "example/app", "deploy": deploy}
-    if not row.has_fixed_servers:
+    if row.has_fixed_servers:
+        for number in row.numbers:
+            deploy = {
+                "endpoint_mode": "dnsrr",
+                "restart_policy": {"condition": "none"},
+                "placement": {"constraints": [f"node.hostname == worker-{number}"]},
+            }
+            services[f"app{number}"] = {"image": "example/app", "deploy": deploy}
+    else:
         placement = {"constraints": ["node.role == worker"]}
         deploy = {"replicas": len(row.numbers), "placement": placement}
         services["app"] = {"image": "example/app", "deploy": deploy}
@@ -219,9 +220,10 @@ def _iter_faults(row: Row) -> Iterator[dict[str, Any]]:
                 yield when | {"block": f"worker-{number}", "traffic": "vxlan"}
             elif action == "kill":
                 yield when | {"kill_task": task % number}
-    for number in row.numbers if "error_share" in row.load else ():
+    if "error_share" in row.load:
         errors = f"{100 * row.load['error_share']:g}%"
-        yield {"at": "0s", "degrade_task": task % number, "errors": errors}
+        for number in row.numbers:
+            yield {"at": "0s", "degrade_task": task % number, "errors": errors}
 
 
 def predict(row: Row, runs: int = RUNS_PER_ROW) -> Prediction:

@@ -37,7 +37,9 @@ def measure(rows: list[Row]) -> None:
         result = json.loads(subprocess.check_output(command))
         is_valid = result["late_mean_s"] <= MAX_LATENESS_S
         print(f"{path.stem}: packets were {result['late_mean_s'] * 1e3:.2f} ms late", flush=True)
-        for row in own if is_valid else ():
+        if not is_valid:
+            continue
+        for row in own:
             row.trials.append(float(f"{result[row.metric]:.4g}"))
 
 

@@ -70,7 +70,8 @@ def isolate() -> None:
     # Other work must not delay packets. With autogroups, only a session's priority counts.
     os.setsid()
     os.setpriority(os.PRIO_PROCESS, 0, NICENESS)
-    if (autogroup := Path("/proc/self/autogroup")).exists():
+    autogroup = Path("/proc/self/autogroup")
+    if autogroup.exists():
         autogroup.write_text(str(NICENESS))
 
 

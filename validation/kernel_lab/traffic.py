@@ -39,7 +39,8 @@ def spawn(function: Callable[..., object], *arguments: object) -> None:
     try:
         jobs = idle.pop()
     except IndexError:
-        threading.Thread(target=work, args=(jobs := SimpleQueue(),), daemon=True).start()
+        jobs = SimpleQueue()
+        threading.Thread(target=work, args=(jobs,), daemon=True).start()
     jobs.put(partial(function, *arguments))
 
 
@@ -158,8 +159,10 @@ class Traffic:
     def _serve(self, plain: socket.socket) -> None:
         with self._tls[1].wrap_socket(plain, server_side=True) if self._tls else plain as sock:
             backends = {call._connect(): call for call in self._calls}
-            while "bulk" in self._spec and (size_bytes := sock.recv_into(SINK)):
-                self.bulk_bytes += size_bytes * self._is_measuring()
+            if "bulk" in self._spec:
+                while size_bytes := sock.recv_into(SINK):
+                    if self._is_measuring():
+                        self.bulk_bytes += size_bytes
             while True:
                 _discard(sock, self._request_bytes)
                 if self._wait_s:

@@ -22,7 +22,8 @@ STARTUP_WAIT_S = 5
 
 def predict(options: argparse.Namespace) -> None:
     """Save the failure matrix of a folder's scenario, unless there already is a prediction."""
-    if not (path := options.folder / "predicted.json").exists():
+    path = options.folder / "predicted.json"
+    if not path.exists():
         recordings.write_rows(path, recordings.predict(options.folder))
 
 

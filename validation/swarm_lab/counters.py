@@ -66,7 +66,9 @@ def _classify_namespace(path: str) -> str:
     name = Path(path).name
     if name == "ingress_sbox" or name.startswith("lb_"):
         return "balancer"
-    return "host" if name == "net" else "overlay" if "-" in name else "container"
+    if name == "net":
+        return "host"
+    return "overlay" if "-" in name else "container"
 
 
 def measure_counters(lab: Lab, folder: Path) -> Iterator[dict[str, Any]]:

@@ -46,7 +46,8 @@ def load_case(case: str) -> netsim.Scenario:
 
 def predict(case: str, runs: int = 10) -> dict[str, float]:
     """Return the mean number of failed requests of each workload."""
-    model = build_model(scenario := load_case(case))
+    scenario = load_case(case)
+    model = build_model(scenario)
     records = [simulate(scenario, model, 1, run) for run in range(runs)]
     return {
         name: round(

@@ -120,7 +120,8 @@ class Client:
                 pending.create_task(self._send(pool, self.rng.randrange(self.path_count)))
 
     async def _send(self, pool: asyncio.Queue[Connection | None], path: int) -> None:
-        self.requests.append(request := Request(time.time()))
+        request = Request(time.time())
+        self.requests.append(request)
         for _ in range(1 + self.retries):
             if (result := await self._attempt(pool, path)) == "200":
                 break

@@ -114,7 +114,8 @@ class Recorder:
         clients = [docker.APIClient(get_docker_url(node)) for node in (1, 2)]
         self.api = clients[0]
         self.daemons = {client.info()["Swarm"]["NodeID"]: client for client in clients}
-        with tarfile.open(fileobj=(image := io.BytesIO()), mode="w", dereference=True) as archive:
+        image = io.BytesIO()
+        with tarfile.open(fileobj=image, mode="w", dereference=True) as archive:
             archive.add(str(shutil.which("busybox")), "busybox")
         for daemon in self.daemons.values():
             daemon.import_image_from_data(image.getvalue(), "app")
@@ -146,7 +147,8 @@ class Recorder:
         path = f"services/{name}/update"
         version = service["Version"]["Index"]
         if "exit" in command:
-            for task in self.list_running(name)[:1]:
+            if running := self.list_running(name):
+                task = running[0]
                 container = task["Status"]["ContainerStatus"]["ContainerID"]
                 self.daemons[task["NodeID"]].kill(container, "KILL" if command["exit"] else "TERM")
         elif "rollback" not in command:

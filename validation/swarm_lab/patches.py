@@ -52,9 +52,11 @@ def measure(lab: Lab, stack: Path) -> None:
     lab.model = _build_model(stack)
     done = [each["row"] for each in read_trials(folder) if each["file"] == stack.name]
     services = json.loads((folder / "predicted.json").read_text())
-    if not (missing := [x for x in services for _ in range(TRIALS - done.count(f"update {x}"))]):
+    missing = [x for x in services for _ in range(TRIALS - done.count(f"update {x}"))]
+    if not missing:
         return
-    if (outer := folder / "outer.yml").exists():
+    outer = folder / "outer.yml"
+    if outer.exists():
         lab.run_docker("stack", "deploy", "-d", "--resolve-image=never", "-c", outer, "outer")
     lab.deploy(stack)
     for name in missing:

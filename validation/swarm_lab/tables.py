@@ -131,7 +131,8 @@ def format_faults() -> str:
                 + f": {', '.join(map(str, trials))}"
                 for name, trials in faults.read_failed(case, has_stalled_join=bool(suffix)).items()
             }
-            rows += [[case + suffix, *(cells.get(name, "") for name in names)]] * bool(cells)
+            if cells:
+                rows.append([case + suffix, *(cells.get(name, "") for name in names)])
     return format_table(["Case", *names], rows)
 
 
