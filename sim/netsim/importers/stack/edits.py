@@ -1,4 +1,15 @@
-"""Writes new values of scenario keys back into stack files. This is the reverse of `translate`."""
+"""Writes new values of scenario keys back into stack files. This is the reverse of `translate`.
+
+Each edit changes as little text as possible, so comments and formatting survive. The rules are:
+
+- Where: a stack can have several files, and later ones override earlier ones. A value goes into
+  the file that already has the longest part of its path, and into the last such file.
+- Variables: a variable is never replaced. In `${NAME:-default}` only the default changes, and a
+  value that uses a variable in any other way cannot be set.
+- Syntax: labels, variables and commands keep their form, whether mapping, list or string.
+
+The editor does not check that an edit has the intended effect. Load the files again to see that.
+"""
 
 from __future__ import annotations
 
@@ -36,17 +47,22 @@ _NETWORK_KEYS: dict[str, KeyPath] = {
 #: The first versions of the file format that have all keys that netsim writes, without and with
 #: `start_interval`.
 VERSION_WITH_ALL_KEYS, VERSION_WITH_START_INTERVAL = "3.8", "3.12"
+#: A later definition of a network replaces the earlier ones as a whole, so only `networks.NAME`
+#: decides which file to edit.
+_NETWORK_PATH_LENGTH = 2
+#: `${NAME:-default}` or `${NAME-default}`. The group is the text before the default.
 _DEFAULT_VALUE_PATTERN = re.compile(r"(\$\{\w+:?-)[^${}]*\}")
 _PROVIDER_PREFIX_PATTERN = re.compile(r"traefik\.(docker|swarm)\.")
+#: `PUBLISHED:TARGET[/PROTOCOL]`, where each port is a number or a variable.
 _SHORT_PORT_PATTERN = re.compile(r"(\d+|\$\{[^{}]*\}):(\d+|\$\{[^{}]*\})(?:/(\w+))?")
 
 
 @dataclass
 class StackEditor:
-    """Edits the texts of a stack's files.
+    """An editor for the texts of a stack's files. It does not write to disk.
 
-    A variable is never replaced: only its default changes. Whether an edit has the intended effect
-    shows when the files are loaded again.
+    The private methods take a `stack`, because a scenario can combine several stacks, each with
+    its own files. Their `root` is the path of a service in the files of that stack.
 
     Attributes:
         stack: The stack as the files had it before any edit.
@@ -83,26 +99,22 @@ class StackEditor:
             return self._set_network_key(name, str(key[0]), text)
         stack, root = self._locate_service(name)
         service = self.stack.services[name]
+        if key in (("work", "workers"), ("work", "threads")):
+            return self._scale_processes(stack, root, service, scale)
         if key == ("placement", "constraints"):
-            self._keep_constraints(stack, (*root, "deploy", *key), value)
+            self._remove_other_constraints(stack, (*root, "deploy", *key), kept=value)
         elif key[0] == "ports" and "host" in text:
             self._publish_in_host_mode(stack, root)
         elif key[0] == "ports" and "ingress" in text:
             self._publish_in_ingress_mode(stack, root)
-        elif key in (("work", "workers"), ("work", "threads")):
-            return self._scale_processes(stack, root, service, scale)
         elif key == ("healthcheck",):
-            if service.healthcheck or not (test := find_health_probe(self.stack, service)):
-                raise YamlEditError("no command for a health check is known")
-            self._set(stack, (*root, *key, "test"), json.dumps(test))
-            for option, node in parse_spans(text).list_children().items():
-                self._set(stack, (*root, *key, option), node.source)
+            self._add_healthcheck(stack, root, service, text)
         elif key[0] == "sysctls":
             self._set_pair(stack, (*root, "sysctls"), f"net.ipv4.{key[1]}", text)
-        elif key[0] in (*_DEPLOY_KEYS, *_SERVICE_KEYS):
-            text = re.sub(r"(?<=\d[KMG])i?B$", "", text) if key[-1] == "memory" else text
-            text = json.dumps(text.strip('"')) if key[-1] == "cpus" else text
-            self._set(stack, (*root, *("deploy",) * (key[0] in _DEPLOY_KEYS), *key), text)
+        elif key[0] in _DEPLOY_KEYS:
+            self._set(stack, (*root, "deploy", *key), _format_for_docker(key, text))
+        elif key[0] in _SERVICE_KEYS:
+            self._set(stack, (*root, *key), _format_for_docker(key, text))
         else:
             return False
         return True
@@ -126,56 +138,59 @@ class StackEditor:
 
     def raise_version(self) -> None:
         """Give all files that declare a `version` one that has all keys that netsim writes."""
-        for path in map(os.path.realpath, self.stack.files):
-            if parse_spans(self.texts[path]).find(("version",)):
-                is_recent = any("start_interval" in each for each in self.texts.values())
-                text = f'"{VERSION_WITH_START_INTERVAL if is_recent else VERSION_WITH_ALL_KEYS}"'
-                self.texts[path] = set_value(self.texts[path], ("version",), text)
+        has_start_interval = any("start_interval" in text for text in self.texts.values())
+        version = VERSION_WITH_START_INTERVAL if has_start_interval else VERSION_WITH_ALL_KEYS
+        for file in _list_files(self.stack):
+            if parse_spans(self.texts[file]).find(("version",)):
+                self._write(file, ("version",), f'"{version}"')
+
+    # Finding and writing values
 
     def _locate_service(self, name: str) -> tuple[Stack, KeyPath]:
+        """Return the stack that defines a service, and the service's path in its files."""
         stack = self.stack.origins.get(name, self.stack)
-        prefixes = (f"{prefix}_" for prefix, part in self.stack.parts.items() if part is stack)
-        return stack, ("services", name.removeprefix(next(prefixes, "")))
-
-    def _iter_networks(self, name: str) -> Iterator[tuple[Stack, str]]:
-        for prefix, stack in (self.stack.parts or {"": self.stack}).items():
-            for key in dict.fromkeys([*stack.resources_by_section["networks"], "default"]):
-                names = (f"{prefix}_{key}", stack.get_external_name("networks", key))
-                if name in map(sanitize_network_name, names if prefix else (key,)):
-                    yield stack, key
-
-    def _set_network_key(self, name: str, key: str, text: str) -> bool:
-        for stack, own in self._iter_networks(name):
-            if key in _NETWORK_KEYS and not stack.is_external("networks", own):
-                path = ("networks", own, *_NETWORK_KEYS[key])
-                # A later definition of a network replaces the earlier ones as a whole.
-                file, old = self._find(stack, path, depth=2)
-                if text != "false":
-                    self._set(stack, path, text if key == "subnet" else f'"{text}"', depth=2)
-                elif old:  # Older engines encrypt whatever the value of the option is.
-                    _, options = self._find(stack, path[:-1], depth=2)
-                    is_last = options and len(options.list_children()) == 1
-                    at, empty = (path[:-1], "{}") if is_last else (path, None)
-                    self.texts[file] = set_value(self.texts[file], at, empty)
-                return True
-        return False
+        for stack_name, part in self.stack.parts.items():
+            if part is stack:  # The services of combined stacks are named STACK_SERVICE.
+                return stack, ("services", name.removeprefix(f"{stack_name}_"))
+        return stack, ("services", name)
 
     def _find(
         self, stack: Stack, path: KeyPath, depth: int | None = None
     ) -> tuple[str, Span | None]:
-        """Return the last of the files that have the longest part of a path, and its node there."""
-        roots = {file: parse_spans(self.texts[file]) for file in map(os.path.realpath, stack.files)}
+        """Return the file in which to edit a path, and the node that it has there, if any.
+
+        This is the last of the files that have the longest part of the path. With `depth`, only
+        that many keys of the path are compared.
+        """
+        documents = {file: parse_spans(self.texts[file]) for file in _list_files(stack)}
+        # Of equal candidates, `max` returns the first.
         file = max(
-            reversed(roots),
-            key=lambda f: sum(bool(roots[f].find(path[: n + 1])) for n in range(len(path[:depth]))),
+            reversed(documents), key=lambda each: _count_present_keys(documents[each], path[:depth])
         )
-        return file, roots[file].find(path)
+        return file, documents[file].find(path)
+
+    def _iter_list_items(self, stack: Stack, path: KeyPath) -> Iterator[tuple[str, KeyPath, Span]]:
+        """Yield the file, path and node of each item of a list that Docker joins from all files.
+
+        The items of a file come last to first, so deleting one does not move those that follow.
+        """
+        for file in _list_files(stack):
+            node = parse_spans(self.texts[file]).find(path)
+            if node is None:
+                continue
+            for index, item in reversed(node.list_children().items()):
+                yield file, (*path, index), item.target
+
+    def _write(self, file: str, path: KeyPath, text: str | None) -> None:
+        """Put YAML text at a path in one file. None deletes the entry."""
+        self.texts[file] = set_value(self.texts[file], path, text)
 
     def _set(self, stack: Stack, path: KeyPath, text: str, depth: int | None = None) -> None:
+        """Set a value in the file that `_find` chooses, and keep a variable that it uses."""
         file, old = self._find(stack, path, depth)
         if old and "$" in old.source:
-            text = _replace_word(old.source, old.value, text.strip('"'))
-        self.texts[file] = set_value(self.texts[file], path, text)
+            text = _replace_value(old.source, old.value, text.strip('"'))
+        self._write(file, path, text)
 
     def _set_pair(self, stack: Stack, path: KeyPath, name: str, value: str) -> None:
         """Set an entry of labels or variables, which are a mapping or a list of NAME=VALUE."""
@@ -184,106 +199,220 @@ class StackEditor:
             self._set(stack, (*path, name), f'"{value}"')
             return
         items = [each.target for each in pairs.items]
-        names = [each.value.partition("=")[0] for each in items]
-        if name in names:
-            index = names.index(name)
-            head, separator, old = items[index].source.partition("=")
-            text = (
-                head + separator + _replace_word(old, items[index].value.partition("=")[2], value)
-            )
+        for index, item in enumerate(items):
+            item_name, _, old_value = item.value.partition("=")
+            if item_name == name:
+                # Unlike `value`, `source` includes the quotes, which must stay.
+                head, equals, tail = item.source.partition("=")
+                new_tail = _replace_value(tail, old_value, value)
+                self._write(file, (*path, index), head + equals + new_tail)
+                return
+        quote = _get_quote(items[-1]) if items else ""
+        self._write(file, (*path, len(items)), f"{quote}{name}={value}{quote}")
+
+    # Networks
+
+    def _iter_networks(self, name: str) -> Iterator[tuple[Stack, str]]:
+        """Yield each stack that uses a network of the scenario, and its own name for it."""
+        stacks = self.stack.parts or {"": self.stack}
+        for stack_name, stack in stacks.items():
+            for own_name in dict.fromkeys([*stack.resources_by_section["networks"], "default"]):
+                if stack_name:
+                    external_name = stack.get_external_name("networks", own_name)
+                    candidates = [f"{stack_name}_{own_name}", external_name]
+                else:
+                    candidates = [own_name]
+                if name in map(sanitize_network_name, candidates):
+                    yield stack, own_name
+
+    def _set_network_key(self, name: str, key: str, text: str) -> bool:
+        """Set a key in the first stack that creates a network. Return whether that is possible."""
+        if key not in _NETWORK_KEYS:
+            return False
+        for stack, own_name in self._iter_networks(name):
+            if stack.is_external("networks", own_name):
+                continue
+            path = ("networks", own_name, *_NETWORK_KEYS[key])
+            if text == "false":  # Older engines encrypt whatever the value of the option is.
+                self._remove_driver_option(stack, path)
+            else:
+                yaml_text = text if key == "subnet" else f'"{text}"'
+                self._set(stack, path, yaml_text, _NETWORK_PATH_LENGTH)
+            return True
+        return False
+
+    def _remove_driver_option(self, stack: Stack, path: KeyPath) -> None:
+        file, option = self._find(stack, path, _NETWORK_PATH_LENGTH)
+        if option is None:
+            return
+        options_path = path[:-1]
+        _, options = self._find(stack, options_path, _NETWORK_PATH_LENGTH)
+        if options and len(options.list_children()) == 1:
+            self._write(file, options_path, "{}")  # A key without entries would be null.
         else:
-            quote = items[-1].source[0].strip(items[-1].value[:1]) if items else ""
-            index = len(items)
-            text = f"{quote}{name}={value}{quote}"
-        self.texts[file] = set_value(self.texts[file], (*path, index), text)
+            self._write(file, path, None)
 
-    def _iter_list_items(self, stack: Stack, path: KeyPath) -> Iterator[tuple[str, KeyPath, Span]]:
-        """Yield the items of a list in all files, which Docker concatenates, the last one first."""
-        for file in map(os.path.realpath, stack.files):
-            items = parse_spans(self.texts[file]).find(path)
-            for index, item in reversed(list(items.list_children().items()) if items else []):
-                yield file, (*path, index), item.target
+    # Health checks, placement and ports
 
-    def _keep_constraints(self, stack: Stack, path: KeyPath, kept: tuple[str, ...]) -> None:
-        for file, at, item in self._iter_list_items(stack, path):
+    def _add_healthcheck(
+        self, stack: Stack, root: KeyPath, service: StackService, options: str
+    ) -> None:
+        """Give a service its first health check. `options` is a YAML mapping of the timings."""
+        test = None if service.healthcheck else find_health_probe(self.stack, service)
+        if not test:
+            raise YamlEditError("no command for a health check is known")
+        self._set(stack, (*root, "healthcheck", "test"), json.dumps(test))
+        for option, node in parse_spans(options).list_children().items():
+            self._set(stack, (*root, "healthcheck", option), node.source)
+
+    def _remove_other_constraints(self, stack: Stack, path: KeyPath, kept: tuple[str, ...]) -> None:
+        """Delete the placement constraints that are not in `kept` and use no variable."""
+        for file, item_path, item in self._iter_list_items(stack, path):
             if "$" not in item.value and parse_constraint(item.value) not in kept:
-                self.texts[file] = set_value(self.texts[file], at, None)
+                self._write(file, item_path, None)
 
     def _publish_in_host_mode(self, stack: Stack, root: KeyPath) -> None:
-        for file, at, port in self._iter_list_items(stack, (*root, "ports")):
+        for file, port_path, port in self._iter_list_items(stack, (*root, "ports")):
             if port.find(("published",)):
-                self.texts[file] = set_value(self.texts[file], (*at, "mode"), "host")
-            elif match := _SHORT_PORT_PATTERN.fullmatch(port.value):
-                published, target = (x if x.isdigit() else f'"{x}"' for x in match.group(1, 2))
-                protocol = f", protocol: {match[3]}" if match[3] else ""
-                text = f"{{target: {target}, published: {published}{protocol}, mode: host}}"
-                self.texts[file] = set_value(self.texts[file], at, text)
+                self._write(file, (*port_path, "mode"), "host")
+            elif short_port := _SHORT_PORT_PATTERN.fullmatch(port.value):
+                self._write(file, port_path, _format_host_mode_port(short_port))
 
     def _publish_in_ingress_mode(self, stack: Stack, root: KeyPath) -> None:
-        for file, at, port in self._iter_list_items(stack, (*root, "ports")):
-            if (mode := port.find(("mode",))) and mode.value == "host":
-                self.texts[file] = set_value(self.texts[file], (*at, "mode"), "ingress")
+        for file, port_path, port in self._iter_list_items(stack, (*root, "ports")):
+            mode = port.find(("mode",))
+            if mode and mode.value == "host":
+                self._write(file, (*port_path, "mode"), "ingress")
+
+    # Worker processes
 
     def _scale_processes(
         self, stack: Stack, root: KeyPath, service: StackService, scale: float
     ) -> bool:
-        """Multiply the number of worker processes where the command or a variable sets it."""
+        """Multiply the number of worker processes, rounding up. Return whether that is possible.
+
+        The number goes into an existing flag, or else an existing variable, or else a new flag.
+        """
         facts = identify_service(service).facts
+        process_flag = facts.get("process_setting", "")
         for name, option in facts["options"].items():
             flags = option.get("flags", ())
-            old = read_service_options(stack, service).values.get(name, option.get("default"))
-            if facts.get("process_setting") in flags and isinstance(old, int):
-                new = str(math.ceil(round(old * scale, 6)))
-                if self._replace_flag(stack, root, flags, new):
+            old_count = read_service_options(stack, service).values.get(name, option.get("default"))
+            if process_flag not in flags or not isinstance(old_count, int):
+                continue
+            # Without `round`, a floating-point error such as 3.0000000001 would add a process.
+            count = str(math.ceil(round(old_count * scale, 6)))
+            if self._replace_flag(stack, root, flags, count):
+                return True
+            for variable in option.get("variables", ()):
+                if variable in service.variables:
+                    self._set_pair(stack, (*root, "environment"), variable, count)
                     return True
-                variables = [key for key in option.get("variables", ()) if key in service.variables]
-                if variables:
-                    self._set_pair(stack, (*root, "environment"), variables[0], new)
-                    return True
-                return self._append_flag(stack, (*root, "command"), facts["process_setting"], new)
+            return self._append_flag(stack, (*root, "command"), process_flag, count)
         return False
 
-    def _replace_flag(self, stack: Stack, root: KeyPath, flags: list[str], new: str) -> bool:
-        names = "|".join(map(re.escape, flags))
-        pattern = re.compile(rf"(?<![\w-])(?:{names})(?:=|\s*)(\d+|\$\{{[^{{}}]*\}})(?![\w.])")
+    def _replace_flag(self, stack: Stack, root: KeyPath, flags: list[str], count: str) -> bool:
+        """Replace the number after the first of `flags` in a command. Return whether one exists."""
+        pattern = _compile_flag_pattern(flags)
         for path in ((*root, "command"), (*root, "entrypoint")):
-            file, node = self._find(stack, path)
-            words = {(*path, k): w.target for k, w in node.list_children().items()} if node else {}
+            file, command = self._find(stack, path)
+            if command is None:
+                continue
             previous = ""
-            for at, word in (words or ({path: node} if node else {})).items():
+            for word_path, word in _list_scalars(command, path):
+                # The flag and its value are separate items, as in ["--workers", "4"].
                 if previous in flags and (word.value.isdigit() or "$" in word.value):
-                    self._set(stack, at, f'"{new}"')
+                    self._set(stack, word_path, f'"{count}"')
                     return True
+                # One string has both, as in "gunicorn --workers 4 app".
                 if match := pattern.search(word.source):
-                    self._replace_in_scalar(file, at, word, match.span(1), new)
+                    self._write(file, word_path, _replace_range(word.source, match.span(1), count))
                     return True
                 previous = word.value
         return False
 
-    def _append_flag(self, stack: Stack, path: KeyPath, flag: str, new: str) -> bool:
+    def _append_flag(self, stack: Stack, path: KeyPath, flag: str, count: str) -> bool:
+        """Add a flag to the end of a command. Return False if there is no simple command."""
         file, command = self._find(stack, path)
-        if command and command.kind == "list":
-            at = (*path, len(command.items))
-            self.texts[file] = set_value(self.texts[file], at, f'"{flag}={new}"')
-        elif command and not re.search(r"[;&|'\"\n]", command.value):
-            end = len(command.source.rstrip("'\""))
-            self._replace_in_scalar(file, path, command, (end, end), f" {flag} {new}")
-        else:
+        if command is None:
             return False
+        if command.kind == "list":
+            self._write(file, (*path, len(command.items)), f'"{flag}={count}"')
+            return True
+        if re.search(r"[;&|'\"\n]", command.value):
+            return False  # At the end of a script, the flag could go to another program.
+        unclosed = command.source.rstrip("'\"")
+        closing_quote = command.source[len(unclosed) :]
+        self._write(file, path, f"{unclosed} {flag} {count}{closing_quote}")
         return True
 
-    def _replace_in_scalar(
-        self, file: str, path: KeyPath, old: Span, span: tuple[int, int], new: str
-    ) -> None:
-        word = old.source[span[0] : span[1]]
-        source = old.source[: span[0]] + _replace_word(word, word, new) + old.source[span[1] :]
-        self.texts[file] = set_value(self.texts[file], path, source)
+
+def _list_files(stack: Stack) -> list[str]:
+    """Return the real paths of a stack's files, in the order in which Docker merges them."""
+    return [os.path.realpath(file) for file in stack.files]
 
 
-def _replace_word(source: str, old: str, new: str) -> str:
-    """Replace a value in the text around it. Of a variable, only the default is replaced."""
+def _count_present_keys(document: Span, path: KeyPath) -> int:
+    """Return how many of the leading keys of a path exist in a document."""
+    return sum(1 for length in range(1, len(path) + 1) if document.find(path[:length]))
+
+
+def _list_scalars(command: Span, path: KeyPath) -> list[tuple[KeyPath, Span]]:
+    """Return the path and node of each item of a command, or of the command if it is a string."""
+    children = command.list_children()
+    if not children:
+        return [(path, command)]
+    return [((*path, index), child.target) for index, child in children.items()]
+
+
+def _get_quote(scalar: Span) -> str:
+    """Return the quotation mark that opens a scalar, or "" if it has none."""
+    first = scalar.source[0]
+    return "" if scalar.value.startswith(first) else first
+
+
+def _compile_flag_pattern(flags: list[str]) -> re.Pattern[str]:
+    """Return a pattern for `-w4`, `-w 4` or `--workers=${N}`, whose group is the value."""
+    names = "|".join(map(re.escape, flags))
+    return re.compile(rf"(?<![\w-])(?:{names})(?:=|\s*)(\d+|\$\{{[^{{}}]*\}})(?![\w.])")
+
+
+def _format_for_docker(key: KeyPath, text: str) -> str:
+    """Convert a scenario's value to Docker's spelling: 512M for 512MiB, and CPUs as a string."""
+    if key[-1] == "memory":
+        return re.sub(r"(?<=\d[KMG])i?B$", "", text)
+    if key[-1] == "cpus":
+        return json.dumps(text.strip('"'))
+    return text
+
+
+def _format_host_mode_port(short_port: re.Match[str]) -> str:
+    """Rewrite a port in the long syntax, because the short one cannot state a mode."""
+    published, target, protocol = short_port.groups()
+    fields = [f"target: {_quote_variable(target)}", f"published: {_quote_variable(published)}"]
+    if protocol:
+        fields.append(f"protocol: {protocol}")
+    fields.append("mode: host")
+    return "{" + ", ".join(fields) + "}"
+
+
+def _quote_variable(port: str) -> str:
+    """Quote a port that is a variable, whose braces would otherwise end a YAML flow mapping."""
+    return port if port.isdigit() else f'"{port}"'
+
+
+def _replace_range(source: str, offsets: tuple[int, int], new: str) -> str:
+    """Replace the value between two offsets. Of a variable, only the default is replaced."""
+    start, end = offsets
+    old = source[start:end]
+    return source[:start] + _replace_value(old, old, new) + source[end:]
+
+
+def _replace_value(source: str, old: str, new: str) -> str:
+    """Replace the first `old` in `source`. Of a variable, only the default is replaced."""
     if "$" not in old:
         return source.replace(old, new, 1)
-    if not (match := _DEFAULT_VALUE_PATTERN.fullmatch(old)):
+    variable = _DEFAULT_VALUE_PATTERN.fullmatch(old)
+    if not variable:
         raise YamlEditError(f"{old} comes from the environment")
-    return source.replace(old, f"{match[1]}{new}}}", 1)
+    return source.replace(old, variable[1] + new + "}", 1)
