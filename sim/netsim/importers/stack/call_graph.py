@@ -218,7 +218,8 @@ class HostResolver:
     """Finds the services that a host name such as `web`, `tasks.web` or `shop_web` refers to."""
 
     def __init__(self, stack: Stack) -> None:
-        self.stack, self.names = stack, map_aliases_to_services(stack)
+        self.stack = stack
+        self.names = map_aliases_to_services(stack)
         # The services that Docker's DNS knows by each name, on each network.
         self.owners = group_by_key(
             ((network, alias.lower()), name)
@@ -257,13 +258,16 @@ def _add_explicit_calls(graph: CallCollector) -> None:
             continue
         stored = _find_variables_only_written_to_config(service)
         for key, text, node in iter_settings_that_may_hold_addresses(graph.stack, service):
-            for host, port in () if key in stored else find_hosts_and_ports_in_setting(text, key):
+            if key in stored:
+                continue
+            for host, port in find_hosts_and_ports_in_setting(text, key):
                 targets = resolver.list_services(name, host)
                 if not targets or (name, targets[0]) in graph.calls:
                     continue
                 evidence = _format_address(key, host, port)
                 graph.add(name, targets[0], node, evidence, CONFIDENCE_EXPLICIT, port)
-                if targets[1:] and (call := graph.calls.get((name, targets[0]))):
+                call = graph.calls.get((name, targets[0]))
+                if call and len(targets) > 1:
                     graph.calls[name, call.to] = replace(call, shared_name=host.lower().rstrip("."))
 
 
@@ -275,17 +279,21 @@ def _format_address(key: str, host: str, port: int | None) -> str:
 
 def _add_calls_from_env_templates(graph: CallCollector) -> None:
     """Add the calls of applications and workers that a file such as `.env.example` shows."""
-    stack, resolver = graph.stack, HostResolver(graph.stack)
+    stack = graph.stack
+    resolver = HostResolver(stack)
     for name, service in stack.services.items():
         if graph.roles[name] not in ("app", "worker") or is_for_operators(service):
             continue
         is_unconfigured = not graph.list_callees(name)
         for key, node in iter_template_variables(stack, service, is_unconfigured=is_unconfigured):
             for host, _ in find_hosts_and_ports_in_setting(str(node.value), key):
-                for to in resolver.list_services(name, host)[:1]:
-                    is_backend = graph.roles[to] != "proxy" and (to, name) not in graph.calls
-                    if is_backend and stack.list_shared_networks(name, to):
-                        graph.add(name, to, node, f"{key}: {to}", CONFIDENCE_INFERRED)
+                targets = resolver.list_services(name, host)
+                if not targets:
+                    continue
+                to = targets[0]
+                is_backend = graph.roles[to] != "proxy" and (to, name) not in graph.calls
+                if is_backend and stack.list_shared_networks(name, to):
+                    graph.add(name, to, node, f"{key}: {to}", CONFIDENCE_INFERRED)
 
 
 def _add_calls_to_unused_data_stores(graph: CallCollector) -> None:
@@ -367,43 +375,49 @@ def _add_upstream_calls(graph: CallCollector) -> None:
     """Add a call from each proxy to each server in its configuration."""
     resolver = HostResolver(graph.stack)
     for name, proxy in list_proxies(graph.stack).items():
-        for call in proxy.calls if name != OUTER_TRAEFIK else ():
+        if name == OUTER_TRAEFIK:
+            continue
+        for call in proxy.calls:
             for to, (host, port, directive) in call.servers.items():
                 evidence = _format_address(directive.name, host, port)
                 evidence = f"a Traefik label of {to}" if directive.label else evidence
                 graph.add(name, to, directive.location, evidence, CONFIDENCE_EXPLICIT, port)
-                if not directive.label and resolver.list_services(name, host)[1:]:
+                if not directive.label and len(resolver.list_services(name, host)) > 1:
                     graph.calls[name, to] = replace(graph.calls[name, to], shared_name=host)
 
 
 def _add_inferred_calls(graph: CallCollector) -> None:
     """Add the calls that a stack file implies without an address, such as by `depends_on`."""
     for name, service in graph.stack.services.items():
-        depends = [
-            (str(node.value), node)
-            for node in service.get_scalars_at_path("depends_on")
-            if node.value in graph.stack.services
-        ]
-        depends += [
-            (str(node.value).partition(":")[0], node)
-            for node in service.get_scalars_at_path("links")
-            if str(node.value).partition(":")[0] in graph.stack.services
-        ]
-        for target, node in () if _has_known_calls(graph.stack, name) else depends:
-            calls_all = identify_service(service).facts.get("calls_all_dependencies")
-            if calls_all or _is_dependency_likely_called(
-                graph, name, target, [name for name, _ in depends]
-            ):
-                graph.add(name, target, node, f"depends_on: {target}", CONFIDENCE_INFERRED)
+        if not _has_known_calls(graph.stack, name):
+            _add_dependency_calls(graph, name, service)
     for name, service in graph.stack.services.items():
         _add_calls_from_variable_names(graph, service)
         _add_calls_typical_for_image(graph, service)
         if graph.roles[name] == "tunnel":
             _add_tunnel_to_proxy_call(graph, name)
-        if graph.roles[name] == "proxy" and not [
-            to for to in graph.list_callees(name) if graph.roles[to] not in MONITORING_ROLES
-        ]:
-            _add_proxy_calls(graph, name)
+        if graph.roles[name] == "proxy":
+            callee_roles = [graph.roles[to] for to in graph.list_callees(name)]
+            if all(role in MONITORING_ROLES for role in callee_roles):
+                _add_proxy_calls(graph, name)
+
+
+def _add_dependency_calls(graph: CallCollector, name: str, service: StackService) -> None:
+    """Add a call to each service in `depends_on` and `links` that is likely to be called."""
+    depends = [
+        (str(node.value), node)
+        for node in service.get_scalars_at_path("depends_on")
+        if node.value in graph.stack.services
+    ]
+    for node in service.get_scalars_at_path("links"):
+        linked = str(node.value).partition(":")[0]
+        if linked in graph.stack.services:
+            depends.append((linked, node))
+    targets = [target for target, _ in depends]
+    for target, node in depends:
+        calls_all = identify_service(service).facts.get("calls_all_dependencies")
+        if calls_all or _is_dependency_likely_called(graph, name, target, targets):
+            graph.add(name, target, node, f"depends_on: {target}", CONFIDENCE_INFERRED)
 
 
 def _is_dependency_likely_called(
@@ -525,14 +539,11 @@ def _add_proxy_calls(graph: CallCollector, proxy: str) -> None:
     """
     for name, service in graph.stack.services.items():
         is_unpublished = graph.roles[name] in ("app", "pages", "proxy") and not service.ports
-        callers = [name for name in graph.list_callers(name) if graph.roles[name] == "proxy"]
-        if (
-            is_unpublished
-            and not callers
-            and (is_named_like("web", service) or not is_singleton(service))
-            and graph.stack.list_shared_networks(proxy, name)
-            and service.task_count
-        ):
+        has_proxy = any(graph.roles[caller] == "proxy" for caller in graph.list_callers(name))
+        if not is_unpublished or has_proxy:
+            continue
+        may_serve_web = is_named_like("web", service) or not is_singleton(service)
+        if may_serve_web and graph.stack.list_shared_networks(proxy, name) and service.task_count:
             node = graph.stack.services[proxy].location
             graph.add(
                 proxy, name, node, f"{proxy} is the only proxy for {name}", CONFIDENCE_INFERRED

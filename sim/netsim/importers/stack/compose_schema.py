@@ -14,7 +14,7 @@ from netsim.importers.stack.normalize import get_mapping_entries
 from netsim.importers.stack.ports import parse_ports
 from netsim.importers.stack.scalars import is_duration
 from netsim.scenario.problems import MAX_NAMES_IN_SUGGESTION, PathTuple, find_closest_name
-from netsim.scenario.yaml_tree import YamlNode
+from netsim.scenario.yaml_tree import YamlEntry, YamlNode
 
 _TYPE_EXPRESSION_PATTERN = re.compile(r"(?:(list|names) of )?(.+?)(?: @(3\.\d+))?")
 _PYTHON_TYPES_BY_JSON_TYPE = {
@@ -170,45 +170,15 @@ class _SchemaValidator:
     ) -> Iterator[SchemaViolation]:
         value = node.value
         if isinstance(value, list) and (kind.collection_kind or kind.name in ("strings", "pairs")):
-            for k, item in enumerate(value):
-                yield from self.validate(
-                    item, kind.name if kind.collection_kind else "string", (*path, k)
-                )
+            item_kind = kind.name if kind.collection_kind else "string"
+            for index, item in enumerate(value):
+                yield from self.validate(item, item_kind, (*path, index))
             if kind.name in _LIST_TYPES_WITH_UNIQUE_ITEMS:
                 yield from _find_duplicate_list_items(value, path, place)
         elif kind.collection_kind == "names" and isinstance(value, dict):
-            for name, entry in value.items():
-                location = (entry.value.file, entry.line)
-                if (
-                    kind.name[0].islower()
-                    and " or " not in kind.name
-                    and not _VALID_NAME_PATTERN.fullmatch(name)
-                ):
-                    yield SchemaViolation(
-                        path,
-                        f"Additional property {name} is not allowed",
-                        location,
-                        fix=message("stack_fix.valid_name"),
-                    )
-                yield from self.validate(entry.value, kind.name, (*path, name), location)
+            yield from self._validate_named_entries(value, kind, path)
         elif kind.name == "pairs" and isinstance(value, dict):
-            for name, entry in value.items():
-                if not isinstance(
-                    entry.value.value, (str, int, float, type(None))
-                ) or _has_json_type(entry.value, "boolean"):
-                    location = (entry.value.file, entry.line)
-                    fix = (
-                        message("stack_fix.quote")
-                        if _has_json_type(entry.value, "boolean")
-                        else None
-                    )
-                    yield SchemaViolation(
-                        (*path, name),
-                        "must be a string, number or null",
-                        location,
-                        is_type_error=True,
-                        fix=fix,
-                    )
+            yield from _find_invalid_pair_values(value, path)
         elif kind.name == "duration" and not is_duration(str(value)):
             yield SchemaViolation(
                 path,
@@ -220,17 +190,30 @@ class _SchemaValidator:
             yield SchemaViolation(
                 path, f"must be one of the following: {', '.join(_ROLLING_UPDATE_ORDERS)}", place
             )
-        elif kind.name == "port" and isinstance(reason := parse_ports(str(value)), str):
-            fix = message(
-                "stack_fix.port_syntax", reason=reason if str(value).strip(":") else "empty"
-            )
-            yield SchemaViolation(path, "Does not match format 'ports'", place, fix=fix)
+        elif kind.name == "port":
+            yield from _find_port_syntax_error(str(value), path, place)
         elif kind.name in load_compose_schema()["kinds"]:
             settings = load_compose_schema()["kinds"][kind.name]
             if isinstance(settings, str):
                 yield from self.validate(node, settings, path, place)
             else:
                 yield from self._validate_keys(node, kind.name, settings, path)
+
+    def _validate_named_entries(
+        self, entries: dict[str, YamlEntry], kind: ComposeType, path: PathTuple
+    ) -> Iterator[SchemaViolation]:
+        """Validate a mapping whose keys the user chooses, such as the names of services."""
+        has_restricted_names = kind.name[0].islower() and " or " not in kind.name
+        for name, entry in entries.items():
+            location = (entry.value.file, entry.line)
+            if has_restricted_names and not _VALID_NAME_PATTERN.fullmatch(name):
+                yield SchemaViolation(
+                    path,
+                    f"Additional property {name} is not allowed",
+                    location,
+                    fix=message("stack_fix.valid_name"),
+                )
+            yield from self.validate(entry.value, kind.name, (*path, name), location)
 
     def _validate_keys(
         self, node: YamlNode, kind: str, settings: dict[str, str], path: PathTuple
@@ -327,3 +310,29 @@ def _suggest_type_fix(node: YamlNode, kind: ComposeType) -> Message | None:
     if called == "list" and isinstance(node.value, dict):
         return message("stack_fix.plain_list")
     return None
+
+
+def _find_invalid_pair_values(
+    entries: dict[str, YamlEntry], path: PathTuple
+) -> Iterator[SchemaViolation]:
+    """Find labels or variables whose value is a boolean or a collection."""
+    for name, entry in entries.items():
+        is_boolean = _has_json_type(entry.value, "boolean")
+        if is_boolean or not isinstance(entry.value.value, str | int | float | None):
+            yield SchemaViolation(
+                (*path, name),
+                "must be a string, number or null",
+                (entry.value.file, entry.line),
+                is_type_error=True,
+                fix=message("stack_fix.quote") if is_boolean else None,
+            )
+
+
+def _find_port_syntax_error(
+    text: str, path: PathTuple, place: tuple[str, int]
+) -> Iterator[SchemaViolation]:
+    ports_or_reason = parse_ports(text)
+    if isinstance(ports_or_reason, str):
+        reason = ports_or_reason if text.strip(":") else "empty"
+        fix = message("stack_fix.port_syntax", reason=reason)
+        yield SchemaViolation(path, "Does not match format 'ports'", place, fix=fix)

@@ -106,7 +106,8 @@ def _iter_facts(stack: Stack, service: StackService) -> Iterator[tuple[str, int 
         yield option, options.values[option], location
     if process.parents and process.parents[0].forwards is not None:
         yield "pid_1", process.parents[0].name, process.parents[0].location
-    if (signal := service.stop_signal) and name_signal(signal) != "SIGOTHER":
+    signal = service.stop_signal
+    if signal and name_signal(signal) != "SIGOTHER":
         yield "stop_signal", signal.words[0], signal.location
     if check := service.healthcheck:
         yield "healthcheck", "on" if service.has_healthcheck else "off", (check.file, check.line)

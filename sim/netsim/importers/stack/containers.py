@@ -62,15 +62,15 @@ def _list_images(
     groups: dict[tuple[str, str], list[StackService]] = {}
     for name, service in services.items():
         node = service.get_yaml_node_at_path("image")
-        written = (node.text if node and "$" in node.text else "") or service.image
-        written = re.sub(r"\{\{ *(\w+)[^{}]*\}\}", r"${\1}", written)  # As in Ansible.
+        original = (node.text if node and "$" in node.text else "") or service.image
+        original = re.sub(r"\{\{ *(\w+)[^{}]*\}\}", r"${\1}", original)  # As in Ansible.
         if service.node.get_value(NETSIM_EXTENSION_KEY, "dockerfile") is not False:
-            groups.setdefault((written, "" if written else name), []).append(service)
+            groups.setdefault((original, "" if original else name), []).append(service)
     images = {}
-    for (written, _), group in groups.items():
+    for (original, _), group in groups.items():
         names = tuple(each.name for each in group)
         stated = [build for each in group for build in _read_builds(repository, each)]
-        image = StackImage(variables.expand(written), written, names, group[0].location)
+        image = StackImage(variables.expand(original), original, names, group[0].location)
         images[image] = max(stated, key=lambda each: each.evidence == "named", default=None)
     return images
 

@@ -66,7 +66,8 @@ def find_router(service: StackService) -> YamlNode | None:
         for path in (("environment",), ("labels",), ("deploy", "labels"))
         for key, node in service.get_mapping_at_path(*path).items()
     }
-    if (enable := settings.get("traefik.enable")) and str(enable.value).lower() == "false":
+    enable = settings.get("traefik.enable")
+    if enable and str(enable.value).lower() == "false":
         return None
     return next((node for key, node in settings.items() if get_pattern("router").search(key)), None)
 

@@ -246,12 +246,17 @@ def _find_infrastructure_entry_points(
     stack: Stack, services: Sequence[StackService]
 ) -> list[StackEntryPoint]:
     """Return the entry points of a stack that has only dashboards or data stores to offer."""
-    return [found for each in services if (found := _find_outer_route(stack, each))] or [
-        _describe_port(each, port)
-        for each in services
-        if (port := pick_public_port(each))
-        and not (infer_service_role(each) == "worker" and identify_software_from_settings(each))
-    ][:1]
+    routed = [found for each in services if (found := _find_outer_route(stack, each))]
+    if routed:
+        return routed
+    for service in services:
+        port = pick_public_port(service)
+        if not port:
+            continue
+        is_worker = infer_service_role(service) == "worker"
+        if not (is_worker and identify_software_from_settings(service)):
+            return [_describe_port(service, port)]
+    return []
 
 
 def pick_public_port(service: StackService) -> StackPort | None:

@@ -39,7 +39,8 @@ def iter_template_variables(
     variables: dict[str, YamlNode] = {}
     if files := service.get_yaml_node_at_path("env_file"):
         for item in get_list_items(files) or [files]:
-            if not os.path.exists(path := os.path.join(stack.folder, str(item.value))):
+            path = os.path.join(stack.folder, str(item.value))
+            if not os.path.exists(path):
                 own = _read_template(repository, path)
                 variables |= own if own and own != shared else fallback
     elif is_unconfigured:
@@ -77,12 +78,12 @@ def _copies_only_subfolders(repository: Repository, service: StackService) -> bo
 def _read_template(repository: Repository, env_file: str) -> dict[str, YamlNode]:
     """Read the template of an env file, or else the most likely template in its directory."""
     folder, wanted = os.path.split(env_file)
-    ranked = [
-        (stem != wanted, "prod" not in stem, len(name), name)
-        for name in repository.list_folder(folder or ".")
-        if (stem := get_pattern("env_template").sub("", name)) != name
-        and (stem == wanted or "env" in re.split("[._-]", stem))
-    ]
+    ranked = []
+    for name in repository.list_folder(folder or "."):
+        stem = get_pattern("env_template").sub("", name)
+        is_template = stem != name
+        if is_template and (stem == wanted or "env" in re.split("[._-]", stem)):
+            ranked.append((stem != wanted, "prod" not in stem, len(name), name))
     file = repository.read(os.path.join(folder, min(ranked)[-1])) if ranked else None
     if file is None:
         return {}

@@ -29,7 +29,7 @@ from netsim.importers.stack.draft import ScenarioDraft, ServiceCapacity, format_
 from netsim.importers.stack.entry_points import CallTree, StackEntryPoint, build_call_tree
 from netsim.importers.stack.external import find_external_addresses
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.nodes import estimate_cluster_nodes
+from netsim.importers.stack.nodes import AssumedNodes, estimate_cluster_nodes
 from netsim.importers.stack.programs import (
     identify_service,
     infer_service_role,
@@ -84,17 +84,8 @@ def build_scenario_draft(
     """
     machines = estimate_cluster_nodes(stack, size)
     draft = ScenarioDraft(machines.groups, replica_sets=translator.translate_replica_sets())
-    reason = "; ".join(["nodes are not in the stack file", *machines.sizing_reasons])
-    for group, settings in machines.groups.items() if size is None else ():
-        count = str(settings["count"])
-        cores = str(settings["cores"])
-        draft.record_assumption(f"nodes.{group}.count", count, reason)
-        draft.record_assumption(
-            f"nodes.{group}.cores",
-            cores,
-            reason,
-            (str(max(2, machines.min_cores)), str(max(16, int(cores)))),
-        )
+    if size is None:
+        _record_node_assumptions(draft, machines)
     draft.choices |= machines.label_choices
     tree = build_call_tree(stack, graph, machines.unschedulable_services)
     _add_services(draft, stack, translator, tree)
@@ -118,6 +109,15 @@ def build_scenario_draft(
     _apply_replica_sets_to_draft(draft)
     _add_header_remarks(draft, stack, tree)
     return draft
+
+
+def _record_node_assumptions(draft: ScenarioDraft, machines: AssumedNodes) -> None:
+    reason = "; ".join(["nodes are not in the stack file", *machines.sizing_reasons])
+    for group, settings in machines.groups.items():
+        cores = str(settings["cores"])
+        core_range = (str(max(2, machines.min_cores)), str(max(16, int(cores))))
+        draft.record_assumption(f"nodes.{group}.count", str(settings["count"]), reason)
+        draft.record_assumption(f"nodes.{group}.cores", cores, reason, core_range)
 
 
 def _apply_replica_sets_to_draft(draft: ScenarioDraft) -> None:
@@ -265,7 +265,8 @@ def _find_typical_cpu_and_memory(
     """
     program = identify_service(stack.services[name])
     for call in (call for calls in tree.calls.values() for call in calls if call.to == name):
-        if program.is_stateful and (cost := _get_call_cost(stack, call)):
+        cost = _get_call_cost(stack, call) if program.is_stateful else None
+        if cost:
             return cost, f"call from {identify_service(stack.services[call.source]).cost_basis}"
     return program.facts["cost"], f"request of {program.cost_basis}"
 

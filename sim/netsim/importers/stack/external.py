@@ -71,7 +71,8 @@ def _iter_addresses(stack: Stack, service: StackService) -> Iterator[ExternalAdd
 
 def _classify(key: str, text: str) -> str | None:
     """Return the kind of service whose address a setting holds, if requests may call it."""
-    url = _URL_START_PATTERN.match(text := text.strip(" \"'"))
+    text = text.strip(" \"'")
+    url = _URL_START_PATTERN.match(text)
     if (
         not re.fullmatch(r"[\w.-]+", key)
         or not (url or is_address_name(key, text or "-"))

@@ -17,16 +17,18 @@ _OFFICIAL_IMAGE_PATTERN = re.compile(r"(?:docker\.io/)?(?:library/)?([\w-]+)(?::
 def find_health_probe(stack: Stack, service: StackService) -> list[str] | None:
     """Return the `healthcheck.test` for a service, or None if its commands or port are unknown."""
     port = next(filter(None, _iter_ports(stack, service)), None)
+    if port is None:
+        return None
     process = service.process
     official = _OFFICIAL_IMAGE_PATTERN.fullmatch(service.base_image)
     image = f"{official[1]}:{official[2] or 'latest'}" if official else ""
     # A script or a launcher can have a PATH that a health check lacks.
-    words = [str(each.value) for each in service.arguments[:1]]
-    command = words[0] if words and words == list(process.arguments[:1]) else ""
-    for probe in load_data_table("health_probes.yaml").values() if port else ():
-        if re.fullmatch(probe["images"], image) or re.fullmatch(
-            probe.get("commands", "(?!)"), command
-        ):
+    command = str(service.arguments[0].value) if service.arguments else ""
+    if not process.arguments or process.arguments[0] != command:
+        command = ""
+    for probe in load_data_table("health_probes.yaml").values():
+        is_known_image = re.fullmatch(probe["images"], image)
+        if is_known_image or re.fullmatch(probe.get("commands", "(?!)"), command):
             return ["CMD", *(word.replace("PORT", str(port)) for word in probe["test"])]
     return None
 

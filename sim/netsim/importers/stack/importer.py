@@ -104,7 +104,7 @@ class ImportedStack:
 
     def list_folders_to_allow(self, folder: str) -> list[str]:
         """Return the directories that need `--allow-read` if the scenario is saved in `folder`."""
-        files = (*(() if self.is_standalone else self.stack.files), *self.env_files)
+        files = self.env_files if self.is_standalone else (*self.stack.files, *self.env_files)
         outside = (path for path in files if not FileScope(folder).contains(path))
         return sorted({os.path.dirname(os.path.realpath(path)) for path in outside})
 

@@ -99,19 +99,19 @@ def _is_overridden(tree: YamlNode, guess: Guess) -> bool:
 
 
 def merge_stack_into_scenario(
-    tree: YamlNode, written: str, source: str, scope: FileScope, problems: list[Problem]
+    tree: YamlNode, scenario_text: str, source: str, scope: FileScope, problems: list[Problem]
 ) -> IncludedStackMetadata:
     """Add the services and networks of a scenario's stack files to its tree.
 
     Args:
         tree: The scenario. It is modified in place, and its own settings take precedence.
-        written: The text of the scenario, whose comments mark the assumptions.
+        scenario_text: The text of the scenario, whose comments mark the assumptions.
         source: The path of the scenario. Stack files are found relative to it.
         scope: The files that it may name.
         problems: Receives the errors if a stack file cannot be read.
     """
-    assumptions = parse_assumptions(written, tree)
-    guesses = tuple(parse_guesses(written, tree))
+    assumptions = parse_assumptions(scenario_text, tree)
+    guesses = tuple(parse_guesses(scenario_text, tree))
     for _, image in tree.find_all("services", "*", "image"):
         if isinstance(image.value, str):  # `--set` can then confirm a guess about the image.
             image.value = {"name": image.to_entry(image.value)}
@@ -225,7 +225,9 @@ def read_stack_with_env_files(files: list[str], env_files: list[str]) -> Stack:
 
 
 def _list_paths(node: YamlNode | None, folder: str) -> list[str]:
-    names = [item.value for item in ([] if node is None else get_list_items(node) or [node])]
+    if node is None:
+        return []
+    names = [item.value for item in get_list_items(node) or [node]]
     return [os.path.join(folder, name) for name in names if isinstance(name, str) and name]
 
 

@@ -139,15 +139,19 @@ class VariableInterpolator:
         text = _VARIABLE_REFERENCE_PATTERN.sub(value, str(node.value))
         if error:
             self.findings.add_docker_rejection(node, *error)
-        if empty and (completed := _insert_placeholder(text, path, empty[0])):
-            if not error:
-                detail = message("stack.incomplete_value", value=text, variable=empty[0])
-                fix = message("stack_fix.export", from_dotenv=False, variables=empty[:1])
-                self.findings.add_docker_rejection(node, detail, fix)
-            if empty[0] not in self.missing_required_variables:
-                self.missing_required_variables.append(empty[0])
-            return completed
-        return text
+        if not empty:
+            return text
+        first_empty = empty[0]
+        completed = _insert_placeholder(text, path, first_empty)
+        if not completed:
+            return text
+        if not error:
+            detail = message("stack.incomplete_value", value=text, variable=first_empty)
+            fix = message("stack_fix.export", from_dotenv=False, variables=[first_empty])
+            self.findings.add_docker_rejection(node, detail, fix)
+        if first_empty not in self.missing_required_variables:
+            self.missing_required_variables.append(first_empty)
+        return completed
 
     def _evaluate_expression(self, expression: str, node: YamlNode) -> tuple[str, str]:
         """Evaluate a variable expression such as `NAME:-default`.
@@ -235,9 +239,9 @@ def _get_compose_type_at_key_path(path: tuple[str, ...]) -> str | None:
 
 def _cast_text(text: str, kind: str) -> Scalar:
     if kind == "boolean":
-        return (
-            True if text.lower() in _TRUE_WORDS else False if text.lower() in _FALSE_WORDS else None
-        )
+        if text.lower() in _TRUE_WORDS:
+            return True
+        return False if text.lower() in _FALSE_WORDS else None
     try:
         return int(text) if kind == "integer" else float(text)
     except ValueError:

@@ -376,7 +376,9 @@ def _find_ambiguous_traefik_networks(stack: Stack) -> Iterator[Finding]:
 
     This happens if Traefik chooses one of the service's networks that Traefik is not attached to.
     """
-    for name, service in () if has_default_network(stack) else stack.services.items():
+    if has_default_network(stack):
+        return
+    for name, service in stack.services.items():
         labels = service.get_mapping_at_path("deploy", "labels")
         routed = next(
             (node for key, node in labels.items() if re.match(r"traefik\.http\..*rule$", key)), None

@@ -89,13 +89,11 @@ def find_databases_without_volumes(stack: Stack) -> Iterator[Finding]:
     """Warn about databases whose data is inside the container, or in an anonymous volume."""
     for name, service in stack.services.items():
         program = identify_service(service)
-        if (
-            program.is_stateful
-            and program.role == "database"
-            and find_well_known_image_name(service.image)
-            and service.has_tasks
-            and not (any(map(is_data_mount, service.mounts)) or is_one_shot(service))
-        ):
+        is_database = program.is_stateful and program.role == "database"
+        if not (is_database and find_well_known_image_name(service.image) and service.has_tasks):
+            continue
+        has_data_mount = any(map(is_data_mount, service.mounts))
+        if not has_data_mount and not is_one_shot(service):
             detail = message("stack.no_data_volume", service=name)
             yield make_finding("no-data-volume", service.location, detail, None)
 

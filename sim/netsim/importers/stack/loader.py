@@ -148,13 +148,14 @@ def parse_stack(
     sections: dict[str, dict[str, YamlEntry]] = {
         section: {} for section in TOP_LEVEL_RESOURCE_SECTIONS
     }
-    version, written = None, ""
+    version = None
+    version_text = ""
     ignore_rules: list[IgnoreRule] = []
     unread: list[tuple[str, YamlNode]] = []
     misspelled: list[PathTuple] = []
     for file, text in texts:
         tree = _parse_yaml(file, text, findings)
-        written = written or format_scalar(tree.get_value("version"))
+        version_text = version_text or format_scalar(tree.get_value("version"))
         declared = _get_compose_version(tree)
         if version not in (None, declared):
             findings.add_docker_rejection(
@@ -195,7 +196,7 @@ def parse_stack(
         sections,
         tuple(findings),
         interpolator.unset_variables,
-        written,
+        version_text,
         interpolator.unset_variable_paths,
         interpolator.missing_required_variables,
         ignore_rules,

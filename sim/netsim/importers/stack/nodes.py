@@ -65,7 +65,9 @@ class _PlacementRequirements(NamedTuple):
         This exceeds 1 only if a host-mode port or `max_replicas_per_node` limits tasks per node.
         """
         limit = self.service.get_text_at_path("deploy", "placement", "max_replicas_per_node")
-        per_node = 1 if self.host_ports else int(limit) if limit.isdecimal() else 0
+        per_node = int(limit) if limit.isdecimal() else 0
+        if self.host_ports:
+            per_node = 1
         is_limited = per_node and "global" not in self.service.mode
         return math.ceil(self.service.task_count / per_node) if is_limited else 1
 
@@ -135,7 +137,7 @@ def estimate_cluster_nodes(stack: Stack, size: tuple[int, int] | None) -> Assume
         reserved = sum(each.reserved_cpus * each.service.task_count for each in demands)
         cores = max([cores, *(math.ceil(each.reserved_cpus) for each in demands)])
         for minimum, reason in (
-            (MIN_NODES_WITH_WORKERS * has_workers, "constraints require worker nodes"),
+            (MIN_NODES_WITH_WORKERS if has_workers else 0, "constraints require worker nodes"),
             (
                 math.ceil(reserved / cores * CPUS_PER_RESERVED_CPU),
                 f"tasks reserve {reserved:g} CPUs",
@@ -144,7 +146,9 @@ def estimate_cluster_nodes(stack: Stack, size: tuple[int, int] | None) -> Assume
             if minimum > count:
                 count = min(minimum, MAX_ASSUMED_NODES)
                 reasons = [reason]
-    managers = (1 if count < MIN_NODES_WITH_WORKERS else 3) if has_workers else MAX_MANAGERS
+    managers = MAX_MANAGERS
+    if has_workers:
+        managers = 1 if count < MIN_NODES_WITH_WORKERS else 3
     nodes = [_AssumedNode({_ROLE: "manager" if k < managers else "worker"}) for k in range(count)]
     _label_nodes_to_fit_constraints(nodes, demands, count if size else MAX_ASSUMED_NODES, managers)
     # The label of a data store marks the node with its data, whichever services share it.
@@ -173,8 +177,11 @@ def _read_placement_requirements(service: StackService) -> _PlacementRequirement
     demand = _PlacementRequirements(service, {}, set(), ports)
     for key, operator, value, _ in parse_constraints(service):
         if (key, operator) == (_ROLE, "!="):
-            operator, value = "==", "worker" if value == "manager" else "manager"  # noqa: PLW2901
-        if operator == "!=":
+            # There are only two roles, so excluding one requires the other.
+            other_role = "worker" if value == "manager" else "manager"
+            if demand.required.setdefault(key, other_role).casefold() != other_role:
+                return None
+        elif operator == "!=":
             demand.excluded.add((key, value.casefold()))
         elif demand.required.setdefault(key, value).casefold() != value.casefold():
             return None
@@ -221,8 +228,10 @@ def _spread_labels(
         if _HOSTNAME not in each.required and kept.isdisjoint(each.required.items())
     ]
     for demand in spreading * len(nodes):
+        if not demand.required:
+            continue
         free = (node for node in nodes if node.can_satisfy(demand) and not node.satisfies(demand))
-        if demand.required and (other := next(free, None)):
+        if other := next(free, None):
             other.claim(demand)
     return nodes
 

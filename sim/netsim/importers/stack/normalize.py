@@ -165,8 +165,9 @@ class ServiceSyntaxNormalizer:
         A variable without a value takes its value from the shell environment.
         """
         entries: dict[str, YamlEntry] = {}
-        for item in () if files is None else get_list_items(files.value) or [files.value]:
-            entries |= self._read_env_file(item)
+        if files is not None:
+            for item in get_list_items(files.value) or [files.value]:
+                entries |= self._read_env_file(item)
         for name, entry in get_mapping_entries(None if given is None else given.value).items():
             is_inherited = entry.value.value in (None, "") and name in self.values
             entries[name] = entry.with_value(self.values[name]) if is_inherited else entry

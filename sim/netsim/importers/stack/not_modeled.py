@@ -39,9 +39,10 @@ def find_unmodeled_settings(stack: Stack) -> Iterator[Finding]:
             ("runtime-setting", spelling, node.get_child("command") or node)
             for spelling in options.unreadable
         ]
+        root = (section, name) if name else (section,)
         for path, leaf in node.iter_leaves():
             keys = [part for part in path if isinstance(part, str)]
-            if leaf.value is None or _is_misspelled(stack, (section, *filter(None, [name]), *keys)):
+            if leaf.value is None or _is_misspelled(stack, (*root, *keys)):
                 continue
             key = ".".join(keys)
             # The long syntax of a port has lost the address, but the original text has it.
@@ -67,8 +68,11 @@ def find_unmodeled_settings(stack: Stack) -> Iterator[Finding]:
 
 def _is_proxy_setting(stack: Stack, service: str, leaf: YamlNode) -> bool:
     """Return whether a variable, such as a pooler's `DEFAULT_POOL_SIZE`, sets a key of a call."""
-    calls = proxy.calls if (proxy := list_proxies(stack).get(service)) else ()
-    return any(s.directive.location == (leaf.file, leaf.line) for c in calls for s in c.settings)
+    proxy = list_proxies(stack).get(service)
+    if not proxy:
+        return False
+    locations = (setting.directive.location for call in proxy.calls for setting in call.settings)
+    return (leaf.file, leaf.line) in locations
 
 
 def _is_misspelled(stack: Stack, path: tuple[str, ...]) -> bool:

@@ -171,7 +171,7 @@ def read_config_files(stack: Stack, service: StackService) -> Iterator[SourceFil
         if not layer.is_mount:
             # The application's own directory often has the configuration of other services too.
             is_config = re.compile(load_conventions()["copied_config"]).fullmatch
-            if is_config(layer.target + "/" * is_folder):
+            if is_config(f"{layer.target}/" if is_folder else layer.target):
                 paths += filter(_CONFIG_FILE_NAME_PATTERN.search, files.list_paths(layer))
         elif is_folder:
             paths += [p for p in inside if _CONFIG_FILE_NAME_PATTERN.search(posixpath.basename(p))]

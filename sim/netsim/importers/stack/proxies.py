@@ -160,7 +160,8 @@ class _Linker:
             count += len(upstream.directives)
             if count > MAX_CONVERTED_DIRECTIVES:
                 self.proxy.is_complete = False
-                self.omitted += [each.directive for each in upstream.servers[:1]]
+                if upstream.servers:
+                    self.omitted.append(upstream.servers[0].directive)
             elif servers := self._resolve_servers(upstream):
                 used |= {(each.name, each.location) for each in upstream.directives}
                 self._add_call(self._build_call(upstream, servers))
@@ -181,7 +182,9 @@ class _Linker:
             if each.directive.label:
                 if not self.name or self.stack.list_shared_networks(self.name, each.host):
                     servers.setdefault(each.host, each)
-            elif self.name and (found := self.resolve(self.name, each.host)):
+                continue
+            found = self.resolve(self.name, each.host) if self.name else None
+            if found:
                 servers.setdefault(found[0], each)
             elif each.host not in _LOCAL_HOSTS:
                 self.proxy.is_complete = False
@@ -239,10 +242,13 @@ def _report_directives(
 
 def _find_shared_client_limits(service: StackService, proxy: StackProxy) -> Iterator[Finding]:
     """Find limits per client address in a proxy whose ports are all behind the routing mesh."""
-    for call in proxy.calls if {port.mode for port in service.ports} == {"ingress"} else ():
+    if {port.mode for port in service.ports} != {"ingress"}:
+        return
+    for call in proxy.calls:
         settings = {each.key: each for each in call.settings}
         for key, size_key in (("rate_limit", "rate"), ("limit", "concurrency")):
-            if (per := settings.get(f"{key}.per")) and per.value == "source":
+            per = settings.get(f"{key}.per")
+            if per and per.value == "source":
                 size = settings[f"{key}.{size_key}"].value
                 detail = message(
                     "stack.shared_client_limit", service=service.name, key=key, size=size

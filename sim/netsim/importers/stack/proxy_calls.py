@@ -59,7 +59,9 @@ def iter_configured_upstreams(
 ) -> Iterator[ConfiguredUpstream]:
     """Yield each service that a proxy of the stack forwards to, by their names in the scenario."""
     for name, proxy in proxies.items():
-        for call in proxy.calls if name in names else ():
+        if name not in names:
+            continue
+        for call in proxy.calls:
             for member, server in call.servers.items():
                 yield ConfiguredUpstream(names[name], names[member], server.directive.location)
 
@@ -79,22 +81,38 @@ def apply_proxy_settings(
         service = entry.value
         program = service.get_value("software") or service.get_value("image", "name")
         is_traefik = "traefik" in str(program or service.get_value("image"))
-        proxy = by_name.get(name) or (proxies.get(OUTER_TRAEFIK) if is_traefik else None)
-        by_host = {
-            host: call
-            for call in (proxy.calls if proxy else ())
-            for member, server in call.servers.items()
-            for host in (_get_name(server.host), names[member])
-        }
-        for path, members in tree.find_all("replica_sets", "*", "members"):
-            for call in filter(None, (by_host.get(str(m.value)) for m in get_list_items(members))):
+        proxy = by_name.get(name)
+        if not proxy and is_traefik:
+            proxy = proxies.get(OUTER_TRAEFIK)
+        if not proxy:
+            continue
+        by_host = _map_hosts_to_calls(tree, proxy, names)
+        if not by_host:
+            continue
+        for node, to in _iter_calls(service):
+            first_target = (get_list_items(to) or [to])[0]
+            if found := by_host.get(_get_name(str(first_target.value))):
+                _apply_to_call(node, to, found)
+
+
+def _map_hosts_to_calls(
+    tree: YamlNode, proxy: StackProxy, names: Mapping[str, str]
+) -> dict[str, ProxyCall]:
+    """Return a proxy's calls by each name of their servers, including that of a replica set."""
+    by_host = {
+        host: call
+        for call in proxy.calls
+        for member, server in call.servers.items()
+        for host in (_get_name(server.host), names[member])
+    }
+    for path, members in tree.find_all("replica_sets", "*", "members"):
+        for item in get_list_items(members):
+            if call := by_host.get(str(item.value)):
                 kept = [
                     s for s in call.settings if not s.key.startswith(_KEYS_THAT_SELECT_BACKENDS)
                 ]
                 by_host[str(path[1])] = call._replace(settings=kept)
-        for node, to in _iter_calls(service) if by_host else ():
-            if found := by_host.get(_get_name(str([*get_list_items(to), to][0].value))):
-                _apply_to_call(node, to, found)
+    return by_host
 
 
 def _get_name(target: str) -> str:
@@ -111,7 +129,7 @@ def _iter_calls(node: YamlNode) -> Iterator[tuple[YamlNode, YamlNode]]:
 
 
 def _apply_to_call(node: YamlNode, to: YamlNode, call: ProxyCall) -> None:
-    written = get_mapping_entries(node)
+    explicit = get_mapping_entries(node)
     added: dict[str, YamlEntry] = {}
     for key, value, directive in call.settings:
         place = YamlNode(*directive.location, 1, None)
@@ -119,10 +137,10 @@ def _apply_to_call(node: YamlNode, to: YamlNode, call: ProxyCall) -> None:
         entry = added.setdefault(top, place.to_entry({} if below else value))
         if isinstance(entry.value.value, dict):
             entry.value.value[below] = place.to_entry(value)
-    if "client" in written:  # The library's preset describes its connections.
+    if "client" in explicit:  # The library's preset describes its connections.
         added.pop("connection", None)
-    node.value = added | written
-    is_discovered = "discovery" not in written and node.get_value("discovery")
+    node.value = added | explicit
+    is_discovered = "discovery" not in explicit and node.get_value("discovery")
     if is_discovered and isinstance(to.value, str) and not to.value.startswith(TASKS_DNS_PREFIX):
         if call.by_tasks == call.servers.keys():
             node.value["to"] = to.to_entry(TASKS_DNS_PREFIX + to.value)

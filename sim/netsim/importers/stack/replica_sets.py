@@ -73,7 +73,8 @@ def find_replica_sets(stack: Stack, resolve: HostResolver) -> list[StackReplicaS
     sets: list[StackReplicaSet] = []
     for group in _group_replicating_services(stack, resolve):
         taken = {*stack.services, *(each.name for each in sets)}
-        sets += filter(None, [_build_replica_set(stack, group, resolve, taken)])
+        if replica_set := _build_replica_set(stack, group, resolve, taken):
+            sets.append(replica_set)
     return [_add_external_voters(stack, each, sets) for each in sets]
 
 
@@ -91,7 +92,8 @@ def read_driver_options(
         given = dict(parse_qsl(query.lower())) if any(n in address for n in members) else {}
         for name, spec in load_client_preset(driver)["options"].items():
             pattern = _URI_VALUE_PATTERN_BY_TYPE[spec["type"]]
-            if re.fullmatch(pattern, value := given.get(name.lower(), "")):
+            value = given.get(name.lower(), "")
+            if re.fullmatch(pattern, value):
                 options[name] = value
     return options
 
@@ -148,15 +150,19 @@ def _iter_replica_set_peer_pairs(
     for name, service in services.items():
         primary = resolve(name, _read_option(stack, service, "primary"))
         yield name, primary
+        if primary or not set_names[name]:
+            continue
         # A Sentinel whose configuration cannot be read watches the replicas next to it.
         is_monitor = "monitors" in identify_service(service).facts
-        for other in services if set_names[name] and not primary else ():
+        for other in services:
             is_watched = is_monitor and _read_option(stack, services[other], "primary")
             is_peer = set_names[other] == set_names[name] or is_watched
             if is_peer and stack.list_shared_networks(name, other):
                 yield name, other
+    if not services:
+        return
     # The members' configuration may be hidden in their image, but a client lists them.
-    for client in stack.services.values() if services else ():
+    for client in stack.services.values():
         for key, node in client.get_mapping_at_path("environment").items():
             text = str(node.value)
             hosts = find_hosts_and_ports_in_setting(text, key)
@@ -164,7 +170,8 @@ def _iter_replica_set_peer_pairs(
             listed = [name for name in named if name in services]
             for name in listed:
                 marker = identify_service(services[name]).facts.get("replica_set_uri")
-                yield from [(name, listed[0])] if marker and marker in text else []
+                if marker and marker in text:
+                    yield name, listed[0]
 
 
 def _build_replica_set(
@@ -217,11 +224,12 @@ def _read_failover_options(stack: Stack, electors: list[StackService]) -> dict[s
     )
     marker = program.facts.get("setup_command", "")
     sources = [read_service_options(stack, each).values for each in electors]
-    for service in stack.services.values() if marker else ():
-        # A script that configures the set names its members.
-        text = str(service.node.to_python())
-        if marker in text and any(each.name in text for each in electors):
-            sources.append(read_options_as_program(stack, service, program).values)
+    if marker:
+        for service in stack.services.values():
+            # A script that configures the set names its members.
+            text = str(service.node.to_python())
+            if marker in text and any(each.name in text for each in electors):
+                sources.append(read_options_as_program(stack, service, program).values)
     return {
         key: value
         for values in reversed(sources)

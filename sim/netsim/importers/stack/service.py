@@ -119,13 +119,15 @@ class StackService:
     def healthcheck(self) -> YamlNode | None:
         """The `healthcheck`, with omitted keys taken from the Dockerfile's `HEALTHCHECK`."""
         own = self.get_yaml_node_at_path("healthcheck")
-        if not self.built_image or not (check := self.built_image.settings.get("HEALTHCHECK")):
+        check = self.built_image.settings.get("HEALTHCHECK") if self.built_image else None
+        if not check:
             return own
         node = YamlNode(*check.location, 1, None)
         entries = {"test": node.to_entry([node.with_value(word) for word in check.words])}
         for key in ("interval", "timeout", "start_period", "start_interval"):
+            text = check.flags.get(key.replace("_", "-"), "")
             with suppress(UnitError):
-                parse_duration(text := check.flags.get(key.replace("_", "-"), ""))
+                parse_duration(text)  # Raises if the flag is missing or invalid.
                 entries[key] = node.to_entry(text)
         if re.fullmatch(r"\d{1,3}", check.flags.get("retries", "")):
             entries["retries"] = node.to_entry(int(check.flags["retries"]))

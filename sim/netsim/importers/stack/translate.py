@@ -108,38 +108,47 @@ class StackTranslator:
 
     def _translate_service(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         """Yield the (key, value) pairs that describe one stack file service in a scenario."""
-
-        def locate(*path: str) -> YamlNode:
-            return service.get_yaml_node_at_path(*path) or service.node
-
-        image: dict[str, Scalar] = {"name": service.image} if service.image else {}
-        if (stop := infer_stop_behavior(self.stack, service)) and stop.outcome != "unknown":
-            image["shutdown_time"] = "0s" if stop.outcome == "cuts" else None
-        if image:
-            yield "image", _make_mapping_entry(locate("image"), image)
-        for key in ("mode",) if "global" in service.mode else ("mode", "replicas"):
+        yield from self._translate_image(service)
+        keys = ("mode",) if "global" in service.mode else ("mode", "replicas")
+        for key in keys:
             if (value := service.node.get_value("deploy", key)) is not None:
-                yield key, locate("deploy", key).to_entry(value)
-        yield (
-            "networks",
-            service.entry.with_value(dict(self._translate_network_attachments(service))),
-        )
-        if (dnsrr := locate("deploy", "endpoint_mode")).value == "dnsrr":
-            if any(port.mode != "host" for port in service.ports):
-                detail = message("stack.dnsrr_with_ingress", service=service.name)
-                self.findings.add_docker_rejection(dnsrr, detail, message("stack_fix.host_mode"))
-            else:
-                yield "endpoint_mode", dnsrr.to_entry("dnsrr")
+                yield key, _locate(service, "deploy", key).to_entry(value)
+        attachments = dict(self._translate_network_attachments(service))
+        yield "networks", service.entry.with_value(attachments)
+        yield from self._translate_endpoint_mode(service)
         if ports := list(self._translate_ports(service)):
             yield "ports", service.entry.with_value(ports)
         if placement := dict(self._translate_placement(service)):
-            yield "placement", locate("deploy", "placement").to_entry(placement)
+            yield "placement", _locate(service, "deploy", "placement").to_entry(placement)
         if resources := dict(self._translate_resources(service)):
-            yield "resources", locate("deploy", "resources").to_entry(resources)
+            yield "resources", _locate(service, "deploy", "resources").to_entry(resources)
         if (nofile := read_open_file_limit(service)) is not None:
-            yield "ulimits", _make_mapping_entry(locate("ulimits"), {"nofile": nofile})
+            yield "ulimits", _make_mapping_entry(_locate(service, "ulimits"), {"nofile": nofile})
         if sysctls := dict(_read_sysctls(service)):
-            yield "sysctls", _make_mapping_entry(locate("sysctls"), sysctls)
+            yield "sysctls", _make_mapping_entry(_locate(service, "sysctls"), sysctls)
+        yield from self._translate_software(service)
+        yield from self._translate_policies(service)
+
+    def _translate_image(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
+        image: dict[str, Scalar] = {"name": service.image} if service.image else {}
+        stop = infer_stop_behavior(self.stack, service)
+        if stop and stop.outcome != "unknown":
+            image["shutdown_time"] = "0s" if stop.outcome == "cuts" else None
+        if image:
+            yield "image", _make_mapping_entry(_locate(service, "image"), image)
+
+    def _translate_endpoint_mode(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
+        mode = _locate(service, "deploy", "endpoint_mode")
+        if mode.value != "dnsrr":
+            return
+        if any(port.mode != "host" for port in service.ports):
+            detail = message("stack.dnsrr_with_ingress", service=service.name)
+            self.findings.add_docker_rejection(mode, detail, message("stack_fix.host_mode"))
+        else:
+            yield "endpoint_mode", mode.to_entry("dnsrr")
+
+    def _translate_software(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
+        """Yield the facts about a service's program that its image does not imply."""
         if software := identify_software_from_settings(service):
             yield "software", service.node.to_entry(software)
         if role := service.get_yaml_node_at_path(NETSIM_EXTENSION_KEY, "role"):
@@ -148,11 +157,11 @@ class StackTranslator:
             yield "software_options", _make_mapping_entry(service.node, options)
         program = identify_service(service)
         storage = classify_storage(self.stack, service)
-        if storage != ("local" if program.is_stateful and service.image else "none"):
+        default_storage = "local" if program.is_stateful and service.image else "none"
+        if storage != default_storage:
             yield "storage", service.node.to_entry(storage)
         if is_singleton(service) and not program.is_singleton:
             yield "singleton", service.node.to_entry(value=True)
-        yield from self._translate_policies(service)
 
     def _translate_network_attachments(
         self, service: StackService
@@ -265,7 +274,8 @@ class StackTranslator:
         if check := service.healthcheck:
             # The command itself is left out, because it can contain a password.
             settings = {k: v for k, v in _drop_null_and_zero_values(check).items() if k != "test"}
-            if (test := service.health_test)[:1] == ("NONE",):
+            test = service.health_test
+            if test and test[0] == "NONE":
                 settings = {"disable": check.to_entry(value=True)}
             elif test and not health_command_sends_request(test):
                 settings["test"] = check.to_entry(redact_health_command(test))
@@ -313,7 +323,8 @@ class StackTranslator:
             detail = message("stack.local_driver", driver=str(driver.value), network=name)
             self.findings.add_docker_rejection(driver, detail, message("stack_fix.overlay_driver"))
         for key in ("internal", "attachable"):
-            if (flag := node.get_child(key)) and flag.value is True:
+            flag = node.get_child(key)
+            if flag and flag.value is True:
                 yield key, flag.to_entry(flag.value)
         options = get_mapping_entries(node.get_child("driver_opts"))
         encrypted = options.get("encrypted")
@@ -326,6 +337,11 @@ class StackTranslator:
             if block := _parse_subnet(format_scalar(subnet.value)):
                 yield "subnet", subnet.to_entry(block)
                 return
+
+
+def _locate(service: StackService, *path: str) -> YamlNode:
+    """Return the node at a path in a service, or the service's own node if there is none."""
+    return service.get_yaml_node_at_path(*path) or service.node
 
 
 def _make_mapping_entry(node: YamlNode, values: Mapping[str, Scalar]) -> YamlEntry:

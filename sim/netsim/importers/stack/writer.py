@@ -99,12 +99,12 @@ def format_draft_as_yaml_blocks(
         *_format_choices(draft),
         "netsim: 1",
         f"name: {format_single_line_yaml(name)}",
-        *([f"stack: {format_single_line_yaml(included.get('', included))}"] if files else []),
-        *([f"env_file: {format_single_line_yaml(list(env_files))}"] if env_files else []),
-        f"duration: {draft.duration_s}s",
-        "runs: 3",
-        *_format_swarm(draft),
     ]
+    if files:
+        head.append(f"stack: {format_single_line_yaml(included.get('', included))}")
+    if env_files:
+        head.append(f"env_file: {format_single_line_yaml(list(env_files))}")
+    head += [f"duration: {draft.duration_s}s", "runs: 3", *_format_swarm(draft)]
     parts = [
         YamlBlock("", tuple(head)),
         _format_section("nodes", draft.nodes, assumptions, "cores"),
@@ -126,11 +126,11 @@ def format_draft_as_yaml_blocks(
 
 
 def _format_choices(draft: ScenarioDraft) -> Iterator[str]:
-    clients = {
-        ("load", name, "connection", "new_share"): [share, "100%", "0%"]
-        for name, each in draft.load.items()
-        if isinstance(policy := each.get("connection"), dict) and (share := policy.get("new_share"))
-    }
+    clients = {}
+    for name, workload in draft.load.items():
+        policy = workload.get("connection")
+        if isinstance(policy, dict) and policy.get("new_share"):
+            clients["load", name, "connection", "new_share"] = [policy["new_share"], "100%", "0%"]
     if choices := [*draft.choices.items(), *clients.items()]:
         yield "# These keys may have another value. To confirm the first one, delete its line."
     for path, values in choices:
@@ -275,8 +275,10 @@ def join_yaml_blocks_with_checksums(
         if part.name.startswith("services.") and "services:" not in lines:
             lines.append("services:")
         lines += part.lines
-    written = {part.name or "head": part.checksum for part in parts} | dict(checksums or {})
-    entries = [f"{name}={checksum}" for name, checksum in written.items()]
+    checksum_by_name = {part.name or "head": part.checksum for part in parts} | dict(
+        checksums or {}
+    )
+    entries = [f"{name}={checksum}" for name, checksum in checksum_by_name.items()]
     lines += ["", _CHECKSUM_HEADING]
     lines += textwrap.wrap(
         " ".join(entries),
