@@ -80,22 +80,26 @@ class CommandLine:
         `base`, the software of the image that this one is built on.
         """
         default = identify_program(image, service, base)
-        files = load_program_files().items()
         name = match_command(self.text)
         runtime = ""
         if name and load_program_files()[name].get("priority", 0) < 0:
-            name, runtime = "", "" if default.name and not base else name
+            # The command names only a runtime, which counts if nothing more specific is known.
+            if base or not default.name:
+                runtime = name
+            name = ""
+        name = name or self._recognize_by_variables(default) or runtime
+        return name if name and name not in list_program_and_ancestors(default.name) else None
+
+    def _recognize_by_variables(self, default: Program) -> str | None:
+        """Return the first program whose variables are set and that may replace `default`."""
         # Services often share one environment file, so variables identify only an unknown
         # application, or a data store of the kind that the image suggests.
         is_unknown = default.role == "app" and not default.facts["options"]
-        for candidate, file in () if name else files:
-            if any(map(self.environment.get, file.get("variables", ()))) and (
-                is_unknown or _is_variant_of_data_store(candidate, default)
-            ):
-                name = candidate
-                break
-        name = name or runtime
-        return name if name and name not in list_program_and_ancestors(default.name) else None
+        for candidate, file in load_program_files().items():
+            is_set = any(map(self.environment.get, file.get("variables", ())))
+            if is_set and (is_unknown or _is_variant_of_data_store(candidate, default)):
+                return candidate
+        return None
 
     def read_options(self, program: Program, files: Sequence[SourceFile] = ()) -> ProgramOptions:
         """Read a program's options. Flags override configuration files, which override variables.
@@ -142,7 +146,8 @@ class CommandLine:
         if flags:
             pattern = rf"(?<!\S)({'|'.join(flags)})[ =]?{_OPTION_VALUE_PATTERN}"
             yield from ((key, text, here) for key, text in re.findall(pattern, arguments)[::-1])
-        if (switch := option.get("switch")) and switch in arguments.split():
+        switch = option.get("switch")
+        if switch and switch in arguments.split():
             yield switch, "true", here
         in_files = []
         if directive := option.get("directive"):

@@ -222,7 +222,9 @@ def add_running_tasks(
     nodes = {node.id: node for node in swarm.nodes}
     swarm.running_tasks = dict.fromkeys(sorted(names.values()), 0)
     for task in tasks:
-        if task["Status"]["State"] == "running" and (name := names.get(task["ServiceID"])):
+        if task["Status"]["State"] != "running":
+            continue
+        if name := names.get(task["ServiceID"]):
             swarm.running_tasks[name] += 1
             if node := nodes.get(task.get("NodeID", "")):
                 insort(node.tasks, name)

@@ -93,7 +93,8 @@ class Calibration:
         # Nearly constant CPU times keep sampling noise out of the overhead.
         self._write_cpu_time_and_io_wait(MIN_COEFFICIENT_OF_VARIATION)
         rps = self.recordings[-1].compute_peak_rps()
-        if rps and (simulated := simulate(rps)):
+        simulated = simulate(rps) if rps else None
+        if simulated:
             self._subtract_simulated_overhead(simulated)
         self._write_cpu_time_and_io_wait(None)
         traffic = self._latency_recording.traffic
@@ -101,7 +102,9 @@ class Calibration:
             self._add_header_comment(
                 "I/O wait is not simulated, because the response times were measured by clients"
             )
-        elif self.entry_point and (wait_s := self._fit_response_times(simulate)):
+            return
+        wait_s = self._fit_response_times(simulate) if self.entry_point else 0.0
+        if wait_s:
             self._add_header_comment(
                 f"At low load, responses take {format_seconds(wait_s)} longer than their CPU time. "
                 f"This is simulated as I/O wait in {self.entry_point}"
@@ -213,14 +216,7 @@ class Calibration:
             shares = [each.share for each in dynamic.values()]
             return np.exp(np.average(np.log(rows).mean(axis=1), axis=0, weights=shares))
 
-        # One pause can set the p99 of a short recording, so all comparable recordings count.
-        measured_by_rps = {
-            rps: latency_s
-            for each in self.recordings[: self.recordings.index(main) + 1]
-            if (rps := each.compute_rps()) == each.compute_peak_rps()
-            and rps
-            and dynamic.keys() <= (latency_s := _get_server_latencies_s(each)).keys()
-        }
+        measured_by_rps = self._collect_steady_latencies_s(dynamic)
         target_s = average([_get_server_latencies_s(main) | {"": main.traffic.low_load_latency_s}])
         measured_s = average([*measured_by_rps.values()]) if measured_by_rps else target_s
         if not 1e-5 < target_s[0] < target_s[-1]:
@@ -244,6 +240,22 @@ class Calibration:
         fit = min(error_by_fit, key=error_by_fit.__getitem__, default=fit)
         self._write_cpu_time_and_io_wait(*fit)
         return fit.wait_s
+
+    def _collect_steady_latencies_s(
+        self, routes: Mapping[str, LoggedRoute]
+    ) -> dict[float, dict[str, Mapping[str, float]]]:
+        """Return the response times of the steady recordings that have all `routes`, by rate."""
+        # One pause can set the p99 of a short recording, so all comparable recordings count.
+        last = self.recordings.index(self._latency_recording)
+        latencies_by_rps = {}
+        for recording in self.recordings[: last + 1]:
+            rps = recording.compute_rps()
+            if not rps or rps != recording.compute_peak_rps():
+                continue
+            latencies_s = _get_server_latencies_s(recording)
+            if routes.keys() <= latencies_s.keys():
+                latencies_by_rps[rps] = latencies_s
+        return latencies_by_rps
 
     def _build_response_time_model(self, recording_count: int) -> ResponseTimeModel:
         """Return a model with the CPU times at the load of the response times to be fitted."""

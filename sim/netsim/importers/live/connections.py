@@ -53,11 +53,9 @@ def assume_connection_reuse(
 
 
 def _are_calls_spread_at_light_load(recording: SwarmRecording, caller: str, callee: str) -> bool:
-    received = [
-        usage.received_per_s
-        for container in recording.swarm.containers
-        if container.service == callee and (usage := measure_container_usage(container))
-    ]
+    containers = [each for each in recording.swarm.containers if each.service == callee]
+    usages = [measure_container_usage(each) for each in containers]
+    received = [usage.received_per_s for usage in usages if usage]
     rps = recording.compute_rps()
     traffic = recording.traffic
     if len(received) < 2 or not (rps and traffic and traffic.latency_s):

@@ -69,7 +69,8 @@ def _apply_recorded_nodes(plain: ImportedStack, swarm: RecordedSwarm) -> None:
     prefix = f"node.hostname == {NODE_ID_HOSTNAME_PREFIX}"
     by_id = {prefix + node.id: f"node.hostname == {node.hostname}" for node in swarm.nodes}
     for settings in draft.services.values():
-        if isinstance(placement := settings.get("placement"), dict):
+        placement = settings.get("placement")
+        if isinstance(placement, dict):
             rules = (by_id.get(rule, rule) for rule in placement["constraints"])
             placement["constraints"] = [rule for rule in rules if not rule.startswith(prefix)]
     # The labels of the nodes are known.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, cast
+from typing import Any
 
 from netsim.core.formatting import join_with_conjunction
 from netsim.core.time_units import PS_PER_S
@@ -75,39 +75,37 @@ def apply_recorded_load(
             YAML comment that says where it was measured.
     """
     traffic = recording.traffic
-    (rate, when) = find_recorded_load(recording)
+    rate, when = find_recorded_load(recording)
     workloads = {name: each for name, each in draft.load.items() if each["from"] == "outside"}
-    served_rps = recording.compute_peak_rps() or (
-        rate * traffic.requests / (traffic.requests + traffic.dropped) if traffic and rate else load
-    )
-    for settings in workloads.values() if served_rps else ():
-        share = parse_events_per_second(settings["rate"]) / draft.external_rps
-        measured = settings["measured"] = {"rate": f"{share * (served_rps or 0):.4g}/s"}
+    served_rps = recording.compute_peak_rps()
+    if not served_rps and traffic and rate:
+        served_rps = rate * traffic.requests / (traffic.requests + traffic.dropped)
+    elif not served_rps:
+        served_rps = load
+    if served_rps:
         is_comparable = len(workloads) == 1 and recording.compute_rps() in (None, served_rps)
-        if is_comparable and rate and traffic and (p50_s := (traffic.latency_s or {}).get("p50")):
-            measured["p50"] = format_seconds(p50_s)
+        p50_s = traffic.latency_s.get("p50") if traffic and traffic.latency_s else None
+        for settings in workloads.values():
+            share = parse_events_per_second(settings["rate"]) / draft.external_rps
+            measured = {"rate": f"{share * served_rps:.4g}/s"}
+            if is_comparable and rate and p50_s:
+                measured["p50"] = format_seconds(p50_s)
+            settings["measured"] = measured
     if traffic is None:
         return
     for name, settings in workloads.items():
-        if traffic.response_bytes:
-            settings["response_size"] = (
-                traffic.response_sizes or f"{round(traffic.response_bytes)}B"
-            )
-        if traffic.connections:
-            each = round(traffic.requests / traffic.connections)
-            pool = {k: v for k, v in cast(Any, settings["connection"]).items() if k != "new_share"}
-            settings["connection"] = "new" if each < 2 else pool | {"requests": each}
-        if load is None and traffic.rate_doubt:
-            draft.record_assumption(f"load.{name}.rate", str(settings["rate"]), traffic.rate_doubt)
+        _copy_response_size_and_connection_reuse(traffic, settings)
+        if load is None and traffic.rate_caveat:
+            draft.record_assumption(f"load.{name}.rate", str(settings["rate"]), traffic.rate_caveat)
         elif load is None and rate:
             dropped = f" and {traffic.dropped:,} that it dropped" if traffic.dropped else ""
             draft.measurement_comment_by_path[f"load.{name}.rate"] = (
                 f"measured: {traffic.requests:,} requests {traffic.origin}{dropped}, "
                 f"averaged over {when}"
             )
-    if load is None and traffic.rate_doubt:
+    if load is None and traffic.rate_caveat:
         draft.header_comment_sentences.append(
-            f"The load of {rate:.3g} req/s is uncertain: {traffic.rate_doubt}. Specify it with "
+            f"The load of {rate:.3g} req/s is uncertain: {traffic.rate_caveat}. Specify it with "
             "--load, or import the file from `k6 run --out json`"
         )
     if rate:
@@ -119,6 +117,19 @@ def apply_recorded_load(
             "The load is assumed, because the log has no arrival times"
         )
     _report_ignored_requests(draft, recording, traffic)
+
+
+def _copy_response_size_and_connection_reuse(traffic: Traffic, workload: dict[str, Any]) -> None:
+    if traffic.response_bytes:
+        workload["response_size"] = traffic.response_sizes or f"{round(traffic.response_bytes)}B"
+    if not traffic.connections:
+        return
+    requests_per_connection = round(traffic.requests / traffic.connections)
+    if requests_per_connection < 2:
+        workload["connection"] = "new"
+    else:
+        pool = {key: value for key, value in workload["connection"].items() if key != "new_share"}
+        workload["connection"] = pool | {"requests": requests_per_connection}
 
 
 def _report_ignored_requests(

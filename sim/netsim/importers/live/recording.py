@@ -58,7 +58,8 @@ class SwarmRecording:
 
     def compute_rps(self) -> float | None:
         """Return the mean request rate while CPU usage was recorded, or None if it is unknown."""
-        if self.traffic is None or (period := self.find_period_with_requests()) is None:
+        period = self.find_period_with_requests()
+        if self.traffic is None or period is None:
             return None
         before, after = self.traffic.count_arrivals_before(period)
         return float(after - before) / (period[1] - period[0]) or None
@@ -68,18 +69,17 @@ class SwarmRecording:
 
         For a steady load, this is the mean rate.
         """
-        if self.traffic is None or (period := self.find_period_with_requests()) is None:
+        period = self.find_period_with_requests()
+        if self.traffic is None or period is None:
             return None
         times = np.linspace(*period, INTERVALS_TO_FIND_PEAK + 1)
         duration_s = np.diff(times)
         requests = np.diff(self.traffic.count_arrivals_before(times))
         labels = label_load_levels(duration_s, requests)
         peak = labels == labels.max()
-        return (
-            self.compute_rps()
-            if peak.all()
-            else float(requests[peak].sum() / duration_s[peak].sum())
-        )
+        if peak.all():
+            return self.compute_rps()
+        return float(requests[peak].sum() / duration_s[peak].sum())
 
     def count_requests_outside_period(self) -> int:
         """Return how many logged requests arrived before or after CPU usage was sampled.
@@ -87,7 +87,8 @@ class SwarmRecording:
         Such requests can distort the response time percentiles. The result is 0 if `netsim record`
         has already limited the log to the sampling period.
         """
-        if self.traffic is None or (period := self.find_period_with_requests()) is None:
+        period = self.find_period_with_requests()
+        if self.traffic is None or period is None:
             return 0
         before, after = self.traffic.count_arrivals_before(
             [np.floor(period[0]), np.ceil(period[1])]

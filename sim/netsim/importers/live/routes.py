@@ -119,11 +119,13 @@ def write_routes(
             inner[name] = {"share": f"{100 * share / dynamic:.4g}%", "work": own}
         if work := work | (own if application == entry_point else {}):
             outer[name]["work"] = work
-    for written in filter(None, (outer, inner)):
+    for entries in (outer, inner):
+        if not entries:
+            continue
         # The busiest route gets the remainder, so that the rounded shares add up to 100%.
-        largest = max(written, key=lambda name: routes[name].share)
-        others = sum(float(each["share"][:-1]) for name, each in written.items() if name != largest)
-        written[largest]["share"] = f"{100 - others:.10g}%"
+        largest = max(entries, key=lambda name: routes[name].share)
+        others = sum(float(each["share"][:-1]) for name, each in entries.items() if name != largest)
+        entries[largest]["share"] = f"{100 - others:.10g}%"
     draft.services[entry_point]["routes"] = outer
     if inner:
         draft.services[application]["routes"] = inner

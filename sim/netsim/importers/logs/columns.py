@@ -115,7 +115,8 @@ class LogFieldParser:
     """Converts the text fields extracted from access log lines to numeric arrays."""
 
     def __init__(self, log_format: LogFormat) -> None:
-        self.log_format, self.program_info = log_format, log_format.program_info
+        self.log_format = log_format
+        self.program_info = log_format.program_info
         self.seconds = _ParsedTimestampCache()
         self.routes = RouteNumberByUrlPath()
         left = self.program_info.get("left") or {}

@@ -102,7 +102,7 @@ def _check_against_users(traffic: Traffic, metrics: Mapping[str, Mapping[str, An
     fewest, most, last = (metrics.get("vus", {}).get(key, 0) for key in ("min", "max", "value"))
     allocated = metrics.get("vus_max", {}).get("max")
     if dropped and busy >= CLOSED_LOOP_BUSY_SHARE * most > 0:
-        traffic.rate_doubt = (
+        traffic.rate_caveat = (
             f"k6 dropped {dropped:,} iterations, which are load only with an arrival-rate executor"
         )
         return
@@ -114,12 +114,12 @@ def _check_against_users(traffic: Traffic, metrics: Mapping[str, Mapping[str, An
         traffic.errors = traffic.errors + last
         traffic.step_s = traffic.step_s - K6_GRACEFUL_STOP_S
         traffic.counts = [traffic.requests]
-        traffic.rate_doubt = (
+        traffic.rate_caveat = (
             f"{last} users were still active at the end, so as many requests count as failed, "
             f"and a graceful stop of {K6_GRACEFUL_STOP_S} s is left out"
         )
     elif busy < STEADY_BUSY_SHARE * most and (not fewest or most == allocated) and not dropped:
-        traffic.rate_doubt = (
+        traffic.rate_caveat = (
             f"on average, only {busy:.3g} of up to {most} users were busy, so the test may "
             "include setup() or a ramp"
         )
@@ -134,9 +134,13 @@ def add_dropped_k6_iterations(traffic: Traffic, path: Path) -> Traffic:
     counts = dict.fromkeys(_K6_ITERATION_COUNTERS, 0)
     with open_log(path) as file:
         for line in file:
-            if (match := _K6_ITERATION_PATTERN.search(line)) and b'"Metric"' not in line:
-                # A missed arrival has its own point. Work left at `maxDuration` shares one.
-                counts[match[1].decode()] += _K6_VALUE_PATTERN.findall(line)[:1] == [b"1"]
+            match = _K6_ITERATION_PATTERN.search(line)
+            if not match or b'"Metric"' in line:
+                continue
+            # A missed arrival has its own point. Work left at `maxDuration` shares one.
+            values = _K6_VALUE_PATTERN.findall(line)
+            if values and values[0] == b"1":
+                counts[match[1].decode()] += 1
     _add_dropped_requests(traffic, *counts.values())
     return traffic
 

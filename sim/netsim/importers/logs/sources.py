@@ -66,9 +66,10 @@ def read_traffic(
         # k6's machine-readable summary is JSON that quotes the script.
         if not first.lstrip().startswith(b"{") and re.search(K6_SCRIPT_PATTERN.encode(), first):
             raise LogReadError(f"{path} is a k6 script. {K6_SCRIPT_HELP}")
-        for source in TRAFFIC_FILE_KINDS if log_format is None else ():
-            if source.header_pattern.match(first):
-                return _read_traffic_file_of_kind(source, place)
+        if log_format is None:
+            for source in TRAFFIC_FILE_KINDS:
+                if source.header_pattern.match(first):
+                    return _read_traffic_file_of_kind(source, place)
     except (OSError, EOFError) as error:
         raise LogReadError(
             f"cannot read {path}: {(getattr(error, 'strerror', None) or str(error)).lower()}"

@@ -68,7 +68,7 @@ class Traffic:
         ignored: The number of requests that the other fields leave out, by reason: `earlier` or
             `later` than the recording, or in a `cold_start`.
         hints: What the file does not contain, and how to log it.
-        rate_doubt: Why the rate may not be that of a load test's steady part, if it may not.
+        rate_caveat: Why the rate may not be that of a load test's steady part, if it may not.
     """
 
     program: str
@@ -94,7 +94,7 @@ class Traffic:
     is_saturated: Annotated[bool, Field(alias="saturated")] = False
     ignored: dict[str, int] = field(default_factory=dict)
     hints: list[str] = field(default_factory=list)
-    rate_doubt: str = ""
+    rate_caveat: str = ""
 
     @property
     def duration_s(self) -> float:
@@ -104,13 +104,9 @@ class Traffic:
     @property
     def origin(self) -> str:
         """A phrase that names the source of the data, such as "in the log" or "in a load test"."""
-        return (
-            "in a load test"
-            if self.is_client_side
-            else "in the log"
-            if self.line_count
-            else "in Prometheus"
-        )
+        if self.is_client_side:
+            return "in a load test"
+        return "in the log" if self.line_count else "in Prometheus"
 
     def describe(self) -> str:
         """Return a one-line summary such as "1,200 requests, 3 failed"."""

@@ -90,9 +90,10 @@ def _read_servers(source: ProxySource, section: Directive) -> tuple[list[Server]
     directives = [section.derive("backend"), *section.block]
     defaults: list[Directive] = []
     for each in section.block:
+        index = _ADDRESS_INDEX.get(each.name)
         if each.name == "default-server":
             defaults = inherit(defaults, list(_iter_server_options(source, each, 0)))
-        elif (index := _ADDRESS_INDEX.get(each.name)) and each.args[index:]:
+        elif index and len(each.args) > index:
             options = inherit(defaults, list(_iter_server_options(source, each, index + 1)))
             if unused := select(options, "server backup", "server disabled"):
                 directives += unused

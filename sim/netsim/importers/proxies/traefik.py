@@ -125,12 +125,15 @@ class _Reader:
         servers = []
         directives = []
         for owner in dict.fromkeys([each.label[0] for each in service if each.label] or owners):
-            if self._is_exposed(labels := self.labels[owner]):
-                ports = select([*service, *labels], "loadbalancer.server.port", "port")
-                port = Server.parse(f":{ports[0].value}", rule).port if ports else None
-                servers.append(Server(owner, port, rule._replace(label=(owner, "rule"))))
-                for each in select(labels, "docker.lbswarm", "swarm.lbswarm"):
-                    directives += [each.derive("servers")] if each.value.lower() == "true" else []
+            labels = self.labels[owner]
+            if not self._is_exposed(labels):
+                continue
+            ports = select([*service, *labels], "loadbalancer.server.port", "port")
+            port = Server.parse(f":{ports[0].value}", rule).port if ports else None
+            servers.append(Server(owner, port, rule._replace(label=(owner, "rule"))))
+            for each in select(labels, "docker.lbswarm", "swarm.lbswarm"):
+                if each.value.lower() == "true":
+                    directives.append(each.derive("servers"))
         return servers, directives or [rule.derive("tasks")]
 
     def _is_exposed(self, labels: Sequence[Directive]) -> bool:
@@ -147,12 +150,11 @@ class _Reader:
     def _list_middlewares(self, protocol: str, router: Sequence[Directive]) -> list[Directive]:
         """Return the options of a router's middlewares. Of each type, the last one counts."""
         entries = {each.value for each in _list_values(router, "entrypoints")}
-        shared = [
-            each.derive("middlewares", each.value)
-            for each in self.static
-            if (match := re.fullmatch(rf"entrypoints\.(.+)\.{protocol}\.middlewares", each.name))
-            and (match[1] in entries or not entries)
-        ]
+        shared = []
+        for each in self.static:
+            match = re.fullmatch(rf"entrypoints\.(.+)\.{protocol}\.middlewares", each.name)
+            if match and (match[1] in entries or not entries):
+                shared.append(each.derive("middlewares", each.value))
         by_type: dict[str, list[Directive]] = {}
         for name, options in self._follow_chains(protocol, [*shared, *router]):
             kind = options[0].name.partition(".")[0]

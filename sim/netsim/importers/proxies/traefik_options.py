@@ -20,7 +20,8 @@ def read_static_options(source: ProxySource) -> list[Directive]:
     for (word, location), (following, _) in pairwise([*source.arguments, ("-", ("", 0))]):
         if word.startswith("--"):
             name, equals, value = word[2:].partition("=")
-            value = value if equals else "true" if following.startswith("-") else following
+            if not equals:
+                value = "true" if following.startswith("-") else following
             flags.append(Directive(name.lower(), (value.strip("\"'"),), location))
     variables = [
         each._replace(name=name.removeprefix("TRAEFIK_").lower().replace("_", "."))
@@ -59,7 +60,8 @@ def _read_yaml(source: ProxySource, file: SourceFile) -> Iterator[Directive]:
         return
     while pending:
         name, node = pending.pop()
-        for key, child in reversed(children := node.get_children().items()):
+        children = node.get_children().items()
+        for key, child in reversed(children):
             pending.append((f"{name}.{key}" if isinstance(key, str) else name, child))
         if name and not children:
             value = "" if isinstance(node.value, dict | list | None) else str(node.value)

@@ -209,9 +209,10 @@ def _read_build_flags(command: Command) -> dict[str, list[str]]:
     for before, word in pairwise(words):
         if kind := conventions["build_flags"].get(before):
             found[kind].append(word)
-        elif before[:1] != "-" or before in conventions["build_switches"]:
-            is_path = word[:1] != "-" and word not in ("docker", "buildx", "build", UNKNOWN)
-            found["context"] += [word] * is_path
+        elif not before.startswith("-") or before in conventions["build_switches"]:
+            is_command = word in ("docker", "buildx", "build", UNKNOWN)
+            if not is_command and not word.startswith("-"):
+                found["context"].append(word)
     return found
 
 

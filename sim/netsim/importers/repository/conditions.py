@@ -22,7 +22,11 @@ def negate(value: bool | None) -> bool | None:  # noqa: FBT001
 def combine(values: Iterable[bool | None], *, is_or: bool) -> bool | None:
     """Combine truth values with "or" or "and"."""
     seen = set(values)
-    return is_or if is_or in seen else None if None in seen else not is_or
+    if is_or in seen:  # One true value decides "or", and one false value decides "and".
+        return is_or
+    if None in seen:
+        return None
+    return not is_or
 
 
 def match_pattern(text: str, pattern: str) -> bool | None:

@@ -89,7 +89,8 @@ def read_instructions(repository: Repository, path: str) -> list[Instruction]:
         line = tree.locate(node)[1]
         for text in re.split(pattern, get_text(node)):
             joined = re.sub(r"\\[ \t]*\n(?:[ \t]*(?:#.*)?\n)*", "", text).strip()
-            if (match := _INSTRUCTION_PATTERN.match(joined)) and match[3]:
+            match = _INSTRUCTION_PATTERN.match(joined)
+            if match and match[3]:
                 flags = dict(re.findall(r"--([\w-]{1,30})=(\S+)", match[2]))
                 instructions.append(Instruction(match[1].upper(), flags, match[3], (path, line)))
             line += text.count("\n")
@@ -148,7 +149,8 @@ def _apply(image: BuiltImage, instruction: Instruction, stage_line: int) -> None
         case "STOPSIGNAL":
             image.settings[keyword] = Setting([image.variables.expand(text)], location)
         case "HEALTHCHECK":
-            listed = _parse_json_list(command := text[len("CMD") :].strip())
+            command = text[len("CMD") :].strip()
+            listed = _parse_json_list(command)
             test = ["CMD", *listed] if listed else ["CMD-SHELL", command]
             is_disabled = text.upper() == "NONE"
             image.settings[keyword] = Setting(["NONE"] if is_disabled else test, location, flags)
@@ -167,7 +169,8 @@ def _apply(image: BuiltImage, instruction: Instruction, stage_line: int) -> None
 
 def _parse_json_list(text: str) -> list[str] | None:
     with suppress(ValueError, RecursionError):
-        if isinstance(value := json.loads(text), list):
+        value = json.loads(text)
+        if isinstance(value, list):
             return [str(each) for each in value]
     return None
 
@@ -180,7 +183,7 @@ def _embed(text: str, line: int) -> str:
 def _iter_copies(
     image: BuiltImage, instruction: Instruction, context: str, stages: Mapping[str, BuiltImage]
 ) -> Iterator[Layer]:
-    *sources, written = split_paths(instruction.text, image.variables) or [""]
+    *sources, destination = split_paths(instruction.text, image.variables) or [""]
     origin = ContainerFiles(image.files.repository, [Layer("/", context)])
     if name := image.variables.expand(instruction.flags.get("from", "")):
         if (stage := stages.get(name.lower())) is None:
@@ -191,27 +194,29 @@ def _iter_copies(
         if source.startswith("<<"):
             file, line = instruction.location
             body = "\n".join(instruction.text.split("\n")[1:-1])
-            yield Layer(image.files.resolve(written), file, text=_embed(body, line + 1))
+            yield Layer(image.files.resolve(destination), file, text=_embed(body, line + 1))
         else:
-            yield from _copy(origin, origin.resolve(source), image.files, written)
+            yield from _copy(origin, origin.resolve(source), image.files, destination)
 
 
 def _copy(
-    origin: ContainerFiles, path: str, files: ContainerFiles, written: str
+    origin: ContainerFiles, path: str, files: ContainerFiles, destination: str
 ) -> Iterator[Layer]:
-    """Yield the layers that copying `path`, which can end in a pattern, to `written` adds."""
-    target = files.resolve(written)
-    (folder, pattern) = posixpath.split(path)
-    is_folder = target == files.workdir or re.search(r"(/|\.|/s?bin|\.d|^/etc/\w+)$", written)
+    """Yield the layers that copying `path`, which can end in a pattern, to `destination` adds."""
+    target = files.resolve(destination)
+    folder, pattern = posixpath.split(path)
+    is_folder = target == files.workdir or re.search(r"(/|\.|/s?bin|\.d|^/etc/\w+)$", destination)
     for layer in origin.layers:
         found = []
-        if "*" in pattern and (parent := layer.locate(folder)):
+        parent = layer.locate(folder) if "*" in pattern else None
+        located = layer.locate(path)
+        if parent:
             names = [n for n in files.repository.list_folder(parent) if fnmatchcase(n, pattern)]
             found = [(name, os.path.join(parent, name)) for name in names[:MAX_LISTED_FILES]]
         elif posixpath.dirname(layer.target) == folder and fnmatchcase(layer.target, path):
             found = [(posixpath.basename(layer.target), layer.source)]
-        elif (source := layer.locate(path)) and os.path.exists(source):
-            found = [(pattern, source)]
+        elif located and os.path.exists(located):
+            found = [(pattern, located)]
         elif below := Layer(path, target).locate(layer.target):
             yield layer._replace(target=below)
         for name, source in found:

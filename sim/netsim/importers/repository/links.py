@@ -26,13 +26,13 @@ class StackImage(NamedTuple):
 
     Attributes:
         reference: Its reference, with `UNKNOWN` for variables that are not set.
-        written: The reference as it is written, with the names of the variables.
+        original_text: The reference as it is written, with the names of the variables.
         services: The services that run it.
         location: Where it is first used.
     """
 
     reference: str
-    written: str
+    original_text: str
     services: tuple[str, ...]
     location: Location
 
@@ -40,7 +40,7 @@ class StackImage(NamedTuple):
     def names(self) -> list[str]:
         """What it is called, the most telling name first, in the form of `_simplify`."""
         _, name, tag = _split_reference(self.reference)
-        variables = re.findall(r"\$\{?(\w+)", self.written) if UNKNOWN in name else []
+        variables = re.findall(r"\$\{?(\w+)", self.original_text) if UNKNOWN in name else []
         return [each for each in map(_simplify, (name, *variables, tag, *self.services)) if each]
 
 
@@ -103,15 +103,18 @@ class ImageLinker:
             if not found and not self._is_official(image)
         ]
         rules = (self._match_tag, self._match_service, self._match_name, self._match_remaining)
-        for rule in rules if wanted and self._dockerfiles else ():
-            self.candidates |= {
-                image: _keep_best(rule(image), self._rate_purpose)
-                for image in wanted
-                if not self.candidates[image]
-            }
+        if wanted and self._dockerfiles:
+            for rule in rules:
+                self.candidates |= {
+                    image: _keep_best(rule(image), self._rate_purpose)
+                    for image in wanted
+                    if not self.candidates[image]
+                }
         links = {}
         for image, found in self.candidates.items():
-            builds = _keep_best(found, partial(self._has_name_of, image)) if found[1:] else found
+            builds = found
+            if len(found) > 1:
+                builds = _keep_best(found, partial(self._has_name_of, image))
             paths = sorted({self._shorten(each.dockerfile) for each in builds})
             if len(paths) == 1 and not self._is_contested(image):
                 links[image] = self._complete(image, builds[0])
@@ -202,14 +205,12 @@ class ImageLinker:
     def _match_tag(self, image: StackImage) -> list[Build]:
         """Return the builds that give their image this one's name."""
         owner, name, tag = _split_reference(image.reference)
+        if not _list_words(name):
+            return []
         matches = []
-        for build in self._builds if _list_words(name) else ():
+        for build in self._builds:
             for other_owner, other, other_tag in map(_split_reference, build.images):
-                is_same = other == name or (
-                    UNKNOWN in other + name
-                    and all(ends := [_list_words(n.split(UNKNOWN)[-1]) for n in (name, other)])
-                    and all(a == b for a, b in zip(*map(reversed, ends), strict=False))
-                )
+                is_same = _may_be_same_name(name, other)
                 is_near = self._rate_ownership(image) and self._is_related(image, build.location[0])
                 if is_same and (owner == other_owner or is_near):
                     shared = set(_list_words(tag)) & set(_list_words(other_tag)) - {"latest"}
@@ -218,8 +219,10 @@ class ImageLinker:
 
     def _match_service(self, image: StackImage) -> list[Build]:
         """Return the builds of the same services in other Compose files."""
+        if not self._rate_ownership(image):
+            return []
         found = []
-        for build in self._builds if self._rate_ownership(image) else ():
+        for build in self._builds:
             if build.service in image.services and self._is_related(image, build.location[0], 0):
                 # Such a file is usually for development, and a variant can be for production.
                 is_development = any(_is("development_words", w) for w in _list_words(build.target))
@@ -278,11 +281,11 @@ class ImageLinker:
         }
         # In a collection of stacks, a Dockerfile in a directory of its own is for another one.
         is_own = self._rate_ownership(image) > 1 or rate(image)[2]
-        free = [
-            each
-            for each in self._list_dockerfiles(image, "only", 0)
-            if (label := self._dockerfiles[each.dockerfile]) not in taken and (is_own or not label)
-        ]
+        free = []
+        for each in self._list_dockerfiles(image, "only", 0):
+            label = self._dockerfiles[each.dockerfile]
+            if label not in taken and (is_own or not label):
+                free.append(each)
         return _keep_best(free, lambda each: not self._dockerfiles[each.dockerfile])
 
     def _is_contested(self, image: StackImage) -> bool:
@@ -315,14 +318,34 @@ class ImageLinker:
     def _complete(self, image: StackImage, build: Build) -> Build:
         """Fill in the stage and the context, if the evidence does not state them."""
         if build.evidence in ("name", "only", "compose") and not build.target:
-            stages = self._list_stages(build.dockerfile)
-            released = {each.target for each in self._list_releases(build)}
-            likely = [each for each in stages if _is("production_words", each)]
-            is_last_unlikely = stages and _is("development_words", stages[-1])
-            default = [*released] if len(released) == 1 else likely if is_last_unlikely else []
-            stage = self._find_stage(image, build.dockerfile) or "".join(default[-1:])
+            default = self._guess_stage(build)
+            stage = self._find_stage(image, build.dockerfile) or default
             build = build._replace(target=stage)
         return build._replace(context=build.context or guess_context(self.repository, build))
+
+    def _guess_stage(self, build: Build) -> str:
+        """Return the stage that is likely built for production, or "" for the last one."""
+        stages = self._list_stages(build.dockerfile)
+        released = {each.target for each in self._list_releases(build)}
+        if len(released) == 1:
+            return released.pop()
+        likely = [each for each in stages if _is("production_words", each)]
+        if likely and _is("development_words", stages[-1]):
+            return likely[-1]
+        return ""
+
+
+def _may_be_same_name(name: str, other: str) -> bool:
+    """Return whether two image names are equal, or end alike after an unknown variable."""
+    if name == other:
+        return True
+    if UNKNOWN not in other + name:
+        return False
+    words = _list_words(name.split(UNKNOWN)[-1])
+    other_words = _list_words(other.split(UNKNOWN)[-1])
+    if not words or not other_words:
+        return False
+    return all(a == b for a, b in zip(reversed(words), reversed(other_words), strict=False))
 
 
 def guess_context(repository: Repository, build: Build) -> str:

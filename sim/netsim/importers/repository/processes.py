@@ -145,7 +145,9 @@ class _Follower:
             *process.environment.get("PATH", "").split(":")[:20],
             *load_process_rules()["path"],
         ]
-        starts = [process.workdir, *(() if "/" in path else folders)]
+        starts = [process.workdir]
+        if "/" not in path:
+            starts += folders
         paths = [posixpath.join(start, path) for start in starts]
         if self.files.workdir == "/":
             # The base image can have a working directory, which the Dockerfile does not show.
@@ -155,7 +157,10 @@ class _Follower:
 
     def _follow_launcher(self, process: Process) -> Iterator[Process]:
         for name, rule in load_process_rules()["launchers"].items():
-            if (match := _match(rule["command"], process)) and (rest := _skip(match, process)):
+            match = _match(rule["command"], process)
+            if not match:
+                continue
+            if rest := _skip(match, process):
                 own = [w.split("=", 1) for w in process.arguments[: -len(rest)] if "=" in w]
                 child = process._replace(
                     arguments=[*rule.get("runs", ()), *rest],
@@ -166,7 +171,10 @@ class _Follower:
 
     def _follow_shell(self, process: Process) -> Iterator[Process]:
         match = _match(r"(sh|bash|dash|ash|zsh)((?: -[a-z]*o \w+| -[\w-]+)*)", process)
-        if not match or not (rest := _skip(match, process)):
+        if not match:
+            return
+        rest = _skip(match, process)
+        if not rest:
             return
         if re.search(r" -\w*c", match[2]):
             script = process._replace(arguments=rest[2:])
@@ -279,17 +287,21 @@ class _Follower:
             return
         module = (match[1] or "").replace(".", "/")
         calls = load_process_rules()["python_servers"]
-        for path in [match[2]] if match[2] else [f"{module}.py", f"{module}/__main__.py"]:
-            if (file := self._read(process, path)) and (
-                call := find_server_call(file, calls, process.environment, self.files.repository)
-            ):
-                yield process._replace(arguments=call[0], location=(file.path, call[1]))
+        paths = [match[2]] if match[2] else [f"{module}.py", f"{module}/__main__.py"]
+        for path in paths:
+            file = self._read(process, path)
+            if not file:
+                continue
+            if call := find_server_call(file, calls, process.environment, self.files.repository):
+                arguments, line = call
+                yield process._replace(arguments=arguments, location=(file.path, line))
 
     def _follow_executable(self, process: Process) -> Iterator[Process]:
         path, *rest = process.arguments
         if file := self._read(process, path):
             shebang = re.match(r"\s*#!.{0,40}?\b(\w*sh|node|python)(?![a-z])", file.text)
-            name = shebang[1] if shebang else "sh" if path.endswith(".sh") else ""
+            name_by_suffix = "sh" if path.endswith(".sh") else ""
+            name = shebang[1] if shebang else name_by_suffix
             if name and (name.endswith("sh") or not match_command(process.text)):
                 yield process._replace(arguments=[name, *process.arguments])
         elif rest and "entrypoint" in path:

@@ -25,6 +25,20 @@ _CORE_COUNTS = (2, 3, 64)
 _MAX_OPERAND = 10**9
 
 
+def _iter_assignments(module: ast.Module) -> Iterator[tuple[int, str, ast.AST | None]]:
+    """Yield the line, name and expression of each assignment. A conditional one has None."""
+    for statement in module.body:
+        match statement:
+            case ast.Assign([ast.Name(name)], value):
+                yield statement.lineno, name, value
+            case ast.AnnAssign(target=ast.Name(name)):
+                yield statement.lineno, name, statement.value
+            case ast.If() | ast.Try() | ast.AugAssign():
+                for node in ast.walk(statement):
+                    if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
+                        yield node.lineno, node.id, None
+
+
 class _Scope:
     """The variables of a module, on machines with each of `_CORE_COUNTS`."""
 
@@ -49,18 +63,12 @@ class _Scope:
                 return f"{slope}*{OPTION_VALUE_ONE_PER_CORE}+{offset}"
         return OPTION_VALUE_UNKNOWN
 
-    def iter_assignments(self, module: ast.Module) -> Iterator[tuple[int, str, str]]:
-        """Yield the line, name and value of each assignment. A conditional one is unknown."""
-        for statement in module.body:
-            match statement:
-                case ast.Assign([ast.Name(name)], value):
-                    yield statement.lineno, name, self.assign(name, value)
-                case ast.AnnAssign(target=ast.Name(name)):
-                    yield statement.lineno, name, self.assign(name, statement.value)
-                case ast.If() | ast.Try() | ast.AugAssign():
-                    for node in ast.walk(statement):
-                        if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
-                            yield node.lineno, node.id, self.assign(node.id, None)
+    def run_assignments(self, module: ast.Module) -> list[tuple[int, str, str]]:
+        """Set a module's variables, and return the line, name and value of each assignment."""
+        return [
+            (line, name, self.assign(name, value))
+            for line, name, value in _iter_assignments(module)
+        ]
 
     def _evaluate(self, node: ast.AST | None, names: Mapping[str, Any]) -> Any:
         match node:
@@ -111,7 +119,7 @@ def simplify_python_config(
     """Reduce a Python file to one `name = value` per variable, on the line that last sets it."""
     if (module := _parse(file, repository)) is None:
         return file
-    last = {name: (n, value) for n, name, value in _Scope(environment).iter_assignments(module)}
+    last = {name: (n, value) for n, name, value in _Scope(environment).run_assignments(module)}
     lines = {number: f"{name} = {value}" for name, (number, value) in last.items()}
     return file._replace(
         text="\n".join(lines.get(index + 1, "") for index in range(max(lines, default=0)))
@@ -130,10 +138,13 @@ def find_server_call(
     """
     text = file.text.lower()
     commands = {name: each for name, each in commands.items() if each.split()[0][:5] in text}
-    if not commands or (module := _parse(file, repository)) is None:
+    if not commands:
+        return None
+    module = _parse(file, repository)
+    if module is None:
         return None
     scope = _Scope(environment)
-    list(scope.iter_assignments(module))
+    scope.run_assignments(module)
     calls = {}
     for node in ast.walk(module):
         match node:

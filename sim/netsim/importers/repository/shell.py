@@ -98,7 +98,9 @@ class Shell:
             detail = message("repository.too_deep", name=os.path.basename(location[0]))
             self.repository.add_note(location, detail)
             return None
-        context = context._replace(depth=context.depth + 1)
+        return self._visit_by_type(node, context._replace(depth=context.depth + 1))
+
+    def _visit_by_type(self, node: Node, context: _Context) -> bool | None:
         match node.type:
             case "command":
                 return self._visit_command(node, context)
@@ -114,6 +116,14 @@ class Shell:
                 is_known = context.is_certain or not value.isdecimal()
                 self.variables.values[name] = value if is_known else UNKNOWN
                 return True
+            case "redirected_statement":
+                return self._visit_redirected(node, context)
+            case _:
+                return self._visit_compound(node, context)
+
+    def _visit_compound(self, node: Node, context: _Context) -> bool | None:
+        """Follow a statement that contains others. Only a plain sequence has a known result."""
+        match node.type:
             case "if_statement" | "case_statement":
                 self._visit_choice(node, context)
             case "for_statement":
@@ -122,17 +132,22 @@ class Shell:
                 self._visit_branch(node.children[-1:], context, condition=None)
             case "function_definition":
                 self._functions[_get_field(node, "name")] = (node.children[-1], context.tree)
-            case "redirected_statement":
-                return self._visit_redirected(node, context)
             case "subshell":
-                saved = self.workdir, replace(self.variables, values=dict(self.variables.values))
-                self._visit_all(node.children, context)
-                (self.workdir, self.variables), self._ended_by = saved, ""
+                self._visit_subshell(node, context)
             case "pipeline":  # The later commands only filter the output.
                 self._visit(node.children[0], context)
             case _:
                 return self._visit_all(node.children, context)
         return None
+
+    def _visit_subshell(self, node: Node, context: _Context) -> None:
+        """Follow a subshell, whose `cd`, assignments and `exit` do not affect its parent."""
+        workdir = self.workdir
+        variables = replace(self.variables, values=dict(self.variables.values))
+        self._visit_all(node.children, context)
+        self.workdir = workdir
+        self.variables = variables
+        self._ended_by = ""
 
     def _visit_all(self, nodes: Sequence[Node], context: _Context) -> bool | None:
         result = None
@@ -203,10 +218,15 @@ class Shell:
     def _visit_redirected(self, node: Node, context: _Context) -> bool | None:
         count = len(self._commands)
         result = self._visit(node.children[0], context)
+        if len(self._commands) <= count:
+            return result
         parts = [part for each in node.children[1:] for part in (each, *each.children)]
         stdin = "".join(get_text(each) for each in parts if each.type == "heredoc_body")
-        for part in parts if len(self._commands) > count else ():
-            if part.type == "file_redirect" and (sign := part.children[0].type) in (">", ">>"):
+        for part in parts:
+            if part.type != "file_redirect":
+                continue
+            sign = part.children[0].type
+            if sign in (">", ">>"):
                 output = sign, self.variables.expand(_get_field(part, "destination"))
                 self._commands[-1] = self._commands[-1]._replace(output=output, stdin=stdin)
         return result

@@ -46,7 +46,8 @@ class Variables:
         text = text[:MAX_CHARS] if self.arguments else text[:MAX_CHARS].replace('"$@"', "")
         result = ""
         for part in self._iter_parts(text, depth):
-            if len(result := result + part) > MAX_CHARS:
+            result += part
+            if len(result) > MAX_CHARS:
                 return UNKNOWN
         return result
 

@@ -203,7 +203,9 @@ def _learn_call_targets_from_sample(
 
 
 def _describe_unusable_file(file: TraceFile) -> Problem:
-    text = "found no spans" + ", and the file is damaged or cut off" * file.is_truncated
+    text = "found no spans"
+    if file.is_truncated:
+        text += ", and the file is damaged or cut off"
     help = "pass OTLP (JSON or protobuf), Jaeger JSON or Zipkin v2 JSON"
     if file.span_count:
         text = f"none of the {file.span_count} spans is a server or consumer span"

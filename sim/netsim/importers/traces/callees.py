@@ -114,11 +114,11 @@ class CallTargetResolver:
         span = request.span
         if span.route:
             return Endpoint(span.service, normalize_route_template(span.route), span.method)
-        if len(request.calls) == 1 and (call := request.calls[0]).span.path == span.path:
+        if len(request.calls) == 1:
             # A proxy has the route of the backend to which it forwards the path.
-            for callee in call.callees[:1]:
-                if callee.span.route:
-                    return Endpoint(span.service, *callee.endpoint[1:])
+            call = request.calls[0]
+            if call.span.path == span.path and call.callees and call.callees[0].span.route:
+                return Endpoint(span.service, *call.callees[0].endpoint[1:])
         routes = self._routes[
             span.service, SpanKind.CONSUMER if span.kind == SpanKind.LINK else span.kind
         ]
@@ -150,9 +150,9 @@ class CallTargetResolver:
 
 
 def _build_call_target_keys(span: Span) -> tuple[tuple[object, ...], tuple[object, ...]]:
-    """Return two dictionary keys for the target of a client span: an exact one and a coarse one.
+    """Return two dictionary keys for the target of a client span: an exact one and a general one.
 
-    The coarse key is the host, port and queue name. The exact key adds the HTTP method and route.
+    The general key is the host, port and queue name. The exact key adds the HTTP method and route.
     """
     address = span.host, span.port, span.destination
     return (*address, span.method, span.route or mask_identifiers(span.path)), address

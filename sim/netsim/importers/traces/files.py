@@ -197,10 +197,11 @@ def _iter_document_records(stream: Any, head: bytes) -> Iterator[bytes]:
     """
     depth = next(n for start, n in _RECORD_DEPTH_BY_PATTERN.items() if re.match(start, head))
     rest = b""
-    # Reading as much as is pending keeps the time linear for a record of any size.
-    while len(rest) < _MAX_BATCH_BYTES and (
-        chunk := stream.read(max(_DOCUMENT_CHUNK_BYTES, len(rest)))
-    ):
+    while len(rest) < _MAX_BATCH_BYTES:
+        # Reading as much as is pending keeps the time linear for a record of any size.
+        chunk = stream.read(max(_DOCUMENT_CHUNK_BYTES, len(rest)))
+        if not chunk:
+            break
         text = rest + chunk
         end = 0
         for start, end in _find_json_objects(text, depth):

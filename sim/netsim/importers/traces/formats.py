@@ -164,11 +164,12 @@ def _decode_otlp_span(span: Any, resource: bytes, scope: str) -> Span:
 
 
 def _read_protobuf_attributes(attributes: Iterable[Any]) -> dict[str, Any]:
-    return {
-        fact: (value := item.value).string_value or value.int_value or value.double_value or ""
-        for item in attributes
-        if (fact := CANONICAL_SPAN_ATTRIBUTE_NAMES.get(item.key))
-    }
+    facts = {}
+    for item in attributes:
+        if fact := CANONICAL_SPAN_ATTRIBUTE_NAMES.get(item.key):
+            value = item.value
+            facts[fact] = value.string_value or value.int_value or value.double_value or ""
+    return facts
 
 
 def _decode_protobuf_span(span: Any, shared: Facts) -> Span:

@@ -213,8 +213,10 @@ class _TraceDraftEditor:
             rates[key.service, self._names[key] if is_consumer else ""] += rate
         load.replace_workloads(self._imported, rates, self._traced)
         draft.assumptions = [each for each in draft.assumptions if each.path[0] != "load"]
+        if self._load_rps is not None:
+            return
         origin = f"{app.trace_count:,} traces in {app.duration_s:.3g} s"
-        for name, settings in draft.load.items() if self._load_rps is None else ():
+        for name, settings in draft.load.items():
             if app.is_rate_known:
                 draft.measurement_comment_by_path[f"load.{name}.rate"] = f"measured: {origin}"
             else:

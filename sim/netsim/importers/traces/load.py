@@ -122,7 +122,8 @@ def _get_or_add_published_port(imported: ImportedStack, name: str) -> int:
     If the service publishes none, a free port is published in the draft scenario.
     """
     services = {imported.names[key]: each for key, each in imported.stack.services.items()}
-    if name in services and (port := pick_public_port(services[name])) and port.published:
+    port = pick_public_port(services[name]) if name in services else None
+    if port and port.published:
         return port.published
     used = {port.published for service in services.values() for port in service.ports}
     used |= {Target.parse_url(each["to"]).port for each in imported.draft.load.values()}

@@ -13,7 +13,8 @@ from typing import NamedTuple
 from netsim.importers.traces.spans import Span, SpanKind
 
 #: Node.js rounds the start of a span down to a whole millisecond. Other times are exact to 1 us.
-COARSE_CLOCK_RESOLUTION_NS, FINE_CLOCK_RESOLUTION_NS = 1_000_000, 2000
+MILLISECOND_CLOCK_RESOLUTION_NS = 1_000_000
+FINE_CLOCK_RESOLUTION_NS = 2000
 #: The commands of one Redis pipeline or transaction have separate spans with these operations.
 _PIPELINE_OPERATIONS = ("pipeline", "multi")
 _REQUEST_HANDLER_SPAN_KINDS = (SpanKind.SERVER, SpanKind.CONSUMER, SpanKind.LINK)
@@ -81,8 +82,8 @@ def get_clock_resolution_ns(span: Span) -> int:
     """Return by how much a span's times can be off, compared with other spans of its process."""
     return (
         FINE_CLOCK_RESOLUTION_NS
-        if span.start_ns % COARSE_CLOCK_RESOLUTION_NS
-        else COARSE_CLOCK_RESOLUTION_NS
+        if span.start_ns % MILLISECOND_CLOCK_RESOLUTION_NS
+        else MILLISECOND_CLOCK_RESOLUTION_NS
     )
 
 
@@ -179,10 +180,12 @@ def _merge_spans_of_same_call(calls: list[Call]) -> list[Call]:
         peer = span.system, span.host, span.port, span.url_hash
         previous = latest.get(peer)
         if previous is not None and _is_same_round_trip(previous, span):
-            previous.span, previous.end_ns = span, max(previous.end_ns, span.end_ns)
+            previous.span = span
+            previous.end_ns = max(previous.end_ns, span.end_ns)
             previous.callees += call.callees
         elif previous is not None and _is_retry(previous.span, span):
-            previous.span, previous.end_ns = span, span.end_ns
+            previous.span = span
+            previous.end_ns = span.end_ns
             previous.attempt_count += 1
             previous.callees += call.callees
         else:

@@ -83,7 +83,8 @@ def _iter_template_prefixes(
     yield prefix
     totals: Counter[str] = Counter()
     for segments, count in counts.items():
-        totals.update(dict.fromkeys(segments[:1], count))
+        if segments:
+            totals[segments[0]] += count
     is_rare = len(totals) >= MIN_RARE_VALUES_FOR_ID_SEGMENT and median(totals.values()) < 2
     is_variable = (
         is_rare or len(totals) > MAX_DISTINCT_LATER_SEGMENTS
@@ -93,9 +94,8 @@ def _iter_template_prefixes(
     min_count = FREQUENT_SEGMENT_FACTOR * median(totals.values()) if is_variable else 0
     branches: dict[str, Counter[tuple[str, ...]]] = defaultdict(Counter)
     for segments, count in counts.items():
-        for first in segments[:1]:
-            branches[first if totals[first] >= min_count else ID_SEGMENT_PLACEHOLDER][
-                segments[1:]
-            ] += count
+        if segments:
+            branch = segments[0] if totals[segments[0]] >= min_count else ID_SEGMENT_PLACEHOLDER
+            branches[branch][segments[1:]] += count
     for segment, rest in branches.items():
         yield from _iter_template_prefixes(rest, (*prefix, segment))

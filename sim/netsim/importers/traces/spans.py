@@ -151,15 +151,20 @@ def _derive_span_fields(name: str, is_root: bool, attributes: tuple[Any, ...]) -
     host = str(get("host", ""))
     port = str(get("port") or get("peer_port") or "")
     url = str(get("url") or path)
-    if "url" in facts and (parts := _URL_PATTERN.match(url)):
+    parts = _URL_PATTERN.match(url) if "url" in facts else None
+    if parts:
         host = host or parts[1]
         path = path or parts[2]
-    if (address := host.rpartition(":"))[0] and address[2].isdecimal():
-        host, _, port = address
-    if not (method and path) and (named := _HTTP_SPAN_NAME_PATTERN.fullmatch(name)):
+    hostname, _, host_port = host.rpartition(":")
+    if hostname and host_port.isdecimal():
+        host = hostname
+        port = host_port
+    named = None if method and path else _HTTP_SPAN_NAME_PATTERN.fullmatch(name)
+    if named:
         method = method or named[1]
         path = path or named[2] or "/"
-    status = int(code[:3]) if (code := str(get("status", ""))).isdecimal() else 0
+    code = str(get("status", ""))
+    status = int(code[:3]) if code.isdecimal() else 0
     has_error = get("error") not in (None, False, "false") or get("status_code") == "ERROR"
     return (
         _find_kind(name, facts, is_root=is_root),
@@ -221,7 +226,9 @@ def _find_sampling_probability(facts: Mapping[str, Any]) -> float:
 
     `facts` holds the span's attributes, including OpenTelemetry's trace state or Jaeger's tags.
     """
-    if (state := facts.get("trace_state")) and (match := _SAMPLING_THRESHOLD_PATTERN.search(state)):
+    state = facts.get("trace_state")
+    match = _SAMPLING_THRESHOLD_PATTERN.search(state) if state else None
+    if match:
         return 1 - int(match[1], 16) / (1 << 4 * len(match[1]))
     if facts.get("sampler") == "probabilistic":
         return float(facts.get("sampler_parameter", 0))

@@ -19,7 +19,12 @@ MIN_WAIT_FRACTION = 0.01
 
 def format_seconds(seconds: float) -> str:
     """Format a duration for a scenario file with three significant digits, such as `87.7ms`."""
-    unit, factor = ("s", 1) if seconds >= 1 else ("ms", 1e3) if seconds >= 1e-3 else ("us", 1e6)
+    if seconds >= 1:
+        unit, factor = "s", 1.0
+    elif seconds >= 1e-3:
+        unit, factor = "ms", 1e3
+    else:
+        unit, factor = "us", 1e6
     return f"{max(float(f'{seconds * factor:.3g}'), 0.001):g}{unit}"
 
 
