@@ -22,6 +22,7 @@ from typing import NamedTuple
 import numpy as np
 
 from netsim.core.arrays import Float64Array, Int64Array
+from netsim.core.jit.compiled import always_inline
 from netsim.simulation.analytic.heaps import pop, push, sift_down
 
 #: The end of a linked list, or a flow without a bottleneck.
@@ -285,14 +286,11 @@ def _violates_fairness_at(net: FlowNetwork, resource: int) -> bool:
     )
 
 
-def _run_progressive_filling(net: FlowNetwork, resource_count: int, flow_count: int) -> None:
-    """Compute max-min fair rates for the affected flows by progressive filling.
-
-    All rates grow together. A flow stops growing when it reaches its maximum rate or a resource on
-    its path is saturated.
-    """
+@always_inline
+def _build_resource_heap(net: FlowNetwork, resource_count: int) -> int:
+    """Order the affected resources by the rate that saturates them, and return the heap size."""
     bits = net.log2_max_hops_per_flow[0]
-    resource_heap_size = 0
+    heap_size = 0
     for i in range(resource_count):
         resource = net.affected_resources[i]
         spare = net.resource_capacity[resource]
@@ -313,37 +311,76 @@ def _run_progressive_filling(net: FlowNetwork, resource_count: int, flow_count: 
         net.max_frozen_rate[resource] = 0.0
         if usage > 0.0:
             net.saturating_rate[resource] = net.spare_capacity[resource] / usage
-            resource_heap_size = push(
-                net.resource_heap, net.saturating_rate, resource_heap_size, resource
-            )
-    flow_heap_size = 0
+            heap_size = push(net.resource_heap, net.saturating_rate, heap_size, resource)
+    return heap_size
+
+
+@always_inline
+def _build_flow_heap(net: FlowNetwork, flow_count: int) -> int:
+    """Let the affected flows grow, order them by their maximum rates, and return the heap size."""
+    heap_size = 0
     for i in range(flow_count):
         slot = net.affected_flows[i]
         net.flow_state[slot] = FLOW_RATE_GROWING
         if net.max_flow_rate[slot] < np.inf:
-            flow_heap_size = push(net.flow_heap, net.max_flow_rate, flow_heap_size, slot)
+            heap_size = push(net.flow_heap, net.max_flow_rate, heap_size, slot)
+    return heap_size
+
+
+@always_inline
+def _refresh_resource_heap(net: FlowNetwork, heap_size: int) -> int:
+    """Bring the resource that saturates next to the top of the heap, and return the heap size."""
+    # Saturating rates only rise as flows freeze, so heap keys are refreshed lazily.
+    while heap_size > 0:
+        resource = net.resource_heap[0]
+        if (
+            net.growing_flow_usage[resource] <= 1e-9 * RELATIVE_TOLERANCE
+            or net.growing_flow_count[resource] == 0
+        ):
+            heap_size = pop(net.resource_heap, net.saturating_rate, heap_size)
+            continue
+        current_rate = max(0.0, net.spare_capacity[resource]) / net.growing_flow_usage[resource]
+        if current_rate > net.saturating_rate[resource]:
+            net.saturating_rate[resource] = current_rate
+            sift_down(net.resource_heap, net.saturating_rate, heap_size, 0)
+            if net.resource_heap[0] != resource:
+                continue
+        break
+    return heap_size
+
+
+@always_inline
+def _saturate_resource(net: FlowNetwork, resource: int, rate: float) -> int:
+    """Freeze the growing flows through a resource at `rate`, and return how many there were."""
+    bits = net.log2_max_hops_per_flow[0]
+    frozen_count = 0
+    hop = net.first_hop_by_resource[resource]
+    while hop != NO_INDEX:
+        slot = hop >> bits
+        if net.flow_state[slot] == FLOW_RATE_GROWING:
+            _freeze_flow_rate(net, slot, rate, resource)
+            frozen_count += 1
+        hop = net.next_hop_at_resource[hop]
+    net.spare_capacity[resource] = 0.0
+    return frozen_count
+
+
+def _run_progressive_filling(net: FlowNetwork, resource_count: int, flow_count: int) -> None:
+    """Compute max-min fair rates for the affected flows by progressive filling.
+
+    All rates grow together. A flow stops growing when it reaches its maximum rate or a resource on
+    its path is saturated.
+    """
+    resource_heap_size = _build_resource_heap(net, resource_count)
+    flow_heap_size = _build_flow_heap(net, flow_count)
     growing_flows = flow_count
     while growing_flows > 0:
         while flow_heap_size > 0 and net.flow_state[net.flow_heap[0]] == FLOW_RATE_FROZEN:
             flow_heap_size = pop(net.flow_heap, net.max_flow_rate, flow_heap_size)
+        resource_heap_size = _refresh_resource_heap(net, resource_heap_size)
         rate = np.inf
-        # Saturating rates only rise as flows freeze, so heap keys are refreshed lazily.
-        while resource_heap_size > 0:
-            resource = net.resource_heap[0]
-            if (
-                net.growing_flow_usage[resource] <= 1e-9 * RELATIVE_TOLERANCE
-                or net.growing_flow_count[resource] == 0
-            ):
-                resource_heap_size = pop(net.resource_heap, net.saturating_rate, resource_heap_size)
-                continue
-            current_rate = max(0.0, net.spare_capacity[resource]) / net.growing_flow_usage[resource]
-            if current_rate > net.saturating_rate[resource]:
-                net.saturating_rate[resource] = current_rate
-                sift_down(net.resource_heap, net.saturating_rate, resource_heap_size, 0)
-                if net.resource_heap[0] != resource:
-                    continue
-            rate = net.saturating_rate[resource]
-            break
+        if resource_heap_size > 0:
+            rate = net.saturating_rate[net.resource_heap[0]]
         if flow_heap_size > 0 and net.max_flow_rate[net.flow_heap[0]] <= rate:
             slot = net.flow_heap[0]
             flow_heap_size = pop(net.flow_heap, net.max_flow_rate, flow_heap_size)
@@ -352,14 +389,7 @@ def _run_progressive_filling(net: FlowNetwork, resource_count: int, flow_count: 
         elif resource_heap_size > 0:
             resource = net.resource_heap[0]
             resource_heap_size = pop(net.resource_heap, net.saturating_rate, resource_heap_size)
-            hop = net.first_hop_by_resource[resource]
-            while hop != NO_INDEX:
-                slot = hop >> bits
-                if net.flow_state[slot] == FLOW_RATE_GROWING:
-                    _freeze_flow_rate(net, slot, rate, resource)
-                    growing_flows -= 1
-                hop = net.next_hop_at_resource[hop]
-            net.spare_capacity[resource] = 0.0
+            growing_flows -= _saturate_resource(net, resource, rate)
         else:  # Nothing limits the remaining flows.
             for i in range(flow_count):
                 if net.flow_state[net.affected_flows[i]] == FLOW_RATE_GROWING:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.compiled import call_at, entry_point, releases_gil
+from netsim.core.jit.compiled import always_inline, call_at, entry_point, releases_gil
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.simulation.dataplane.events.queue import (
@@ -33,6 +33,8 @@ from netsim.simulation.dataplane.tables.ids import Ps
 MIN_EVENTS_BETWEEN_TABLE_CHECKS = 4
 #: More operations in one event are taken for an endless cycle.
 MAX_OPERATIONS_PER_EVENT = 100_000_000
+#: Returned by `check_table_space` in place of a `LoopStatus`.
+ENOUGH_SPACE = -1
 
 
 @entry_point
@@ -76,14 +78,9 @@ def run_events_until(
                 return LoopStatus.DONE
             if max_events == 0:
                 return LoopStatus.EVENT_BATCH_FINISHED
-            free_records = conntrack_state_at(run.conntrack_tables_address).free_record_count
-            if min(run.spare_rows, free_records) < reserve_rows:
-                spare_rows = count_free_rows_in_fullest_table(run)
-                if spare_rows < MIN_EVENTS_BETWEEN_TABLE_CHECKS * reserve_rows:
-                    return LoopStatus.NEEDS_LARGER_TABLES
-                run.spare_rows = min(spare_rows, max_finished - run.finished_request_count)
-                if run.spare_rows < MIN_EVENTS_BETWEEN_TABLE_CHECKS * reserve_rows:
-                    return LoopStatus.NEEDS_STATISTICS_FLUSH
+            status = check_table_space(run, reserve_rows, max_finished)
+            if status != ENOUGH_SPACE:
+                return status
             if run.event_queue.events_until_wheel_resize <= 0:
                 resize_timing_wheel_buckets(run)
                 continue
@@ -91,17 +88,13 @@ def run_events_until(
             operation_count = 0
             run.event_queue.events_until_wheel_resize -= 1
             event = pop_event(run, event_id)
-            run.now_ps = event.time_ps
-            if run.now_ps >= run.timeline.slice_end_ps:
-                advance_utilization_time_slice(run)
+            advance_clock(run, event.time_ps)
             op = event.opcode
             subject_id = event.subject_id
             first_operand = event.first_operand
             second_operand = event.second_operand
-            if run.now_ps >= run.prefetch.until_ps:
-                call_unit(run, Event.advance_prefetching())
-        if run.request_tracer_callback_address and op & HOLDS_OWNER:
-            call_at(run.request_tracer_callback_address, run, op, subject_id, first_operand)
+            prefetch_if_due(run)
+        trace_operation(run, op, subject_id, first_operand)
         if op >> UNIT_SHIFT:
             call_at(get_unit_address(run, op), run, op, subject_id, first_operand)
         else:
@@ -110,6 +103,42 @@ def run_events_until(
             push_operation_without_retaining(run, (op, subject_id, first_operand, second_operand))
             return LoopStatus.NEEDS_PACKET_ROUTES_BUILT
         release_subject(run, op, subject_id)
+
+
+@always_inline
+def check_table_space(run: RunState, reserve_rows: int, max_finished: int) -> int:
+    """Return `ENOUGH_SPACE` if another event fits, or else the `LoopStatus` that makes room."""
+    free_records = conntrack_state_at(run.conntrack_tables_address).free_record_count
+    if min(run.spare_rows, free_records) < reserve_rows:
+        spare_rows = count_free_rows_in_fullest_table(run)
+        if spare_rows < MIN_EVENTS_BETWEEN_TABLE_CHECKS * reserve_rows:
+            return LoopStatus.NEEDS_LARGER_TABLES
+        run.spare_rows = min(spare_rows, max_finished - run.finished_request_count)
+        if run.spare_rows < MIN_EVENTS_BETWEEN_TABLE_CHECKS * reserve_rows:
+            return LoopStatus.NEEDS_STATISTICS_FLUSH
+    return ENOUGH_SPACE
+
+
+@always_inline
+def advance_clock(run: RunState, time_ps: Ps) -> None:
+    """Set the clock, and start a new time slice of the utilization counters if one has ended."""
+    run.now_ps = time_ps
+    if run.now_ps >= run.timeline.slice_end_ps:
+        advance_utilization_time_slice(run)
+
+
+@always_inline
+def prefetch_if_due(run: RunState) -> None:
+    """Load the rows of upcoming events into the CPU cache, if it is time for the next step."""
+    if run.now_ps >= run.prefetch.until_ps:
+        call_unit(run, Event.advance_prefetching())
+
+
+@always_inline
+def trace_operation(run: RunState, op: int, subject_id: int, first_operand: int) -> None:
+    """Report an operation on a request's attempt to the request tracer, if there is one."""
+    if run.request_tracer_callback_address and op & HOLDS_OWNER:
+        call_at(run.request_tracer_callback_address, run, op, subject_id, first_operand)
 
 
 def count_free_event_rows(run: RunState) -> int:

@@ -1,5 +1,6 @@
 """Reads what is wrong with one attempt from the state of its connection, path and server."""
 
+from netsim.core.jit.compiled import always_inline
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack import layout
 from netsim.network.linux.cpu_speed import CPU_QUOTA_PERIOD_PS
@@ -73,6 +74,14 @@ def find_error(
         return Reason.DNS, 0
     if outcome == RequestOutcome.BUFFER_FULL:
         return Reason.SOCKET_BUFFER_FULL, 0
+    return find_error_after_lookup(run, attempt, outcome, since_ps)
+
+
+@always_inline
+def find_error_after_lookup(
+    run: RunState, attempt: RequestAttempt, outcome: int, since_ps: Ps
+) -> tuple[int, int]:
+    """Return the `Reason` and place of a refusal, or of an error on an attempt's connection."""
     conn_id = get_connection_id(run, attempt)
     if (
         conn_id != NULL_ROW_INDEX

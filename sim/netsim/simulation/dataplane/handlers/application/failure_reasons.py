@@ -7,7 +7,7 @@ search ends at an error. If it meets none, the longest wait on the way is the re
 This code runs only for failures, and changes nothing that the simulation reads.
 """
 
-from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.compiled import always_inline, entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row, view_as_int64_array
 from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.application import failure_evidence as evidence
@@ -291,16 +291,22 @@ def trace_attempt(run: RunState, failure: FailureRow, attempt_id: AttemptId, out
         and (is_minor or (is_healthy and outcome == RequestOutcome.COMPLETED))
     ):
         # The time went into an earlier attempt, or into an optional call that failed.
-        failure.hop_count, failure.is_chain_complete = earlier_hop_count, 0
+        failure.hop_count = earlier_hop_count
+        failure.is_chain_complete = 0
         adopt_reason(run, failure, earlier_id)
     elif failure.queue_reason and (
-        # A limit without a queue rejects at once, however briefly its places are held.
-        (failure.waited_ps == 0 and failure.longest_ps < NEVER)
+        is_rejected_at_once(failure)
         or (is_minor and is_healthy)
         or lacks_only_workers(run, failure)
     ):
         failure.reason = failure.queue_reason
         failure.place_id = failure.queue_place_id
+
+
+@always_inline
+def is_rejected_at_once(failure: FailureRow) -> bool:
+    """Return whether a limit without a queue rejected it, however briefly its places are held."""
+    return failure.waited_ps == 0 and failure.longest_ps < NEVER
 
 
 def lacks_only_workers(run: RunState, failure: FailureRow) -> bool:

@@ -132,7 +132,8 @@ def return_attempt_slot_to_pool(
     thread.
     """
     attempt = run.attempts[attempt_id]
-    slot_id, slot = attempt.slot_id, run.pool_slots[attempt.slot_id]
+    slot_id = attempt.slot_id
+    slot = run.pool_slots[slot_id]
     client = run.clients[attempt.client_id]
     if client.pool.connection_pool_mode and client.server_id != NULL_ROW_INDEX:
         client.pool.pooled_connections_busy_ps += max(
