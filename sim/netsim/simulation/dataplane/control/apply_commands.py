@@ -81,7 +81,8 @@ def _start_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
 @register_handler(CommandKind.TASK_RESTARTED)
 def _restart_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Restart a standalone container that has exited."""
-    memory, task = plane.memory, plane.memory.topology.servers[command.subject]
+    memory = plane.memory
+    task = memory.topology.servers[command.subject]
     server = get_server_row(memory, command.subject)
     if not has_exited(server.process_epoch):
         return
@@ -243,7 +244,8 @@ def _set_cpu_steal(plane: DataPlaneState, command: DataPlaneCommand) -> None:
 
     CPU work that is already running on the node is rescheduled for the new speed.
     """
-    memory, node = plane.memory, get_node_row(plane.memory, command.subject)
+    memory = plane.memory
+    node = get_node_row(memory, command.subject)
     before = node.cpu_steal_ppm
     after = validate_cpu_steal(command)
     node.cpu_steal_ppm = plane.link_conditions.cpu_steal_ppm[command.subject] = after

@@ -58,15 +58,16 @@ def _iter_affected_clients(
     for client in plane.topology.clients:
         is_source = client.source == command.subject
         is_target = client.target.host == command.subject
-        for network in client.networks if is_source or is_target else ():
-            if not command.network or network == command.network:
-                yield (
-                    client,
-                    _get_reach(plane, client, network),
-                    DisconnectFlag.CLIENT_ENDPOINT
-                    if is_source
-                    else _get_target_disconnect_flag(client, network),
-                )
+        if not (is_source or is_target):
+            continue
+        for network in client.networks:
+            if command.network and network != command.network:
+                continue
+            reach = _get_reach(plane, client, network)
+            if is_source:
+                yield client, reach, DisconnectFlag.CLIENT_ENDPOINT
+            else:
+                yield client, reach, _get_target_disconnect_flag(client, network)
 
 
 def _get_target_disconnect_flag(client: SimulatedClient, network: str) -> int:
@@ -87,7 +88,8 @@ def copy_new_clients_to_tables(plane: DataPlaneState) -> None:
 
     Earlier network disconnects and reuses of IP addresses are applied to them too.
     """
-    memory, first_row = plane.memory, plane.memory.run.reaches.rows
+    memory = plane.memory
+    first_row = memory.run.reaches.rows
     memory.copy_builder_changes_to_tables()
     for row in range(first_row, memory.run.reaches.rows):
         client, network = memory.builder.client_and_network_by_reach[row]
@@ -122,10 +124,10 @@ def _remember_network_attachment_change(
         is_missing: True if that item was removed, and False if it was added.
     """
     state = plane.missing_endpoint_state
-    for network, node in product(
-        [command.network] if command.network else plane.topology.model.networks, nodes
-    ):
-        flags = state.get(key := (command.subject, network, node), 0)
+    networks = [command.network] if command.network else list(plane.topology.model.networks)
+    for network, node in product(networks, nodes):
+        key = (command.subject, network, node)
+        flags = state.get(key, 0)
         state[key] = flags | flag if is_missing else flags & ~flag
 
 

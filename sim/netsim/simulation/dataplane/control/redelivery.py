@@ -369,7 +369,8 @@ class Redelivery:
             messages_per_ps = self._measure_publish_rate_per_ps(dead)
         wakeups_per_ps = (1 / rule.poll if rule.poll else 0) + messages_per_ps / max(1, len(tasks))
         times_ps = []
-        for task in tasks[:1] if rule.shared_sweep else tasks:
+        sweeping_tasks = tasks[:1] if rule.shared_sweep else tasks
+        for task in sweeping_tasks:
             started_ps = self._started_at_ps.get(task)
             if rule.sweep_chance and wakeups_per_ps:
                 draw = self._draw_uniform(task, f"sweep for {dead.client.target.name}")

@@ -54,7 +54,9 @@ def update_all_sessions_connectivity(plane: DataPlaneState) -> None:
 def _close_sessions(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """Reset the long-lived sessions at all tasks of the service that the command names."""
     memory = plane.memory
-    for name, server in plane.topology.servers.items() if memory.run.sessions.rows else ():
+    if not memory.run.sessions.rows:
+        return
+    for name, server in plane.topology.servers.items():
         if server.task.endpoint == command.subject:
             memory.call(sessions.reset_sessions_at_server, memory.builder.server_ids[name])
 
@@ -115,9 +117,11 @@ def _count_connections(memory: DataPlaneMemory, rows: np.ndarray) -> dict[str, i
     entries = memory.view_table("queue_entries", QueueEntry)
     counts: Counter[int] = Counter()
     entry_ids = rows["hops"]["head"]
-    while (entry_ids := entry_ids[entry_ids >= 0]).size:
+    entry_ids = entry_ids[entry_ids >= 0]
+    while entry_ids.size:
         counts.update(server_ids[conn_id] for conn_id in entries["first"][entry_ids].tolist())
-        entry_ids = entries["next_id"][entry_ids]
+        next_ids = entries["next_id"][entry_ids]
+        entry_ids = next_ids[next_ids >= 0]
     servers = memory.topology.servers
     ids = memory.builder.server_ids
     used = {server.task.endpoint for name, server in servers.items() if counts[ids[name]]}

@@ -133,7 +133,8 @@ def install_steady_state(memory: DataPlaneMemory) -> list[Message]:
 
 def _iter_groups(memory: DataPlaneMemory) -> Iterator[_PoolGroup]:
     """Yield the pools that have load: those of the workloads, then those of calls."""
-    topology, model = memory.topology, memory.topology.initial_model
+    topology = memory.topology
+    model = topology.initial_model
     loads = pools.compute_initial_loads(model)
     groups = [
         _PoolGroup(loads["load", name], clients)
@@ -203,7 +204,9 @@ class _Past:
     """Draws the past connections of one run, and replays them."""
 
     def __init__(self, memory: DataPlaneMemory) -> None:
-        self.memory, self.topology, self.start_ps = memory, memory.topology, memory.run.now_ps
+        self.memory = memory
+        self.topology = memory.topology
+        self.start_ps = memory.run.now_ps
         self.rng = np.random.default_rng(abs(self.topology.make_stream_key("", "past")))
         gateway = self.topology.scenario.outside.nat_gateway
         reuse_ps = gateway.reuse_delay if gateway else 0
@@ -345,18 +348,24 @@ class _Past:
                 continue
             period = sum(list_weights(model, group.load.flow.stops[-1]))
             balancers: dict[int, None] = {}
-            for x, opened in zip(group.clients, self._draw_connection_totals(group), strict=True):
-                reach = x.get_reachability(x.networks[0])
-                backends = x.get_backends(x.networks[0])
-                for node in (reach.entry_nodes or (x.node,)) if reach.balancer else ():
+            totals = self._draw_connection_totals(group)
+            for client, opened in zip(group.clients, totals, strict=True):
+                reach = client.get_reachability(client.networks[0])
+                backends = client.get_backends(client.networks[0])
+                if not reach.balancer:
+                    continue
+                for node in reach.entry_nodes or (client.node,):
                     balancer_id = tables.get_or_create_ipvs_service_id(node, backends, reach)
                     counts[balancer_id] = (counts.get(balancer_id, 0) + opened) % period
                     balancers[balancer_id] = None
             if reach.entry_nodes and group.load.flow.client.to != aligned:
                 drawn = self.rng.integers(period, size=len(balancers))
                 counts.update(zip(balancers, drawn.tolist(), strict=True))
-            for each in balancers if group.is_realigned else ():
-                counts[each] = _realign(counts[each], period, group.sizes.sum() / len(balancers))
+            if group.is_realigned:
+                for each in balancers:
+                    counts[each] = _realign(
+                        counts[each], period, group.sizes.sum() / len(balancers)
+                    )
         for balancer_id, count in counts.items():
             tables.table.skip_destinations(balancer_id, count)
         self.memory.update_external_array_addresses()

@@ -162,6 +162,7 @@ class Failure:
             return NamedFailure(self.workload, self._explain_startup(call.server.task.spec), None)
         cause = (
             self._explain_shortage()
+            or self._explain_link()
             or self._explain_network()
             or self._explain_egress()
             or self._explain_call()
@@ -192,7 +193,8 @@ class Failure:
         return None
 
     def _is_per_connection(self, cause: Cause) -> bool:
-        client, policy = self.call.client, self.call.client.spec.connection
+        client = self.call.client
+        policy = client.spec.connection
         is_pooled = client.call and policy.max_kept_connections and not policy.is_channel
         chooses_task = client.discovery_interval_ps is not None
         if (
@@ -229,7 +231,10 @@ class Failure:
 
     def _explain_missing_task(self) -> Cause:
         """Explain a call that found no task, or one that had stopped or was not ready."""
-        call, life, history, service = self.call, self.life, self.history, self.call.callee
+        call = self.call
+        life = self.life
+        history = self.history
+        service = call.callee
         is_established = self.row.connection_phase == ConnectionPhase.ESTABLISHED
         if name := get_replica_set_name(call.client.spec.to):
             if is_established and life.lost_node and history.has_primary(name, self.time_ps):
@@ -374,11 +379,10 @@ class Failure:
             text = message("impact.cpu", node=node)
         return _cause(CauseCode.CPU, node, text)
 
-    def _explain_network(self) -> Cause | None:
-        """Explain packets that a link or a node's kernel dropped or delayed."""
+    def _explain_link(self) -> Cause | None:
+        """Explain packets that a link dropped or delayed."""
         node = self.node
         link = self.link
-        client = self.call.client
         port = None if node in self.topology.model.nodes or "." not in node else link
         match self.row.reason:
             case Reason.LINK_DOWN:
@@ -392,6 +396,13 @@ class Failure:
             case Reason.LINK_DELAY:
                 text = message("impact.link_delay", node=node, link=port)
                 return _cause(CauseCode.LINK, node, text, port)
+        return None
+
+    def _explain_network(self) -> Cause | None:
+        """Explain packets that a node's kernel dropped, or that had no way to their destination."""
+        node = self.node
+        client = self.call.client
+        match self.row.reason:
             case Reason.RING_FULL:
                 return _cause(CauseCode.RECEIVE_QUEUE, node, message("impact.ring_full", node=node))
             case Reason.CONNTRACK_FULL:
@@ -435,12 +446,12 @@ class Failure:
             case Reason.EXTERNAL_RATE_LIMIT:
                 text = message("impact.external_rate", caller=caller, service=service)
                 return _cause(CauseCode.RATE_LIMIT, service, text)
-            case Reason.CONNECTION_LIMIT if spec := self.topology.scenario.external.get(service):
+            case Reason.CONNECTION_LIMIT if service in self.topology.scenario.external:
                 text = message(
                     "impact.connection_limit",
                     caller=caller,
                     service=service,
-                    limit=spec.connections,
+                    limit=self.topology.scenario.external[service].connections,
                     kind="connections",
                 )
                 return _cause(CauseCode.CONNECTIONS, service, text)
@@ -465,66 +476,63 @@ class Failure:
 
     def _explain_call(self) -> Cause:
         """Explain a failure at one of the two ends of a call."""
-        is_at_caller = self.row.reason in (Reason.POOL, Reason.RATE_LIMIT, Reason.CONCURRENCY_LIMIT)
-        client, caller, service, server, _ = (
-            self._get_call_of(self.row.place_id) if is_at_caller else self.call
+        if self.row.reason in (Reason.NO_PORT, Reason.NO_NAT_PORT):
+            return self._explain_ports()
+        if self.row.reason == Reason.CALLER_EXITED:
+            text = message("impact.caller_exited", caller=self.call.caller)
+            return _cause(CauseCode.TASK_STOPPED, self.call.caller, text)
+        return (
+            self._explain_caller_limit()
+            or self._explain_connection_limit()
+            or self._explain_slow_or_degraded_callee()
+            or self._explain_connection_error()
         )
+
+    def _explain_caller_limit(self) -> Cause | None:
+        """Explain a call that the caller's own pool or limits held back."""
+        if self.row.reason not in (Reason.POOL, Reason.RATE_LIMIT, Reason.CONCURRENCY_LIMIT):
+            return None
+        client, caller, service, _, _ = self._get_call_of(self.row.place_id)
+        if self.row.reason == Reason.POOL:
+            text = message(
+                "impact.pool", caller=caller, service=service, size=client.max_connections
+            )
+            return _cause(CauseCode.CLIENT_POOL, caller, text)
+        if self.row.reason == Reason.RATE_LIMIT:
+            text = message("impact.rate_limit", caller=caller, service=service)
+            return _cause(CauseCode.RATE_LIMIT, caller, text)
+        text = message("impact.concurrency_limit", caller=caller, service=service)
+        return _cause(CauseCode.CONCURRENCY_LIMIT, caller, text)
+
+    def _explain_connection_limit(self) -> Cause | None:
+        """Explain a connection that a task refused because it had too many."""
+        _, caller, service, server, _ = self.call
+        if self.row.reason != Reason.CONNECTION_LIMIT or not server:
+            return None
+        cap = find_connection_cap(self.topology.model, server.task)
+        if not cap:
+            return None
+        text = message(
+            "impact.connection_limit",
+            caller=caller,
+            service=service,
+            limit=cap.connections,
+            kind=cap.cause_code,
+        )
+        return _cause(CauseCode(cap.cause_code), service, text)
+
+    def _explain_slow_or_degraded_callee(self) -> Cause | None:
+        """Explain a call whose callee was degraded, or whose response came too late."""
+        _, caller, service, _, _ = self.call
+        is_external = service in self.topology.scenario.external
         match self.row.reason:
-            case Reason.POOL:
-                text = message(
-                    "impact.pool", caller=caller, service=service, size=client.max_connections
-                )
-                return _cause(CauseCode.CLIENT_POOL, caller, text)
-            case Reason.CONNECTION_LIMIT if server and (
-                cap := find_connection_cap(self.topology.model, server.task)
-            ):
-                text = message(
-                    "impact.connection_limit",
-                    caller=caller,
-                    service=service,
-                    limit=cap.connections,
-                    kind=cap.cause_code,
-                )
-                return _cause(CauseCode(cap.cause_code), service, text)
-            case Reason.NO_PORT | Reason.NO_NAT_PORT:
-                return self._explain_ports()
-            case Reason.RATE_LIMIT:
-                return _cause(
-                    CauseCode.RATE_LIMIT,
-                    caller,
-                    message("impact.rate_limit", caller=caller, service=service),
-                )
-            case Reason.CONCURRENCY_LIMIT:
-                return _cause(
-                    CauseCode.CONCURRENCY_LIMIT,
-                    caller,
-                    message("impact.concurrency_limit", caller=caller, service=service),
-                )
-            case Reason.CALLER_EXITED:
-                return _cause(
-                    CauseCode.TASK_STOPPED, caller, message("impact.caller_exited", caller=caller)
-                )
-            case Reason.LATE_RESPONSE:
-                code = CauseCode.IPVS_TIMEOUT
-                text = message("impact.ipvs_late", service=service)
-            case Reason.RESOLVER_LIMIT:
-                code = CauseCode.DNS
-                text = message("impact.resolver_limit", caller=caller, service=service)
-            case Reason.DEGRADED_TASK if service in self.topology.scenario.external:
+            case Reason.DEGRADED_TASK if is_external:
                 code = CauseCode.DEGRADED_TASK
                 text = message("impact.degraded_external", service=service)
             case Reason.DEGRADED_TASK:
                 code = CauseCode.DEGRADED_TASK
                 text = message("impact.degraded_task", task=self.task)
-            case Reason.DNS:
-                code = CauseCode.DNS
-                text = message("impact.dns", caller=caller, service=service)
-            case Reason.PORT_REUSE:
-                code = CauseCode.PORT_REUSE
-                text = message("impact.port_reuse", service=service)
-            case Reason.SLOW_SERVER | Reason.SLOW_NETWORK if (
-                service in self.topology.scenario.external
-            ):
+            case Reason.SLOW_SERVER | Reason.SLOW_NETWORK if is_external:
                 code = CauseCode.EXTERNAL
                 text = message("impact.slow_external", service=service)
             case Reason.SLOW_SERVER:
@@ -533,6 +541,26 @@ class Failure:
             case Reason.SLOW_NETWORK:
                 code = CauseCode.TIMEOUT
                 text = message("impact.slow_network", caller=caller, service=service)
+            case _:
+                return None
+        return _cause(code, service, text)
+
+    def _explain_connection_error(self) -> Cause:
+        """Explain an error in resolving, connecting or delivering. Any other is unexplained."""
+        _, caller, service, _, _ = self.call
+        match self.row.reason:
+            case Reason.LATE_RESPONSE:
+                code = CauseCode.IPVS_TIMEOUT
+                text = message("impact.ipvs_late", service=service)
+            case Reason.RESOLVER_LIMIT:
+                code = CauseCode.DNS
+                text = message("impact.resolver_limit", caller=caller, service=service)
+            case Reason.DNS:
+                code = CauseCode.DNS
+                text = message("impact.dns", caller=caller, service=service)
+            case Reason.PORT_REUSE:
+                code = CauseCode.PORT_REUSE
+                text = message("impact.port_reuse", service=service)
             case Reason.DISCONNECTED | Reason.PORT_CLOSED:
                 code = CauseCode.UNREACHABLE
                 text = message("impact.disconnected", caller=caller, service=service)

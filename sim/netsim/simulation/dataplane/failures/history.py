@@ -65,6 +65,15 @@ class TaskHistory:
 
     def observe(self, command: DataPlaneCommand, now_ps: int) -> None:
         """Take note of a command that is about to be applied."""
+        is_change = self._observe_task(command, now_ps) or self._observe_cluster(command, now_ps)
+        if not is_change:
+            return
+        self.change_times_ps.append(now_ps)
+        self._serving_counts.clear()
+        self._last_lost.clear()
+
+    def _observe_task(self, command: DataPlaneCommand, now_ps: int) -> bool:
+        """Record a step in the life of a task. Return whether the command is one."""
         name = command.subject
         lives = self.lives
         match command.kind:
@@ -89,6 +98,14 @@ class TaskHistory:
                 lives[name].unlisted_ps = now_ps
             case CommandKind.TASK_STOPPING | CommandKind.TASK_EXITED | CommandKind.SANDBOX_REMOVED:
                 self._stop(name, now_ps, lost_node=False)
+            case _:
+                return False
+        return True
+
+    def _observe_cluster(self, command: DataPlaneCommand, now_ps: int) -> bool:
+        """Record a change of a node, the network or a primary. Return whether there is one."""
+        name = command.subject
+        match command.kind:
             case CommandKind.NODE_DOWN:
                 for server in self._topology.servers.values():
                     if server.node == name:
@@ -106,10 +123,8 @@ class TaskHistory:
                     (now_ps, name if command.value else None)
                 )
             case _:
-                return
-        self.change_times_ps.append(now_ps)
-        self._serving_counts.clear()
-        self._last_lost.clear()
+                return False
+        return True
 
     def _stop(self, task: str, now_ps: int, *, lost_node: bool) -> None:
         life = self.lives[task]

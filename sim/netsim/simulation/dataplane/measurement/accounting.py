@@ -133,10 +133,10 @@ class Accounting:
                 caller = topology.servers[client.source].task.endpoint
                 places[client] = Place.of_call(scenario, caller, call)
                 yield places[client], 0, row
-            elif not client.delivered_queue and (
-                (name := client.name.partition("@")[0]) in scenario.workloads
-            ):
-                yield Place("workload" if name in scenario.load else "session", name), 0, row
+            elif not client.delivered_queue:
+                name = client.name.partition("@")[0]
+                if name in scenario.workloads:
+                    yield Place("workload" if name in scenario.load else "session", name), 0, row
         for name, server_id in builder.server_ids.items():
             yield Place("service", topology.servers[name].task.endpoint), 1, server_id
         for (name, _), queue_id in builder.queue_ids.items():

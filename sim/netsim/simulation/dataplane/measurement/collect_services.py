@@ -43,6 +43,8 @@ def collect_endpoint_records(
         if endpoint not in records:
             meter = meters[server.latency_meter.name]
             records[endpoint] = EndpointRecord(meter.wait_sum_ps, meter.wait_histogram, {})
+        quota_id = quota_ids[row]
+        throttling = (0, 0, 0) if quota_id == NULL_ROW_INDEX else quotas[quota_id]
         records[endpoint].tasks[name] = TaskRecord(
             requests[row],
             cpu_ps[row],
@@ -52,7 +54,7 @@ def collect_endpoint_records(
             fallbacks[row],
             wakeup_ps[row],
             *checks_by_task.get(name, (0, 0, 0)),
-            *(() if quota_ids[row] == NULL_ROW_INDEX else quotas[quota_ids[row]]),
+            *throttling,
         )
     return records
 

@@ -75,7 +75,7 @@ class BackendSet:
 
     Attributes:
         source: The name of one of the tasks or hosts that call the target and share this set.
-        target: The destination as written in the scenario, such as `web:80`.
+        target: The destination as the scenario names it, such as `web:80`.
         endpoint: The service or container that the backends belong to, if any.
         reach: How `source` reaches the target, such as through a VIP.
         names: The backends' names by number. For a target that is not a task, its own name.

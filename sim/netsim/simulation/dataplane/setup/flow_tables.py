@@ -412,13 +412,14 @@ class ConntrackAndIpvsRegistry:
         copies.list_ids.append(row)
         copies.backend_list_id_by_node[index] = row
         past = self._past_changes.get(copies.backends.endpoint)
-        if past and (
-            changes := [
-                (copies.backends.numbers[change.task], change.change, change.weight)
-                for change in past[index]
-                if self._does_change_apply_to_list(copies, change)
-            ]
-        ):
+        if not past:
+            return
+        changes = [
+            (copies.backends.numbers[change.task], change.change, change.weight)
+            for change in past[index]
+            if self._does_change_apply_to_list(copies, change)
+        ]
+        if changes:
             self.table.change_backends(np.array([row]), changes)
 
     def add_task(self, task: Task, grown_sets: Sequence[BackendSet]) -> None:
@@ -460,7 +461,8 @@ class ConntrackAndIpvsRegistry:
             if copies.kind == BackendListKind.DNS_POLL:
                 ids = [row for row, (node, _, _) in copies.polls.items() if node in nodes]
             elif kind == BackendListKind.NODE:
-                ids = [*filter(None, map(copies.backend_list_id_by_node.get, nodes))]
+                ids_by_node = map(copies.backend_list_id_by_node.get, nodes)
+                ids = [list_id for list_id in ids_by_node if list_id]
             if not ids:
                 continue
             list_ids = np.array(ids, np.int64)

@@ -13,14 +13,18 @@ from netsim.simulation.dataplane.setup.table_rows import TableRows
 def add_health_check(builder: TableRows, server: SimulatedServer) -> None:
     """Add the row of a task's health check, if it has one. The checks do not start yet."""
     spec = server.task.spec
-    if not isinstance(spec, ServiceSpec) or (check := spec.enabled_healthcheck) is None:
+    if not isinstance(spec, ServiceSpec):
+        return
+    check = spec.enabled_healthcheck
+    if check is None:
         return
     constants = load_swarm_constants()
     total_ps = round(constants.check_work_ps / server.task.node.profile.speed)
     command_ps = round(constants.check_container_fraction * total_ps)
     own_ps = check.cpu
     if own_ps is None:
-        own_ps = min(constants.check_request_work_ps, spec.work.cpu.mean) * check.is_request
+        request_ps = min(constants.check_request_work_ps, spec.work.cpu.mean)
+        own_ps = request_ps if check.is_request else 0
     builder.health_check_ids[server.name] = builder.health_checks.add(
         entity_key=hash_name(f"{server.name}/healthcheck"),
         server_id=builder.server_ids[server.name],

@@ -21,10 +21,14 @@ def build_proxy_fields(builder: TableRows, client: SimulatedClient) -> dict[str,
     fields = dict[str, int]()
     if not isinstance(spec, CallSpec):
         return fields
-    for limit in spec.limits if client.call else ():
-        if (key := (client.source, limit)) not in builder.limit_ids:
-            builder.limit_ids[key] = builder.call_limits.add(**_build_limit_fields(builder, limit))
-        fields |= {"has_limits": True, f"{limit.kind}_id": builder.limit_ids[key]}
+    if client.call:
+        for limit in spec.limits:
+            key = (client.source, limit)
+            if key not in builder.limit_ids:
+                builder.limit_ids[key] = builder.call_limits.add(
+                    **_build_limit_fields(builder, limit)
+                )
+            fields |= {"has_limits": True, f"{limit.kind}_id": builder.limit_ids[key]}
     if client.discovery_interval_ps is not None:
         fields["selects_backend"] = True
     elif spec.tracks_backends:

@@ -95,7 +95,8 @@ class RouteTemplateBuilder:
 
         Packet routes are built once for each group instead of once for each node.
         """
-        model, wan = self.topology.model, self.topology.model.fabric.wan
+        model = self.topology.model
+        wan = model.fabric.wan
         node = model.nodes.get(name)
         class_key: object = name
         if node is not None:

@@ -165,6 +165,8 @@ class RequestAggregator:
                 count.
         """
         buckets = -(-self.duration_ps // self.outage_ps)  # The period may have been ended early.
+        if not jitters:
+            jitters = [(0, 0)] * len(self.names)
         return {
             name: WorkloadRecord(
                 name,
@@ -182,7 +184,7 @@ class RequestAggregator:
                 int(completed[i]),
                 int(goodput_bytes[i]),
                 self._build_request_log(i),
-                *(jitters[i] if jitters else ()),
+                *jitters[i],
             )
             for i, name in enumerate(self.names)
         }
