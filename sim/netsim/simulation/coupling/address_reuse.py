@@ -183,7 +183,8 @@ class ReusedAddressTracker(SwarmComponent):
             is_known = self.views.find_nodes_with_backend(lease.task)
             hosts[is_known & (hosts == NO_NODE)] = lease.task.node
             is_taken = is_listed.setdefault(lease.task.service, np.zeros_like(is_known))
-            if len(nodes := np.flatnonzero(lease.is_waiting & ~is_taken)):
+            nodes = np.flatnonzero(lease.is_waiting & ~is_taken)
+            if len(nodes):
                 lease.is_waiting[nodes] = False
                 self._send_backend_change(CommandKind.BACKEND_ADD, lease.task, nodes, network)
             is_taken |= is_known
@@ -208,7 +209,9 @@ class ReusedAddressTracker(SwarmComponent):
         is_listed = self.views.find_nodes_with_backend(current.task) & ~current.is_waiting
         self._set_task_answering_address(current, network, is_misrouted & is_listed, None)
         self._set_task_answering_address(current, network, ~is_misrouted, current.task)
-        for old in () if current.has_ended else earlier:
+        if current.has_ended:
+            return
+        for old in earlier:
             is_used = self.views.find_nodes_with_backend(old.task)
             is_used |= old.task.service in self._cached_services
             self._set_task_answering_address(old, network, is_reached & is_used, current.task)

@@ -90,7 +90,8 @@ class ExternalHostPortRouter(SwarmComponent):
         Returns the pair that identifies the port: the service name and the owner of the IP address.
         The owner is the node's name if `route` uses the node's address, and otherwise the task's.
         """
-        name, node = task.name, task.node.name
+        name = task.name
+        node = task.node.name
         key = task.endpoint, node if uses_node_address(self.model, route) else name
         self._live_task_keys[name] = key
         if key not in self._ports:

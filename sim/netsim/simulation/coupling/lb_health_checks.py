@@ -98,7 +98,8 @@ class LoadBalancerHealthChecks(SwarmComponent):
                 self._update_node(node)
 
     def _update_node(self, node: str) -> None:
-        underlay, index = self.underlay, self.underlay.index[node]
+        underlay = self.underlay
+        index = underlay.index[node]
         is_up = underlay.powered[index] and underlay.has_bidirectional_link(index)
         self._is_silent[node] = not is_up or bool(
             underlay.frozen[index] or underlay.is_rack_cut_off[index]

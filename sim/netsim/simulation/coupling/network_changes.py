@@ -36,8 +36,12 @@ def _list_client_and_target_pairs(
     for source in sources:
         task = model.tasks.get(source)
         senders = (source, task.endpoint) if task else (source,)
-        yield from ((source, w.to) for w in model.scenario.workloads.values() if w.from_ in senders)
-        yield from ((source, call.to) for _, call in (iter_calls(task.spec) if task else ()))
+        for workload in model.scenario.workloads.values():
+            if workload.from_ in senders:
+                yield source, workload.to
+        if task:
+            for _, call in iter_calls(task.spec):
+                yield source, call.to
 
 
 @dataclass(slots=True)
@@ -121,7 +125,8 @@ class ClientNetworkSelector(SwarmComponent):
             self._add_network_choice(source, target)
 
     def _add_network_choice(self, source: str, target: Target) -> None:
-        model, method = self.model, get_network_selection_method(self.model, source, target)
+        model = self.model
+        method = get_network_selection_method(model, source, target)
         name = target.name
         name = source if method == NetworkSelectionMethod.DEFAULT_ROUTE else name
         choice = self._choices.get((source, target)) or NetworkChoice(source, target, method, name)
@@ -160,9 +165,10 @@ class ClientNetworkSelector(SwarmComponent):
         after = before | {command.network} if is_connect else before - {command.network}
         self._attached[name] = after
         self._schedule_dns_resolution(name)
-        for choice in self._choices.values() if after != before else ():
-            if choice.name == name and choice.method != NetworkSelectionMethod.DNS_NAME:
-                self._follow_default_route(choice)
+        if after != before:
+            for choice in self._choices.values():
+                if choice.name == name and choice.method != NetworkSelectionMethod.DNS_NAME:
+                    self._follow_default_route(choice)
 
     def _follow_default_route(self, choice: NetworkChoice) -> None:
         """Move outbound traffic or published ports to the network of a container's default route.

@@ -60,8 +60,11 @@ class RunCache:
             pause([self._running[file]])
         self._running[file] = Future()
         try:
-            if (record := self._read(file)) is None and (record := simulate()):
-                self._write(file, record)
+            record = self._read(file)
+            if record is None:
+                record = simulate()
+                if record:
+                    self._write(file, record)
         finally:
             self._running.pop(file).set_result(None)
         return record

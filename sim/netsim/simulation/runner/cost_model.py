@@ -180,13 +180,14 @@ def check_fits_in_memory(
     if needed_bytes <= limit_bytes:
         return
     one_job = min(1, jobs)
-    smaller_runs = [(f"--jobs {n}", replications, n) for n in range(jobs - 1, 0, -1)] + [
-        (f"--runs {n}" + " --jobs 1" * (jobs > 1), n, one_job)
-        for n in range(replications - 1, 0, -1)
-    ]
-    suggestions = [
-        flags for flags, *size in smaller_runs if cost.total_memory_bytes(*size) <= limit_bytes
-    ][:1]
+    one_job_flag = " --jobs 1" if jobs > 1 else ""
+    fewer_jobs = [(f"--jobs {n}", replications, n) for n in range(jobs - 1, 0, -1)]
+    fewer_runs = [(f"--runs {n}{one_job_flag}", n, one_job) for n in range(replications - 1, 0, -1)]
+    suggestions = []
+    for flags, run_count, job_count in fewer_jobs + fewer_runs:
+        if cost.total_memory_bytes(run_count, job_count) <= limit_bytes:
+            suggestions.append(flags)
+            break
     startup_bytes = load_time_and_memory_per_work_unit()["startup_bytes"]
     model_bytes = cost.total_memory_bytes(replications, one_job) - startup_bytes
     scale = (limit_bytes - startup_bytes) / max(1, model_bytes)

@@ -51,7 +51,10 @@ def check_engine(engine: str, scenario: Scenario) -> str:
     """
     if not scenario.workloads and scenario.has_task_changes:
         return "swarm"
-    if engine == "flow" and (key := find_unsupported_scenario_setting(scenario)) is not None:
+    if engine != "flow":
+        return engine
+    key = find_unsupported_scenario_setting(scenario)
+    if key is not None:
         raise EngineError(
             f'the flow engine does not support "{key}": it simulates only bulk transfers, '
             "without faults or operations. Use --engine fast or --engine auto."

@@ -161,7 +161,8 @@ class Executor:
 
     def _wait_for_turn(self, stop: Callable[[], bool]) -> bool:
         """Wait until a worker is free that no preferred item needs. Return False if stopped."""
-        self._queued.append(rank := _rank.get())
+        rank = _rank.get()
+        self._queued.append(rank)
         try:
             while len(self._busy) + sum(each < rank for each in self._queued) >= self.jobs:
                 pause(list(self._busy.values()) or [Future()])

@@ -26,8 +26,13 @@ class ModelCache:
         Raises:
             ScenarioError: The variant is invalid.
         """
-        reused = (x if x.scenario is scenario else reuse_model(x, scenario) for x in self._models)
-        return next(filter(None, reused), None) or self.add(build_model(scenario))
+        for model in self._models:
+            if model.scenario is scenario:
+                return model
+            reused = reuse_model(model, scenario)
+            if reused is not None:
+                return reused
+        return self.add(build_model(scenario))
 
     def add(self, model: Model) -> Model:
         """Keep a model, let it share the packet routes of equal hardware, and return it."""

@@ -82,10 +82,10 @@ def estimate_workload_size(model: Model) -> CountsByWorkUnit:
         events = 0.0
         for calls in _list_endpoint_pair_traffic(scenario, load, requests):
             events += calls.request_count * _count_events_per_request(model, calls)
-            _add_counts(counts, connections := _count_connections(model, calls))
-            clients[resolve_target_to_endpoint(scenario, calls.target, calls.source)] += (
-                connections["client"]
-            )
+            connections = _count_connections(model, calls)
+            _add_counts(counts, connections)
+            endpoint = resolve_target_to_endpoint(scenario, calls.target, calls.source)
+            clients[endpoint] += connections["client"]
         _add_counts(counts, {"request": requests, "event": events})
     # Each node that calls a service has its own backend list, with a record for each new task.
     backend_lists = {name: min(len(model.nodes), count) for name, count in clients.items()}
@@ -97,9 +97,8 @@ def estimate_workload_size(model: Model) -> CountsByWorkUnit:
         1.0, math.log(max(1.0, counts["resource"] / cached)) / math.log(uncached / cached)
     )
     counts["cache_miss_event"] = miss_rate * counts["event"]
-    if (
-        exhausted := find_exhausted_connection_table(model)
-    ) is not None and exhausted.id == "snat-ports":
+    exhausted = find_exhausted_connection_table(model)
+    if exhausted is not None and exhausted.id == "snat-ports":
         counts["port_search"] = counts["request"]
     return counts
 
@@ -234,7 +233,10 @@ def _count_started_tasks(model: Model) -> CountsByWorkUnit:
         emptied_nodes += bool(operation.drain)
         for name, replicas in (operation.scale or {}).items():
             started[name] += abs(replicas - len(model.services.get(name, ())))
-        for name in operation.update or ([operation.rollback] if operation.rollback else ()):
+        updated = list(operation.update or ())
+        if not updated and operation.rollback:
+            updated = [operation.rollback]
+        for name in updated:
             parallelism = scenario.services[name].update_config.parallelism or math.inf
             started[name] += min(
                 len(model.services.get(name, ())),

@@ -54,7 +54,8 @@ class Agents(SwarmComponent):
         self.blockers = tasks.blockers
         self.networkdb = networkdb
         self.bindings = bindings
-        self.processes, self.cpus = processes, processes.cpus
+        self.processes = processes
+        self.cpus = processes.cpus
         self.oom_killer = oom_killer
         self.containers: list[dict[StoredTask, TaskContainer]] = [{} for _ in self.model.nodes]
         self.images: list[set[str]] = [set() for _ in self.model.nodes]
@@ -210,7 +211,9 @@ class Agents(SwarmComponent):
         down. For a process with CPU-bound threads, `job_duration` is CPU time, and the threads
         start after the startup.
         """
-        task, node, spec = container.task, container.node, container.task.spec
+        task = container.task
+        node = container.node
+        spec = task.spec
         name = self.channel.task_names[task]
         on_oom_kill = partial(self._on_oom_kill, task)
         process = container.process = MainProcess(name, node, spec)
@@ -342,7 +345,9 @@ class Agents(SwarmComponent):
 
         Returns None if the container can start, or else the state in which the task ends.
         """
-        task, node, image = container.task, container.node, container.task.spec.image
+        task = container.task
+        node = container.node
+        image = task.spec.image
         deadline_ps = self.env.now_ps + self.constants.attach_timeout_ps
         while self.allocator.is_load_balancer_awaiting_address(task):
             if self.env.now_ps >= deadline_ps:
@@ -428,7 +433,8 @@ class Agents(SwarmComponent):
 
         Returns True if the process exited within the grace period and did not need SIGKILL.
         """
-        task, spec = container.task, container.task.spec
+        task = container.task
+        spec = task.spec
         assert container.process is not None
         is_too_slow = (spec.image.shutdown_time or 0) > spec.stop_grace_period
         if is_too_slow:

@@ -37,7 +37,8 @@ class HealthMonitor(SwarmComponent):
         on_unhealthy: Callable[[TaskContainer, Message], None],
     ) -> None:
         super().__init__(context)
-        self.processes, self.cpus = processes, processes.cpus
+        self.processes = processes
+        self.cpus = processes.cpus
         self._on_unhealthy = on_unhealthy
 
     def monitor_initial_container(self, container: TaskContainer) -> None:
@@ -56,8 +57,10 @@ class HealthMonitor(SwarmComponent):
         Checks fail until the process has started up, unless they only look for the process.
         Failures in the start period do not count.
         """
-        task, check = container.task, container.task.spec.enabled_healthcheck
-        if check is None or (process := container.process) is None:
+        task = container.task
+        check = task.spec.enabled_healthcheck
+        process = container.process
+        if check is None or process is None:
             return
         engine = self.context.engines[container.node]
         has_start_interval = engine.supports_healthcheck_start_interval

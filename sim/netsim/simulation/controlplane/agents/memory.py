@@ -145,7 +145,8 @@ class OomKiller(SwarmComponent):
             self._kill(process, reason)
         free_bytes = (self._memory_bytes_by_node[node] or math.inf) - sum(usage_bytes.values())
         for process in filter(usage_bytes.__contains__, growing):
-            memory, limit_bytes = process.spec.memory, process.spec.resources.limits.memory
+            memory = process.spec.memory
+            limit_bytes = process.spec.resources.limits.memory
             max_bytes = min(
                 limit_bytes or math.inf, usage_bytes[process] + free_bytes / len(growing)
             )

@@ -107,7 +107,8 @@ class MainProcesses(SwarmComponent):
         start_ps = self.env.now_ps
         process.later_cpu_ps = image.startup_cpu
         with suppress(simpy.Interrupt):
-            if on_listening is not None and (share := image.listens_after) < 1:
+            share = image.listens_after
+            if on_listening is not None and share < 1:
                 until_ps = start_ps + round(share * image.startup_time)
                 yield from self._work(process, round(share * image.startup_cpu), until_ps)
                 process.phase = Phase.LISTENING

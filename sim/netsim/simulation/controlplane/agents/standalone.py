@@ -77,7 +77,8 @@ class StandaloneContainers(SwarmComponent):
         announce_endpoint: EndpointAnnouncer,
     ) -> None:
         super().__init__(context)
-        self.processes, self.cpus = processes, processes.cpus
+        self.processes = processes
+        self.cpus = processes.cpus
         self.oom_killer = oom_killer
         self._announce_endpoint = announce_endpoint
         self.overlays = {

@@ -63,7 +63,8 @@ class FabricFaults(SwarmComponent):
                 underlay.fabric_delay_ps[direction, index] = state.delay_ps
                 self._send_state(link, direction, state)
         noticed = {link for link, fault in cuts if link.spine and not fault.silent}
-        if (spec := self.scenario.fabric.leaf_spine) and noticed != self._without_carrier:
+        spec = self.scenario.fabric.leaf_spine
+        if spec and noticed != self._without_carrier:
             self._without_carrier = noticed
             underlay.reroute_at_ps = self.env.now_ps + spec.convergence
             self.env.call_later(spec.convergence, partial(self._reroute, noticed))

@@ -29,7 +29,8 @@ class NodePower(SwarmComponent):
 
     def set_faults(self, node: int, faults: Collection[str]) -> None:
         """Take the next step toward the state that the `FAULTS` in force on a node leave it in."""
-        self._faults[node], state = faults, self.underlay.daemon_states[node]
+        self._faults[node] = faults
+        state = self.underlay.daemon_states[node]
         is_idle = node not in self._transitions
         is_gone = "kill_daemon" in faults or not state.is_running
         if "crash" in faults or ("reboot" in faults and is_gone):

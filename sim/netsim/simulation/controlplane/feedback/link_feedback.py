@@ -137,10 +137,12 @@ class LinkMonitor:
         has_changed = np.count_nonzero(delay_ps != self._delay_ps) or (
             is_tick_end and np.count_nonzero(full != self._full_in_last_tick)
         )
-        self._delay_ps, self._full_in_last_tick = delay_ps, full
+        self._delay_ps = delay_ps
+        self._full_in_last_tick = full
         if has_changed:
             self._on_congestion(delay_ps, full / LINK_SAMPLES_PER_GOSSIP_TICK)
-            if delay_ps[group := int(delay_ps.argmax())] > self._longest_delay_ps_and_group[0]:
+            group = int(delay_ps.argmax())
+            if delay_ps[group] > self._longest_delay_ps_and_group[0]:
                 self._longest_delay_ps_and_group = int(delay_ps[group]), group
 
     def _adapt_idle_sample_interval(self) -> None:

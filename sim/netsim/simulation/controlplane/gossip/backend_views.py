@@ -176,7 +176,8 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         """
         assert task.node is not None
         self._write_count += 1
-        self._latest_entry_kinds[task.id], self._write_numbers[task.id] = kind, self._write_count
+        self._latest_entry_kinds[task.id] = kind
+        self._write_numbers[task.id] = self._write_count
         if kind == CommandKind.BACKEND_WEIGHT:
             self._draining_tasks.add(task)
         self._table.latest_entry_kind[task.id] = kind
@@ -254,11 +255,11 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
 
     def _report_entries(self, task_ids: Int64Array, nodes: Int64Array, is_reported: Bools) -> None:
         """Notify the callbacks of the work of `apply_entries_to_node_views`."""
-        removals = (
-            self._table.latest_entry_kind[task_ids] == CommandKind.BACKEND_REMOVE.value
-        ).nonzero()[0]
-        for callback in self.on_backend_removed if len(removals) else ():
-            callback(task_ids[removals], nodes[removals])
+        kinds = self._table.latest_entry_kind[task_ids]
+        removals = (kinds == CommandKind.BACKEND_REMOVE.value).nonzero()[0]
+        if len(removals):
+            for callback in self.on_backend_removed:
+                callback(task_ids[removals], nodes[removals])
         if self.on_backend_change:
             nodes = nodes[is_reported]
             first = 0
@@ -337,9 +338,10 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
     def remove_backends_of_dead_node(self, observers: Int64Array, dead_node: int) -> None:
         """Remove the tasks of `dead_node` from the load balancers of the nodes in `observers`."""
         task_ids = [task.id for task in self.channel.tasks_by_node.get(dead_node, ())]
-        for task_id in task_ids if self.on_backend_change else ():
-            holders = observers[~self._table.is_missing_on_node[task_id, observers]]
-            self._report_change(CommandKind.BACKEND_REMOVE, task_id, holders)
+        if self.on_backend_change:
+            for task_id in task_ids:
+                holders = observers[~self._table.is_missing_on_node[task_id, observers]]
+                self._report_change(CommandKind.BACKEND_REMOVE, task_id, holders)
         remove_backends_from_node_views(self._table, np.array(task_ids, np.int64), observers)
 
     def restore_backends_of_revived_node(self, observer: int, owner: int) -> None:

@@ -182,10 +182,8 @@ def fill_packet_from_broadcast_queue(queues, node):
         cutoff = queues.message_count_by_transmits_left.shape[1] - 1
         ties_needed = packet_size
         while queues.message_count_by_transmits_left[node, cutoff] <= ties_needed:
-            cutoff, ties_needed = (
-                cutoff - 1,
-                ties_needed - queues.message_count_by_transmits_left[node, cutoff],
-            )
+            ties_needed -= queues.message_count_by_transmits_left[node, cutoff]
+            cutoff -= 1
         pick_distinct_random_indices(
             queues, ties_needed, queues.message_count_by_transmits_left[node, cutoff]
         )

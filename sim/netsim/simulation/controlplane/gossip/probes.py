@@ -148,7 +148,8 @@ def continue_probe(state, node, now_ps):
     probe's deadline, the node suspects the target of having failed.
     """
     local = state.nodes[node]
-    probe, target = local.probe, local.probe.target
+    probe = local.probe
+    target = probe.target
     if probe.indirect_pings_at_ps <= now_ps:
         probe.indirect_pings_at_ps, probe.next_tcp_attempt_ps = NEVER_PS, now_ps
         probe.tcp_backoff_ps = state.config.redial_ps

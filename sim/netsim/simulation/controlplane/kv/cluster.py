@@ -213,13 +213,18 @@ class KvCluster(SwarmCluster):
         # Other hosts can resolve the name before the container has joined.
         yield env.timeout_ps(kv.sandbox_join_ps if attached else 0)
         self.log(f"{verb}ed", container, message("swarm.network", network=network))
-        if attached and (
-            stale_nodes := self.addresses.find_nodes_with_stale_entry(container, network)
-        ):
-            names = [self.underlay.names[stale] for stale in sorted(stale_nodes)]
-            reason = message("cause.stale_address", container=container, nodes=names)
-            record.cause = Cause(code=CauseCode.OLD_ADDRESS, where=container, message=reason)
+        if attached:
+            self._note_stale_entries(record, container, network)
         record.is_waiting_for_kv_store = False
+
+    def _note_stale_entries(self, record: FailoverRecord, container: str, network: str) -> None:
+        """Set the record's cause if some nodes still have the container's old address."""
+        stale_nodes = self.addresses.find_nodes_with_stale_entry(container, network)
+        if not stale_nodes:
+            return
+        names = [self.underlay.names[stale] for stale in sorted(stale_nodes)]
+        reason = message("cause.stale_address", container=container, nodes=names)
+        record.cause = Cause(code=CauseCode.OLD_ADDRESS, where=container, message=reason)
 
     def _refuse_operation(self, record: FailoverRecord, cause: Cause) -> None:
         self.log("refused", record.label, cause.message)

@@ -99,7 +99,8 @@ class RaftTransport(SwarmComponent):
     def _retry_until_backlog_is_sent(
         self, src: int, dst: int, backlog: list[MessageDeliveryCallback]
     ) -> SimpyProcessGenerator:
-        constants, backoff_ps = self.constants, self.constants.stream_rto_ps
+        constants = self.constants
+        backoff_ps = constants.stream_rto_ps
         while True:
             has_carrier = self.underlay.has_carrier(src)
             yield self.env.timeout_ps(backoff_ps if has_carrier else constants.stream_probe_ps)

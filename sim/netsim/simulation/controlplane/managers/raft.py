@@ -249,10 +249,14 @@ class RaftGroup(SwarmComponent):
 
     def charge(self, operation: ManagerOperation, count: int = 1) -> None:
         """Give the leader and its followers the CPU work for `count` operations."""
-        if count and self.scenario.cluster_store is None and (leader := self.leader) is not None:
-            for node in self.peers:
-                if self.underlay.can_connect(leader, node):
-                    self.work.add(node, operation, count, is_leader=node == leader)
+        if not count or self.scenario.cluster_store is not None:
+            return
+        leader = self.leader
+        if leader is None:
+            return
+        for node in self.peers:
+            if self.underlay.can_connect(leader, node):
+                self.work.add(node, operation, count, is_leader=node == leader)
 
     def commit(self) -> SimpyProcessGenerator:
         """Wait until one Raft log entry has been written to disk by the leader and a quorum.

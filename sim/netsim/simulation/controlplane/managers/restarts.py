@@ -27,7 +27,8 @@ class RestartSupervisor(SwarmComponent):
 
     def restart(self, task: StoredTask) -> StoredTask | None:
         """Shut a task down, and return its successor, or None if the policy allows none."""
-        service, key = self.store.services[task.service], (task.service, task.slot)
+        service = self.store.services[task.service]
+        key = (task.service, task.slot)
         task.has_succeeded = task.state == TaskState.COMPLETE
         self.tasks.shut_down_task(task)
         if setting := self.find_forbidding_setting(task):

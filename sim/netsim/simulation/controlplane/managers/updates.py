@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from itertools import filterfalse
 
 from netsim.core.messages import message
@@ -35,7 +35,8 @@ class ServiceUpdater(SwarmComponent):
         failovers: FailoverTimeline,
     ) -> None:
         super().__init__(context)
-        self.jobs, self.orchestrator = jobs, jobs.orchestrator
+        self.jobs = jobs
+        self.orchestrator = jobs.orchestrator
         self.raft = jobs.raft
         self.tasks = jobs.tasks
         self.blockers = blockers
@@ -136,13 +137,13 @@ class ServiceUpdater(SwarmComponent):
                 old_tasks = self.orchestrator.list_occupants(service, slot)
                 if not old_tasks or service.change_count != change_count:
                     continue
-                if kept := next(filterfalse(self.store.is_outdated, old_tasks), None):
+                kept = next(filterfalse(self.store.is_outdated, old_tasks), None)
+                if kept:
                     self.orchestrator.shut_down(task for task in old_tasks if task is not kept)
                     continue
                 new = self._create_successor(service, old_tasks, config.order)
                 new_tasks.append(new)
-                while new.state < TaskState.RUNNING and new.is_runnable and not should_stop():
-                    yield from self.context.wait_for_poll_after_store_change(TASK_POLL_INTERVAL_PS)
+                yield from self._wait_until_started(new, should_stop)
                 if config.order == "start-first" and new.state == TaskState.RUNNING:
                     yield from self.raft.commit()
                     self.orchestrator.shut_down(old_tasks)
@@ -163,8 +164,25 @@ class ServiceUpdater(SwarmComponent):
             yield from self.rollback(service.name, is_automatic=True)
             return
         result = "paused" if has_failed else "completed"
-        service.update_state = f"rollback_{result}" if is_rollback else result if total else None
-        self.log(f"{'rollback' if is_rollback else 'update'} {result}", service.name)
+        self._record_result(service, result, is_rollback=is_rollback, had_outdated_tasks=total > 0)
+
+    def _record_result(
+        self, service: StoredService, result: str, *, is_rollback: bool, had_outdated_tasks: bool
+    ) -> None:
+        """Store and log the result of an update or a rollback: `paused` or `completed`."""
+        if is_rollback:
+            service.update_state = f"rollback_{result}"
+            self.log(f"rollback {result}", service.name)
+        else:
+            service.update_state = result if had_outdated_tasks else None
+            self.log(f"update {result}", service.name)
+
+    def _wait_until_started(
+        self, task: StoredTask, should_stop: Callable[[], bool]
+    ) -> SimpyProcessGenerator:
+        """Wait until a new task runs or has failed, or until the update stops."""
+        while task.state < TaskState.RUNNING and task.is_runnable and not should_stop():
+            yield from self.context.wait_for_poll_after_store_change(TASK_POLL_INTERVAL_PS)
 
     def _create_successor(
         self, service: StoredService, old_tasks: list[StoredTask], order: str

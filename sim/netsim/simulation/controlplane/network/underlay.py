@@ -66,7 +66,9 @@ class Underlay:
     """
 
     def __init__(self, model: Model) -> None:
-        nodes, fabric, count = list(model.nodes.values()), model.fabric, len(model.nodes)
+        nodes = list(model.nodes.values())
+        fabric = model.fabric
+        count = len(model.nodes)
         self.names = list(model.nodes)
         self.index = {node.name: node.index for node in nodes}
         self.powered, self.joined, self.live = np.ones((3, count), np.bool_)
@@ -197,15 +199,15 @@ class Underlay:
             or self.fabric.has_faulty_links
             or (self._is_congested and np.count_nonzero(self.queue_drop_rate))
         )
-        self.is_ideal = bool(
-            self.fabric.switch_up
-            and self.is_lossless
-            and not self.has_extra_delay
-            and self.tx_up.all()
-            and self.rx_up.all()
-            and (self.partition_side == self.partition_side[0]).all()
-            and not any(rule.traffic & TrafficKind.CONTROL_PLANE for rule in self.drop_rules)
-        )
+        self.is_ideal = self.is_lossless and not self.has_extra_delay and self._is_fully_connected()
+
+    def _is_fully_connected(self) -> bool:
+        """Return whether no dead link, partition or firewall rule stops control messages."""
+        if not (self.fabric.switch_up and self.tx_up.all() and self.rx_up.all()):
+            return False
+        if (self.partition_side != self.partition_side[0]).any():
+            return False
+        return not any(rule.traffic & TrafficKind.CONTROL_PLANE for rule in self.drop_rules)
 
     def is_daemon_active_in_swarm(self, node: int) -> bool:
         """Return whether a node's dockerd is running and taking part in the swarm."""

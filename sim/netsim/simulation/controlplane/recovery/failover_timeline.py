@@ -80,7 +80,7 @@ class FailoverRecord:
     @property
     def label(self) -> str:
         """The event's name for display, such as `crash worker-1`."""
-        return " ".join(filter(None, (self.verb, self.target, self.detail)))
+        return " ".join(part for part in (self.verb, self.target, self.detail) if part)
 
     @property
     def subject(self) -> str:
@@ -214,7 +214,9 @@ class FailoverTimeline(SwarmComponent):
             if record.failed_nodes or len(tasks) > MAX_TASKS_TRACKED_PER_FAILOVER:
                 continue
             for task in tasks:
-                for node in nodes[task_ids == task.id].tolist() if task.id in removed else ():
+                if task.id not in removed:
+                    continue
+                for node in nodes[task_ids == task.id].tolist():
                     if not any(self.views.has_backend(node, other) for other in tasks):
                         record.backend_removed_at_ps_by_node.setdefault(node, self.env.now_ps)
 
@@ -285,20 +287,22 @@ class FailoverTimeline(SwarmComponent):
         successor, and that gossip has converged, which the callback `has_converged` reports.
         """
         for record in self._unrecovered:
-            reached = record.milestone_times_s
-            awaits_gossip = record.failed_nodes - self.context.kv_nodes and not (
-                "gossip_removed_s" in reached or record.nodes_returned
-            )
-            if (
-                record.is_awaiting_recovery
-                and not record.is_waiting_for_kv_store
-                and not (record.waits_for_fault_end and record.is_fault_active)
-                and not awaits_gossip
-                and (not record.affected_services or "replaced_s" in reached)
-                and (not record.took_down_leader or "leader_elected_s" in reached)
-                and has_converged()
-            ):
+            if self._has_reached_recovery_milestones(record) and has_converged():
                 record.record_milestone("recovered_s", self.env.now_ps)
         self._unrecovered = [
-            x for x in self._unrecovered if "recovered_s" not in x.milestone_times_s
+            record for record in self._unrecovered if "recovered_s" not in record.milestone_times_s
         ]
+
+    def _has_reached_recovery_milestones(self, record: FailoverRecord) -> bool:
+        """Return whether a recovery waits for nothing but the convergence of gossip."""
+        if not record.is_awaiting_recovery or record.is_waiting_for_kv_store:
+            return False
+        if record.waits_for_fault_end and record.is_fault_active:
+            return False
+        reached = record.milestone_times_s
+        failed_gossip_members = record.failed_nodes - self.context.kv_nodes
+        if failed_gossip_members and not ("gossip_removed_s" in reached or record.nodes_returned):
+            return False
+        if record.affected_services and "replaced_s" not in reached:
+            return False
+        return not record.took_down_leader or "leader_elected_s" in reached

@@ -279,7 +279,8 @@ def _describe_unmet_node_requirement(
     `refusal` is the scheduler's reason for rejecting the node. `scarce_resources` names the
     resources that are short: "cpus", "memory" or both.
     """
-    spec, reserved = task.spec, task.spec.resources.reservations
+    spec = task.spec
+    reserved = spec.resources.reservations
     if refusal == NodeRejectionReason.RESOURCES:
         return message(
             "cause.needs_resources",

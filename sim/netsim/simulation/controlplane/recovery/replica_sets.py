@@ -41,7 +41,9 @@ class ReplicaSet(SwarmComponent):
 
     def __init__(self, context: SwarmContext, name: str, failovers: FailoverTimeline) -> None:
         super().__init__(context)
-        self.name, self.spec, self.failovers = name, self.scenario.replica_sets[name], failovers
+        self.name = name
+        self.spec = self.scenario.replica_sets[name]
+        self.failovers = failovers
         self._services = {*self.spec.members, *self.spec.voting_services}
         # The tasks whose process is running, with the time from which they listen, by name.
         self._running = {

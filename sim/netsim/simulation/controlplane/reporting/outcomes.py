@@ -131,10 +131,12 @@ def _classify_recovery(
     sets = {name: find_replica_set_of(swarm.scenario, name) for name in incomplete}
     if cause := _explain_missing_replicas(swarm, record, [n for n in sets if not sets[n]]):
         return "not_recovered", cause
-    if all(sets.values()) and (cause := _explain_missing_replicas(swarm, record, incomplete)):
-        name = str(sets[cause.where if cause.where in sets else incomplete[0]])
-        reason = message("cause.member_lost", replica_set=name, cause=cause.message)
-        return "degraded", Cause(code=CauseCode.MEMBER_LOST, where=name, message=reason)
+    if all(sets.values()):
+        cause = _explain_missing_replicas(swarm, record, incomplete)
+        if cause:
+            name = str(sets[cause.where if cause.where in sets else incomplete[0]])
+            reason = message("cause.member_lost", replica_set=name, cause=cause.message)
+            return "degraded", Cause(code=CauseCode.MEMBER_LOST, where=name, message=reason)
     no_quorum = swarm.blockers.explain_lost_quorum()
     if incomplete or (awaits_leader and no_quorum is None):
         elapsed_s = (swarm.env.now_ps - record.at_ps) / PS_PER_S
@@ -148,6 +150,13 @@ def _classify_recovery(
         return "degraded", prepend_consequence_to_cause_message(
             no_quorum, message("cause.swarm_frozen")
         )
+    return _classify_completed_recovery(swarm, record)
+
+
+def _classify_completed_recovery(
+    swarm: SwarmCluster, record: FailoverRecord
+) -> tuple[Literal["recovered", "degraded"], Cause | None]:
+    """Classify a swarm that has all of its replicas again, and name any damage that remains."""
     if record.verb == "block" or record.blocked_traffic_cause:
         is_lasting = record.is_fault_active and record.blocked_traffic_cause
         return "degraded" if is_lasting else "recovered", record.blocked_traffic_cause
@@ -294,15 +303,14 @@ def _is_service_missing_replicas(swarm: SwarmCluster, record: FailoverRecord, na
 def _list_serving_nodes(swarm: SwarmCluster, service: str) -> list[int]:
     """Return the node of each task of a service that is running, healthy and reachable."""
     reachable = swarm.raft.find_reachable_nodes()
-    return [
-        container.node
-        for task in swarm.store.services[service].tasks
-        if task.started_at_ps is not None
-        and task.desired_state == TaskState.RUNNING
-        and (container := swarm.agents.get_container(task))
-        and container.is_serving
-        and reachable[container.node]
-    ]
+    nodes = []
+    for task in swarm.store.services[service].tasks:
+        if task.started_at_ps is None or task.desired_state != TaskState.RUNNING:
+            continue
+        container = swarm.agents.get_container(task)
+        if container and container.is_serving and reachable[container.node]:
+            nodes.append(container.node)
+    return nodes
 
 
 def _has_unreachable_node(swarm: SwarmCluster, nodes: frozenset[int]) -> bool:

@@ -118,13 +118,11 @@ def _trace_loss(
         is_lost_with_node = old.node in record.nodes_marked_down and replaced_ps <= back_ps
         if is_lost_with_node and record.at_ps in period:
             # A new leader starts the heartbeat timers afresh.
+            elections_ps = [
+                _get_milestone_ps(each, "leader_elected_s") for each in swarm.failovers.records
+            ]
             elected_ps = max(
-                (
-                    at_ps
-                    for each in swarm.failovers.records
-                    if (at_ps := _get_milestone_ps(each, "leader_elected_s")) and at_ps in period
-                ),
-                default=record.at_ps,
+                (at_ps for at_ps in elections_ps if at_ps and at_ps in period), default=record.at_ps
             )
             return record.at_ps, [
                 ("election", elected_ps, None),
