@@ -26,6 +26,7 @@ from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.network.build import build_model
 from netsim.scenario.problems import ScenarioError
+from netsim.scenario.schema.root import Scenario
 
 Changes = tuple[ScenarioChange, ...]
 #: This many changes are simulated at once. It is fixed, so that no result depends on the cores.
@@ -84,23 +85,43 @@ class Goal(Generic[AssessmentT]):
 
     def assess(self, base: Experiment) -> AssessmentT | None:
         """Decide the experiments on a scenario, and assess them."""
-        return self.read([*self.gather(replace(base, seed_offset=self.seed_offset), self.rule)])
+        experiment = replace(base, seed_offset=self.seed_offset)
+        evidence = list(self.gather(experiment, self.rule))
+        return self.read(evidence)
 
     def is_affected_by(self, change: ScenarioChange) -> bool:
         """Return whether a change can alter the assessment."""
-        return bool(change.cli_additions) or any(
-            path[0] != "services"
-            or path[2] not in _UPDATE_KEYS
-            or self.stopped is None
-            or str(path[1]) in self.stopped
-            for path in change.values_by_key_path
-        )
+        if change.cli_additions:
+            return True
+        for path in change.values_by_key_path:
+            is_update_setting = path[0] == "services" and path[2] in _UPDATE_KEYS
+            if not is_update_setting or self.stopped is None or str(path[1]) in self.stopped:
+                return True
+        return False
 
 
 def _is_first_or_in_swarm(earlier: Changes, new: ScenarioChange) -> bool:
     """Return False for a later step that changes the clients, which does not fix the swarm."""
+    if new.cli_additions:
+        return False
     changes_clients = any(path[0] == "load" for path in new.values_by_key_path)
-    return not (new.cli_additions or (earlier and changes_clients))
+    return not (earlier and changes_clients)
+
+
+def _identify(change: ScenarioChange) -> str:
+    return repr(change.cli_overrides)
+
+
+def _list_proposals(
+    assessment: Assessment, system: Scenario, *, may_buy: bool
+) -> list[ScenarioChange]:
+    """Return the distinct changes that an assessment proposes. Hardware needs `may_buy`."""
+    proposals = {}
+    for proposal in assessment.propose_changes():
+        change = adapt_to_autoscalers(proposal, system)
+        if may_buy or change.cost != "hardware":
+            proposals[_identify(change)] = change
+    return list(proposals.values())
 
 
 def _rank(change: ScenarioChange) -> tuple[bool, bool, bool, int]:
@@ -146,7 +167,8 @@ class ChangeSearch:
 
     def assess(self, goal: Goal[AssessmentT], changes: Changes = ()) -> AssessmentT | None:
         """Return the assessment of a goal with some changes, or None if there is none."""
-        if (key := self._build_key(goal, changes)) not in self._assessments:
+        key = self._build_key(goal, changes)
+        if key not in self._assessments:
             try:
                 self._assessments[key] = goal.assess(self.apply((*changes, *goal.premises)))
             except ScenarioError:
@@ -169,20 +191,22 @@ class ChangeSearch:
         with a remedy for the new one.
         """
         before = self.assess(goal, changes)
-        helpful = list[set[str]]()
         if before is None or self.stop():
             return
+        helpful: list[set[str]] = []  # The keys that each helpful change has set.
         for change in self._iter_tried(goal, changes, before, helpful, may_buy=looks_ahead):
             extended = add_change(changes, change)
             after = self.assess(goal, extended)
             steps: Iterable[Changes] = [extended]
             if looks_ahead and after and after.has_other_cause(before):
                 steps = chain(steps, self.iter_steps(goal, extended, looks_ahead=False))
-            if step := next((x for x in steps if self._helps(goal, changes, x, guards)), None):
+            helpful_steps = (step for step in steps if self._helps(goal, changes, step, guards))
+            step = next(helpful_steps, None)
+            if step:
                 helpful.append(set(change.cli_overrides))
-                self._reasons |= {repr(x.cli_overrides): goal for x in step if x not in changes}
+                self._reasons |= {_identify(each): goal for each in step if each not in changes}
                 yield step
-            elif after and not (after.is_met or after.has_other_cause(before)):
+            elif after and not after.is_met and not after.has_other_cause(before):
                 self._futile.setdefault(self._identify_attempt(goal, extended), before)
 
     def _iter_tried(
@@ -200,37 +224,51 @@ class ChangeSearch:
             if any(keys <= change.cli_overrides.keys() for keys in helpful):
                 return False
             futile = self._futile.get(self._identify_attempt(goal, add_change(changes, change)))
-            is_futile = goal.premises and futile and before.is_like(futile)
-            return not is_futile and self._can_add(changes, change)
+            if goal.premises and futile and before.is_like(futile):
+                return False
+            return self._can_add(changes, change)
 
         def rank(change: ScenarioChange) -> tuple[int, ...]:
-            return *_rank(change), self._priors.get((goal, repr(change.cli_overrides)), 0)
+            prior = self._priors.get((goal, _identify(change)), 0)
+            return *_rank(change), prior
 
-        def compare(one: ScenarioChange, other: ScenarioChange) -> int:
-            return -self._is_better(goal, add_change(changes, one), add_change(changes, other))
-
-        system = self.apply(changes).system
+        proposals = _list_proposals(before, self.apply(changes).system, may_buy=may_buy)
+        batch_size = BATCH_SIZE if self.runner else 1
+        # Hardware is counted apart: settings that do not help must leave tries for it.
         tries = Counter[int]()
-        adapted = (adapt_to_autoscalers(each, system) for each in before.propose_changes())
-        proposed = {repr(x.cli_overrides): x for x in adapted if may_buy or x.cost != "hardware"}
-        for (is_hardware, *_), equal in groupby(sorted(proposed.values(), key=rank), rank):
-            wanted = filter(is_worth_trying, equal)
-            # Settings that do not help must leave tries for the hardware that would.
+        for (is_hardware, *_), equally_cheap in groupby(sorted(proposals, key=rank), rank):
+            # The filter is lazy, because the result of one batch can rule out later changes.
+            remaining = filter(is_worth_trying, equally_cheap)
             while tries[is_hardware] < self.max_tries and not self.stop():
-                if not (batch := list(islice(wanted, BATCH_SIZE if self.runner else 1))):
+                batch = list(islice(remaining, batch_size))
+                if not batch:
                     break
                 tries[is_hardware] += len(batch)
-                self.on_try(batch[0])
-                variants = [add_change(changes, each) for each in batch]
-                if self.runner:
-                    self.runner.executor.map(partial(self.assess, goal), variants)
-                for each, variant in zip(batch, variants, strict=True):
-                    has_helped = self._helps(goal, changes, variant, ())
-                    self._priors[goal, repr(each.cli_overrides)] = -1 if has_helped else 1
-                yield from sorted(batch, key=cmp_to_key(compare))
+                yield from self._try_batch(goal, changes, batch)
+
+    def _try_batch(
+        self, goal: Goal[Any], changes: Changes, batch: Sequence[ScenarioChange]
+    ) -> list[ScenarioChange]:
+        """Simulate each change of a batch on top of `changes`, and return them, the best first."""
+        self.on_try(batch[0])
+        variants = [add_change(changes, change) for change in batch]
+        if self.runner:
+            # This fills the cache of assessments in parallel. The comparisons below only read it.
+            self.runner.executor.map(partial(self.assess, goal), variants)
+        for change, variant in zip(batch, variants, strict=True):
+            has_helped = self._helps(goal, changes, variant, ())
+            self._priors[goal, _identify(change)] = -1 if has_helped else 1
+
+        def compare(one: ScenarioChange, other: ScenarioChange) -> int:
+            is_better = self._is_better(goal, add_change(changes, one), add_change(changes, other))
+            return -1 if is_better else 0
+
+        return sorted(batch, key=cmp_to_key(compare))
 
     def _identify_attempt(self, goal: Goal[Any], changes: Changes) -> object:
-        return goal.gather, goal.rule, self._build_key(goal, changes)[1]
+        """Return a key that goals share if they differ only in their premises."""
+        _, overrides = self._build_key(goal, changes)
+        return goal.gather, goal.rule, overrides
 
     def improve(
         self, goal: Goal[Any], changes: Changes, max_steps: int, guards: Sequence[Goal[Any]] = ()
@@ -240,7 +278,8 @@ class ChangeSearch:
             current = self.assess(goal, changes)
             if current is None or current.is_met:
                 break
-            if (extended := next(self.iter_steps(goal, changes, guards), None)) is None:
+            extended = next(self.iter_steps(goal, changes, guards), None)
+            if extended is None:
                 break
             changes = extended
         return changes
@@ -248,11 +287,13 @@ class ChangeSearch:
     def has_proposals(self, goal: Goal[Any], changes: Changes) -> bool:
         """Return whether any change that a goal's assessment proposes may be tried."""
         current = self.assess(goal, changes)
-        return bool(current and any(self._can_add(changes, x) for x in current.propose_changes()))
+        if current is None:
+            return False
+        return any(self._can_add(changes, change) for change in current.propose_changes())
 
     def get_reason(self, change: ScenarioChange) -> Goal[Any]:
         """Return the goal for which the search has added a change."""
-        return self._reasons[repr(change.cli_overrides)]
+        return self._reasons[_identify(change)]
 
     def replace_goal(self, old: Goal[Any], new: Goal[Any]) -> None:
         """Let a better experiment on the same goal judge the changes that were added for it."""
@@ -265,35 +306,46 @@ class ChangeSearch:
         """
         for change in sorted(changes, key=lambda each: -COSTS.index(each.cost)):
             others = tuple(each for each in changes if each is not change)
-            is_needed = self.stop() or self._adds_memory_shortage(changes, others)
+            must_keep = self.stop() or self._adds_memory_shortage(changes, others)
             judges = (self.get_reason(change), *goals)
-            if not (is_needed or any(self._is_better(goal, changes, others) for goal in judges)):
-                changes = others
+            if must_keep or any(self._is_better(goal, changes, others) for goal in judges):
+                continue
+            changes = others
         return changes
 
     def _helps(
         self, goal: Goal[Any], old: Changes, new: Changes, guards: Sequence[Goal[Any]]
     ) -> bool:
+        """Return whether `new` comes closer to a goal than `old`, and harms none of the guards."""
         before = self.assess(goal, old)
         after = self.assess(goal, new)
-        is_closer = after is not None and (after.is_met or after.improves_on(before))
-        return is_closer and not any(self._is_better(each, old, new) for each in guards)
+        if after is None:
+            return False
+        is_closer = after.is_met or after.improves_on(before)
+        return is_closer and not any(self._is_better(guard, old, new) for guard in guards)
 
     def _is_better(self, goal: Goal[Any], changes: Changes, others: Changes) -> bool:
+        """Return whether `changes` come closer to a goal than `others`, which do not meet it."""
         if self._build_key(goal, changes) == self._build_key(goal, others):
             return False
-        if (other := self.assess(goal, others)) and other.is_met:
+        with_others = self.assess(goal, others)
+        if with_others and with_others.is_met:
             return False
-        one = self.assess(goal, changes)
-        return one is not None and (other is None or one.is_met or one.improves_on(other))
+        with_changes = self.assess(goal, changes)
+        if with_changes is None:
+            return False
+        return with_others is None or with_changes.is_met or with_changes.improves_on(with_others)
 
     def _can_add(self, changes: Changes, change: ScenarioChange) -> bool:
+        """Return whether a change is new, permitted and valid, and leaves enough memory."""
         known = {item for each in changes for item in each.cli_overrides.items()}
+        if known.issuperset(change.cli_overrides.items()):
+            return False
+        system = self.apply(changes).system
         return (
-            not known.issuperset(change.cli_overrides.items())
-            and change.is_allowed(self.apply(changes).system)
+            change.is_allowed(system)
             and self.admits(changes, change)
-            and change.is_valid(self.apply(changes).system)
+            and change.is_valid(system)
             and not self._adds_memory_shortage(changes, add_change(changes, change))
         )
 
@@ -311,12 +363,12 @@ class ChangeSearch:
             return False
 
     def _build_key(self, goal: Goal[Any], changes: Changes) -> tuple[Goal[Any], str]:
-        relevant = (
-            each.cli_overrides
-            for each in changes
-            if goal.is_affected_by(each) and not self._is_for_other_update(goal, each)
-        )
-        return goal, repr(sorted({k: v for each in relevant for k, v in each.items()}.items()))
+        """Return the cache key of an assessment. Changes that cannot alter it are left out."""
+        overrides: dict[str, object] = {}
+        for change in changes:
+            if goal.is_affected_by(change) and not self._is_for_other_update(goal, change):
+                overrides.update(change.cli_overrides)
+        return goal, repr(sorted(overrides.items()))
 
     def _is_for_other_update(self, goal: Goal[Any], change: ScenarioChange) -> bool:
         """Return whether a single run of an update need not be repeated after a change.
@@ -324,8 +376,10 @@ class ChangeSearch:
         Such a run only guides the search. Repeating it for the settings that other services got
         for their own updates would make the work grow with the square of their number.
         """
-        reason = self._reasons.get(repr(change.cli_overrides))
-        if not (reason and goal.stopped and goal.rule.runs == 1 and change.cost == "free"):
+        reason = self._reasons.get(_identify(change))
+        if not reason or not reason.stopped or not goal.stopped:
             return False
-        others = {("services", x) for x in reason.stopped or () if x not in goal.stopped}
-        return any(path[:2] in others for path in change.values_by_key_path)
+        if goal.rule.runs != 1 or change.cost != "free":
+            return False
+        other_services = {("services", name) for name in reason.stopped if name not in goal.stopped}
+        return any(path[:2] in other_services for path in change.values_by_key_path)

@@ -1,4 +1,9 @@
-"""Finds the faults and operations that hurt, and simulates remedies with the same seeds."""
+"""Finds the faults and operations that hurt, and simulates remedies with the same seeds.
+
+The impact of an event is its outcome (whether clients recovered) and its harm: the requests that
+failed, or a figure of jobs or sessions. A change helps if the outcome is better, or if the outcome
+is the same and the harm is clearly smaller.
+"""
 
 from __future__ import annotations
 
@@ -37,12 +42,14 @@ from netsim.scenario.schema.root import Scenario
 
 # An event needs a remedy if more than this fraction of a run's requests fail because of it.
 MIN_FAILED_REQUEST_FRACTION_FOR_REMEDY = 0.01
-# A recommendation is complete once it leaves this fraction of the harm. Hardware and changes to the
-# clients are added only while more than the second fraction is left.
-MAX_FAILURES_LEFT_BY_REMEDY_FRACTION, MAX_FAILURES_LEFT_BY_SETTINGS_FRACTION = 0.15, 0.5
-# One change helps if it leaves less than this fraction of the harm. A count of failed requests must
-# also fall by this many standard deviations.
-MAX_HARM_LEFT_BY_STEP_FRACTION, MIN_FAILURE_DROP_Z_SCORE = 0.75, 2
+# A recommendation is complete once it leaves this fraction of the harm.
+MAX_FAILURES_LEFT_BY_REMEDY_FRACTION = 0.15
+# Hardware and changes to the clients are added only while more than this fraction is left.
+MAX_FAILURES_LEFT_BY_SETTINGS_FRACTION = 0.5
+# One change helps if it leaves less than this fraction of the harm.
+MAX_HARM_LEFT_BY_STEP_FRACTION = 0.75
+# A count of failed requests must also fall by this many standard deviations.
+MIN_FAILURE_DROP_Z_SCORE = 2
 OVERLOAD_CAUSES = (*QUEUEING_CAUSES, "unserved", "overload", "link")
 RECOVERY_OUTCOMES_WORST_FIRST = ("not_recovered", "degraded", None, "recovered")
 #: For causes that do not show as failed requests: the figure that a remedy must reduce.
@@ -64,23 +71,33 @@ def find_harmful_faults_and_operations(evidence: Evidence) -> dict[Cause, int]:
         For each distinct cause, the first fault or operation that it explains, as an index into the
         list of all faults and operations in time order.
     """
-    events: dict[Cause, int] = {}
-    for index, event in enumerate(evidence.metrics.failovers if evidence.metrics else ()):
-        limit = MIN_FAILED_REQUEST_FRACTION_FOR_REMEDY * count_requests(evidence.records[0])
-        is_harmful = (
-            event.outcome in ("not_recovered", "degraded")
-            or event.count_failed(*WORK_KINDS) > limit
-        )
-        cause = choose_cause_to_fix(event) if is_harmful else None
-        for each in filter(None, (cause, *event.other_causes)):
-            if all((each.code, each.where) != (c.code, c.where) for c in events):
-                events.setdefault(each, index)
-    return events
+    if not evidence.metrics:
+        return {}
+    first_event_by_cause: dict[Cause, int] = {}
+    seen = set()
+    for index, event in enumerate(evidence.metrics.failovers):
+        for cause in _list_causes_of_harm(event, count_requests(evidence.records[0])):
+            if (cause.code, cause.where) not in seen:
+                seen.add((cause.code, cause.where))
+                first_event_by_cause[cause] = index
+    return first_event_by_cause
+
+
+def _list_causes_of_harm(event: FailoverMetrics, requests: float) -> list[Cause]:
+    """Return the main cause of an event if it did harm, followed by its other causes."""
+    is_harmful = (
+        event.outcome in ("not_recovered", "degraded")
+        or event.count_failed(*WORK_KINDS) > MIN_FAILED_REQUEST_FRACTION_FOR_REMEDY * requests
+    )
+    main_cause = choose_cause_to_fix(event) if is_harmful else None
+    if main_cause is None:
+        return list(event.other_causes)
+    return [main_cause, *event.other_causes]
 
 
 @dataclass
 class EventImpact(Assessment):
-    """The harm that one fault or operation does.
+    """The impact of one fault or operation on the clients.
 
     Attributes:
         runner: Extends the runs, if they are compared with longer ones.
@@ -121,37 +138,51 @@ class EventImpact(Assessment):
 
     def has_other_cause(self, before: EventImpact) -> bool:
         """Return whether requests still fail, but no longer for the main reason of `before`."""
-        old, new = ([(c.code, c.where) for c in each.list_causes()] for each in (before, self))
-        return bool(old and new) and old[0] not in new
+        old = [(cause.code, cause.where) for cause in before.list_causes()]
+        new = [(cause.code, cause.where) for cause in self.list_causes()]
+        if not old or not new:
+            return False
+        return old[0] not in new
 
     def is_like(self, other: EventImpact) -> bool:
         """Return whether both have each other's main cause, and this harm is not clearly larger."""
-        differs = self.has_other_cause(other) or other.has_other_cause(self)
-        return not (differs or other.improves_on(self))
+        if self.has_other_cause(other) or other.has_other_cause(self):
+            return False
+        return not other.improves_on(self)
 
     def list_causes(self) -> list[Cause]:
         """Return what kept the swarm from recovering, and the main causes of the harm."""
-        found = [cause for each in self._events for cause in list_main_causes(each)]
+        event = self._event
+        if event is None:
+            return []
+        causes = list(list_main_causes(event))
         if not self.cause:
-            return found
+            return causes
         # Fewer failed requests are no cure while the swarm itself cannot recover.
-        lasting = [x.outcome_cause for x in self._events if x.outcome != "recovered"]
-        if same := [x for x in lasting if x and x.code == self.cause.code not in OVERLOAD_CAUSES]:
-            return same
-        is_other = self.is_about_jobs_or_sessions
-        return [x for x in found if (x.code in JOB_OR_SESSION_METRIC_BY_CAUSE) == is_other] or found
+        lasting = event.outcome_cause if event.outcome != "recovered" else None
+        if lasting and lasting.code == self.cause.code and lasting.code not in OVERLOAD_CAUSES:
+            return [lasting]
+        of_same_harm = [
+            cause
+            for cause in causes
+            if (cause.code in JOB_OR_SESSION_METRIC_BY_CAUSE) == self.is_about_jobs_or_sessions
+        ]
+        return of_same_harm or causes
 
     def propose_changes(self) -> Iterator[ScenarioChange]:
         """Yield the remedies for the causes and, if nothing may be lost, those for any update."""
         scenario = self.evidence.scenario
-        causes = [(x.code.value, x.where) for x in self.list_causes()]
+        causes = [(cause.code.value, cause.where) for cause in self.list_causes()]
         # Fewer failures than this can disappear by chance, whatever the change is.
-        is_clear = self.harm * self.evidence.runs >= MIN_FAILURE_DROP_Z_SCORE**2
+        is_significant = self.harm * self.evidence.runs >= MIN_FAILURE_DROP_Z_SCORE**2
         if self._must_be_lossless:
             restarts = [("restart", where) for code, where in causes if code == "single_replica"]
-            causes += [("update", "")] * is_clear + restarts * bool(scenario.operations)
-        if is_clear and not self.is_about_jobs_or_sessions:
-            causes += (x for each in self._events for x in iter_phase_settings(each))
+            if is_significant:
+                causes.append(("update", ""))
+            if scenario.operations:
+                causes.extend(restarts)
+        if is_significant and not self.is_about_jobs_or_sessions and self._event:
+            causes.extend(iter_phase_settings(self._event))
         for code, where in dict.fromkeys(iter_event_causes(causes)):
             yield from propose_changes(Diagnosis(scenario, code, where))
 
@@ -161,17 +192,19 @@ class EventImpact(Assessment):
         return bool(self.cause and self.cause.code in JOB_OR_SESSION_METRIC_BY_CAUSE)
 
     @cached_property
-    def _events(self) -> Sequence[FailoverMetrics]:
-        return _list_events(self.evidence)[self.event_index :][:1]
+    def _event(self) -> FailoverMetrics | None:
+        return _find_event(self.evidence, self.event_index)
 
     @property
     def _must_be_lossless(self) -> bool:
-        return isinstance(event := self.evidence.experiment.event, Event) and event.is_lossless
+        event = self.evidence.experiment.event
+        return isinstance(event, Event) and event.is_lossless
 
 
 def follow_tasks(runner: Runner, experiment: Experiment, service: str = "") -> Experiment:
     """Return an experiment with changes, whose crash hits the same tasks as without them."""
-    if not isinstance(event := experiment.event, Event):
+    event = experiment.event
+    if not isinstance(event, Event):
         return experiment
     case = event.case.follow_tasks(runner.models.get(experiment.loaded), experiment.pilot, service)
     return replace(experiment, event=replace(event, case=case))
@@ -193,8 +226,10 @@ def match_length(runner: Runner, evidence: Evidence, other: Evidence) -> Evidenc
 
 def follow_recovery(runner: Runner, evidence: Evidence, event_index: int) -> Evidence:
     """Return some evidence, with longer runs if these ended during the recovery from an event."""
-    outcomes = evidence.records[0].outcomes[event_index:] if evidence.metrics else ()
-    if not outcomes or outcomes[0].state is not None:
+    if not evidence.metrics:
+        return evidence
+    outcomes = evidence.records[0].outcomes
+    if event_index >= len(outcomes) or outcomes[event_index].state is not None:
         return evidence
     return runner.decide(evidence.experiment.await_recovery(), StoppingRule.exactly(evidence.runs))
 
@@ -228,8 +263,6 @@ def find_remedy(
     runs = min(effort.min_runs_to_average, guide.runs) if cause.code == "stale_backends" else 1
     before = EventImpact(runner, repeat(runner, guide, runs), event_index, cause)
     max_harm = MAX_FAILURES_LEFT_BY_REMEDY_FRACTION * before.harm
-
-    # More hardware hardly shortens any other outage that ends by itself.
     is_down = any(each.code == "single_replica" for each in before.list_causes())
     is_overload = cause.code in OVERLOAD_CAUSES and not is_down
 
@@ -238,23 +271,13 @@ def find_remedy(
         return [follow_recovery(runner, found, event_index)]
 
     def read(found: Sequence[Evidence]) -> EventImpact | None:
-        return (
-            EventImpact(runner, found[0], event_index, cause, max_harm) if found[0].runs else None
-        )
+        if not found[0].runs:
+            return None
+        return EventImpact(runner, found[0], event_index, cause, max_harm)
 
     def admits(earlier: Changes, new: ScenarioChange) -> bool:
-        left = search.assess(goal, earlier) or before
-        is_halved = left.harm < MAX_FAILURES_LEFT_BY_SETTINGS_FRACTION * before.harm
-        is_back = left.impact.outcome == "recovered" and before.impact.outcome not in (
-            "recovered",
-            None,
-        )
-        is_costly = new.cost == "hardware" or any(
-            x.manual == "clients" or x.is_workaround for x in new.kinds
-        )
-        if new.cost == "hardware" and left.impact.outcome == "recovered" and not is_overload:
-            return False
-        return not (new.cli_additions or is_back or (is_halved and is_costly))
+        current = search.assess(goal, earlier) or before
+        return _is_worth_adding(new, before, current, is_overload=is_overload)
 
     goal = Goal(gather, read, StoppingRule.exactly(runs))
     search = ChangeSearch(
@@ -265,19 +288,45 @@ def find_remedy(
         runner=runner,
     )
     search.remember(goal, (), before)
-    for changes in search.iter_steps(goal, (), guards):
-        changes = search.improve(goal, changes, effort.max_further_steps - 1, guards)
-        changes = replace(search, stop=lambda: False).prune([], changes) or changes
+    for first_step in search.iter_steps(goal, (), guards):
+        changes = search.improve(goal, first_step, effort.max_further_steps - 1, guards)
+        search_without_budget = replace(search, stop=lambda: False)
+        changes = search_without_budget.prune([], changes) or changes
         found = search.assess(goal, changes)
         assert found is not None
-        after = found.evidence
-        if isinstance(event := after.experiment.event, Event) and event.sample:
-            after = runner.decide(after.experiment.during(event.case))
-        if after.runs:
-            fix = recommend(runner, known, join_changes(changes), after, workload, event_index)
-            if _has_less_harm(fix.after, fix.before, cause):  # The first run can be a lucky one.
-                return fix
+        after = _replace_sample_with_full_run(runner, found.evidence)
+        if not after.runs:
+            continue
+        fix = recommend(runner, known, join_changes(changes), after, workload, event_index)
+        # The gain in the first run can be sampling error.
+        if _has_less_harm(fix.after, fix.before, cause):
+            return fix
     return None
+
+
+def _is_worth_adding(
+    change: ScenarioChange, original: EventImpact, current: EventImpact, *, is_overload: bool
+) -> bool:
+    """Return whether a change is worth its cost, after earlier ones have led to `current`."""
+    if change.cli_additions:
+        return False
+    if current.impact.outcome == "recovered":
+        if original.impact.outcome not in ("recovered", None):
+            return False  # The earlier changes have ended the lasting outage.
+        if change.cost == "hardware" and not is_overload:
+            return False  # More hardware hardly shortens any other outage that ends by itself.
+    is_halved = current.harm < MAX_FAILURES_LEFT_BY_SETTINGS_FRACTION * original.harm
+    is_costly = change.cost == "hardware" or any(
+        kind.manual == "clients" or kind.is_workaround for kind in change.kinds
+    )
+    return not (is_halved and is_costly)
+
+
+def _replace_sample_with_full_run(runner: Runner, evidence: Evidence) -> Evidence:
+    event = evidence.experiment.event
+    if isinstance(event, Event) and event.sample:
+        return runner.decide(evidence.experiment.during(event.case))
+    return evidence
 
 
 def recommend(
@@ -290,14 +339,17 @@ def recommend(
 ) -> Recommendation:
     """Describe a fix, after adding runs to `after` so that the comparison rests on averages."""
     is_extended = after.experiment.period != known.experiment.period
-    runs = min(runner.effort.min_runs_to_average, known.runs)
-    if known.records[0].events > runner.effort.cheap_events:
-        runs = after.runs
     if not is_extended and runner.effort.is_cheap_to_repeat(known.records):
         runs = known.runs
+    elif known.records[0].events > runner.effort.cheap_events:
+        runs = after.runs
+    else:
+        runs = min(runner.effort.min_runs_to_average, known.runs)
     after = repeat(runner, after, runs)
-    old, new = compare_performance(match_length(runner, known, after), after, workload, event_index)
-    return build_recommendation("fault", known.experiment.system, change, old, new).model_copy(
+    before = match_length(runner, known, after)
+    old, new = compare_performance(before, after, workload, event_index)
+    recommendation = build_recommendation("fault", known.experiment.system, change, old, new)
+    return recommendation.model_copy(
         update={
             "failover_index": event_index,
             "runs": runs if runs < known.runs else None,
@@ -331,15 +383,15 @@ def compare_performance(
     before: Evidence, after: Evidence, workload: str | None, event_index: int | None = None
 ) -> list[Performance]:
     """Return the figures without and with a change, and the thresholds that either one misses."""
-    missed = {
-        x.text for each in (before, after) for x in each.checks if is_missed(x) and not x.implicit
-    }
-    return [
-        measure_performance(each, workload, event_index).model_copy(
-            update={"thresholds": tuple(x for x in each.checks if x.text in missed)}
-        )
-        for each in (before, after)
-    ]
+    all_checks = (*before.checks, *after.checks)
+    missed = {check.text for check in all_checks if is_missed(check) and not check.implicit}
+
+    def describe(evidence: Evidence) -> Performance:
+        thresholds = tuple(check for check in evidence.checks if check.text in missed)
+        performance = measure_performance(evidence, workload, event_index)
+        return performance.model_copy(update={"thresholds": thresholds})
+
+    return [describe(before), describe(after)]
 
 
 def measure_performance(
@@ -349,15 +401,24 @@ def measure_performance(
     figures: dict[str, Any] = {}
     if metrics := evidence.workloads.get(workload or ""):
         figures = {"p99_s": metrics.latency_s["p99"].value, "error_rate": metrics.error_rate.value}
-    if event_index is not None:
-        # A change can prevent the event itself, such as an OOM kill.
-        figures |= {"outcome": "recovered", "failed_requests": 0.0}
-        for event in _list_events(evidence)[event_index:][:1]:
-            keys = ("outcome", "jobs", "sessions")
-            figures |= {key: getattr(event, key) for key in keys}
-            figures["failed_requests"] = event.count_failed(*WORK_KINDS)
-            figures["recovered_s"] = event.recovered_s.value
-    return Performance(**figures)
+    if event_index is None:
+        return Performance(**figures)
+    event = _find_event(evidence, event_index)
+    if event is None:  # A change can prevent the event itself, such as an OOM kill.
+        return Performance(**figures, outcome="recovered", failed_requests=0.0)
+    return Performance(
+        **figures,
+        outcome=event.outcome,
+        jobs=event.jobs,
+        sessions=event.sessions,
+        failed_requests=event.count_failed(*WORK_KINDS),
+        recovered_s=event.recovered_s.value,
+    )
+
+
+def _find_event(evidence: Evidence, event_index: int) -> FailoverMetrics | None:
+    events = _list_events(evidence)
+    return events[event_index] if event_index < len(events) else None
 
 
 def _list_events(evidence: Evidence) -> Sequence[FailoverMetrics]:
@@ -368,8 +429,8 @@ def _list_events(evidence: Evidence) -> Sequence[FailoverMetrics]:
 
 
 def _measure_harm(impact: Performance, cause: Cause | None) -> float:
-    if measure := cause and JOB_OR_SESSION_METRIC_BY_CAUSE.get(cause.code):
-        return measure(impact)
+    if cause and cause.code in JOB_OR_SESSION_METRIC_BY_CAUSE:
+        return JOB_OR_SESSION_METRIC_BY_CAUSE[cause.code](impact)
     return impact.failed_requests or 0.0
 
 
@@ -381,7 +442,8 @@ def _has_less_harm(
     old_harm = _measure_harm(old, cause)
     is_smaller = new_harm < MAX_HARM_LEFT_BY_STEP_FRACTION * old_harm
     if cause and cause.code in JOB_OR_SESSION_METRIC_BY_CAUSE:
-        return is_smaller and not new.outcome == "not_recovered" != old.outcome
+        prevents_recovery = new.outcome == "not_recovered" and old.outcome != "not_recovered"
+        return is_smaller and not prevents_recovery
     # A run that ends during recovery says nothing about the final outcome.
     if new.outcome not in (old.outcome, None):
         rank = RECOVERY_OUTCOMES_WORST_FIRST.index

@@ -27,9 +27,11 @@ from netsim.scenario.thresholds import parse_thresholds
 # Candidates are tested at this multiple of the maximum load, where the bottleneck shows but the
 # next one does not yet. An earlier trial in the range below is reused.
 BOTTLENECK_TEST_OVERLOAD_FACTOR = 1.2
-MIN_BOTTLENECK_TEST_OVERLOAD_FACTOR, MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR = 1.05, 1.4
+MIN_BOTTLENECK_TEST_OVERLOAD_FACTOR = 1.05
+MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR = 1.4
 # If that load passes in a single run, it is raised in steps of this factor.
-CONTROL_LOAD_STEP_FACTOR, MAX_CONTROL_RUNS = 1.1, 5
+CONTROL_LOAD_STEP_FACTOR = 1.1
+MAX_CONTROL_RUNS = 5
 # A relieved trial that passes by this margin ends the search.
 MIN_MARGIN_FOR_CLEAR_PASS = 0.1
 # One that still fails must come this many times closer to its limit, or the gain may be noise.
@@ -96,38 +98,52 @@ def find_root_cause(runner: Runner, search: MaxLoad) -> RootCause | None:
     """
     if search.exhausted is not None:
         return RootCause(search.exhausted)
-    if not (capacity := search.factor.value):
-        return None if capacity is None else find_cause_of_failure(runner, search.evidence[1.0])
-    if (failure := search.lowest_failure) and failure.for_users.point_status == "pass":
-        # A full pool usually waits for hardware that is about as busy.
-        suspects = _list_equally_busy_candidates(get_trial(failure))
-        suspects.sort(key=lambda each: not each.is_hardware_resource)
-        suspects = list_watched_candidates(failure) or suspects
-        return RootCause(suspects[0], affects_users=False) if suspects else None
+    capacity = search.factor.value
+    if capacity is None:
+        return None
+    if capacity == 0:
+        return find_cause_of_failure(runner, search.evidence[1.0])
+    failure = search.lowest_failure
+    if failure and failure.for_users.point_status == "pass":
+        return _find_cause_of_high_utilization(failure)
+
     rivals = _list_equally_busy_candidates(get_trial(search.highest_pass))
+    has_tie = len(rivals) > 1
     saturated = _find_saturated_hardware(search, rivals)
     if saturated and search.is_low_precision:
         return saturated
-    # With less overload, removing only one of two equal limits could pass.
-    least = BOTTLENECK_TEST_OVERLOAD_FACTOR if rivals[1:] else MIN_BOTTLENECK_TEST_OVERLOAD_FACTOR
-    known = (
-        x
-        for x in search.list_failing_loads()
-        if least <= x / capacity <= MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR
-    )
-    factor = next(known, capacity * BOTTLENECK_TEST_OVERLOAD_FACTOR)
-    if factor not in search.evidence:
-        search.evidence[factor] = runner.decide(search.limiting_peak.at_load(factor))
-    before = _find_failure_in_one_run(runner, search.evidence[factor].for_users)
-    if (
-        failure and before.point_status == "pass"
-    ):  # The failure is rare, and only its runs show why.
+
+    load = _choose_overload(search, capacity, has_tie=has_tie)
+    if load not in search.evidence:
+        search.evidence[load] = runner.decide(search.limiting_peak.at_load(load))
+    before = _find_failure_in_one_run(runner, search.evidence[load].for_users)
+    if failure and before.point_status == "pass":
+        # The failure is rare, and only its runs show why.
         before = failure.for_users
     cause = find_cause_of_failure(runner, before)
-    if rivals[1:] and not (cause and cause.is_sufficient):
+    if has_tie and not (cause and cause.is_sufficient):
         cause = _find_joint_bottleneck(runner, before, rivals) or cause
     # No enlargement helps if the tested overload also saturates the next resource.
     return cause or saturated
+
+
+def _find_cause_of_high_utilization(failure: Evidence) -> RootCause | None:
+    """Return the resource behind a failure that users do not notice, without a simulation."""
+    busiest = _list_equally_busy_candidates(get_trial(failure))
+    # A full pool usually waits for hardware that is about as busy.
+    hardware = [candidate for candidate in busiest if candidate.is_hardware_resource]
+    suspects = list_watched_candidates(failure) or hardware or busiest
+    return RootCause(suspects[0], affects_users=False) if suspects else None
+
+
+def _choose_overload(search: MaxLoad, capacity: float, *, has_tie: bool) -> float:
+    """Return the load at which candidates are relieved, preferring one that has already failed."""
+    # With less overload, removing only one of two equal limits could pass.
+    least = BOTTLENECK_TEST_OVERLOAD_FACTOR if has_tie else MIN_BOTTLENECK_TEST_OVERLOAD_FACTOR
+    for load in search.list_failing_loads():
+        if least <= load / capacity <= MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR:
+            return load
+    return capacity * BOTTLENECK_TEST_OVERLOAD_FACTOR
 
 
 def list_watched_candidates(evidence: Evidence) -> list[BottleneckCandidate]:
@@ -136,12 +152,13 @@ def list_watched_candidates(evidence: Evidence) -> list[BottleneckCandidate]:
     check = evidence.worst_check
     if not (trial and check and is_missed(check)):
         return []
-    watched = {
-        ("cpu" if x.metric == "cpu" else "link", node.group)
-        for x in parse_thresholds(trial.scenario)
-        if (x.kind, x.text) == ("node", check.text)
-        and (node := trial.model.nodes.get(check.worst_match or x.name))
-    }
+    watched = set()
+    for threshold in parse_thresholds(trial.scenario):
+        if threshold.kind != "node" or threshold.text != check.text:
+            continue
+        if node := trial.model.nodes.get(check.worst_match or threshold.name):
+            cause_code = "cpu" if threshold.metric == "cpu" else "link"
+            watched.add((cause_code, node.group))
     return [x for x in trial.bottleneck_candidates if (x.cause_code, x.owner_name) in watched]
 
 
@@ -152,10 +169,14 @@ def _find_failure_in_one_run(runner: Runner, known: Evidence) -> Evidence:
     without this control it would pass whichever resource is enlarged.
     """
     experiment = known.experiment
-    steps = range(MAX_CONTROL_RUNS if known.runs > 1 or experiment.feedback_ps else 0)
-    loads = (experiment.load_factor * CONTROL_LOAD_STEP_FACTOR**step for step in steps)
-    controls = (runner.decide(experiment.at_load(load)) for load in loads)
-    return next((each for each in controls if each.point_status == "fail"), known)
+    if known.runs <= 1 and not experiment.feedback_ps:
+        return known
+    for step in range(MAX_CONTROL_RUNS):
+        load = experiment.load_factor * CONTROL_LOAD_STEP_FACTOR**step
+        control = runner.decide(experiment.at_load(load))
+        if control.point_status == "fail":
+            return control
+    return known
 
 
 def _relieve(runner: Runner, before: Evidence, suspect: BottleneckCandidate) -> Evidence:
@@ -171,20 +192,31 @@ def _find_saturated_hardware(
     Unlike a full pool, it is not just waiting for something else. The result is None if the
     busiest rival is not such hardware.
     """
-    outcome = search.evidence.get(search.bracket.failing_bound or 0)
-    candidates = trial.bottleneck_candidates if (trial := get_trial(outcome)) else []
-    # The check takes the busiest resource of each run, so their mean can be just below its limit.
-    is_full = outcome is not None and (outcome.capacity_margin or 0) < 0
-    parts = [
-        later
-        for each in takewhile(lambda each: each.is_hardware_resource, rivals)
-        if (later := each.find_candidate_for_same_resource(candidates))
-        and (later.utilization >= SATURATED_UTILIZATION or (is_full and later is candidates[0]))
-    ]
-    # Background threads and bulk transfers fill hardware without limiting the requests.
-    if not (parts and outcome and any(map(_is_unmet_capacity, outcome.checks))):
+    failure = search.evidence.get(search.bracket.failing_bound or 0)
+    trial = get_trial(failure)
+    if failure is None or trial is None:
         return None
-    return RootCause(BottleneckCandidate.join(parts) if parts[1:] else parts[0])
+    candidates = trial.bottleneck_candidates
+    # The check takes the busiest resource of each run, so their mean can be just below its limit.
+    is_busiest_full = (failure.capacity_margin or 0) < 0
+    parts = []
+    for rival in rivals:
+        if not rival.is_hardware_resource:
+            break
+        at_failure = rival.find_candidate_for_same_resource(candidates)
+        if at_failure is None:
+            continue
+        is_busiest = at_failure is candidates[0]
+        if at_failure.utilization >= SATURATED_UTILIZATION or (is_busiest and is_busiest_full):
+            parts.append(at_failure)
+    # Background threads and bulk transfers fill hardware without limiting the requests.
+    if not parts or not any(_is_unmet_capacity(check) for check in failure.checks):
+        return None
+    return RootCause(_join(parts))
+
+
+def _join(parts: list[BottleneckCandidate]) -> BottleneckCandidate:
+    return BottleneckCandidate.join(parts) if len(parts) > 1 else parts[0]
 
 
 def _is_unmet_capacity(check: ThresholdResult) -> bool:
@@ -196,11 +228,15 @@ def find_first_miss(search: MaxLoad) -> tuple[Evidence | None, ThresholdResult |
     if search.exhausted is not None:
         return None, None
     for factor, evidence in sorted(search.evidence.items()):
-        for check in evidence.checks if factor >= search.sustained and evidence.runs else ():
+        if factor < search.sustained or not evidence.runs:
+            continue
+        for check in evidence.checks:
             if is_missed(check) and check.text == search.bracket.limiting_check:
                 return evidence, check
     failure = search.lowest_failure
-    return failure, failure.worst_check if failure else None
+    if failure is None:
+        return None, None
+    return failure, failure.worst_check
 
 
 def explain_limit(search: MaxLoad) -> Message | None:
@@ -214,17 +250,17 @@ def find_resource_behind_worst_check(outcome: Evidence) -> str | None:
 
     A check on a workload is not affected by the jobs and calls that its requests do not wait for.
     """
-    if (trial := get_trial(outcome)) is None or (check := outcome.worst_check) is None:
-        return trial.metrics.bottleneck.resource if trial else None
+    trial = get_trial(outcome)
+    if trial is None:
+        return None
+    check = outcome.worst_check
+    if check is None:
+        return trial.metrics.bottleneck.resource
     workload = check.worst_match or check.text.partition(".")[0]
-    resources = trial.metrics.resources
     if workload not in trial.scenario.load:
         return trial.metrics.bottleneck.resource
-    awaited = list_awaited_endpoints(trial.scenario, workload)
-    tasks = trial.model.tasks.values()
-    unrelated = {name for task in tasks for name in (task.name, task.node.cpu_resource_name)} - {
-        name for t in tasks if t.endpoint in awaited for name in (t.name, t.node.cpu_resource_name)
-    }
+    resources = trial.metrics.resources
+    unrelated = _find_unrelated_resources(trial, workload)
     names = (
         name
         for name in takewhile(resources.get_utilization, resources)
@@ -241,14 +277,29 @@ def find_resource_behind_worst_check(outcome: Evidence) -> str | None:
     return max(names, key=weigh, default=None)
 
 
+def _find_unrelated_resources(trial: Trial, workload: str) -> set[str]:
+    """Return the names of the tasks and node CPUs for which a workload's requests never wait."""
+    awaited = list_awaited_endpoints(trial.scenario, workload)
+    all_names: set[str] = set()
+    awaited_names: set[str] = set()
+    for task in trial.model.tasks.values():
+        names = (task.name, task.node.cpu_resource_name)
+        all_names.update(names)
+        if task.endpoint in awaited:
+            awaited_names.update(names)
+    return all_names - awaited_names
+
+
 def _list_equally_busy_candidates(trial: Trial | None) -> list[BottleneckCandidate]:
     """Return the busiest resource in a simulation, and those that are nearly as busy.
 
     They may limit the load together. The load generator and estimated utilizations are left out.
     """
+    if trial is None:
+        return []
     candidates = [
         each
-        for each in (trial.bottleneck_candidates if trial else ())
+        for each in trial.bottleneck_candidates
         if not (
             each.is_detected_by_errors
             or each.is_on_load_generator
@@ -283,28 +334,30 @@ def _find_joint_bottleneck(
         others = [each for each in needed if each is not candidate]
         if others and passes_without(others):
             needed = others
-    return RootCause(BottleneckCandidate.join(needed) if needed[1:] else needed[0])
+    return RootCause(_join(needed))
 
 
 def find_cause_of_failure(runner: Runner, before: Evidence) -> RootCause | None:
     """Return the resource whose enlargement helps the users of a failing load most, if any does."""
     trial = get_trial(before)
+    if trial is None:
+        return None
     before = before.for_users
     tested = []
-    for candidate in (
-        rank_bottleneck_candidates(trial)[: runner.effort.max_suspects] if trial else ()
-    ):
-        if (after := _relieve(runner, before, candidate)).runs:
+    for candidate in rank_bottleneck_candidates(trial)[: runner.effort.max_suspects]:
+        after = _relieve(runner, before, candidate)
+        if after.runs:
             tested.append((after, candidate))
         if after.point_status == "pass" and after.margin >= MIN_MARGIN_FOR_CLEAR_PASS:
             break
     if not tested:
         return None
     after, candidate = min(tested, key=lambda pair: pair[0].severity)
-    has_improved = after.point_status == "pass" or 1 + after.margin > MIN_GAIN * (1 + before.margin)
-    return (
-        RootCause(candidate, is_sufficient=after.point_status == "pass") if has_improved else None
-    )
+    if after.point_status == "pass":
+        return RootCause(candidate)
+    if 1 + after.margin > MIN_GAIN * (1 + before.margin):
+        return RootCause(candidate, is_sufficient=False)
+    return None
 
 
 def rank_bottleneck_candidates(trial: Trial) -> list[BottleneckCandidate]:
@@ -320,37 +373,31 @@ def rank_bottleneck_candidates(trial: Trial) -> list[BottleneckCandidate]:
             return min(1.0, candidate.utilization / trial.lowest_throughput_to_offered_load_ratio)
         return candidate.utilization
 
-    def rank(candidate: BottleneckCandidate) -> tuple[int, int, float]:
+    def find_tier(candidate: BottleneckCandidate) -> int:
         would_saturate = estimate_demand(candidate) >= SATURATED_UTILIZATION
         cutoff = MIN_CANDIDATE_TO_TOP_UTILIZATION_RATIO if would_saturate else SATURATED_UTILIZATION
-        tiers = (
-            candidate.utilization >= cutoff,
-            candidate.is_detected_by_errors,
-            would_saturate,
-            candidate.is_throttling,
-            True,
-        )
-        return (
-            tiers.index(True),
-            BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS.index(candidate.cause_code),
-            -candidate.utilization,
-        )
+        if candidate.utilization >= cutoff:
+            return 0
+        if candidate.is_detected_by_errors:
+            return 1
+        if would_saturate:
+            return 2
+        return 3 if candidate.is_throttling else 4
+
+    def rank(candidate: BottleneckCandidate) -> tuple[int, int, float]:
+        causal_order = BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS.index(candidate.cause_code)
+        return find_tier(candidate), causal_order, -candidate.utilization
 
     measured = [
         candidate
         for candidate in trial.bottleneck_candidates
         if not candidate.is_utilization_analytical_estimate
     ]
-    min_demand = MIN_CANDIDATE_TO_TOP_UTILIZATION_RATIO * max(
-        map(estimate_demand, measured), default=0.0
-    )
-    return sorted(
-        (
-            each
-            for each in measured
-            if estimate_demand(each) >= min_demand
-            or each.is_detected_by_errors
-            or each.is_throttling
-        ),
-        key=rank,
-    )
+    highest_demand = max(map(estimate_demand, measured), default=0.0)
+    min_demand = MIN_CANDIDATE_TO_TOP_UTILIZATION_RATIO * highest_demand
+    worth_testing = [
+        each
+        for each in measured
+        if estimate_demand(each) >= min_demand or each.is_detected_by_errors or each.is_throttling
+    ]
+    return sorted(worth_testing, key=rank)

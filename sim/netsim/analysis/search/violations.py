@@ -29,9 +29,10 @@ from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.results.metrics.causes import measure_causes
 from netsim.scenario.peaks import has_constant_load
 
-#: A change helps if the missed checks together come this many times closer to their limits, or if
-#: the demand for overloaded resources falls by the second factor.
-MIN_CHECK_GAIN, MIN_DEMAND_GAIN = 1.2, 1.05
+#: A change helps if the missed checks together come this many times closer to their limits.
+MIN_CHECK_GAIN = 1.2
+#: A change also helps if the demand for overloaded resources falls by this factor.
+MIN_DEMAND_GAIN = 1.05
 #: A check counts as missing its limit by at most this factor.
 MAX_MISS_FACTOR = 1e4
 #: No resource stands for these causes.
@@ -68,140 +69,217 @@ class Violations(Assessment):
         """
         if self._blockers != before._blockers:
             return self._blockers < before._blockers
-        new, old = (max(map(_measure_overload, x.evidence), default=1) for x in (self, before))
-        return (
-            self._miss_factor * MIN_CHECK_GAIN < before._miss_factor or new * MIN_DEMAND_GAIN < old
-        )
+        overload = self._overload
+        overload_before = before._overload
+        has_closer_checks = self._miss_factor * MIN_CHECK_GAIN < before._miss_factor
+        return has_closer_checks or overload * MIN_DEMAND_GAIN < overload_before
 
     def has_other_cause(self, before: Violations) -> bool:
         """Return whether requests still fail, but no longer for the main reason of `before`."""
-        old, new = (
-            [x for each in one.unmet for x in _list_error_causes(each)] for one in (before, self)
-        )
-        return bool(old and new) and old[0][0] not in QUEUEING_CAUSES and old[0][0] not in dict(new)
+        old_codes = before._list_error_codes()
+        new_codes = self._list_error_codes()
+        if not old_codes or not new_codes:
+            return False
+        main_code = old_codes[0]
+        return main_code not in QUEUEING_CAUSES and main_code not in new_codes
 
     def propose_changes(self) -> Iterator[ScenarioChange]:
         """Yield the changes for the causes of errors, for the bottlenecks and for the delays."""
         for evidence in self.unmet or self.evidence:
-            case = evidence.experiment.case
-            trial = get_trial(evidence)
-            scenario = case.add_to(evidence.scenario, 0) if case else evidence.scenario
-            causes = [*iter_event_causes(list_causes_to_fix(evidence)), *_iter_slow_steps(evidence)]
-            for code, where in dict.fromkeys(causes):
-                yield from propose_changes(Diagnosis(scenario, code, where))
-            if trial and not (case and "no_suitable_node" in dict(causes)):
-                yield from propose_changes(Diagnosis(scenario, "overload")) if case else ()
-                for parts in self._diagnose(evidence, trial):
-                    yield from propose_together(parts) if parts[1:] else propose_changes(parts[0])
+            yield from self._propose_changes_for(evidence)
 
     def find_full_client_pool(self) -> BottleneckCandidate | None:
         """Return a load generator's connection pool that is full while the goal is missed."""
-        trials = filter(None, map(get_trial, self.unmet))
-        pools = (x for each in trials for x in each.bottleneck_candidates if x.is_on_load_generator)
-        return next((each for each in pools if each.utilization >= SATURATED_UTILIZATION), None)
+        for evidence in self.unmet:
+            trial = get_trial(evidence)
+            if trial is None:
+                continue
+            for candidate in trial.bottleneck_candidates:
+                if (
+                    candidate.is_on_load_generator
+                    and candidate.utilization >= SATURATED_UTILIZATION
+                ):
+                    return candidate
+        return None
 
     @property
     def _blockers(self) -> tuple[float, int]:
+        """The number of obstacles to a simulation, and that of places with lasting damage."""
+        # An experiment that did not run for an unknown reason is worse than any known obstacles.
         obstacles = sum(len(each.obstacles) or math.inf for each in self.unmet if not each.runs)
-        return obstacles, len({each.where for each in map(find_damage, self.unmet) if each})
+        damages = [find_damage(evidence) for evidence in self.unmet]
+        damaged_places = {damage.where for damage in damages if damage}
+        return obstacles, len(damaged_places)
 
     @property
     def _miss_factor(self) -> float:
         """The product of the factors by which the checks miss their limits. 1 if none does."""
-        checks = [x for each in self.evidence for x in each.checks if (x.margin or 0) < 0]
-        # A backlog that may be chance varies too much to show a gain.
-        margins = (x.margin or 0.0 for x in checks if x.kind != "backlog" or x.status == "fail")
-        return math.prod(1 / max(1 + margin, 1 / MAX_MISS_FACTOR) for margin in margins)
+        product = 1.0
+        for evidence in self.evidence:
+            for check in evidence.checks:
+                # A backlog that may be sampling error varies too much to show a gain.
+                is_uncertain = check.kind == "backlog" and check.status != "fail"
+                if check.margin is not None and check.margin < 0 and not is_uncertain:
+                    product *= 1 / max(1 + check.margin, 1 / MAX_MISS_FACTOR)
+        return product
+
+    @property
+    def _overload(self) -> float:
+        return max(map(_measure_overload, self.evidence), default=1)
+
+    def _list_error_codes(self) -> list[str]:
+        return [code for evidence in self.unmet for code, _ in _list_error_causes(evidence)]
+
+    def _propose_changes_for(self, evidence: Evidence) -> Iterator[ScenarioChange]:
+        case = evidence.experiment.case
+        trial = get_trial(evidence)
+        scenario = case.add_to(evidence.scenario, 0) if case else evidence.scenario
+        causes = [*iter_event_causes(list_causes_to_fix(evidence)), *_iter_slow_steps(evidence)]
+        for code, where in dict.fromkeys(causes):
+            yield from propose_changes(Diagnosis(scenario, code, where))
+        if trial is None:
+            return
+        if case:
+            if any(code == "no_suitable_node" for code, _ in causes):
+                return
+            yield from propose_changes(Diagnosis(scenario, "overload"))
+        for parts in self._diagnose(evidence, trial):
+            if len(parts) > 1:
+                yield from propose_together(parts)
+            else:
+                yield from propose_changes(parts[0])
 
     def _diagnose(self, evidence: Evidence, trial: Trial) -> Iterator[list[Diagnosis]]:
         """Yield each cause that the runs show, or the limits that are reached together."""
-        missed = (c for c in evidence.checks if c.status != "pass" and not c.implicit)
-        limits = [c.limit for c in missed if c.kind == "utilization" and c.limit]
-        # A threshold on utilization gets the same relative margin as 100% does otherwise.
-        most = min((x for x in limits if x < TARGET_UTILIZATION), default=1.0)
-        known = trial.bottleneck_candidates
-        seen = set[tuple[str, str]]()
+        max_utilization = _find_utilization_limit(evidence)
+        candidates = trial.bottleneck_candidates
+        diagnosed = set[tuple[str, str]]()
         for suspect in self.suspects or _list_suspects(evidence, trial):
-            limit = suspect.find_candidate_for_same_resource(known) or suspect
-            seen.add((limit.cause_code, limit.owner_name))
-            yield [Diagnosis.of_bottleneck(trial, each, most) for each in limit.parts or [limit]]
-        errors = [
-            x
-            for x in _list_error_causes(evidence)
-            if x[0] not in QUEUEING_CAUSES or not self.suspects
-        ]
-        delays = [
-            (code, "") for x in list_delays(trial) for code in list_causes_of_delay(x.component)
-        ]
-        for code, where in dict.fromkeys((*errors, *delays)):
-            # The busiest resource of its kind is the one for which requests wait.
-            alike = (x for x in known if x.cause_code == code not in CAUSES_WITHOUT_RESOURCE)
-            busiest = [x for x in alike if where in ("", x.owner_name, x.node)][:1]
-            if not busiest and (where or code in CAUSES_WITHOUT_RESOURCE):
-                yield [Diagnosis(trial.scenario, code, where, trial)]
-            for each in (x for x in busiest if (code, x.owner_name) not in seen):
-                if where or each.is_detected_by_errors or not self.suspects:
-                    yield [Diagnosis.of_bottleneck(trial, each, most)]
+            bottleneck = suspect.find_candidate_for_same_resource(candidates) or suspect
+            diagnosed.add((bottleneck.cause_code, bottleneck.owner_name))
+            parts = bottleneck.parts or [bottleneck]
+            yield [Diagnosis.of_bottleneck(trial, part, max_utilization) for part in parts]
+
+        for code, where in self._list_error_and_delay_causes(evidence, trial):
+            resource = _find_busiest_resource(candidates, code, where)
+            if resource is None:
+                if where or code in CAUSES_WITHOUT_RESOURCE:
+                    yield [Diagnosis(trial.scenario, code, where, trial)]
+                continue
+            is_relevant = where or resource.is_detected_by_errors or not self.suspects
+            if is_relevant and (code, resource.owner_name) not in diagnosed:
+                yield [Diagnosis.of_bottleneck(trial, resource, max_utilization)]
+
+    def _list_error_and_delay_causes(
+        self, evidence: Evidence, trial: Trial
+    ) -> list[tuple[str, str]]:
+        """Return the code and place of each distinct cause, those of errors first."""
+        causes = _list_error_causes(evidence)
+        if self.suspects:  # They already explain the queues.
+            causes = [(code, where) for code, where in causes if code not in QUEUEING_CAUSES]
+        for delay in list_delays(trial):
+            causes.extend((code, "") for code in list_causes_of_delay(delay.component))
+        return list(dict.fromkeys(causes))
+
+
+def _find_utilization_limit(evidence: Evidence) -> float:
+    """Return the utilization that counts as full: that of the strictest unmet threshold, or 1."""
+    unmet = [check for check in evidence.checks if check.status != "pass" and not check.implicit]
+    limits = [check.limit for check in unmet if check.kind == "utilization" and check.limit]
+    # A threshold on utilization gets the same relative margin as 100% does otherwise.
+    return min((limit for limit in limits if limit < TARGET_UTILIZATION), default=1.0)
+
+
+def _find_busiest_resource(
+    candidates: Sequence[BottleneckCandidate], code: str, where: str
+) -> BottleneckCandidate | None:
+    """Return the busiest resource behind a cause, which is the one for which requests wait."""
+    if code in CAUSES_WITHOUT_RESOURCE:
+        return None
+    for candidate in candidates:
+        if candidate.cause_code == code and where in ("", candidate.owner_name, candidate.node):
+            return candidate
+    return None
 
 
 def _list_suspects(evidence: Evidence, trial: Trial) -> list[BottleneckCandidate]:
-    found = (
+    """Return the bottleneck candidates whose relief could meet the checks."""
+    candidates = (
         *list_exhausted(evidence),
         *list_watched_candidates(evidence),
         *rank_bottleneck_candidates(trial),
     )
-    # More client connections are no fix while the swarm is overloaded.
-    may_blame_clients = _measure_overload(evidence) == 1
-    # A longer timeout only turns errors into delays, unless errors are the only problem.
-    may_wait = all(x.kind == "errors" for x in evidence.missed)
-    return [
-        each
-        for each in found
-        if (may_wait or each.cause_code != "timeout")
-        and (may_blame_clients or not each.is_on_load_generator)
+    is_overloaded = _measure_overload(evidence) != 1
+    has_only_errors = all(check.kind == "errors" for check in evidence.missed)
+
+    def is_suspect(candidate: BottleneckCandidate) -> bool:
+        # A longer timeout only turns errors into delays, unless errors are the only problem.
+        if candidate.cause_code == "timeout" and not has_only_errors:
+            return False
+        # More client connections are no fix while the swarm is overloaded.
+        if candidate.is_on_load_generator and is_overloaded:
+            return False
+        if candidate.utilization >= TARGET_UTILIZATION or candidate.is_throttling:
+            return True
         # If an event does the harm, the busiest resource can be nearly idle.
-        if each.utilization >= TARGET_UTILIZATION
-        or each.is_throttling
-        or not list_causes_to_fix(evidence)
-    ]
+        return not list_causes_to_fix(evidence)
+
+    return [candidate for candidate in candidates if is_suspect(candidate)]
 
 
 def _list_error_causes(evidence: Evidence) -> list[tuple[str, str]]:
     """Return the code and place of the main causes of failed requests, if those miss a check."""
-    is_missed = any(
-        x.kind not in ("capacity", "cpu", "utilization")
-        for x in evidence.checks
-        if x.status != "pass"
-    )
-    causes = measure_causes(evidence.records) if evidence.metrics and is_missed else ()
-    return [(x.code, x.where) for x in causes if (x.share or 0) >= MIN_CAUSE_SHARE]
+    unmet = [check for check in evidence.checks if check.status != "pass"]
+    is_only_busy = all(check.kind in ("capacity", "cpu", "utilization") for check in unmet)
+    if not evidence.metrics or is_only_busy:
+        return []
+    causes = measure_causes(evidence.records)
+    return [(cause.code, cause.where) for cause in causes if (cause.share or 0) >= MIN_CAUSE_SHARE]
 
 
 def _iter_slow_steps(evidence: Evidence) -> Iterator[tuple[str, str]]:
     """Yield what makes the recovery from the scenario's own events slow."""
+    if not evidence.metrics:
+        return
+    unmet = [check for check in evidence.checks if check.status != "pass"]
     is_slow = any(
-        x.status != "pass" and (x.kind == "recovery" or x.metric.startswith("failover"))
-        for x in evidence.checks
+        check.kind == "recovery" or check.metric.startswith("failover") for check in unmet
     )
-    for event in evidence.metrics.failovers if evidence.metrics else ():
+    for event in evidence.metrics.failovers:
         yield from iter_phase_settings(event)
-        yield from (("slow_recovery", name) for name in ("", *event.services) if is_slow)
+        if is_slow:
+            for name in ("", *event.services):
+                yield "slow_recovery", name
 
 
 def list_causes_to_fix(evidence: Evidence) -> list[tuple[str, str]]:
     """Return the code and place of each problem that no bottleneck shows, such as a full subnet."""
-    events = evidence.metrics.failovers if evidence.metrics else ()
-    causes = (find_damage(evidence), *(x for each in events for x in list_main_causes(each)))
-    return list(dict.fromkeys((*evidence.obstacles, *((x.code, x.where) for x in causes if x))))
+    problems = list(evidence.obstacles)
+    if damage := find_damage(evidence):
+        problems.append((damage.code, damage.where))
+    if evidence.metrics:
+        for event in evidence.metrics.failovers:
+            problems.extend((cause.code, cause.where) for cause in list_main_causes(event))
+    return list(dict.fromkeys(problems))
 
 
 def list_exhausted(evidence: Evidence) -> list[BottleneckCandidate]:
     """Return the resources, such as ports, that run out only after a run has ended."""
-    trial = get_trial(evidence) if has_constant_load(evidence.scenario) else None
-    candidates = trial.bottleneck_candidates if trial else ()
-    return [c for c in candidates if c.is_utilization_analytical_estimate and c.utilization > 1]
+    if not has_constant_load(evidence.scenario):
+        return []
+    trial = get_trial(evidence)
+    if trial is None:
+        return []
+    return [
+        candidate
+        for candidate in trial.bottleneck_candidates
+        if candidate.is_utilization_analytical_estimate and candidate.utilization > 1
+    ]
 
 
 def _measure_overload(evidence: Evidence) -> float:
+    """Return the product of the demands that exceed their resource's capacity, or 1."""
     trial = get_trial(evidence)
-    return math.prod(max(1.0, each) for each in trial.demands.values()) if trial else 1.0
+    if trial is None:
+        return 1.0
+    return math.prod(max(1.0, demand) for demand in trial.demands.values())
