@@ -4,6 +4,6 @@
 - `bisection` finds where a noisy verdict changes. `capacity` uses it for the max load, `root_cause`
   finds the bottleneck at that load, and `assumption_ranges` varies the inputs that were assumed.
 - `changes` searches for changes that meet a goal. It reads evidence as `violations` of the
-  checks, or as the `harm` of an event.
+  checks, or as the impact of an event (`harm`).
 - `summary` calls these for `netsim run`, with `recommendations`, `retry_storm` and `matrix_fixes`.
 """

@@ -45,14 +45,19 @@ def search_with_renewed_connections(
         if call.connection.max_kept_connections and call.discovery is None
     }
     callers = tuple(dict.fromkeys(str(path[1]) for path in policies))
-    at_limit = (found.lowest_failure and found.lowest_failure.metrics) or metrics
-    if is_aligned := _is_aligned_by_default(at_limit.model):
+    at_limit = metrics
+    failure = found.lowest_failure
+    if failure and failure.metrics:
+        at_limit = failure.metrics
+    is_aligned = _is_aligned_by_default(at_limit.model)
+    if is_aligned:
         policies["outside", "load_balancer", "algorithm"] = "random"
     needed = MIN_GAIN * found.sustained
     if not policies or compute_demand(metrics.model).max_load_factor < needed:
         return None
     peaks = [each.with_values(policies) for each in found.peaks]
-    if (renewed := find_higher_max_load(runner, found, peaks, MIN_GAIN)) is None:
+    renewed = find_higher_max_load(runner, found, peaks, MIN_GAIN)
+    if renewed is None:
         return None
     rps = renewed.compute_rps(load_rps)
     return RenewedConnections(

@@ -114,11 +114,17 @@ def estimate_capacity_range(
         def estimate_alone(assumption: Assumption) -> float:
             alone = vary([assumption], end)
             if is_confirmed and _is_covered_by_utilization_law(assumption):
-                return (min if end else max)(predict(alone), together)
+                # One input alone moves the max load no further than all of them together.
+                predicted = predict(alone)
+                return min(predicted, together) if end else max(predicted, together)
             return refine(alone, predict(alone))
 
-        each = runner.executor.map(estimate_alone, influential) if influential[1:] else [together]
-        return [load_rps * factor for factor in (together, *each)]
+        factors = [together]
+        if len(influential) > 1:
+            factors.extend(runner.executor.map(estimate_alone, influential))
+        else:
+            factors.append(together)
+        return [load_rps * factor for factor in factors]
 
     # The best case has the highest load and takes longest, so it starts first.
     highs, lows = runner.executor.map(estimate_end, (1, 0))
@@ -140,21 +146,27 @@ def list_assumed_inputs(scenario: Scenario, effects: MaxRpsRangeByAssumption) ->
 
     The inputs whose effect was measured, which are the keys of `effects`, come first.
     """
-    return [
-        AssumedInput(
-            path=format_key_path(each.path),
-            kind="cpu_time"
-            if "cpu" in each.path
-            else _INPUT_KIND_BY_SCENARIO_SECTION.get(each.path[0], "other"),
-            name=str(each.path[1]),
-            value=each.value,
-            low=each.low,
-            high=each.high,
-            at_low_per_s=effects[each][0] if each in effects else None,
-            at_high_per_s=effects[each][1] if each in effects else None,
-        )
-        for each in dict.fromkeys((*effects, *scenario.assumptions, *_list_startups(scenario)))
-    ]
+    assumptions = dict.fromkeys((*effects, *scenario.assumptions, *_list_startups(scenario)))
+    return [_describe_assumption(each, effects.get(each)) for each in assumptions]
+
+
+def _describe_assumption(
+    assumption: Assumption, effect: tuple[float, float] | None
+) -> AssumedInput:
+    path = assumption.path
+    kind: Literal["cpu_time", "cores", "load", "other"] = _INPUT_KIND_BY_SCENARIO_SECTION.get(
+        path[0], "other"
+    )
+    return AssumedInput(
+        path=format_key_path(path),
+        kind="cpu_time" if "cpu" in path else kind,
+        name=str(path[1]),
+        value=assumption.value,
+        low=assumption.low,
+        high=assumption.high,
+        at_low_per_s=effect[0] if effect else None,
+        at_high_per_s=effect[1] if effect else None,
+    )
 
 
 def describe_guess(guess: Guess) -> GuessedFact:
@@ -185,12 +197,10 @@ def _is_covered_by_utilization_law(assumption: Assumption) -> bool:
 
 def _get_worst_and_best_values(assumption: Assumption) -> tuple[str, str]:
     """Return the pessimistic and the optimistic end of an assumed input's plausible range."""
-    ends = assumption.low, assumption.high
-    return (
-        ends[::-1]
-        if assumption.path[0] == "services" and "max_idle" not in assumption.path
-        else ends
-    )
+    is_more_worse = assumption.path[0] == "services" and "max_idle" not in assumption.path
+    if is_more_worse:
+        return assumption.high, assumption.low
+    return assumption.low, assumption.high
 
 
 def _predict_max_utilization(scenario: Scenario) -> float:
@@ -241,7 +251,10 @@ def _add_pools_to_avoid_port_exhaustion(scenario: Scenario) -> Scenario:
 
 def _predict_exhaustion(evidence: Evidence) -> float:
     """Return the load factor at which ports or a conntrack table run out, or infinity."""
-    candidates = trial.bottleneck_candidates if (trial := get_trial(evidence)) else ()
+    trial = get_trial(evidence)
+    if trial is None:
+        return math.inf
+    candidates = trial.bottleneck_candidates
     usages = (x.utilization for x in candidates if x.cause_code in ("ports", "conntrack"))
     return min((evidence.experiment.load_factor / x for x in usages if x), default=math.inf)
 
@@ -262,10 +275,12 @@ def _simulate_to_refine_max_load(
     failing = math.inf
     for _ in range(MAX_TRIALS_PER_CAPACITY_ESTIMATE):
         variant = peak.with_system(scenario)
-        if not (evidence := runner.decide(variant.at_load(factor))).runs:
+        evidence = runner.decide(variant.at_load(factor))
+        if not evidence.runs:
             break
         if evidence.point_status != "fail":
             measured = min(predict_capacity(evidence) or predicted, _predict_exhaustion(evidence))
             return min(measured, MAX_LOAD_EXTRAPOLATION_FACTOR * max(factor, predicted), failing)
-        factor, failing = factor / 2, factor
+        failing = factor
+        factor /= 2
     return min(predicted, failing)

@@ -95,7 +95,10 @@ def find_pass_fail_boundary(
     for x in map(space.clamp, start):
         if x not in search.verdicts and search.is_in_bracket(x):
             search.verdicts[x] = evaluate(x)
-    while len(search.verdicts) < MAX_SEARCH_POINTS and (x := search.choose_point()):
+    while len(search.verdicts) < MAX_SEARCH_POINTS:
+        x = search.choose_point()
+        if not x:
+            break
         search.verdicts[x] = evaluate(x)
     return search.summarize()
 
@@ -104,7 +107,8 @@ class _Search:
     """The points tested so far, and the choice of the next one."""
 
     def __init__(self, space: SearchSpace) -> None:
-        self.space, self.sign = space, 1 if space.easiest <= space.hardest else -1
+        self.space = space
+        self.sign = 1 if space.easiest <= space.hardest else -1
         self.verdicts: dict[float, SearchPointVerdict] = {}
         self._step_by_end: dict[float, float] = {}
 
@@ -123,22 +127,26 @@ class _Search:
 
     def is_in_bracket(self, x: float) -> bool:
         passing, failing = self.get_bracket()
-        return not (passing and self.is_easier(x, passing)) and not (
-            failing and self.is_easier(failing, x)
-        )
+        if passing and self.is_easier(x, passing):
+            return False
+        return not (failing and self.is_easier(failing, x))
 
     def list_bracket_points(self) -> list[float]:
         return list(filter(self.is_in_bracket, self.list_points("pass", "inconclusive", "fail")))
 
     def choose_point(self) -> float:
         """Return the next point to test, or 0 if the search is complete."""
-        (passing, failing) = self.get_bracket()
+        passing, failing = self.get_bracket()
         points = self.list_bracket_points()
         if passing and failing and len(points) == 2 and self.space.is_close(passing, failing):
             return 0
-        return self._approach(points[int(bool(passing and points[1:]))], passing, -1) or (
-            self._approach(points[-1 - bool(failing and points[1:])], failing, 1)
-        )
+        # Each end is approached from the nearest point that is not that end itself.
+        has_several = len(points) > 1
+        next_to_passing = points[1] if passing and has_several else points[0]
+        if x := self._approach(next_to_passing, passing, -1):
+            return x
+        next_to_failing = points[-2] if failing and has_several else points[-1]
+        return self._approach(next_to_failing, failing, 1)
 
     def _approach(self, inner: float, bound: float | None, direction: int) -> float:
         """Return a point beyond `inner` that could become a new end of the bracket, or 0.
@@ -149,16 +157,10 @@ class _Search:
         space = self.space
         end = bound or space.clamp(space.hardest if direction > 0 else space.easiest)
         is_decided = self.verdicts[inner].status != "inconclusive"
-        min_gap = 0.3 if space.refines_passing_end and direction < 0 else 0.6  # In tolerances.
-        if end == inner or (bound and space.is_close(inner, bound, 1 if is_decided else min_gap)):
+        if end == inner or (bound and self._is_gap_small(inner, bound, direction)):
             return 0
-        points = self.list_bracket_points()
-        if (
-            bound
-            and abs(math.log(bound / inner) / math.log(points[-1] / points[0])) < MIN_GAP_SHARE
-        ):
-            return 0
-        if bound and is_decided and (crossing := self._interpolate(inner, bound)):
+        crossing = self._interpolate(inner, bound) if bound and is_decided else None
+        if bound and crossing:
             # Regula falsi can creep along one side, so each point removes at least a quarter.
             fraction = sorted((0.25, math.log(crossing[0] / inner, bound / inner), 0.75))[1]
             x = space.clamp(inner * (bound / inner) ** fraction)
@@ -167,10 +169,25 @@ class _Search:
             self._step_by_end[direction] = min(2 * step, math.log(MAX_STEP_FACTOR))
             gap = math.log(end / inner) / (2 if bound else 1)
             x = space.clamp(inner * math.exp(math.copysign(min(step, abs(gap)), gap)))
-            x = end if math.isclose(x, end) else x
+            if math.isclose(x, end):
+                x = end
         if x in self.verdicts:  # Rounding undid the step.
             x = space.clamp(inner + math.copysign(1 / (space.steps_per_unit or 1), end - inner))
         return 0 if x in self.verdicts else x
+
+    def _is_gap_small(self, inner: float, bound: float, direction: int) -> bool:
+        """Return whether the gap between a point and an end of the bracket is not worth a test."""
+        if self.verdicts[inner].status != "inconclusive":
+            tolerances = 1.0
+        elif self.space.refines_passing_end and direction < 0:
+            tolerances = 0.3
+        else:
+            tolerances = 0.6
+        if self.space.is_close(inner, bound, tolerances):
+            return True
+        points = self.list_bracket_points()
+        share_of_bracket = abs(math.log(bound / inner) / math.log(points[-1] / points[0]))
+        return share_of_bracket < MIN_GAP_SHARE
 
     def _interpolate(self, a: float, b: float) -> tuple[float, str] | None:
         """Return where the first check crosses its limit between two points, and its name."""
@@ -184,20 +201,18 @@ class _Search:
         return (a * (b / a) ** first[0], first[1]) if first else None
 
     def summarize(self) -> SearchResult:
-        (passing, failing) = self.get_bracket()
+        passing, failing = self.get_bracket()
         points = self.list_bracket_points()
         ending: SearchEndReason = "wide"
         if passing and failing and self.space.is_close(passing, failing, 2):
             ending = "found"
         elif len(points) == 1 and (passing or failing):
             ending = "all_pass" if passing else "all_fail"
-        crossings = (self._interpolate(a, b) for a, b in pairwise(points))
-        return SearchResult(
-            ending,
-            passing,
-            failing,
-            *(next(filter(None, crossings), None) or (None, None)),
-        )
+        for a, b in pairwise(points):
+            if found := self._interpolate(a, b):
+                crossing, check = found
+                return SearchResult(ending, passing, failing, crossing, check)
+        return SearchResult(ending, passing, failing, None)
 
 
 def to_point_verdict(evidence: Evidence) -> SearchPointVerdict:

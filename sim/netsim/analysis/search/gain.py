@@ -16,7 +16,8 @@ from netsim.analysis.search.root_cause import (
 
 def choose_higher_load(before: MaxLoad) -> float:
     """Return the load that a change should reach. One that was already simulated is preferred."""
-    if (capacity := before.sustained) < 1:
+    capacity = before.sustained
+    if capacity < 1:
         return 1.0
     if before.is_low_precision:  # A smaller gain would be lost in the difference between two runs.
         return MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR * capacity
@@ -42,7 +43,7 @@ def find_higher_max_load(
     rule = effort.load.at_most(effort.change.runs)
     search = LoadSearch(runner, peaks, rule, tolerance, allows_low_precision=True)
     if before.is_low_precision:
-        # Within the old interval, one run can pass by luck.
+        # Within the old interval, one run can pass by sampling error.
         needed = max(needed, before.factor.high or 0)
         start = max(needed, choose_higher_load(before))
         after = search.locate(start, needed or MIN_FRACTION_OF_GUESS)

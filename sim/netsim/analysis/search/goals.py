@@ -64,7 +64,10 @@ class NPlus(NamedTuple):
         # A follower leaves the same nodes behind as the leader, after a shorter outage.
         size = min(self.size, len(model.nodes))
         crashes = list_node_failures(model, pilot, size, with_followers=False) if size else []
-        return [*list_spine_failures(model) * self.spine_down, *filter(leaves_nodes, crashes)]
+        cases = [case for case in crashes if leaves_nodes(case)]
+        if self.spine_down:
+            return [*list_spine_failures(model), *cases]
+        return cases
 
     def list_accepted_on(self, case: Case) -> set[str]:
         """Return the accepted services that lose all their tasks in a case."""
@@ -96,15 +99,22 @@ def verify(runner: Runner, base: Experiment, rule: StoppingRule, goal: NPlus) ->
 
 def iter_thresholds(runner: Runner, base: Experiment, rule: StoppingRule) -> Iterable[Evidence]:
     """Return the evidence of `netsim run` without its matrix, or why it would refuse to start."""
-    return [blocked] if (blocked := check_deployment(base)) else runner.iter_verdict(base, rule)
+    if blocked := check_deployment(base):
+        return [blocked]
+    return runner.iter_verdict(base, rule)
 
 
 def iter_n_plus(
     runner: Runner, goal: NPlus, base: Experiment, rule: StoppingRule
 ) -> Iterator[Evidence]:
     """Yield the evidence on each set of crashes at each peak of the load."""
-    for peak in select_held_peaks(runner.list_peaks(base)) if goal.has_events else ():
-        yield from iter_crashes(runner, goal, peak, rule) if peak.length else [runner.decide(peak)]
+    if not goal.has_events:
+        return
+    for peak in select_held_peaks(runner.list_peaks(base)):
+        if peak.length:
+            yield from iter_crashes(runner, goal, peak, rule)
+        else:
+            yield runner.decide(peak)
 
 
 def iter_crashes(
@@ -124,7 +134,9 @@ def iter_crashes(
     if reason := explain_unsupported(model.scenario):
         yield reject(peak, reason, status="inconclusive")
         return
-    for case in (each for each in goal.list_cases(model, peak.pilot) if each.subject not in skip):
+    for case in goal.list_cases(model, peak.pilot):
+        if case.subject in skip:
+            continue
         # Swarm can choose other nodes for the tasks in each run.
         runs = rule.runs if case.description.services else 1
         during = runner.decide(peak.during(case), runner.effort.event.at_most(runs))
@@ -156,7 +168,10 @@ def list_measured_checks(evidence: Evidence) -> tuple[ThresholdResult, ...]:
 
 def find_damage(evidence: Evidence) -> Cause | None:
     """Return what did not recover from an experiment's event, even if all checks pass."""
-    outcome = run.impact.outcome if (run := _get_decisive_run(evidence)) else None
+    run = _get_decisive_run(evidence)
+    if run is None:
+        return None
+    outcome = run.impact.outcome
     return outcome.cause if outcome and outcome.state != "recovered" else None
 
 
@@ -171,7 +186,8 @@ def explain_outcome(evidence: Evidence) -> Message | None:
 def _get_decisive_run(evidence: Evidence) -> CaseRun | None:
     if evidence.case_runs:
         return find_worst_run(evidence.case_runs)
-    return event.after if isinstance(event := evidence.experiment.event, Event) else None
+    event = evidence.experiment.event
+    return event.after if isinstance(event, Event) else None
 
 
 def list_redundancy_caveats(scenario: Scenario, accepted: Collection[str]) -> Iterator[Message]:

@@ -46,7 +46,7 @@ def iter_calculated_crashes(runner: Runner, peak: Experiment, model: Model) -> I
     screener = Screener(model, compute_demand(model))
     cases = list_node_failures(model, peak.pilot, with_followers=False)
     left = max(1, runner.effort.ranked_tasks // (len(model.tasks) + len(model.nodes)))
-    if cases[left:]:
+    if len(cases) > left:
         risks = {x: screener.predict(x, is_exact=False).screening.utilization for x in cases}
         cases.sort(key=lambda case: (not case.services_only_on_this_node, -risks[case]))
         # The groups take turns, so that similar crashes in one of them do not use up the budget.
@@ -55,8 +55,12 @@ def iter_calculated_crashes(runner: Runner, peak: Experiment, model: Model) -> I
         cases.sort(key=lambda case: (not case.services_only_on_this_node, turns[case]))
     for case in cases:
         swarm = screener.build_survivors(case)
-        yield Crash(case, find_saturations(model, swarm) if swarm else None)
-        if not (left := left - bool(swarm)):
+        if not swarm:
+            yield Crash(case, None)
+            continue
+        yield Crash(case, find_saturations(model, swarm))
+        left -= 1
+        if left == 0:
             return
 
 
@@ -66,7 +70,8 @@ def rank_limits(runner: Runner, found: MaxLoad) -> tuple[ResourceLimit, ...]:
     Autoscaled services have the replicas that they run at the max load.
     """
     is_autoscaled = any(spec.autoscale for spec in found.peaks[0].system.services.values())
-    load = (is_autoscaled and found.bracket.passing_bound) or 1.0
+    passing = found.bracket.passing_bound
+    load = passing if is_autoscaled and passing else 1.0
     limits = (
         x
         for peak in select_held_peaks(found.peaks)
@@ -83,39 +88,49 @@ def _iter_limits(
     runner: Runner, peak: Experiment, known: Evidence | None
 ) -> Iterator[ResourceLimit]:
     # The demand of a simulated model is already calculated, which takes seconds in a large swarm.
-    metrics = (
-        known.metrics
-        if known and known.experiment.peak == peak.peak and not known.experiment.case
-        else None
-    )
+    metrics = None
+    if known and known.experiment.peak == peak.peak and not known.experiment.case:
+        metrics = known.metrics
     model = metrics.model if metrics else runner.models.get(peak.loaded)
     crashes = list(iter_calculated_crashes(runner, peak, model))
     # Without a crash of one of its own nodes, the worst case of a group or service is unknown.
-    untested = {*model.scenario.nodes, *model.services}.difference(
-        *((model.nodes[x.case.subject].group, *x.case.description.services) for x in crashes)
-    )
-    for key, up in find_saturations(model, model).items():
-        after = [
-            (x.saturations[key].factor, x.case.subject)
-            for x in crashes
-            if x.saturations and key in x.saturations
-        ]
-        after += [
-            (0.0, x.case.subject)
-            for x in crashes
-            if x.saturations is None and _is_lost(model, x.case, up)
-        ]
-        factor, node = min(after) if after and key[1] not in untested else (None, None)
-        if up.factor < MAX_LOAD_FACTOR:
-            yield ResourceLimit(
-                resource=up.resource,
-                kind=key[0],
-                owner=key[1],
-                service=up.service,
-                factor=up.factor * peak.load_factor,
-                node_down_factor=factor and min(factor, up.factor) * peak.load_factor,
-                node_down=node,
-            )
+    untested = {*model.scenario.nodes, *model.services}
+    for crash in crashes:
+        untested.discard(model.nodes[crash.case.subject].group)
+        untested.difference_update(crash.case.description.services)
+
+    for (kind, owner), all_up in find_saturations(model, model).items():
+        if all_up.factor >= MAX_LOAD_FACTOR:
+            continue
+        after_crashes = _list_factors_after_crashes(model, crashes, (kind, owner), all_up)
+        node_down = None
+        node_down_factor = None
+        if after_crashes and owner not in untested:
+            factor, node_down = min(after_crashes)
+            node_down_factor = min(factor, all_up.factor) * peak.load_factor
+        yield ResourceLimit(
+            resource=all_up.resource,
+            kind=kind,
+            owner=owner,
+            service=all_up.service,
+            factor=all_up.factor * peak.load_factor,
+            node_down_factor=node_down_factor,
+            node_down=node_down,
+        )
+
+
+def _list_factors_after_crashes(
+    model: Model, crashes: list[Crash], key: tuple[str, str], all_up: Saturation
+) -> list[tuple[float, str]]:
+    """Return the load that fills a resource after each crash, with the node that crashed."""
+    factors = []
+    for crash in crashes:
+        if crash.saturations is None:
+            if _is_lost(model, crash.case, all_up):
+                factors.append((0.0, crash.case.subject))
+        elif key in crash.saturations:
+            factors.append((crash.saturations[key].factor, crash.case.subject))
+    return factors
 
 
 def _is_lost(model: Model, case: Case, saturation: Saturation) -> bool:

@@ -22,7 +22,7 @@ COMPLETION_BUDGET_FACTOR = 2
 
 
 class Misses(Violations):
-    """A shortfall in which a wide interval alone is no reason for a further change."""
+    """Violations for which a wide interval alone is no reason for a further change."""
 
     @cached_property
     def unmet(self) -> list[Evidence]:
@@ -57,7 +57,8 @@ def create_goal(
     """Return the goal that some experiments pass on a changed scenario."""
 
     def gather(base: Experiment, rule: StoppingRule) -> list[Evidence]:
-        if base.changes and (blocked := check_deployment(experiments[0].on(base))):
+        blocked = check_deployment(experiments[0].on(base)) if base.changes else None
+        if blocked:
             return [blocked]
         return [runner.decide(each.on(base), rule) for each in experiments]
 
@@ -81,40 +82,69 @@ def iter_cures(
     is_spent = runner.allow(budget)
 
     def admits(_: Changes, new: ScenarioChange) -> bool:
+        if new.cli_additions:
+            return False
+        if not found:
+            return True
+        # An alternative must differ from the cures so far, and be no worse than the first.
         is_known = any(each.split()[0].cli_overrides.keys() & new.cli_overrides for each in found)
-        is_needless = found and new.cost == "hardware" != found[0].cost
-        is_worse = found and any(x.is_workaround or x.manual == "clients" for x in new.kinds)
-        return not (new.cli_additions or is_known or is_needless or is_worse)
+        adds_hardware = new.cost == "hardware" and found[0].cost != "hardware"
+        is_worse = any(kind.is_workaround or kind.manual == "clients" for kind in new.kinds)
+        return not (is_known or adds_hardware or is_worse)
 
     stop = runner.allow(COMPLETION_BUDGET_FACTOR * budget)
     search = ChangeSearch(base.with_changes, effort.max_tries, stop, admits, runner=runner)
     for goal, known in goals.items():
         if known:
             search.remember(goal, (), known)
-    first = next(iter(goals))
-    last = list(goals)[-1]
-    changes = _pursue(search, list(goals), 1 + effort.max_further_steps)
-    after = search.assess(last, changes) if changes else None
-    before = search.assess(last) if after and not after.is_met else None
-    if not (after and (after.is_met or (before and after.improves_on(before)))):
+    ordered_goals = list(goals)
+    changes = _pursue(search, ordered_goals, 1 + effort.max_further_steps)
+    after = _assess_if_helpful(search, ordered_goals[-1], changes)
+    if after is None:
         return
     found.append(join_changes(changes))
     yield Cure(found[0], after)
+
     search.stop = is_spent
-    start = search.assess(first)
-    # An alternative is worth showing only if it is one change that does it all.
-    for changes in search.iter_steps(first) if start and not start.is_met else ():
+    for cure in _iter_alternatives(search, ordered_goals):
+        found.append(cure.change)
+        yield cure
+
+
+def _assess_if_helpful(search: ChangeSearch, goal: Goal[Misses], changes: Changes) -> Misses | None:
+    """Return the assessment with some changes, if they meet a goal or come closer to it."""
+    if not changes:
+        return None
+    after = search.assess(goal, changes)
+    if after is None or after.is_met:
+        return after
+    before = search.assess(goal)
+    return after if before and after.improves_on(before) else None
+
+
+def _iter_alternatives(search: ChangeSearch, goals: Sequence[Goal[Misses]]) -> Iterator[Cure]:
+    """Yield the single steps that meet all goals. No other alternative is worth showing."""
+    start = search.assess(goals[0])
+    if start is None or start.is_met:
+        return
+    for changes in search.iter_steps(goals[0]):
+        change = join_changes(changes)
+        if not search.admits((), change):
+            continue
         results = (search.assess(goal, changes) for goal in goals)
-        is_cure = admits((), join_changes(changes)) and all(x and x.is_met for x in results)
-        if is_cure and (after := search.assess(last, changes)):
-            found.append(join_changes(changes))
-            yield Cure(found[-1], after)
+        if not all(result and result.is_met for result in results):
+            continue
+        if after := search.assess(goals[-1], changes):
+            yield Cure(change, after)
 
 
 def _pursue(search: ChangeSearch, goals: Sequence[Goal[Misses]], max_steps: int) -> Changes:
+    """Add changes for each goal in turn, and drop those that turn out to be needless."""
     changes: Changes = ()
     for goal in goals:
-        earlier, changes = changes, search.improve(goal, changes, max_steps)
-        if changes[1:] and changes != earlier:
-            changes = replace(search, stop=lambda: False).prune([goal], changes) or changes
+        earlier = changes
+        changes = search.improve(goal, earlier, max_steps)
+        if len(changes) > 1 and changes != earlier:
+            search_without_budget = replace(search, stop=lambda: False)
+            changes = search_without_budget.prune([goal], changes) or changes
     return changes
