@@ -1,11 +1,23 @@
-"""The months until a growing load fails its thresholds, and the changes that postpone that."""
+"""Forecasts when a growing load fails its thresholds, and which changes postpone that.
+
+A forecast is a series of steps, of which the first is today's swarm. Each step is found this way:
+
+1. A load search estimates the swarm's max load. The growth rate converts that into a month.
+2. Plain runs, which are those of `netsim run` at one month's load, start at that month and find
+   the last one that passes. They decide, because the load search uses shorter runs and leaves out
+   the scenario's own faults.
+3. If the plan has further months, a change search finds what to change or buy for a clearly higher
+   load. The changed swarm is the next step.
+
+The forecast ends when its last month passes, no change helps, or the limit on steps is reached.
+All loads are multiples of today's load.
+"""
 
 from __future__ import annotations
 
 import json
 import math
-from bisect import bisect_left
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from netsim.analysis.advice.change import ScenarioChange, can_scale, change_replicas, join_changes
@@ -33,49 +45,63 @@ from netsim.analysis.search.root_cause import (
 )
 from netsim.analysis.search.violations import Violations
 from netsim.core.errors import EngineError
-from netsim.core.messages import Message, message
+from netsim.core.messages import message
 from netsim.core.prices import HOURS_PER_MONTH
 from netsim.core.stats.intervals import Estimate
 from netsim.network.model.entities import Model
 from netsim.results.cost import estimate_price
 from netsim.results.findings import collect_findings
 
-DEFAULT_MONTHS, MAX_MONTHS = 12, 120
+DEFAULT_MONTHS = 12
+MAX_MONTHS = 120
 #: A change helps an undecided run if its worst check gains this fraction of the limit.
 MIN_MARGIN_GAIN = 0.01
 
+#: A node crash, and the peak load during which it happens.
+_CrashAtPeak = tuple[Crash, Experiment]
 
-class _Purchase(Violations):
-    """A shortfall that is made up with capacity, preferably at a known price."""
+
+class _CapacityDeficit(Violations):
+    """Missed thresholds that more capacity can meet, preferably at a known price."""
 
     @property
     def is_met(self) -> bool:
         # Plain runs verify the step later, so a wide interval alone is no reason to buy more.
-        return all(x.point_status != "fail" and x.margin > 0 for x in self.unmet)
+        return all(each.point_status != "fail" and each.margin > 0 for each in self.unmet)
 
     def propose_changes(self) -> Iterator[ScenarioChange]:
         system = self.evidence[0].experiment.system
-        filled = map(self._fill, super().propose_changes())
-        yield from sorted(filled, key=lambda each: each.apply_to(system).price is None)
 
-    def _fill(self, change: ScenarioChange) -> ScenarioChange:
+        def lacks_price(change: ScenarioChange) -> bool:
+            return change.apply_to(system).price is None
+
+        changes = map(self._add_replicas_if_deployable, super().propose_changes())
+        yield from sorted(changes, key=lacks_price)
+
+    def _add_replicas_if_deployable(self, change: ScenarioChange) -> ScenarioChange:
         """Add replicas for a change's new nodes, unless they exceed a limit such as a subnet."""
-        experiment = self.evidence[0].experiment
-        metrics = self.evidence[0].metrics
-        filled = _fill_new_nodes(metrics.model, change) if metrics else change
-        is_blocked = filled is not change and check_deployment(experiment.with_changes([filled]))
-        return change if is_blocked else filled
+        evidence = self.evidence[0]
+        if not evidence.metrics:
+            return change
+        extended = _add_replicas_for_new_nodes(evidence.metrics.model, change)
+        if extended is change:
+            return change
+        rejection = check_deployment(evidence.experiment.with_changes([extended]))
+        return change if rejection else extended
 
 
-class _Doubt(_Purchase):
+class _InconclusiveMonth(_CapacityDeficit):
     """A plain run that is undecided, although the shorter runs of the search pass more load."""
 
     @classmethod
-    def read(cls, evidence: Sequence[Evidence]) -> _Doubt:
+    def read(cls, evidence: Sequence[Evidence]) -> _InconclusiveMonth:
+        """Assess a plain run. If it lacks capacity, the busiest resource counts as the cause."""
         check = evidence[0].worst_check
         trial = get_trial(evidence[0])
-        busiest = trial.busiest_resource if trial and check and check.kind == "capacity" else None
-        return cls(evidence, [busiest] if busiest else ())
+        lacks_capacity = check and check.kind == "capacity"
+        if trial and lacks_capacity and trial.busiest_resource:
+            return cls(evidence, [trial.busiest_resource])
+        return cls(evidence, ())
 
     @property
     def is_met(self) -> bool:
@@ -85,29 +111,30 @@ class _Doubt(_Purchase):
         return self.evidence[0].margin > before.evidence[0].margin + MIN_MARGIN_GAIN
 
 
-def _fill_new_nodes(model: Model, change: ScenarioChange) -> ScenarioChange:
+def _add_replicas_for_new_nodes(model: Model, change: ScenarioChange) -> ScenarioChange:
     """Scale each service that runs on all nodes of a growing group, so that the load stays even."""
     scenario = model.scenario
     values = change.values_by_key_path
     for name, tasks in model.services.items():
         spec = scenario.services[name]
-        nodes = {task.node.name: task.node.group for task in tasks}
-        is_free = spec.mode == "replicated" and ("services", name, "replicas") not in values
-        if is_free and len(nodes) > 1 and len({*nodes.values()}) == 1 and can_scale(scenario, name):
-            group = tasks[0].node.group
-            if (
-                len(nodes)
-                == scenario.nodes[group].count
-                < (new := values.get(("nodes", group, "count"), 0))
-            ):
-                replicas = math.ceil(spec.replicas * new / len(nodes))
-                change = change.combine(change_replicas(name, spec.replicas, replicas))
+        if spec.mode != "replicated" or ("services", name, "replicas") in values:
+            continue
+        nodes = {task.node.name for task in tasks}
+        groups = {task.node.group for task in tasks}
+        if len(nodes) <= 1 or len(groups) > 1 or not can_scale(scenario, name):
+            continue
+        (group,) = groups
+        old_count = scenario.nodes[group].count
+        new_count = values.get(("nodes", group, "count"), 0)
+        if len(nodes) == old_count and new_count > old_count:
+            replicas = math.ceil(spec.replicas * new_count / old_count)
+            change = change.combine(change_replicas(name, spec.replicas, replicas))
     return change
 
 
 @dataclass
 class Forecaster:
-    """Alternates between a search for the max load and one for the changes that raise it.
+    """The state of one forecast, which alternates between load searches and change searches.
 
     Attributes:
         planner: Has the runner and the tolerated crashes, and receives the status and the notes.
@@ -118,304 +145,418 @@ class Forecaster:
     planner: CapacityPlanner
     growth: Growth
     forecast: Forecast | None = None
-    _noted: set[tuple[str, ...]] = field(default_factory=set)
+    _noted_findings: set[tuple[str, ...]] = field(default_factory=set)
 
     def run(self, base: Experiment, months: int | None) -> None:
         """Plan for some months. The default is a year, and at least up to the first limit."""
-        planner, runner = self.planner, self.planner.runner
-        found = self._find_max_load(base)
-        first_limit = self.growth.count_months(found.factor.high or found.factor.value) or 0
-        months = months or min(MAX_MONTHS, max(DEFAULT_MONTHS, math.ceil(first_limit)))
+        planner = self.planner
+        max_load = self._find_max_load(base)
+        months = months or self._choose_default_months(max_load)
+        load_rps = compute_load_rps(base.system, [max_load.peaks[0].pilot])
+        today = self._evaluate_step(base, max_load, (), 0, months)
         self.forecast = Forecast(
             growth=self.growth,
             months=months,
-            load_rps=compute_load_rps(base.system, [found.peaks[0].pilot]),
-            today=(step := self._describe(base, found, (), 0, months)),
-            limits=rank_limits(runner, found),
+            load_rps=load_rps,
+            today=today,
+            limits=rank_limits(planner.runner, max_load),
         )
-        for later in self._iter_steps(base, found, step, months):
-            self.forecast = self.forecast.model_copy(
-                update={"steps": (*self.forecast.steps, later)}
-            )
-            if any(x.code in ("change.nodes", "change.managers") for x in later.changes):
+        for step in self._iter_later_steps(base, max_load, today, months):
+            steps = (*self.forecast.steps, step)
+            self.forecast = self.forecast.model_copy(update={"steps": steps})
+            if any(each.code in ("change.nodes", "change.managers") for each in step.changes):
                 planner.notes.append(message("analysis.rebalance"))
-        if self.forecast.today.status != "pass":
-            planner.status = self.forecast.today.status
+        if today.status != "pass":
+            planner.status = today.status
         elif self.forecast.stages[-1].end_month == months:
             planner.status = "found"
 
-    def _iter_steps(
-        self, base: Experiment, found: MaxLoad, step: ForecastStep, months: int
+    def _choose_default_months(self, max_load: MaxLoad) -> int:
+        limit = max_load.factor.high or max_load.factor.value
+        months_to_limit = math.ceil(self.growth.count_months(limit) or 0)
+        return min(MAX_MONTHS, max(DEFAULT_MONTHS, months_to_limit))
+
+    def _iter_later_steps(
+        self, base: Experiment, max_load: MaxLoad, today: ForecastStep, months: int
     ) -> Iterator[ForecastStep]:
         """Yield the steps. Changes that do not gain a whole month become part of the next one."""
-        first = step.end_month + 1
-        changes = list[ScenarioChange]()
+        step = today
+        first_month = today.end_month + 1
+        pending: Changes = ()
         for _ in range(self.planner.runner.effort.max_steps):
-            capacity = step.capacity.factor.value or 0
-            if first > months or not (
-                new := self._find_changes(base, found, capacity, first, months)
-            ):
+            if first_month > months:
                 return
-            changes += new
-            found = self._find_max_load(base := base.with_changes(new))
-            step = self._describe(base, found, tuple(changes), first, months)
+            old_capacity = step.capacity.factor.value or 0
+            changes = self._find_changes(base, max_load, old_capacity, first_month, months)
+            if not changes:
+                return
+            pending += changes
+            base = base.with_changes(changes)
+            max_load = self._find_max_load(base)
+            step = self._evaluate_step(base, max_load, pending, first_month, months)
+            new_capacity = step.capacity.factor.value or 0
             if step.last_month is not None:
                 yield step
-                first = step.last_month + 1
-                changes = []
-            elif (step.capacity.factor.value or 0) <= capacity:
+                first_month = step.last_month + 1
+                pending = ()
+            elif new_capacity <= old_capacity:
                 return
 
     def _find_max_load(self, base: Experiment) -> MaxLoad:
-        planner, runner, effort = self.planner, self.planner.runner, self.planner.runner.effort
+        """Search for the max load, with the crashes that the plan must tolerate."""
         if check_deployment(base):
             raise EngineError("the scenario cannot be deployed; netsim check shows why")
-        # Plain runs decide each step's last month, so only the first limit needs more precision.
-        rule = effort.load.at_most(effort.change.runs)
-        tolerance = effort.tolerance
-        if not base.changes:
+        planner = self.planner
+        runner = planner.runner
+        rule, tolerance = self._choose_precision(base)
+        max_load = None
+        if planner.goal.has_events:
+            max_load = planner.search_loads(base, rule, tolerance)
+        planner.evaluated_points.clear()  # A forecast reports months, not the tested loads.
+        if max_load:
+            return max_load
+        peaks = runner.list_peaks(base)
+        return LoadSearch(runner, peaks, rule, tolerance, allows_low_precision=True).run()
+
+    def _choose_precision(self, base: Experiment) -> tuple[StoppingRule, float]:
+        """Return the stopping rule and the relative tolerance for a load search."""
+        effort = self.planner.runner.effort
+        options = self.planner.options
+        # Plain runs decide each step's last month, so only today's limit needs more precision.
+        if base.changes:
+            rule = effort.load.at_most(effort.change.runs)
+            tolerance = effort.tolerance
+        else:
             rule = effort.load
-            tolerance = min(self.growth.per_month, tolerance)
-        rule = rule.at_most(planner.options.max_runs)
-        tolerance = max(tolerance, planner.options.tolerance)
-        found = planner.search_loads(base, rule, tolerance) if planner.goal.has_events else None
-        planner.evaluated_points.clear()
-        return (
-            found
-            or LoadSearch(
-                runner, runner.list_peaks(base), rule, tolerance, allows_low_precision=True
-            ).run()
-        )
+            tolerance = min(self.growth.per_month, effort.tolerance)
+        return rule.at_most(options.max_runs), max(tolerance, options.tolerance)
 
     def _find_changes(
-        self, base: Experiment, found: MaxLoad, capacity: float, first: int, months: int
+        self, base: Experiment, max_load: MaxLoad, capacity: float, first_month: int, months: int
     ) -> Changes:
-        """Return the changes for a load clearly above `capacity`, at least for month `first`."""
-        runner, effort = self.planner.runner, self.planner.runner.effort
-        load = max(
-            self.growth.compute_factor(first),
-            MIN_CAPACITY_GAIN_FACTOR * capacity,
-            min(BOTTLENECK_TEST_OVERLOAD_FACTOR * capacity, self.growth.compute_factor(months)),
-        )
-
-        def iter_evidence(changed: Experiment, rule: StoppingRule) -> Iterator[Evidence]:
-            yield from filter(None, [check_deployment(changed)])
-            yield from (runner.decide(x.on(changed).at_load(load), rule) for x in found.peaks)
-            if changed.system.has_planned_events:
-                yield runner.decide(changed, rule)
-            yield from iter_n_plus(runner, self.planner.goal, changed, effort.probe)
-
-        rule = effort.change._replace(trusts_one_pass=False)
-        goal = Goal(lambda *x: take_until_failure(iter_evidence(*x)), _Purchase, rule)
-        if capacity >= self.growth.compute_factor(months):
-            # A higher load would find other bottlenecks, which the plan never reaches.
-            load = self.growth.compute_factor(months)
-            goal = Goal(lambda x, _: [self._run_month(x, months)], _Doubt.read, rule)
+        """Return the changes for a load clearly above `capacity`, at least for `first_month`."""
+        runner = self.planner.runner
+        effort = runner.effort
+        load, goal = self._choose_target(max_load, capacity, first_month, months)
         search = ChangeSearch(
             base.at_load(load).with_changes, effort.max_tries, runner.allow(math.inf)
         )
-        start = next(search.iter_steps(goal), ())
-        changes = start and search.improve(goal, start, effort.max_steps)
-        # Pruning would also drop the replicas for new nodes, which only a later month needs.
-        bought = tuple(each for each in changes if each.cost != "free")
-        is_enough = bought and (result := search.assess(goal, bought)) and result.is_met
-        return bought if is_enough else changes
+        first_changes = next(search.iter_steps(goal), ())
+        if not first_changes:
+            return ()
+        changes = search.improve(goal, first_changes, effort.max_steps)
+        # Only the free changes are dropped if they are not needed. Pruning would also drop the
+        # replicas for new nodes, which only a later month needs.
+        purchases = tuple(each for each in changes if each.cost != "free")
+        if not purchases:
+            return changes
+        assessment = search.assess(goal, purchases)
+        return purchases if assessment and assessment.is_met else changes
+
+    def _choose_target(
+        self, max_load: MaxLoad, capacity: float, first_month: int, months: int
+    ) -> tuple[float, Goal[_CapacityDeficit]]:
+        """Return the load at which to search for changes, and the goal that they must meet."""
+        rule = self.planner.runner.effort.change._replace(trusts_one_pass=False)
+        final_load = self.growth.compute_factor(months)
+
+        def run_final_month(changed: Experiment, _: StoppingRule) -> list[Evidence]:
+            return [self._run_month(changed, months)]
+
+        if capacity >= final_load:
+            # A higher load would find other bottlenecks, which the plan never reaches.
+            return final_load, Goal(run_final_month, _InconclusiveMonth.read, rule)
+
+        load = max(
+            self.growth.compute_factor(first_month),
+            MIN_CAPACITY_GAIN_FACTOR * capacity,
+            min(BOTTLENECK_TEST_OVERLOAD_FACTOR * capacity, final_load),
+        )
+
+        def gather(changed: Experiment, rule: StoppingRule) -> Iterable[Evidence]:
+            return take_until_failure(self._iter_evidence(changed, max_load.peaks, load, rule))
+
+        return load, Goal(gather, _CapacityDeficit, rule)
+
+    def _iter_evidence(
+        self, changed: Experiment, peaks: Sequence[Experiment], load: float, rule: StoppingRule
+    ) -> Iterator[Evidence]:
+        """Test a changed swarm: its deployment, its peaks, its planned events and the crashes."""
+        runner = self.planner.runner
+        if rejection := check_deployment(changed):
+            yield rejection
+        for peak in peaks:
+            yield runner.decide(peak.on(changed).at_load(load), rule)
+        if changed.system.has_planned_events:
+            yield runner.decide(changed, rule)
+        yield from iter_n_plus(runner, self.planner.goal, changed, runner.effort.probe)
 
     def _run_month(self, base: Experiment, month: int) -> Evidence:
         """Return the worst evidence of a plain run with the load of a month."""
         runner = self.planner.runner
         grown = base.at_load(self.growth.compute_factor(month))
         rule = runner.choose_rule(grown, None, Stopping())
-        # A step ends at an undecided month, whether or not more experiments would fail it.
-        if (
-            base.changes
-            and (x := next(iter(iter_thresholds(runner, grown, rule)))).status != "pass"
-        ):
-            return x
+        if base.changes:
+            # A step ends at an undecided month, whether or not more experiments would fail it.
+            first_evidence = next(iter(iter_thresholds(runner, grown, rule)))
+            if first_evidence.status != "pass":
+                return first_evidence
         return find_worst(verify(runner, grown, rule, self.planner.goal))
 
-    def _run_months(
-        self, base: Experiment, first: int, expected: int, end: int
+    def _search_months(
+        self, base: Experiment, first_month: int, expected_month: int, end_month: int
     ) -> dict[int, Evidence]:
-        """Return the plain runs that find the last month that passes, from `first` to `end`."""
+        """Search for the last month that passes, and return the plain runs made, by month."""
         runs: dict[int, Evidence] = {}
 
         def misses(month: int) -> bool:
             runs[month] = self._run_month(base, month)
             return runs[month].status != "pass"
 
-        if not misses(month := max(first, min(expected, end))):
-            while month < end and not misses(month := month + 1):
-                pass
-        elif month > first and misses(month - 1):
+        start = max(first_month, min(expected_month, end_month))
+        if not misses(start):
+            for month in range(start + 1, end_month + 1):
+                if misses(month):
+                    break
+        elif start > first_month and misses(start - 1):
             # The max load leaves out the scenario's own faults, so it can be far too high.
-            bisect_left(range(month - 1), 1, first, key=misses)
+            low = first_month
+            high = start - 1
+            while low < high:
+                middle = (low + high) // 2
+                if misses(middle):
+                    high = middle
+                else:
+                    low = middle + 1
         return runs
 
-    def _narrow(self, factor: Estimate, runs: Mapping[int, Evidence]) -> Estimate:
+    def _narrow_interval(self, factor: Estimate, runs: Mapping[int, Evidence]) -> Estimate:
         """Return the interval of a max load, with the plain runs as further tested loads."""
-        passed, failed = (
-            [self.growth.compute_factor(k) for k, x in runs.items() if x.status == status]
-            for status in ("pass", "fail")
-        )
-        low = max(passed, default=0.0)
-        high = min(failed, default=math.inf)
+        passed = [month for month, run in runs.items() if run.status == "pass"]
+        failed = [month for month, run in runs.items() if run.status == "fail"]
+        low = max(map(self.growth.compute_factor, passed), default=0.0)
+        high = min(map(self.growth.compute_factor, failed), default=math.inf)
+        # A bound of the load search counts only where the plain runs do not contradict it.
         if factor.low and low < factor.low < high:
             low = factor.low
         if factor.high and low < factor.high < high:
             high = factor.high
         if high == math.inf:
             return Estimate(None, low, None)
-        is_inside = factor.value is not None and low <= factor.value <= high
-        return Estimate(factor.value if is_inside else math.sqrt(low * high), low, high)
+        if factor.value is not None and low <= factor.value <= high:
+            return Estimate(factor.value, low, high)
+        return Estimate(math.sqrt(low * high), low, high)
 
-    def _format_command(self, base: Experiment, values: dict[str, str]) -> str:
-        runner = self.planner.runner
-        thresholds = base.system.thresholds
-        if thresholds != base.scenario.thresholds:
-            values = values | {"thresholds": json.dumps(thresholds)}
-        command = describe_command(
-            base.loaded, seed=runner.seed, runs=None, engine="auto", advice=runner.effort.level
-        )
-        return command.model_copy(update={"set": command.set | values}).format_for_shell()
-
-    def _describe(
-        self, base: Experiment, found: MaxLoad, changes: Changes, first: int, end: int
+    def _evaluate_step(
+        self,
+        base: Experiment,
+        max_load: MaxLoad,
+        changes: Changes,
+        first_month: int,
+        end_month: int,
     ) -> ForecastStep:
-        """Describe a swarm that is needed from month `first`, and how long it lasts."""
-        runs = self._run_months(
-            base, first, int(self.growth.count_months(found.sustained) or 0), end
-        )
-        last = max((month for month, x in runs.items() if x.status == "pass"), default=None)
-        self._note_risks(runs[last or first], last or first)
-        factor = self._narrow(found.factor, runs)
-        price = estimate_price(
-            base.system, dict.fromkeys(base.system.load, self.growth.compute_factor(first))
-        )
-        if (factor.high or math.inf) < (found.factor.low or 0):
-            root = None
+        """Find how long a swarm lasts that is needed from `first_month`, and what limits it."""
+        expected_month = int(self.growth.count_months(max_load.sustained) or 0)
+        runs = self._search_months(base, first_month, expected_month, end_month)
+        passed = [month for month, run in runs.items() if run.status == "pass"]
+        last_month = max(passed, default=None)
+        reported_month = first_month if last_month is None else last_month
+        self._note_exceeded_limits(runs[reported_month], reported_month)
+        capacity = self._narrow_interval(max_load.factor, runs)
+        monthly_cost = self._estimate_monthly_cost(base, first_month)
+
+        if (capacity.high or math.inf) < (max_load.factor.low or 0):
+            # The plain runs fail at a load that the search passed, so they have another cause.
+            bottleneck = None
             limit = explain_failure(find_worst(runs.values()))
         else:
-            root = find_root_cause(self.planner.runner, found)
-            limit = explain_limit(found)
-        values = {key: text for each in base.changes for key, text in each.cli_overrides.items()}
-        owner = root.bottleneck.owner_name if root else None
-        is_merged = last is None and bool(changes)
-        node_down, fatal = (None, ()) if is_merged else self._lose_worst_node(found, owner)
+            root_cause = find_root_cause(self.planner.runner, max_load)
+            bottleneck = root_cause.bottleneck if root_cause else None
+            limit = explain_limit(max_load)
+
+        node_down = None
+        single_points: tuple[str, ...] = ()
+        joins_next_step = last_month is None and bool(changes)
+        if not joins_next_step:
+            owner = bottleneck.owner_name if bottleneck else None
+            node_down, single_points = self._assess_node_crashes(max_load, owner)
+
+        overrides = {key: text for each in base.changes for key, text in each.cli_overrides.items()}
         return ForecastStep(
-            month=max(0, first - 1),
-            last_month=last,
-            status=runs[last or first].status,
+            month=max(0, first_month - 1),
+            last_month=last_month,
+            status=runs[reported_month].status,
             changes=join_changes(changes).instructions if changes else (),
             notes=join_changes(changes).list_notes() if changes else (),
-            set=values,
-            monthly_cost=price and price.per_h * HOURS_PER_MONTH,
-            capacity=self._convert_to_months(factor),
-            bottleneck=root and root.bottleneck.to_cause(),
+            set=overrides,
+            monthly_cost=monthly_cost,
+            capacity=self._convert_to_months(capacity),
+            bottleneck=bottleneck.to_cause() if bottleneck else None,
             limit=limit,
             node_down=node_down,
-            single_points=fatal,
-            command=self._format_command(
-                base.at_load(self.growth.compute_factor(last or first)), values
-            ),
+            single_points=single_points,
+            command=self._format_command(base, reported_month, overrides),
         )
 
-    def _note_risks(self, evidence: Evidence, month: int) -> None:
-        """Note once what a month's plain run warns of, although it may pass."""
-        if not (trial := get_trial(evidence)):
+    def _estimate_monthly_cost(self, base: Experiment, month: int) -> float | None:
+        factors = dict.fromkeys(base.system.load, self.growth.compute_factor(month))
+        price = estimate_price(base.system, factors)
+        return price.per_h * HOURS_PER_MONTH if price else None
+
+    def _format_command(self, base: Experiment, month: int, overrides: dict[str, str]) -> str:
+        """Return the command that repeats the plain run of a month."""
+        runner = self.planner.runner
+        grown = base.at_load(self.growth.compute_factor(month))
+        thresholds = grown.system.thresholds
+        if thresholds != grown.scenario.thresholds:
+            overrides = overrides | {"thresholds": json.dumps(thresholds)}
+        command = describe_command(
+            grown.loaded, seed=runner.seed, runs=None, engine="auto", advice=runner.effort.level
+        )
+        return command.model_copy(update={"set": command.set | overrides}).format_for_shell()
+
+    def _note_exceeded_limits(self, evidence: Evidence, month: int) -> None:
+        """Note each limit that a month exceeds although it passes, once for the whole forecast."""
+        trial = get_trial(evidence)
+        if not trial or evidence.status != "pass":
             return
-        notes: dict[tuple[str, ...], Message] = {
-            (x.code, *x.subjects): message(
-                "analysis.exceeded_in_month", month=month, problem=x.detail, fix=x.remedy
-            )
-            for x in collect_findings(trial.metrics.measured_model)
-            if x.is_exceeded_limit and evidence.status == "pass"
+        findings = {
+            (finding.code, *finding.subjects): finding
+            for finding in collect_findings(trial.metrics.measured_model)
+            if finding.is_exceeded_limit
         }
-        self.planner.notes.extend(note for key, note in notes.items() if key not in self._noted)
-        self._noted.update(notes)
+        for key, finding in findings.items():
+            if key in self._noted_findings:
+                continue
+            self._noted_findings.add(key)
+            note = message(
+                "analysis.exceeded_in_month",
+                month=month,
+                problem=finding.detail,
+                fix=finding.remedy,
+            )
+            self.planner.notes.append(note)
 
     def _convert_to_months(self, factor: Estimate, node: str | None = None) -> Runway:
         value, low, high = map(self.growth.count_months, (factor.value, factor.low, factor.high))
         return Runway(factor=factor, months=Estimate(value, low, high), node=node)
 
-    def _lose_worst_node(
-        self, found: MaxLoad, owner: str | None
+    def _assess_node_crashes(
+        self, max_load: MaxLoad, bottleneck_owner: str | None
     ) -> tuple[Runway | None, tuple[str, ...]]:
-        """Return the max load after the worst crash that is no outage, and the nodes of the others.
+        """Return the max load after the worst survivable crash, and the single points of failure.
 
-        The demand model chooses the crash that leaves the least capacity. Thresholds can fail long
-        before a resource is full, so the worst crash for the bottleneck's `owner` is also tested.
+        The max load is None if it was not searched for.
         """
         runner = self.planner.runner
-        peaks = select_held_peaks(found.peaks)
+        peaks = select_held_peaks(max_load.peaks)
         crashes = [
-            (x, peak)
+            (crash, peak)
             for peak in peaks
-            for x in iter_calculated_crashes(runner, peak, runner.models.get(peak.loaded))
+            for crash in iter_calculated_crashes(runner, peak, runner.models.get(peak.loaded))
         ]
-        fatal = tuple(sorted({x.case.subject for x, _ in crashes if x.saturations is None}))
-        survived = [pair for pair in crashes if pair[0].factor]
+        fatal_nodes = {crash.case.subject for crash, _ in crashes if crash.saturations is None}
+        single_points = tuple(sorted(fatal_nodes))
+        survivable = [(crash, peak) for crash, peak in crashes if crash.factor]
+        if not survivable or not self._should_simulate_crashes(max_load, peaks):
+            return None, single_points
+        worst = None
+        for crash, peak in _choose_worst_crashes(survivable, max_load, bottleneck_owner):
+            runway = self._find_runway_after_crash(max_load, crash, peak, _get_load(worst))
+            if runway is not None and _get_load(runway) <= _get_load(worst):
+                worst = runway
+        return worst, single_points
+
+    def _should_simulate_crashes(self, max_load: MaxLoad, peaks: Sequence[Experiment]) -> bool:
+        if self.planner.goal.has_events:
+            return False  # The max load already includes crashes.
         # Each run includes the whole recovery, and no step depends on the result.
         is_costly = any(
-            x.changes and x.length and x.length.is_expensive(found.sustained) for x in peaks
+            peak.changes and peak.length and peak.length.is_expensive(max_load.sustained)
+            for peak in peaks
         )
-        if (
-            self.planner.goal.has_events
-            or is_costly
-            or not (survived and found.sustained)
-            or explain_unsupported(peaks[0].loaded)
-        ):
-            return None, fatal
-        suspects = [
-            min(survived, key=lambda pair: (pair[0].get_factor_of(owner), pair[0].factor)),
-            min(survived, key=lambda pair: pair[0].factor),
-        ]
-        # The second needs no search of its own if it passes at the max load of the first.
-        suspects.sort(key=lambda pair: min(pair[0].factor, found.sustained))
-        worst = None
-        for crash, peak in {x.case: (x, peak) for x, peak in suspects}.values():
-            worst = self._lose_node(found, crash, peak, worst)
-        return worst, fatal
+        if is_costly or not max_load.sustained:
+            return False
+        return not explain_unsupported(peaks[0].loaded)
 
-    def _lose_node(
-        self, found: MaxLoad, crash: Crash, peak: Experiment, worst: Runway | None
+    def _find_runway_after_crash(
+        self, max_load: MaxLoad, crash: Crash, peak: Experiment, lowest_so_far: float
     ) -> Runway | None:
-        """Return the max load after a crash, or `worst` if that is lower."""
-        runner, effort = self.planner.runner, self.planner.runner.effort
+        """Return the max load after a crash, or None if it is unknown or above `lowest_so_far`."""
+        runner = self.planner.runner
+        effort = runner.effort
         rule = effort.load.at_most(effort.change.runs)
-        known = _get_load(worst)
         tolerance = effort.change_tolerance if peak.changes else effort.tolerance
 
-        def after(run: CaseRun) -> list[Experiment]:
-            return [replace(x.after(run), length=x.length) for x in select_held_peaks(found.peaks)]
+        def simulate_crash(load: float) -> Evidence:
+            return runner.decide(peak.at_load(load).during(crash.case))
 
-        def holds(run: CaseRun, load: float) -> bool:
-            return all(runner.decide(x.at_load(load), effort.change).margin > 0 for x in after(run))
+        def list_peaks_after(recovery: CaseRun) -> list[Experiment]:
+            held_peaks = select_held_peaks(max_load.peaks)
+            return [replace(each.after(recovery), length=each.length) for each in held_peaks]
 
-        def search(run: CaseRun) -> Estimate:
-            # With `events`, it tests only constant loads, as the recovery in the warm-up needs.
-            return (
-                LoadSearch(runner, after(run), rule, tolerance, events=lambda *_: ()).run().factor
+        def passes_after(recovery: CaseRun, load: float) -> bool:
+            return all(
+                runner.decide(each.at_load(load), effort.change).margin > 0
+                for each in list_peaks_after(recovery)
             )
 
+        def find_max_load_after(recovery: CaseRun) -> Estimate:
+            peaks = list_peaks_after(recovery)
+            # With `events`, it tests only constant loads, as the recovery in the warm-up needs.
+            return LoadSearch(runner, peaks, rule, tolerance, events=lambda *_: ()).run().factor
+
         # An overload would prolong the recovery, and with it the warm-up of every run.
-        bound = min(crash.factor, found.sustained)
-        runs = runner.decide(peak.at_load(min(1.0, bound / 2)).during(crash.case)).case_runs
-        if not (runs and known) or (known < crash.factor and holds(runs[0], known)):
-            return worst
-        factor = search(runs[0])
-        # A higher load can need longer to recover, as when ports stay in TIME_WAIT.
-        while factor.high and (load := factor.high * (1 + tolerance)) < bound:
-            slow = runner.decide(peak.at_load(load).during(crash.case))
-            if slow.status != "pass" or not holds(slow.case_runs[0], load):
+        upper_bound = min(crash.factor, max_load.sustained)
+        recoveries = simulate_crash(min(1.0, upper_bound / 2)).case_runs
+        if not recoveries or lowest_so_far == 0:
+            return None
+        if lowest_so_far < crash.factor and passes_after(recoveries[0], lowest_so_far):
+            return None
+        factor = find_max_load_after(recoveries[0])
+
+        # A higher load can need longer to recover, as when ports stay in TIME_WAIT. So the crash is
+        # repeated just above the limit, for as long as that recovery raises the limit.
+        while factor.high:
+            load = factor.high * (1 + tolerance)
+            if load >= upper_bound:
                 break
-            if ((later := search(slow.case_runs[0])).high or math.inf) <= load:
+            repeated = simulate_crash(load)
+            if repeated.status != "pass" or not passes_after(repeated.case_runs[0], load):
                 break
-            factor = later
-        return min(self._convert_to_months(factor, crash.case.subject), worst, key=_get_load)
+            raised = find_max_load_after(repeated.case_runs[0])
+            if raised.high and raised.high <= load:
+                break
+            factor = raised
+        return self._convert_to_months(factor, crash.case.subject)
+
+
+def _choose_worst_crashes(
+    crashes: Sequence[_CrashAtPeak], max_load: MaxLoad, bottleneck_owner: str | None
+) -> list[_CrashAtPeak]:
+    """Return the one or two crashes that are worth simulating.
+
+    The demand model gives the crash that leaves the least capacity. Thresholds can fail long before
+    a resource is full, so the worst crash for the owner of the bottleneck is also chosen.
+    """
+    worst_for_owner = min(
+        crashes, key=lambda pair: (pair[0].get_factor_of(bottleneck_owner), pair[0].factor)
+    )
+    worst_overall = min(crashes, key=lambda pair: pair[0].factor)
+    # The second needs no search of its own if it passes at the max load of the first.
+    ordered = sorted(
+        [worst_for_owner, worst_overall], key=lambda pair: min(pair[0].factor, max_load.sustained)
+    )
+    by_case = {crash.case: (crash, peak) for crash, peak in ordered}
+    return list(by_case.values())
 
 
 def _get_load(runway: Runway | None) -> float:
-    """Return the max load or its upper bound, as a multiple of today's load."""
-    known = (runway.factor.value, runway.factor.high) if runway else ()
-    return next((each for each in known if each is not None), math.inf)
+    """Return the max load, or else its upper bound, or else infinity."""
+    if runway is None:
+        return math.inf
+    if runway.factor.value is not None:
+        return runway.factor.value
+    if runway.factor.high is not None:
+        return runway.factor.high
+    return math.inf
