@@ -64,11 +64,14 @@ def load_machine_types(
         if "superseded_by" not in properties
     }
     providers = sorted({name.partition("/")[0] for name, spec in current.items() if spec.price})
-    if catalog is None and (provider := (group.machine or "").partition("/")[0]) in providers:
+    provider, _, _ = (group.machine or "").partition("/")
+    if catalog is None and provider in providers:
         catalog = provider
     notes = []
     if catalog is None:
-        currency = (group.price and group.price.currency) or DEFAULT_CURRENCY
+        currency = DEFAULT_CURRENCY
+        if group.price and group.price.currency:
+            currency = group.price.currency
         specs = {n: s for n, s in current.items() if s.price and s.price.currency == currency}
         notes.append(message("analysis.one_currency", currency=currency, providers=providers))
     elif catalog in providers:
@@ -82,7 +85,8 @@ def load_machine_types(
     types = [MachineType(name, spec, spec.price) for name, spec in specs.items() if spec.price]
     if not types:
         raise EngineError('no machine type has a price: pass a --catalog whose types have "price"')
-    if len(currencies := {each.price.currency or "none" for each in types}) > 1:
+    currencies = {each.price.currency or "none" for each in types}
+    if len(currencies) > 1:
         raise EngineError(
             f"the catalog mixes currencies ({', '.join(sorted(currencies))}): convert its prices "
             "to one currency"

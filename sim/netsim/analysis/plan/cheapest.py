@@ -37,7 +37,8 @@ from netsim.scenario.thresholds import parse_thresholds
 MAX_NODE_COUNT = 200
 #: A type is simulated with up to this factor times the count that arithmetic asks for, or up to
 #: `MIN_NODE_COUNT_SEARCH_LIMIT` nodes if that is more.
-MAX_COUNT_FACTOR, MIN_NODE_COUNT_SEARCH_LIMIT = 4, 16
+MAX_COUNT_FACTOR = 4
+MIN_NODE_COUNT_SEARCH_LIMIT = 16
 
 
 def compute_cpu_demand(scenario: Scenario) -> dict[str, float]:
@@ -72,7 +73,10 @@ def compute_cpu_limited_load_factor(
     cpus = {node.name: node.cores * scenario.nodes[node.group].cpu_baseline for node in all_nodes}
     hosts = {name: {t.node.name for t in model.services[name]} for name in demand if demand[name]}
     bounds = [(math.inf, message("analysis.not_simulated"))]
-    for nodes in filter(None, (*hosts.values(), set().union(*hosts.values()))):
+    all_hosts = set[str]().union(*hosts.values())
+    for nodes in (*hosts.values(), all_hosts):
+        if not nodes:
+            continue
         services = [name for name in hosts if hosts[name] <= nodes]
         needed = math.fsum(demand[name] for name in services)
         specs = [scenario.services[name] for name in services]
@@ -124,30 +128,42 @@ class CheapestMachineSearch:
             were ruled out, and more expensive alternatives.
         """
         high = self._get_max_useful_node_count()
-        lowest = {
-            each.name: _find_min_sufficient_count(
-                partial(self._passes_static_checks, each), 1, high
-            )
-            for each in types
-        }
+        lowest = {}
+        for machine in types:
+            could_pass = partial(self._passes_static_checks, machine)
+            lowest[machine.name] = _find_min_sufficient_count(could_pass, 1, high)
         for machine in sorted(types, key=lambda each: _get_cost_sort_key(each, lowest[each.name])):
-            low = lowest[machine.name]
-            passes = partial(self._passes, machine)
-            top = min(high, _get_highest_simulated_count(low))
-            top = self._get_max_node_count_below_best_cost(machine, top)
-            # The most promising type probably passes near `low`. The others probably fail.
-            if low <= top and not self.simulated:
-                _find_min_sufficient_count(passes, low, top)
-            elif low <= top and (enough := next(filter(passes, (min(2 * low, top), top)), None)):
-                _find_min_sufficient_count(passes, low, enough)
-        # A type that was ruled out early, at a far larger count, gets a check next to the answer.
-        for machine in types if self.best else ():
-            low = lowest[machine.name]
-            top = self._get_max_node_count_below_best_cost(machine, high)
-            if low <= top <= _get_highest_simulated_count(low) and self._passes(machine, top):
-                _find_min_sufficient_count(partial(self._passes, machine), low, top)
+            self._search_type(machine, lowest[machine.name], high)
+        if self.best:
+            for machine in types:
+                self._recheck_type(machine, lowest[machine.name], high)
         rows = (row for each in types for row in self._explain(each, lowest[each.name], high))
         return sorted(rows, key=lambda row: (row.monthly_cost, row.count, row.machine))
+
+    def _search_type(self, machine: MachineType, low: int, high: int) -> None:
+        """Simulate the counts of a type, from `low` to `high`, that could beat the best so far."""
+        top = min(high, _get_highest_simulated_count(low))
+        top = self._get_max_node_count_below_best_cost(machine, top)
+        if low > top:
+            return
+        if not self.simulated:  # The most promising type probably passes near `low`.
+            self._simulate_until_smallest_pass(machine, low, top)
+            return
+        # The other types probably fail, which two large counts are enough to show.
+        for count in (min(2 * low, top), top):
+            if self._passes(machine, count):
+                self._simulate_until_smallest_pass(machine, low, count)
+                return
+
+    def _recheck_type(self, machine: MachineType, low: int, high: int) -> None:
+        """Test a type just below the best cost, in case it failed only at a far larger count."""
+        top = self._get_max_node_count_below_best_cost(machine, high)
+        if low <= top <= _get_highest_simulated_count(low) and self._passes(machine, top):
+            self._simulate_until_smallest_pass(machine, low, top)
+
+    def _simulate_until_smallest_pass(self, machine: MachineType, low: int, high: int) -> None:
+        """Search the counts from `low` to `high`. The smallest that passes becomes `best`."""
+        _find_min_sufficient_count(partial(self._passes, machine), low, high)
 
     def _get_max_useful_node_count(self) -> int:
         """Return the largest node count worth trying.
@@ -166,11 +182,13 @@ class CheapestMachineSearch:
 
         At equal cost, fewer nodes count as cheaper. Return 0 if even one node costs too much.
         """
-        if (best := self.best) is None:
+        if self.best is None:
             return high
-        rank = (best.monthly_cost, best.count, best.machine)
+        rank = (self.best.monthly_cost, self.best.count, self.best.machine)
         count = bisect_left(range(1, high + 1), rank, key=partial(_get_cost_sort_key, machine))
-        return count - 1 if count > 1 and self._leaves_two_managers(count) else count
+        if count > 1 and self._leaves_two_managers(count):
+            return count - 1
+        return count
 
     def _leaves_two_managers(self, count: int) -> bool:
         """Return whether a count gives two managers, who lose their quorum if either one fails."""
@@ -197,13 +215,13 @@ class CheapestMachineSearch:
             reason = describe_invalid_scenario(error)
             return candidate(status="fail" if lacks_nodes(error) else "inconclusive", reason=reason)
         bound, reason = compute_cpu_limited_load_factor(model, self.demand, self.n_plus)
-        if bound >= 1 and (shortage := self._explain_memory_shortage(model)):
+        max_headroom = bound * (1 + self.margin) - 1 if bound < math.inf else None
+        if bound < 1:
+            return candidate(status="fail", reason=reason, max_headroom=max_headroom)
+        if shortage := self._explain_memory_shortage(model):
             return candidate(status="fail", reason=shortage)
-        return candidate(
-            status="fail" if bound < 1 else "skipped",
-            reason=reason if bound < 1 else message("analysis.not_simulated"),
-            max_headroom=bound * (1 + self.margin) - 1 if bound < math.inf else None,
-        )
+        reason = message("analysis.not_simulated")
+        return candidate(status="skipped", reason=reason, max_headroom=max_headroom)
 
     def _explain_memory_shortage(self, model: Model) -> Message | None:
         shortages = compute_memory_shortages(model, 1 / (1 + self.margin))
@@ -214,24 +232,26 @@ class CheapestMachineSearch:
         return message("analysis.too_little_memory", needed_bytes=max(needs), size_bytes=size_bytes)
 
     def _passes(self, machine: MachineType, count: int) -> bool:
+        """Return whether `count` machines pass. A new outcome is recorded and may become `best`."""
         key = (machine.name, count)
-        if key not in self.simulated:
-            if (checked := self._check_without_simulating(machine, count)).status == "fail":
-                return False  # A further node can change the placement for the worse.
-            point = self.simulate(machine, count)
-            bound = checked.max_headroom
-            candidate = self.simulated[key] = PlanCandidate(
-                **dict(point),
-                **_describe(machine, count),
-                max_headroom=min(self.margin, bound or self.margin)
-                if point.status == "fail"
-                else bound,
-            )
-            if point.status == "pass":  # Only counts that would beat the best one are simulated.
-                self.best = candidate
-            if self.on_candidate is not None:
-                self.on_candidate(candidate)
-        return key in self.simulated and self.simulated[key].status == "pass"
+        if key in self.simulated:
+            return self.simulated[key].status == "pass"
+        checked = self._check_without_simulating(machine, count)
+        if checked.status == "fail":
+            return False  # A further node can change the placement for the worse.
+        point = self.simulate(machine, count)
+        max_headroom = checked.max_headroom
+        if point.status == "fail":  # It failed with the margin added to its load.
+            max_headroom = min(self.margin, max_headroom or self.margin)
+        candidate = PlanCandidate(
+            **dict(point), **_describe(machine, count), max_headroom=max_headroom
+        )
+        self.simulated[key] = candidate
+        if point.status == "pass":  # Only counts that would beat the best one are simulated.
+            self.best = candidate
+        if self.on_candidate is not None:
+            self.on_candidate(candidate)
+        return point.status == "pass"
 
     def _explain(self, machine: MachineType, low: int, high: int) -> Iterator[PlanCandidate]:
         """Yield up to two candidates that summarize the search for one machine type.
@@ -246,11 +266,13 @@ class CheapestMachineSearch:
         """
         cheaper = self._get_max_node_count_below_best_cost(machine, high)
         tried = [each for (name, _), each in sorted(self.simulated.items()) if name == machine.name]
+        passed = [each for each in tried if each.status == "pass"]
+        failed = [each for each in tried if each.status != "pass"]
         if 0 < cheaper < low:
             yield self._check_without_simulating(machine, cheaper)
-        elif cheaper and (failed := [each for each in tried if each.status != "pass"]):
+        elif cheaper and failed:
             yield next((each for each in failed if each.count >= cheaper), failed[-1])
-        if passed := [each for each in tried if each.status == "pass"]:
+        if passed:
             yield passed[0]
         elif cheaper < low <= high and not tried:
             yield self._check_without_simulating(machine, low)
@@ -266,9 +288,8 @@ def _get_cost_sort_key(machine: MachineType, count: int) -> tuple[float, int, st
 
 
 def _describe(machine: MachineType, count: int) -> dict[str, Any]:
-    return dict(
-        zip(("monthly_cost", "count", "machine"), _get_cost_sort_key(machine, count), strict=True)
-    )
+    monthly_cost, _, _ = _get_cost_sort_key(machine, count)
+    return {"monthly_cost": monthly_cost, "count": count, "machine": machine.name}
 
 
 def _find_min_sufficient_count(is_enough: Callable[[int], bool], low: int, high: int) -> int:

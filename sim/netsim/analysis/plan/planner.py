@@ -78,7 +78,8 @@ def get_scalable_load(scenario: Scenario, name: str) -> float:
         EngineError: It has neither.
     """
     workload = scenario.load[name]
-    if current := workload.rate.peak_per_s if workload.rate else workload.users:
+    current = workload.rate.peak_per_s if workload.rate else workload.users
+    if current:
         return current
     raise EngineError(
         f'--max-load needs a workload with "rate" or "users", but {name} is a bulk transfer'
@@ -110,7 +111,9 @@ class CapacityPlanner:
         current = get_scalable_load(base.system, name)
 
         def scale(factor: float | None) -> float | None:
-            return factor and round(factor * current, 9)
+            if not factor:
+                return factor
+            return round(factor * current, 9)
 
         summary = PlanSummary(unit="/s" if scenario.load[name].rate else "users", current=current)
         search = None
@@ -133,9 +136,12 @@ class CapacityPlanner:
         judged = {text for each in search.peaks for text in each.list_thresholds()}
         if others := [text for text in scenario.thresholds if text not in judged]:
             self.notes.append(message("analysis.without_events", thresholds=others))
-        high = high and scale(search.factor.high)
-        # An interpolated load was never simulated and might fail in a longer run.
-        return summary.model_copy(update={"value": high and low, "low": low, "high": high})
+        if high:
+            high = scale(search.factor.high)
+        # The answer is the load that passed, because an interpolated one was never simulated and
+        # might fail in a longer run. Without a load that fails, there is no answer.
+        value = low if high else high
+        return summary.model_copy(update={"value": value, "low": low, "high": high})
 
     def search_loads(
         self,
@@ -147,48 +153,44 @@ class CapacityPlanner:
         """Search for the max load with the tolerated crashes, and record each `scale(factor)`."""
         survived: list[Experiment] = []
 
-        def crash(peak: Experiment, rule: StoppingRule) -> Iterator[Evidence]:
-            higher = (
-                x for x in survived if x.load_factor >= peak.load_factor and x.peak == peak.peak
-            )
-            skip = {each.case.subject for each in higher if each.case}
-            for each in (
-                iter_crashes(self.runner, self.goal, peak, rule, skip)
-                if self.goal.has_events
-                else ()
-            ):
+        def iter_untested_crashes(peak: Experiment, rule: StoppingRule) -> Iterator[Evidence]:
+            if not self.goal.has_events:
+                return
+            # A crash that the swarm survived at a higher load needs no further test.
+            skip = {
+                each.case.subject
+                for each in survived
+                if each.case and each.load_factor >= peak.load_factor and each.peak == peak.peak
+            }
+            for evidence in iter_crashes(self.runner, self.goal, peak, rule, skip):
                 # A single run only guides the search, and proves nothing about lower loads.
-                survived.extend(
-                    [each.experiment]
-                    * (each.runs > 1 and each.status == "pass" and not find_damage(each))
-                )
-                yield each
+                if evidence.runs > 1 and evidence.status == "pass" and not find_damage(evidence):
+                    survived.append(evidence.experiment)
+                yield evidence
 
         def record(factor: float, found: Sequence[Evidence]) -> None:
             self._record(scale(factor), found)
 
-        duration_ps = base.scenario.duration * bool(base.workload)
-        peaks = [
-            replace(x, length=x.length and x.length.cover(duration_ps))
-            for x in self.runner.list_peaks(base)
-        ]
-        search = LoadSearch(self.runner, peaks, rule, tolerance, events=crash, on_load=record)
-        return search.run() if all(each.length for each in peaks) else None
+        duration_ps = base.scenario.duration if base.workload else 0
+        peaks = []
+        for peak in self.runner.list_peaks(base):
+            if not peak.length:
+                return None
+            peaks.append(replace(peak, length=peak.length.cover(duration_ps)))
+        search = LoadSearch(
+            self.runner, peaks, rule, tolerance, events=iter_untested_crashes, on_load=record
+        )
+        return search.run()
 
     def find_min_nodes(self, base: Experiment, group: str) -> PlanSummary:
         """Find the smallest number of nodes in a node group that meets all thresholds."""
-        scenario = base.system
         current = base.system.nodes[group].count
 
         def evaluate(at: float) -> SearchPointVerdict:
             return to_point_verdict(find_worst(self.evaluate_node_count(base, group, at)))
 
-        most = min(current * MAX_NODE_COUNT_FACTOR, 10_000)
-        services = scenario.services.values()
-        if (spares := self.goal.size) and not any(s.is_global for s in services):
-            # Crashes in a large swarm take long to simulate, and further nodes would run no task.
-            most = min(most, current + sum(s.initial_task_count for s in services) + 2 * spares)
-        space = SearchSpace(most, 1, 0.0, steps_per_unit=1)
+        max_count = self._compute_max_node_count(base.system, current)
+        space = SearchSpace(max_count, 1, 0.0, steps_per_unit=1)
         edge = find_pass_fail_boundary(evaluate, space, [current])
         self._conclude(edge)
         # The search assumes that more nodes never hurt, but they can change the placement.
@@ -215,6 +217,17 @@ class CapacityPlanner:
             low=low,
             high=edge.passing_bound,
         )
+
+    def _compute_max_node_count(self, scenario: Scenario, current: int) -> int:
+        """Return the largest size to try for a node group that has `current` nodes."""
+        limit = min(current * MAX_NODE_COUNT_FACTOR, 10_000)
+        services = scenario.services.values()
+        spares = self.goal.size
+        if not spares or any(each.is_global for each in services):
+            return limit
+        # Crashes in a large swarm take long to simulate, and further nodes would run no task.
+        task_count = sum(each.initial_task_count for each in services)
+        return min(limit, current + task_count + 2 * spares)
 
     def evaluate_node_count(self, base: Experiment, group: str, at: float) -> list[Evidence]:
         """Verify the scenario with `at` nodes in a group, and record the outcome."""
@@ -253,11 +266,8 @@ class CapacityPlanner:
             self.status = "impossible"
         elif edge.end_reason == "found":
             self.status = "found"
-        if (
-            edge.end_reason == "wide"
-            and edge.failing_bound is not None
-            and edge.passing_bound is not None
-        ):
+        has_both_bounds = edge.failing_bound is not None and edge.passing_bound is not None
+        if edge.end_reason == "wide" and has_both_bounds:
             self.notes.append(message("analysis.too_few_runs", runs=self.options.max_runs))
         self._add_notes_about_points(edge.passing_bound)
 
@@ -296,49 +306,72 @@ class CapacityPlanner:
         self, at: float | None, found: Sequence[Evidence], original_names: Mapping[str, str] = {}
     ) -> list[Evidence]:
         """Record the worst evidence at a load or node count, and return all of it."""
-        worst = find_worst(found[::-1])
-        system = found[0].experiment.system
-        names = {**original_names, **get_hostnames(system)}
-        notes = [
-            message(
-                "analysis.lasting_damage",
-                nodes=[names.get(name, name) for name in list_nodes_down(each)],
-                cause=damage.message,
-            )
-            for each in found
-            if each.point_status == "pass" and (damage := find_damage(each))
-        ]
-        if worst.point_status == "fail" and (damage := find_damage(worst)):
-            notes += _list_next_steps(system, damage)
-        trial = get_trial(worst)
-        resource = find_resource_behind_worst_check(worst)
-        reason = explain_outcome(worst)
-        checks = list_measured_checks(worst)
-        is_saturated = worst.is_saturated and worst.status == "inconclusive"
-        is_saturated |= [each.text for each in worst.missed] == [SATURATION_THRESHOLD]
-        if trial and trial.busiest_resource and is_saturated:
-            reason = message("overload.saturated", resource=trial.busiest_resource.description)
-        point = PlanPoint(
-            at=at,
-            status=worst.point_status,
-            nodes_down=tuple(original_names.get(name, name) for name in list_nodes_down(worst)),
-            runs=worst.runs or found[0].runs * bool(checks),
-            reason=reason,
-            thresholds=checks,
-            worst_threshold=worst.worst_check if checks else None,
-            bottleneck=resource,
-            utilization=_measure_utilization(trial.metrics, resource)
-            if trial and resource
-            else None,
-            slowdowns=explain_slowdowns(trial) if trial else (),
-            errors=sum((Counter(each.errors) for each in worst.workloads.values()), Counter[str]()),
-            hostnames=names,
-            notes=tuple(dict.fromkeys(notes)),
-        )
-        self.evaluated_points = [*(p for p in self.evaluated_points if p.at != at), point]
+        point = _build_point(at, found, original_names)
+        others = [each for each in self.evaluated_points if each.at != at]
+        self.evaluated_points = [*others, point]
         if self.options.on_point is not None:
             self.options.on_point(point)
         return list(found)
+
+
+def _build_point(
+    at: float | None, found: Sequence[Evidence], original_names: Mapping[str, str]
+) -> PlanPoint:
+    """Describe a load or node count by its worst evidence, or by the last of equally bad ones."""
+    worst = find_worst(found[::-1])
+    system = found[0].experiment.system
+    names = {**original_names, **get_hostnames(system)}
+    notes = list(_iter_lasting_damage_notes(found, names))
+    if worst.point_status == "fail":
+        damage = find_damage(worst)
+        if damage:
+            notes += _list_next_steps(system, damage)
+    trial = get_trial(worst)
+    resource = find_resource_behind_worst_check(worst)
+    reason = explain_outcome(worst)
+    checks = list_measured_checks(worst)
+    if trial and trial.busiest_resource and _is_limited_by_saturation(worst):
+        reason = message("overload.saturated", resource=trial.busiest_resource.description)
+    runs = worst.runs
+    if not runs and checks:
+        runs = found[0].runs
+    utilization = None
+    if trial and resource:
+        utilization = _measure_utilization(trial.metrics, resource)
+    return PlanPoint(
+        at=at,
+        status=worst.point_status,
+        nodes_down=tuple(original_names.get(name, name) for name in list_nodes_down(worst)),
+        runs=runs,
+        reason=reason,
+        thresholds=checks,
+        worst_threshold=worst.worst_check if checks else None,
+        bottleneck=resource,
+        utilization=utilization,
+        slowdowns=explain_slowdowns(trial) if trial else (),
+        errors=sum((Counter(each.errors) for each in worst.workloads.values()), Counter[str]()),
+        hostnames=names,
+        notes=tuple(dict.fromkeys(notes)),
+    )
+
+
+def _iter_lasting_damage_notes(
+    found: Sequence[Evidence], names: Mapping[str, str]
+) -> Iterator[Message]:
+    """Yield a note for each crash that passes, but from which the swarm does not fully recover."""
+    for evidence in found:
+        if evidence.point_status != "pass":
+            continue
+        if damage := find_damage(evidence):
+            nodes = [names.get(name, name) for name in list_nodes_down(evidence)]
+            yield message("analysis.lasting_damage", nodes=nodes, cause=damage.message)
+
+
+def _is_limited_by_saturation(evidence: Evidence) -> bool:
+    """Return whether a saturated resource, and no other threshold, keeps a point from passing."""
+    if evidence.is_saturated and evidence.status == "inconclusive":
+        return True
+    return [each.text for each in evidence.missed] == [SATURATION_THRESHOLD]
 
 
 def _measure_utilization(metrics: RunMetrics, resource: str) -> float | None:

@@ -32,7 +32,9 @@ class Growth(AnalysisModel):
 
     def count_months(self, factor: float | None) -> float | None:
         """Return the months until the load reaches a multiple of today's, or 0 if it has."""
-        return factor and max(0.0, round(math.log(factor) / math.log1p(self.per_month), 1))
+        if not factor:
+            return factor
+        return max(0.0, round(math.log(factor) / math.log1p(self.per_month), 1))
 
 
 class PlanQuestion(AnalysisModel):

@@ -7,7 +7,7 @@ import re
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.patch import describe_edits
@@ -55,7 +55,18 @@ from netsim.simulation.runner.engines import resolve_engine
 from netsim.simulation.runner.precompile import precompile_engine
 
 #: The further load and memory that the cheapest machines allow for, as a fraction.
-DEFAULT_MARGIN, MAX_MARGIN = 0.2, 10.0
+DEFAULT_MARGIN = 0.2
+MAX_MARGIN = 10.0
+
+
+@dataclass
+class _Answer:
+    """The outcome of a search so far, which an interruption keeps."""
+
+    summary: PlanSummary
+    candidates: list[PlanCandidate] = field(default_factory=list)
+    change: ScenarioChange | None = None
+    forecaster: Forecaster | None = None
 
 
 def plan(
@@ -71,95 +82,50 @@ def plan(
 ) -> PlanData:
     """Answer a capacity question. `netsim.plan` documents the arguments."""
     _validate_plan_goal(question, has_catalog=catalog is not None)
-    group = question.min_nodes if question.cheapest is None else question.cheapest
     engine = resolve_engine(search.engine)
     original = load(file, overrides)
     question, original, notes = _apply_growth(question, original)
     notes += list_newer_release_notes(map(original.release, original.nodes))
-    if (
-        re.fullmatch(r"all|\*|.*,.*", question.max_load or "")
-        and question.max_load not in original.load
-    ):
-        raise EngineError(
-            "--max-load takes one workload; netsim run reports the max load of all of them, and "
-            "--growth RATE when it is reached"
-        )
-    require_known_name("workload", question.max_load, original.load)
-    if question.max_load is not None:
-        get_scalable_load(original, question.max_load)  # Fail before the engine is compiled.
-    require_known_name("node group", group, original.nodes)
-    for name in question.accept:
-        require_known_name("service", name, original.services)
-    base = Experiment(
-        original, thresholds=expand_thresholds(original, thresholds, question.max_load)
-    )
+    _validate_names(question, original)
+    all_thresholds = expand_thresholds(original, thresholds, question.max_load)
+    base = Experiment(original, thresholds=all_thresholds)
     scenario = base.system
     spine_down = must_survive_spine(scenario, is_requested=question.spine_down)
     question = question.model_copy(update={"spine_down": spine_down})
-    try:
-        build_model(original, audit=True)
-    except ScenarioError as error:  # It is an error, not an answer, unless other nodes can help.
-        if group is None or not lacks_nodes(error):
-            raise
-    if group is None and question.n_plus >= (size := len(scenario.node_names())):
-        raise EngineError(
-            f"--n-plus {question.n_plus} must be less than the number of nodes ({size})"
-        )
-    types, catalog_notes = (
-        load_machine_types(catalog, scenario.nodes[question.cheapest])
-        if question.cheapest
-        else ([], [])
-    )
+    _validate_swarm(question, base)
+    types: list[MachineType] = []
+    catalog_notes: list[Message] = []
+    if question.cheapest:
+        types, catalog_notes = load_machine_types(catalog, scenario.nodes[question.cheapest])
     if engine == "fast":
         precompile_engine(progress.on_compile, scenario)
+
     seed = scenario.seed if search.seed is None else search.seed
     started_at_s = time.perf_counter()
-    candidates = list[PlanCandidate]()
-    change = None
-    summary = PlanSummary(unit="/s" if question.max_load else "nodes")
+    answer = _Answer(PlanSummary(unit="/s" if question.max_load else "nodes"))
     is_interrupted = True
-    forecaster = None
     with open_runner(execution, Effort(), seed, engine) as runner, suppress(Interrupted):
-        planner = CapacityPlanner(
-            runner, NPlus(question.n_plus, question.accept, spine_down), search
-        )
-        if question.cheapest is not None:
-            summary = PlanSummary(unit="nodes", current=scenario.nodes[question.cheapest].count)
-            candidates, change = _find_cheapest_machines(
-                planner, base, question.cheapest, types, question.margin
-            )
-        elif question.growth and group is None:
-            summary = PlanSummary(unit="/s")
-            forecaster = Forecaster(planner, question.growth)
-            forecaster.run(base, question.months)
-        elif question.max_load is not None:
-            summary = planner.find_max_load(base, question.max_load)
-        elif question.min_nodes is not None:
-            summary = planner.find_min_nodes(base, question.min_nodes)
-        else:
-            summary = planner.check_node_failure_tolerance(base)
+        goal = NPlus(question.n_plus, question.accept, spine_down)
+        planner = CapacityPlanner(runner, goal, search)
+        _run_search(planner, base, question, types, answer)
         is_interrupted = runner.stop()
 
-    if planner.status not in ("fail", "impossible"):
-        planner.notes += _list_caveats(scenario, question, summary)
-    elif planner.limiting_point:
-        planner.notes += planner.limiting_point.notes
-    if question.accept:
-        planner.notes.append(message("analysis.accepted", services=question.accept))
+    planner.notes += _list_closing_notes(planner, scenario, question, answer.summary)
     checks = (each for point in planner.evaluated_points for each in point.thresholds)
-    defaults = dict.fromkeys(each.text for each in checks if each.implicit and each.unit)
+    implicit = dict.fromkeys(each.text for each in checks if each.implicit and each.unit)
+    change = answer.change
     result = PlanData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
         question=question,
-        thresholds=(*scenario.thresholds, *defaults),
-        implicit_thresholds=len(defaults),
+        thresholds=(*scenario.thresholds, *implicit),
+        implicit_thresholds=len(implicit),
         status="inconclusive" if is_interrupted else planner.status,
-        summary=summary,
+        summary=answer.summary,
         changes=change.instructions if change else (),
         set=dict(change.cli_overrides) if change else {},
         diff=describe_edits(original, change)["diff"] if change else "",
         limited_by=planner.limiting_point,
-        forecast=forecaster.forecast if forecaster else None,
+        forecast=answer.forecaster.forecast if answer.forecaster else None,
         counts_traffic=bool(scenario.traffic_prices.by_kind),
         currency=scenario.price.currency if scenario.price else None,
         contradictions=tuple(planner.non_monotonic_pairs),
@@ -176,8 +142,88 @@ def plan(
             interrupted=is_interrupted,
         ),
     )
-    result = _add_cheapest_machine_to_plan(result, candidates, types) if types else result
+    if types:
+        result = _add_cheapest_machine_to_plan(result, answer.candidates, types)
     return result.model_copy(update={"price": _estimate_price(scenario, result, types)})
+
+
+def _run_search(
+    planner: CapacityPlanner,
+    base: Experiment,
+    question: PlanQuestion,
+    types: Sequence[MachineType],
+    answer: _Answer,
+) -> None:
+    """Run the search that the question asks for, and fill in `answer` as it proceeds."""
+    if question.cheapest is not None:
+        current = base.system.nodes[question.cheapest].count
+        answer.summary = PlanSummary(unit="nodes", current=current)
+        answer.candidates, answer.change = _find_cheapest_machines(
+            planner, base, question.cheapest, types, question.margin
+        )
+    elif question.growth and question.min_nodes is None:
+        answer.summary = PlanSummary(unit="/s")
+        answer.forecaster = Forecaster(planner, question.growth)
+        answer.forecaster.run(base, question.months)
+    elif question.max_load is not None:
+        answer.summary = planner.find_max_load(base, question.max_load)
+    elif question.min_nodes is not None:
+        answer.summary = planner.find_min_nodes(base, question.min_nodes)
+    else:
+        answer.summary = planner.check_node_failure_tolerance(base)
+
+
+def _get_resized_group(question: PlanQuestion) -> str | None:
+    """Return the node group whose size the search varies, if there is one."""
+    return question.min_nodes if question.cheapest is None else question.cheapest
+
+
+def _validate_names(question: PlanQuestion, scenario: Scenario) -> None:
+    """Check that the scenario has the workload, node group and services of the question."""
+    workload = question.max_load
+    means_several = re.fullmatch(r"all|\*|.*,.*", workload or "")
+    if means_several and workload not in scenario.load:
+        raise EngineError(
+            "--max-load takes one workload; netsim run reports the max load of all of them, and "
+            "--growth RATE when it is reached"
+        )
+    require_known_name("workload", workload, scenario.load)
+    if workload is not None:
+        get_scalable_load(scenario, workload)  # Fail before the engine is compiled.
+    require_known_name("node group", _get_resized_group(question), scenario.nodes)
+    for name in question.accept:
+        require_known_name("service", name, scenario.services)
+
+
+def _validate_swarm(question: PlanQuestion, base: Experiment) -> None:
+    """Check that the swarm is valid and large enough, unless the search can add nodes."""
+    can_add_nodes = _get_resized_group(question) is not None
+    try:
+        build_model(base.scenario, audit=True)
+    except ScenarioError as error:  # It is an error, not an answer, unless other nodes can help.
+        if not (can_add_nodes and lacks_nodes(error)):
+            raise
+    if can_add_nodes:
+        return
+    size = len(base.system.node_names())
+    if question.n_plus >= size:
+        raise EngineError(
+            f"--n-plus {question.n_plus} must be less than the number of nodes ({size})"
+        )
+
+
+def _list_closing_notes(
+    planner: CapacityPlanner, scenario: Scenario, question: PlanQuestion, summary: PlanSummary
+) -> list[Message]:
+    """Return the caveats of an answer, or else the notes on the point that failed."""
+    notes: list[Message] = []
+    if planner.status not in ("fail", "impossible"):
+        notes += _list_caveats(scenario, question, summary)
+    elif planner.limiting_point:
+        notes += planner.limiting_point.notes
+    if question.accept:
+        notes.append(message("analysis.accepted", services=question.accept))
+    return notes
 
 
 def _apply_growth(
@@ -191,17 +237,22 @@ def _apply_growth(
     if scenario.is_load_assumed:
         raise EngineError("--growth needs your current load: pass it with --load, such as 120/s")
     if question.cheapest or question.min_nodes:
-        factor = question.growth.compute_factor(month := question.months or DEFAULT_MONTHS)
+        month = question.months or DEFAULT_MONTHS
+        factor = question.growth.compute_factor(month)
         note = message("analysis.grown", month=month, factor=factor)
         return question, Experiment(scenario, load_factor=factor).loaded, [note]
-    notes = [message("analysis.all_grow")] * bool(question.max_load and len(scenario.load) > 1)
-    notes += [message("analysis.assumed_forecast")] * bool(scenario.assumptions)
+    notes = []
+    if question.max_load and len(scenario.load) > 1:
+        notes.append(message("analysis.all_grow"))
+    if scenario.assumptions:
+        notes.append(message("analysis.assumed_forecast"))
     return question.model_copy(update={"max_load": None}), scenario, notes
 
 
 def _validate_plan_goal(question: PlanQuestion, *, has_catalog: bool) -> None:
-    goals = 3 - (question.max_load, question.min_nodes, question.cheapest).count(None)
-    if goals > 1:
+    exclusive_options = (question.max_load, question.min_nodes, question.cheapest)
+    goals = [each for each in exclusive_options if each is not None]
+    if len(goals) > 1:
         raise EngineError("--max-load, --min-nodes and --cheapest cannot be used together")
     if not (goals or question.n_plus or question.spine_down or question.growth):
         raise EngineError(
@@ -228,54 +279,77 @@ def _find_cheapest_machines(
     margin: float,
 ) -> tuple[list[PlanCandidate], ScenarioChange | None]:
     """Size the services, search for the cheapest machines, and update `planner` with the result."""
-    runner, n_plus, effort = planner.runner, planner.goal.size, planner.runner.effort
-    own = CapacityPlanner(runner, planner.goal, replace(planner.options, on_point=None))
+    runner = planner.runner
+    # The points of the candidates are not those of the plan, so another planner collects them.
+    verifier = CapacityPlanner(runner, planner.goal, replace(planner.options, on_point=None))
     base = base.at_load(1 + margin)
-    verified = {}
     peak = select_held_peaks(base.list_peaks())[0]
     demand = compute_cpu_demand(peak.loaded)
     if change := size_services(runner, base, group, types, demand):
         base = base.with_changes([change])
         planner.notes += change.list_notes()
+    experiments: dict[tuple[str, int], Experiment] = {}
 
     def simulate(machine: MachineType, count: int) -> PlanPoint:
         variant = base.with_system(machine.apply_to(base.system, group))
-        verified[machine.name, count] = own.evaluate_node_count(variant, group, count)[0].experiment
-        return own.evaluated_points[-1]
+        evidence = verifier.evaluate_node_count(variant, group, count)
+        experiments[machine.name, count] = evidence[0].experiment
+        return verifier.evaluated_points[-1]
 
     scenario = peak.on(base).loaded
     on_point = planner.options.on_point
-    search = CheapestMachineSearch(scenario, group, n_plus, demand, simulate, on_point, margin)
+    search = CheapestMachineSearch(
+        scenario, group, planner.goal.size, demand, simulate, on_point, margin
+    )
     try:
         candidates = search.run(types)
-        order = list(search.simulated.values())
-        # The headroom is only an estimate, and crashes take long to simulate.
-        rule = effort.probe if n_plus else effort.load
         for row, each in enumerate(candidates):
-            passed = verified[each.machine, each.count] if each.status == "pass" else None
-            if passed and (found := own.search_loads(passed.at_load(1), rule, effort.tolerance)):
-                headroom = max(margin, found.sustained - 1)
-                candidates[row] = each.model_copy(update={"headroom": headroom})
+            if each.status == "pass":
+                experiment = experiments[each.machine, each.count]
+                candidates[row] = _add_headroom(verifier, each, experiment, margin)
     except Interrupted:
         return sorted(search.simulated.values(), key=lambda each: each.monthly_cost), change
+    _conclude_cheapest(planner, search, candidates)
+    return candidates, change
+
+
+def _add_headroom(
+    planner: CapacityPlanner, candidate: PlanCandidate, experiment: Experiment, margin: float
+) -> PlanCandidate:
+    """Search for the max load of a candidate that passed, and return it with its headroom."""
+    effort = planner.runner.effort
+    # The headroom is only an estimate, and crashes take long to simulate.
+    rule = effort.probe if planner.goal.size else effort.load
+    max_load = planner.search_loads(experiment.at_load(1), rule, effort.tolerance)
+    if not max_load:
+        return candidate
+    return candidate.model_copy(update={"headroom": max(margin, max_load.sustained - 1)})
+
+
+def _conclude_cheapest(
+    planner: CapacityPlanner, search: CheapestMachineSearch, candidates: Sequence[PlanCandidate]
+) -> None:
+    """Set the planner's status, limiting point and notes from a finished machine search."""
     undecided = [f"{c.count} x {c.machine}" for c in candidates if c.status == "inconclusive"]
     if undecided:
         planner.notes.append(message("analysis.undecided_machines", candidates=undecided))
-    planner.status = "found" if search.best else "inconclusive" if undecided else "impossible"
     if search.best:
+        planner.status = "found"
         planner.notes += search.best.notes
-        resources = {name: spec.resources for name, spec in scenario.services.items()}
         unsized = [
-            n for n, x in resources.items() if not (x.reservations.memory or x.limits.memory)
+            name
+            for name, spec in search.scenario.services.items()
+            if not (spec.resources.reservations.memory or spec.resources.limits.memory)
         ]
         planner.notes.append(message("analysis.machine_assumptions", services=unsized))
-    elif order:
-        planner.limiting_point = max(order, key=lambda each: each.monthly_cost)
-    if not search.best and len(scenario.nodes) > 1:
-        planner.notes.append(message("analysis.one_group", group=group))
-    if margin:
-        planner.notes.append(message("analysis.margin", margin=margin))
-    return candidates, change
+    else:
+        planner.status = "inconclusive" if undecided else "impossible"
+        if simulated := search.simulated.values():
+            planner.limiting_point = max(simulated, key=lambda each: each.monthly_cost)
+        if len(search.scenario.nodes) > 1:
+            planner.notes.append(message("analysis.one_group", group=search.group))
+    if search.margin:
+        planner.notes.append(message("analysis.margin", margin=search.margin))
 
 
 def _add_cheapest_machine_to_plan(
@@ -320,32 +394,47 @@ def _estimate_price(
     """Return the cost of the planned swarm, at its max load if that was the question."""
     question = plan.question
     summary = plan.summary
-    factors = dict[str, float]()
-    if not summary.value or (types and not plan.counts_traffic):  # Then the candidates say it all.
+    if not summary.value:
         return None
+    if types and not plan.counts_traffic:
+        return None  # The candidates already give the whole cost.
+    per_million_requests = None
     if group := question.min_nodes or question.cheapest:
-        planned = next(
-            (x.apply_to(scenario, group) for x in types if x.name == plan.machine), scenario
-        )
-        removed = choose_nodes_to_remove(planned, group, count := round(summary.value))
-        planned = remove_nodes(planned, removed) if removed else add_nodes(planned, group, count)
+        machine = next((each for each in types if each.name == plan.machine), None)
+        planned = machine.apply_to(scenario, group) if machine else scenario
+        price = estimate_price(_set_node_count(planned, group, round(summary.value)), {})
     elif summary.unit == "/s" and summary.current:
         names = [question.max_load] if question.max_load in scenario.load else list(scenario.load)
-        planned = scenario
         factors = dict.fromkeys(names, summary.value / summary.current)
+        price = estimate_price(scenario, factors)
+        # The max load is the peak of a profile, so its requests bear the traffic of that peak.
+        peak_factors = {
+            name: factor * _compute_peak_to_mean_ratio(scenario, name)
+            for name, factor in factors.items()
+        }
+        if peak_price := estimate_price(scenario, peak_factors):
+            per_million_requests = peak_price.per_h / (summary.value * 3600) * 1e6
     else:
         return None
-    price = estimate_price(planned, factors)
+    if not price:
+        return None
     current = estimate_price(scenario)
-    # The max load is the peak of a profile, so its requests bear the traffic of that peak.
-    for name in factors:
-        if (rate := scenario.load[name].rate) and (
-            mean := rate.compute_mean_per_s(scenario.duration)
-        ):
-            factors[name] *= rate.peak_per_s / mean
-    peak = None if group else estimate_price(planned, factors)
-    return price and PlanPrice(
+    return PlanPrice(
         per_h=price.per_h,
-        current_per_h=current and current.per_h,
-        per_million_requests=peak and peak.per_h / (summary.value * 3600) * 1e6,
+        current_per_h=current.per_h if current else None,
+        per_million_requests=per_million_requests,
     )
+
+
+def _set_node_count(scenario: Scenario, group: str, count: int) -> Scenario:
+    if removed := choose_nodes_to_remove(scenario, group, count):
+        return remove_nodes(scenario, removed)
+    return add_nodes(scenario, group, count)
+
+
+def _compute_peak_to_mean_ratio(scenario: Scenario, workload: str) -> float:
+    rate = scenario.load[workload].rate
+    if not rate:
+        return 1.0
+    mean_per_s = rate.compute_mean_per_s(scenario.duration)
+    return rate.peak_per_s / mean_per_s if mean_per_s else 1.0
