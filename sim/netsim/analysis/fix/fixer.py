@@ -1,4 +1,10 @@
-"""Searches for the changes that meet the goals of `netsim fix`, and verifies them."""
+"""Searches for the changes that meet the goals of `netsim fix`, and verifies them.
+
+The search meets the thresholds first, then the goals on crashes and updates, and then the required
+goals again with other values for the guessed facts. It drops the changes that no required goal
+needs. A search keeps whatever happened to pass, so each goal is then verified with a new seed. If
+that fails a goal, the search goes on with the failing runs, and another seed verifies the result.
+"""
 
 from __future__ import annotations
 
@@ -30,6 +36,7 @@ from netsim.network.model.deployments import LIKELY_SHARE
 from netsim.results.impact.outcome import is_missed
 from netsim.scenario.guesses import Choice
 from netsim.scenario.problems import format_key_path
+from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import parse_thresholds
 
 #: The distance between the seeds of the search and of each verification. Users try 1, 2 and 3.
@@ -58,6 +65,10 @@ class Aim:
     was_met: bool = False  # When the search last worked on it.
     is_out_of_reach: bool = False
     alternative: Choice = ()
+
+    def can_afford(self, change: ScenarioChange) -> bool:
+        """Return whether the goal justifies a change. Only a required goal may need hardware."""
+        return self.is_required or change.cost != "hardware"
 
 
 @dataclass
@@ -105,33 +116,53 @@ class Fixer:
 
     def find_patch(self) -> None:
         """Search for the changes, until they also hold with a new seed."""
-        self._pursue(self._add_aim(GoalName(kind="thresholds"), self._thresholds, is_required=True))
-        self.changes = self._search.prune([self._thresholds], self.changes)
-        self._changes_for_thresholds = self.changes
-        for name, goal, is_required in list(self._list_event_goals(self.changes)):
-            self._add_aim(name, goal, is_required=is_required)
-        unmet = self.aims[1:]
-        for _ in range(MAX_PASSES):
-            earlier = self.changes
-            unmet = [aim for aim in unmet if not (self._pursue(aim) or aim.is_out_of_reach)]
-            if self.changes == earlier:
-                break
+        self._pursue_thresholds()
+        self._pursue_event_goals()
         self._pursue_alternatives()
         self._prune()
         for number in range(1, MAX_VERIFICATIONS + 1):
             self.on_step(message("fix.verifying"))
             self.seed_offset = number * SEED_STEP
             verified = self.changes
-            for name in (each.name for each in self.aims):
-                earlier = self.changes
-                for aim in self._iter_refuted_aims(name):
-                    if number < MAX_VERIFICATIONS:
-                        self._pursue(aim)
-                        self._prune()
-                    if self.changes != earlier:
-                        break
+            for aim in self.aims:
+                self._verify_and_repair(aim.name, may_repair=number < MAX_VERIFICATIONS)
             if self.changes == verified:
                 break
+
+    def _pursue_thresholds(self) -> None:
+        aim = self._add_aim(GoalName(kind="thresholds"), self._thresholds, is_required=True)
+        self._pursue(aim)
+        self.changes = self._search.prune([self._thresholds], self.changes)
+        self._changes_for_thresholds = self.changes
+
+    def _pursue_event_goals(self) -> None:
+        """Add the goals on crashes and updates, and repeat the unmet ones while changes help."""
+        for name, goal, is_required in list(self._list_event_goals(self.changes)):
+            self._add_aim(name, goal, is_required=is_required)
+        unmet = self.aims[1:]
+        for _ in range(MAX_PASSES):
+            earlier = self.changes
+            still_unmet = []
+            for aim in unmet:
+                is_met = self._pursue(aim)
+                if not is_met and not aim.is_out_of_reach:
+                    still_unmet.append(aim)
+            unmet = still_unmet
+            if self.changes == earlier:
+                break
+
+    def _verify_and_repair(self, name: GoalName, *, may_repair: bool) -> None:
+        """Verify a goal and its alternatives, until a failure leads to other changes."""
+        earlier = self.changes
+        for aim in self._list_reachable_aims():
+            if aim.name != name:
+                continue
+            is_reopened = self._reopen_if_refuted(aim)
+            if is_reopened and may_repair:
+                self._pursue(aim)
+                self._prune()
+            if self.changes != earlier:
+                return
 
     def verify(self, aim: Aim) -> GoalFigures:
         """Return the figures of a goal for the patched files, with a seed that no search has seen.
@@ -145,36 +176,39 @@ class Fixer:
         if has_lost and aim.alternative:
             return describe_assessment(searched)
         found = self._search.assess(self._make_strict(aim, self.seed_offset), self.changes)
-        # Clean runs do not undo an earlier loss.
-        return describe_assessment(searched if has_lost and found and found.is_met else found)
+        if has_lost and found and found.is_met:  # Clean runs do not undo an earlier loss.
+            return describe_assessment(searched)
+        return describe_assessment(found)
 
     @cached_property
     def original(self) -> Evidence:
         """The verified runs of the patched files. Read it only after `find_patch`."""
-        found = self._assess_original(
-            self._make_strict(self.aims[0], self.seed_offset), self.changes
-        )
+        goal = self._make_strict(self.aims[0], self.seed_offset)
+        found = self._assess_original(goal, self.changes)
+        if not found.runs:
+            return found
         # That evidence may lack the changes that cannot affect it.
         patched = replace(found.experiment, scenario=self.patcher.apply(self.changes))
-        return (
-            self.runner.decide(
-                patched, StoppingRule.exactly(self.runner.effort.min_runs_to_average)
-            )
-            if found.runs
-            else found
-        )
+        rule = StoppingRule.exactly(self.runner.effort.min_runs_to_average)
+        return self.runner.decide(patched, rule)
 
     def check_worst_likely_placement(self) -> Message | None:
         """Return a caveat if the thresholds fail with another placement that Swarm may choose."""
-        metrics = self.original.metrics if self.verify(self.aims[0]).status == "pass" else None
-        if not (metrics and (placement := find_worst_likely_placement(metrics.model))):
+        if self.verify(self.aims[0]).status != "pass":
+            return None
+        metrics = self.original.metrics
+        if not metrics:
+            return None
+        placement = find_worst_likely_placement(metrics.model)
+        if not placement:
             return None
         tasks: dict[str, tuple[str, ...]] = dict.fromkeys(metrics.model.nodes, ())
         for name, nodes in placement.items():
             for slot, node in enumerate(nodes, 1):
                 tasks[node] += (f"{name}.{slot}",)
-        unlucky = self.original.experiment.with_values({("swarm", "tasks"): tasks})
-        worst = find_worst(self.runner.iter_verdict(unlucky, self.runner.effort.change)).worst_check
+        experiment = self.original.experiment.with_values({("swarm", "tasks"): tasks})
+        evidence = self.runner.iter_verdict(experiment, self.runner.effort.change)
+        worst = find_worst(evidence).worst_check
         if not (worst and is_missed(worst)):
             return None
         return message("fix.unlucky_placement", share=LIKELY_SHARE, threshold=worst.text)
@@ -198,28 +232,33 @@ class Fixer:
 
     def find_manual_steps(self) -> Iterator[ManualStep]:
         """Yield changes that the patch cannot make, and that bring an unmet goal closer."""
-        search = self._search
         for aim in self.aims:
-            changes = self.changes  # Each goal's steps stand on their own.
             is_minor = aim.name.kind == "node" and aim.before.has_recovered
-            if (goal := aim.goal) is None or is_minor:
-                continue
-            search.admits = lambda _, new, aim=aim: aim.is_required or new.cost != "hardware"  # type: ignore[misc]
-            for _ in range(MAX_MANUAL_STEPS_PER_GOAL):
-                extended = search.improve(goal, changes, 1, [self._thresholds])
-                if not (added := [each for each in extended if each not in changes]):
-                    break
-                if aim.name.kind == "update" and aim.is_required:  # It may have passed by chance.
-                    goal = self._make_strict(aim, goal.seed_offset)
-                before, after = (search.assess(goal, each) for each in (changes, extended))
-                step = join_changes(added)
-                changes = extended
-                yield ManualStep(
-                    **dict(self.describe_change(step, aim.name)),
-                    add=dict(step.cli_additions),
-                    before=describe_assessment(before),
-                    after=describe_assessment(after),
-                )
+            if aim.goal is not None and not is_minor:
+                yield from self._find_manual_steps_for(aim, aim.goal)
+
+    def _find_manual_steps_for(self, aim: Aim, goal: Goal[Any]) -> Iterator[ManualStep]:
+        """Yield the steps for one goal. They build on the patch, not on other goals' steps."""
+        search = self._search
+        search.admits = lambda _, new: aim.can_afford(new)
+        changes = self.changes
+        for _ in range(MAX_MANUAL_STEPS_PER_GOAL):
+            extended = search.improve(goal, changes, 1, [self._thresholds])
+            added = [each for each in extended if each not in changes]
+            if not added:
+                return
+            if aim.name.kind == "update" and aim.is_required:  # It may have passed by chance.
+                goal = self._make_strict(aim, goal.seed_offset)
+            before = search.assess(goal, changes)
+            after = search.assess(goal, extended)
+            step = join_changes(added)
+            changes = extended
+            yield ManualStep(
+                **dict(self.describe_change(step, aim.name)),
+                add=dict(step.cli_additions),
+                before=describe_assessment(before),
+                after=describe_assessment(after),
+            )
 
     def describe_change(self, change: ScenarioChange, goal: GoalName | None = None) -> FixChange:
         """Describe a change. By default, its goal is the one for which the search added it."""
@@ -250,23 +289,34 @@ class Fixer:
         original = self.patcher.apply(())
         if original.guesses:
             self.on_step(message("fix.alternatives"))
-        for aim in (each for each in self.aims if each.is_required):
-            holds = aim.was_met
-            is_expensive = self._is_expensive(aim)
-            for choice, goal in iter_alternatives(aim.goal, original) if aim.goal else ():
-                # A new health check settles the guess about the start, which makes updates long.
-                left = {each.paths for each in self.patcher.apply(self.changes).guesses}
-                open_count = sum(original.guesses[index].paths in left for index, _ in choice)
-                if is_expensive and open_count <= 1 < len(choice):
-                    continue
-                # A combination says nothing new about a goal that is already missed.
-                is_moot = len(choice) > 1 and not holds
-                other = replace(aim, goal=goal, is_out_of_reach=is_moot, alternative=choice)
-                self.alternatives.append(other)
-                # These rarely need a change, and the verification simulates them anyway.
-                can_wait = len(choice) > 1 or original.guesses[choice[0][0]].kind == "client"
-                if not (holds and is_expensive and can_wait):
-                    holds &= not is_moot and self._pursue(other)
+        for aim in self.aims:
+            if aim.is_required and aim.goal:
+                self._pursue_alternatives_of(aim, aim.goal, original)
+
+    def _pursue_alternatives_of(self, aim: Aim, goal: Goal[Any], original: Scenario) -> None:
+        """Add one goal again for each choice of other guesses, and search for its changes."""
+        holds = aim.was_met
+        is_expensive = self._is_expensive(aim)
+        for choice, other_goal in iter_alternatives(goal, original):
+            is_combination = len(choice) > 1
+            # A new health check settles the guess about the start, which makes updates long.
+            open_paths = {each.paths for each in self.patcher.apply(self.changes).guesses}
+            open_count = sum(original.guesses[index].paths in open_paths for index, _ in choice)
+            if is_expensive and is_combination and open_count <= 1:
+                continue
+            # A combination says nothing new about a goal that is already missed.
+            is_moot = is_combination and not holds
+            other = replace(aim, goal=other_goal, is_out_of_reach=is_moot, alternative=choice)
+            self.alternatives.append(other)
+            if is_moot:
+                continue
+            # These rarely need a change, and the verification simulates them anyway.
+            first_guess, _ = choice[0]
+            can_wait = is_combination or original.guesses[first_guess].kind == "client"
+            if holds and is_expensive and can_wait:
+                continue
+            is_met = self._pursue(other)
+            holds = holds and is_met
 
     def _is_expensive(self, aim: Aim) -> bool:
         found = self._search.recall(aim.goal, self.changes) if aim.goal else None
@@ -278,16 +328,13 @@ class Fixer:
         return [aim for aim in aims if aim.is_required and not aim.is_out_of_reach]
 
     def _pursue(self, aim: Aim) -> bool:
-        """Add changes that the files can express, and return whether the goal is met.
-
-        Only a required goal may need hardware.
-        """
+        """Add changes that the files can express, and return whether the goal is met."""
 
         def admits(earlier: Changes, new: ScenarioChange) -> bool:
-            is_affordable = aim.is_required or new.cost != "hardware"
-            return is_affordable and not self.patcher.edit(add_change(earlier, new)).manual
+            return aim.can_afford(new) and not self.patcher.edit(add_change(earlier, new)).manual
 
-        if (goal := aim.goal) is None:
+        goal = aim.goal
+        if goal is None:
             return False
         search = self._search
         earlier = self.changes
@@ -295,35 +342,46 @@ class Fixer:
         self.changes = search.improve(
             goal, earlier, self.runner.effort.max_steps, [self._thresholds]
         )
-        aim.was_met = bool((result := search.assess(goal, self.changes)) and result.is_met)
+        assessment = search.assess(goal, self.changes)
+        aim.was_met = bool(assessment and assessment.is_met)
         if not aim.was_met and self.changes == earlier and aim.before.status == "fail":
             aim.is_out_of_reach = not search.has_proposals(goal, earlier)
         return aim.was_met
 
     def _prune(self) -> None:
+        """Drop the changes that no required goal needs."""
         goals = [aim.goal for aim in self._list_reachable_aims() if aim.goal]
-        earlier, self.changes = self.changes, self._search.prune(goals, self.changes)
+        earlier = self.changes
+        self.changes = self._search.prune(goals, earlier)
         reasons = [self._search.get_reason(each) for each in earlier if each not in self.changes]
-        for aim in (each for each in self.aims if each.goal in reasons):
-            # A lucky run can make a change look needless, so the verification may bring it back.
-            aim.was_met, aim.is_out_of_reach = True, False
+        for aim in self.aims:
+            if aim.goal in reasons:
+                # Sampling error can make a change look needless, so the goal is verified again.
+                aim.was_met = True
+                aim.is_out_of_reach = False
 
-    def _iter_refuted_aims(self, name: GoalName) -> Iterator[Aim]:
-        """Yield each aim that the search had met by luck, with the runs that fail as its goal."""
-        for aim in (each for each in self._list_reachable_aims() if each.name == name):
-            if aim.goal and aim.was_met and (figures := self.verify(aim)).status != "pass":
-                repeated = self._make_strict(aim, self.seed_offset)
-                if aim.alternative and not self._search.has_proposals(repeated, self.changes):
-                    continue
-                if aim.name.kind == "update":
-                    # Any change shuffles the runs, so a few would lose a rare loss by chance.
-                    repeated = replace(
-                        repeated, rule=StoppingRule.exactly(self.runner.effort.patch.runs)
-                    )
-                self._search.replace_goal(aim.goal, repeated)
-                aim.goal = repeated
-                aim.before = figures if aim.before.status == "pass" else aim.before
-                yield aim
+    def _reopen_if_refuted(self, aim: Aim) -> bool:
+        """Verify an aim that the search had met. If it fails, make the failing runs its goal.
+
+        Returns:
+            Whether the aim has a new goal to search for.
+        """
+        if not (aim.goal and aim.was_met):
+            return False
+        figures = self.verify(aim)
+        if figures.status == "pass":
+            return False
+        repeated = self._make_strict(aim, self.seed_offset)
+        if aim.alternative and not self._search.has_proposals(repeated, self.changes):
+            return False
+        if aim.name.kind == "update":
+            # Any change shuffles the runs, so a few would lose a rare loss by chance.
+            repeated = replace(repeated, rule=StoppingRule.exactly(self.runner.effort.patch.runs))
+        self._search.replace_goal(aim.goal, repeated)
+        aim.goal = repeated
+        if aim.before.status == "pass":
+            aim.before = figures
+        return True
 
     def _make_strict(self, aim: Aim, seed_offset: int) -> Goal[Any]:
         """Return an aim's goal with as many runs as a promise needs."""

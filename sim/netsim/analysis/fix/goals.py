@@ -18,7 +18,7 @@ from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.experiment.zero_failure import count_lossless_runs
 from netsim.analysis.failure_matrix.build import has_matrix_thresholds
-from netsim.analysis.failure_matrix.series import screen_cases
+from netsim.analysis.failure_matrix.series import CaseSeries, screen_cases
 from netsim.analysis.fix.result import GoalFigures, GoalName
 from netsim.analysis.search.changes import Assessment, Goal
 from netsim.analysis.search.goals import (
@@ -65,26 +65,38 @@ def iter_event_goals(
             yield GoalName(kind="restarts", target=name), check, False
     cases = screen_cases(runner, base, original)
     spine_down = must_survive_spine(base.system, is_requested=options.spine_down)
-    for goal_name, spares in (
-        (
-            GoalName(kind="n_plus", target=str(options.n_plus)),
-            NPlus(options.n_plus, options.accept),
-        ),
+    n_plus_name = GoalName(kind="n_plus", target=str(options.n_plus))
+    redundancies = [
+        (n_plus_name, NPlus(options.n_plus, options.accept)),
         (GoalName(kind="spine"), NPlus(spine_down=spine_down)),
-    ):
+    ]
+    for goal_name, spares in redundancies:
         if spares.has_events:
             goal = Goal(partial(iter_n_plus, runner, spares), Violations, runner.effort.probe, ())
             yield goal_name, goal if isinstance(cases, list) else None, True
     if not isinstance(cases, list):
-        yield from [(GoalName(kind="update"), None, True)] * options.zero_downtime
+        if options.zero_downtime:
+            yield GoalName(kind="update"), None, True
         return
+    has_explicit_goal = options.zero_downtime or options.n_plus or spine_down
+    wants_all = not has_explicit_goal or has_matrix_thresholds(base.system)
+    yield from _iter_lossless_goals(runner, options, base, cases, wants_all=wants_all)
+
+
+def _iter_lossless_goals(
+    runner: Runner,
+    options: FixGoals,
+    base: Experiment,
+    cases: Sequence[CaseSeries],
+    *,
+    wants_all: bool,
+) -> Iterator[tuple[GoalName, Goal[Any] | None, bool]]:
+    """Yield the goals that updates, and with `wants_all` also crashes, lose no request."""
     ignored = {*options.accept, *list_unreached_services(base.system)}
-    wants_all = not (
-        options.zero_downtime or options.n_plus or spine_down
-    ) or has_matrix_thresholds(base.system)
     followers = {each.case.subject for each in cases if not each.case.has_leader}
     for series in sorted(cases, key=lambda each: each.case.description.kind != "update"):
-        case, row = series.case, series.case.description
+        case = series.case
+        row = case.description
         lossless = _create_lossless_goal(runner, series.peak, case)
         if row.kind == "update" and row.target not in ignored:
             if options.zero_downtime or wants_all:
@@ -120,8 +132,10 @@ def _check_restarts(runner: Runner, name: str, base: Experiment, _: StoppingRule
 def _create_lossless_goal(runner: Runner, peak: Experiment, case: Case) -> Goal[EventImpact]:
     def gather(base: Experiment, rule: StoppingRule) -> list[Evidence]:
         experiment = follow_tasks(runner, peak.on(base).during(case, is_lossless=True))
-        if rule.runs > 1 and not case.nodes and (first := runner.decide(experiment)).runs:
-            rule = _limit_runs(runner, first, case, rule)
+        if rule.runs > 1 and not case.nodes:
+            first = runner.decide(experiment)
+            if first.runs:
+                rule = _limit_runs(runner, first, case, rule)
         return [runner.decide(experiment, rule)]
 
     def read(found: Sequence[Evidence]) -> EventImpact | None:

@@ -88,24 +88,19 @@ def fix(
         results[0] = _add_checks(results[0], judge_matrix(base, matrix))
         results = [check_against_matrix(each, matrix.failure_matrix) for each in results]
         notes.append(_warn_of_few_runs(results, runner.effort.event.runs))
-        notes += (
+        notes += [
             warn_of_unchecked_starts(results, base.scenario),
             fixer.check_worst_likely_placement(),
-        )
-        notes += matrix.failure_matrix_note, _warn_of_next_limit(fixer.original)
+        ]
+        notes += [matrix.failure_matrix_note, _warn_of_next_limit(fixer.original)]
         manual_steps += fixer.find_manual_steps()
         is_interrupted = False
-    changes, patched = (
-        tuple(map(fixer.describe_change, fixer.changes)),
-        patcher.apply(fixer.changes),
-    )
+    changes = tuple(map(fixer.describe_change, fixer.changes))
+    patched = patcher.apply(fixer.changes)
     patch = patcher.build_patch(fixer.changes)
     rates = get_peak_rates(scenario)
     status = combine_statuses(each.after.status for each in results if each.is_required)
     counted = list_counted_workloads(scenario)
-    old_price, new_price = (
-        each and each.per_h for each in map(estimate_price, (scenario, patched))
-    )
     data = FixData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
         status="inconclusive" if is_interrupted else status,
@@ -117,7 +112,7 @@ def fix(
         patch_folder=make_relative_path(patch.folder),
         diff=patch.format_excerpt(),
         accepted=tuple(goals.accept),
-        price_per_h=(old_price, new_price),
+        price_per_h=(_estimate_price_per_h(scenario), _estimate_price_per_h(patched)),
         currency=scenario.price.currency if scenario.price else None,
         failure_matrix=matrix.failure_matrix,
         guesses=tuple(map(describe_guess, scenario.guesses)),
@@ -196,7 +191,9 @@ def _describe_goal(fixer: Fixer, aim: Aim) -> GoalResult:
 
 def _suggest_remedy(goal: GoalName, after: GoalFigures, scenario: Scenario) -> Message | None:
     names = [goal.target] if goal.kind == "update" else after.services
-    for name in filter(scenario.services.__contains__, names):
+    for name in names:
+        if name not in scenario.services:
+            continue
         # Shared storage lets a task move, but does not let two tasks overlap.
         if goal.kind == "update" and is_data_store(scenario, name):
             return message("fix.needs_failover", service=name)
@@ -220,10 +217,18 @@ def warn_of_unchecked_starts(goals: Sequence[GoalResult], scenario: Scenario) ->
     return message("fix.unchecked_start", services=names) if names else None
 
 
+def _estimate_price_per_h(scenario: Scenario) -> float | None:
+    price = estimate_price(scenario)
+    return price.per_h if price else None
+
+
 def _warn_of_next_limit(patched: Evidence) -> Message | None:
     """Name the busiest resource at the peak if the patch leaves it less than the usual margin."""
     estimate = estimate_capacity(patched.metrics.model) if patched.metrics else None
-    if not estimate or (busiest := estimate.busiest).utilization <= NEAR_LIMIT_USAGE_FRACTION:
+    if not estimate:
+        return None
+    busiest = estimate.busiest
+    if busiest.utilization <= NEAR_LIMIT_USAGE_FRACTION:
         return None
     return message("fix.next_limit", resource=busiest.name, utilization=busiest.utilization)
 
@@ -238,7 +243,9 @@ def _list_caveats(fixer: Fixer, scenario: Scenario) -> Iterator[Message]:
         yield message("fix.load_assumed")
     if relative := [each.text for each in parse_thresholds(scenario) if each.relative]:
         yield message("fix.needs_baseline", thresholds=relative)
-    if fixer.options.zero_downtime and (unreached := list_unreached_services(scenario)):
-        yield message("fix.unreached", services=unreached)
+    if fixer.options.zero_downtime:
+        unreached = list_unreached_services(scenario)
+        if unreached:
+            yield message("fix.unreached", services=unreached)
     if fixer.options.n_plus:
         yield from list_redundancy_caveats(scenario, fixer.options.accept)
