@@ -150,7 +150,8 @@ class ScenarioChange(NamedTuple):
         sections = dict[str, dict[str, Any]]()
         for name, text in self.cli_overrides.items():
             parent, _, key = name.rpartition(".")
-            original = scenario.get_input_at(path := parse_key_path(parent))
+            path = parse_key_path(parent)
+            original = scenario.get_input_at(path)
             if original is None or isinstance(original, dict | list):
                 overrides[name] = text
                 continue
@@ -189,7 +190,10 @@ class ScenarioChange(NamedTuple):
 
         If both set the same scenario key, the value from `other` is used.
         """
-        parts = add_change(self.parts or (self,) * bool(self.instructions), other)
+        own_parts = self.parts
+        if not own_parts and self.instructions:
+            own_parts = (self,)
+        parts = add_change(own_parts, other)
         return ScenarioChange(
             {**self.values_by_key_path, **other.values_by_key_path},
             {**self.cli_overrides, **other.cli_overrides},
@@ -228,7 +232,9 @@ def propose_settings(
         return
     inputs = scenario, override_input(scenario, change.cli_overrides)
     old, new = (parse_input(each, NetworkDriverValidator) for each in inputs)
-    if old and new and (changed := dict(iter_changed_values(old, new))):
+    if not (old and new):
+        return
+    if changed := dict(iter_changed_values(old, new)):
         yield change._replace(values_by_key_path=changed)
 
 
@@ -335,7 +341,9 @@ def add_memory_for_processes(
     The two cannot be split, because a simulation does not show the memory of a process.
     """
     change = change._replace(notes=(message("change.processes_need_memory", service=name),))
-    if name in scenario.services and (old := scenario.services[name].resources.limits.memory):
+    service = scenario.services.get(name)
+    if service and service.resources.limits.memory:
+        old = service.resources.limits.memory
         change = change.combine(change_memory_limit(name, old, math.ceil(old * scale)))
     return change._replace(parts=())
 
@@ -390,9 +398,11 @@ def propose_more_nodes(
         nodes = build_model(scenario, audit=True).nodes.values()
         eligible = {node.group for node in nodes if meets_constraints(node, spec)}
         groups = [name for name in groups if name in eligible]
-    for group in groups[:1]:
-        count = scenario.nodes[group].count + added
-        yield change_node_count(scenario, group, keep_managers_odd(scenario, group, count))
+    if not groups:
+        return
+    group = groups[0]
+    count = scenario.nodes[group].count + added
+    yield change_node_count(scenario, group, keep_managers_odd(scenario, group, count))
 
 
 def propose_larger_machine(scenario: Scenario, group: str, cores: int) -> Iterator[ScenarioChange]:
@@ -442,11 +452,15 @@ def propose_cpu_limits(model: Model, service: str, *sizes: float) -> Iterator[Sc
     """
     path = ("services", service, "resources", "limits", "cpus")
     old = model.scenario.services[service].resources.limits.cpus
-    if old and (node := find_smallest_node(model, service)):
-        for new in sorted({min(size, float(node.cores)) for size in sizes}):
-            if new > old:
-                step = message("change.cpu_limit", service=service, old=old, new=new)
-                yield ScenarioChange.from_keys_and_value([path], new, step, f'"{new:g}"')
+    if not old:
+        return
+    node = find_smallest_node(model, service)
+    if not node:
+        return
+    for new in sorted({min(size, float(node.cores)) for size in sizes}):
+        if new > old:
+            step = message("change.cpu_limit", service=service, old=old, new=new)
+            yield ScenarioChange.from_keys_and_value([path], new, step, f'"{new:g}"')
 
 
 def change_memory_limit(service: str, old_bytes: int, new_bytes: int) -> ScenarioChange:
@@ -469,17 +483,17 @@ def round_up_to_odd(managers: int) -> int:
 def adapt_to_autoscalers(change: ScenarioChange, scenario: Scenario) -> ScenarioChange:
     """Raise the limits of each autoscaler that would take back the replicas of a change."""
     for name, spec in scenario.services.items():
-        if spec.autoscale and (
-            new := change.values_by_key_path.get(("services", name, "replicas"))
-        ):
-            keys = (key for key in ("min", "max") if getattr(spec.autoscale, key) < new)
-            paths: list[PathTuple] = [("services", name, "autoscale", key) for key in keys]
-            change = change._replace(
-                values_by_key_path={**change.values_by_key_path, **dict.fromkeys(paths, new)},
-                cli_overrides={
-                    **change.cli_overrides,
-                    **{format_key_path(x): str(new) for x in paths},
-                },
-                notes=(*change.notes, message("change.autoscale_min", service=name, new=new)),
-            )
+        new = change.values_by_key_path.get(("services", name, "replicas"))
+        if not (spec.autoscale and new):
+            continue
+        keys = (key for key in ("min", "max") if getattr(spec.autoscale, key) < new)
+        paths: list[PathTuple] = [("services", name, "autoscale", key) for key in keys]
+        change = change._replace(
+            values_by_key_path={**change.values_by_key_path, **dict.fromkeys(paths, new)},
+            cli_overrides={
+                **change.cli_overrides,
+                **{format_key_path(x): str(new) for x in paths},
+            },
+            notes=(*change.notes, message("change.autoscale_min", service=name, new=new)),
+        )
     return change

@@ -84,13 +84,17 @@ class Diagnosis:
     @cached_property
     def node(self) -> SwarmNode | None:
         """The node at which it happened, if any."""
-        name = (self.bottleneck and self.bottleneck.node) or self.where
+        name = self.where
+        if self.bottleneck and self.bottleneck.node:
+            name = self.bottleneck.node
         return self.model.nodes[name] if name in self.scenario.node_names() else None
 
     @property
     def service(self) -> str:
         """The service that uses most of a node's CPUs, or else `where`."""
-        return (self.bottleneck and self.bottleneck.top_service) or self.where
+        if self.bottleneck and self.bottleneck.top_service:
+            return self.bottleneck.top_service
+        return self.where
 
     @cached_property
     def services(self) -> Sequence[str]:
@@ -166,9 +170,10 @@ def choose_cause_to_fix(event: ExplainedEvent) -> Cause | None:
 def list_main_causes(event: FailoverMetrics) -> list[Cause]:
     """Return the causes of an event's harm that are worth a remedy, the most important first."""
     large = (each for each in event.causes if (each.share or 0) >= MIN_CAUSE_SHARE)
-    return list(
-        dict.fromkeys(filter(None, (choose_cause_to_fix(event), *large, *event.other_causes)))
-    )
+    causes = [*large, *event.other_causes]
+    if first := choose_cause_to_fix(event):
+        causes.insert(0, first)
+    return list(dict.fromkeys(causes))
 
 
 def iter_event_causes(causes: Iterable[tuple[str, str]]) -> Iterator[tuple[str, str]]:
@@ -181,6 +186,7 @@ def iter_event_causes(causes: Iterable[tuple[str, str]]) -> Iterator[tuple[str, 
 
 def iter_phase_settings(event: ExplainedEvent) -> Iterator[tuple[str, str]]:
     """Yield the setting behind the longest phase of an outage, and its service if it has one."""
-    if setting := event.longest_phase and event.longest_phase.setting:
+    setting = event.longest_phase.setting if event.longest_phase else None
+    if setting:
         section, name, *keys = setting.split(".")
         yield (".".join(keys), name) if section == "services" else (setting, "")

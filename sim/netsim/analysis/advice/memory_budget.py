@@ -25,9 +25,9 @@ def compute_memory_shortages(
         for name, spec in model.scenario.services.items()
     }
     needed = sum_by_key((t.node.name, sizes.get(t.endpoint, 0)) for t in model.tasks.values())
-    return {
-        name: (needed[name], usable_fraction * size_bytes)
-        for name in needed
-        if (size_bytes := model.scenario.nodes[model.nodes[name].group].memory)
-        and needed[name] > usable_fraction * size_bytes
-    }
+    shortages: dict[str, tuple[float, float]] = {}
+    for name, needed_bytes in needed.items():
+        size_bytes = model.scenario.nodes[model.nodes[name].group].memory
+        if size_bytes and needed_bytes > usable_fraction * size_bytes:
+            shortages[name] = (needed_bytes, usable_fraction * size_bytes)
+    return shortages

@@ -83,9 +83,12 @@ class Patcher:
             ScenarioError: The scenario is invalid with these changes.
         """
         edited = self.edit(changes)
-        if edited.manual and (key := _build_key(changes)) not in self._scenarios:
+        if not edited.manual:
+            return edited.scenario
+        key = _build_key(changes)
+        if key not in self._scenarios:
             self._scenarios[key] = self._load(edited.texts, edited.manual)
-        return self._scenarios[_build_key(changes)] if edited.manual else edited.scenario
+        return self._scenarios[key]
 
     def build_patch(self, changes: Sequence[ScenarioChange]) -> FilePatch:
         """Return the edits of the files for those of the changes that are not manual."""

@@ -28,7 +28,7 @@ def add_placement_range(capacity: Capacity, model: Model) -> Capacity:
     """
     factor = capacity.factor.value
     rps = capacity.rps.value
-    code = capacity.cause and capacity.cause.code
+    code = capacity.cause.code if capacity.cause else None
     if not (factor and rps) or code in (CauseCode.LINK, CauseCode.BURST_CREDIT):
         return capacity
     demand = compute_demand(model)
@@ -37,8 +37,14 @@ def add_placement_range(capacity: Capacity, model: Model) -> Capacity:
     fixed = max(others, default=0.0)
     own = max(fixed, load.compute_peak(model.placement))
     is_limiting = code == CauseCode.CPU or own * factor >= BUSY_UTILIZATION
-    peaks = filter(None, (max(fixed, load.compute_peak(each)) for each in _sample(model)))
-    ratios = [own / x if is_limiting else min(1.0, 1 / (x * factor)) for x in peaks] or [1.0]
+    peaks = [max(fixed, load.compute_peak(each)) for each in _sample(model)]
+    peaks = [peak for peak in peaks if peak]
+    if not peaks:
+        ratios = [1.0]
+    elif is_limiting:
+        ratios = [own / peak for peak in peaks]
+    else:
+        ratios = [min(1.0, 1 / (peak * factor)) for peak in peaks]
     update = {
         "placement_range_rps": CapacityRange(low=rps * min(1, *ratios), high=rps * max(1, *ratios)),
         "overloaded_placement_share": fmean(ratio * factor < 1 for ratio in ratios),

@@ -57,15 +57,15 @@ def _explain_hot_tasks(trial: TrialMeasurements) -> Iterator[Slowdown]:
     resources = trial.metrics.resources
     name, _, kind = (busiest.resource or "").partition("/")
     is_full = (busiest.utilization.value or 0) >= BUSY_UTILIZATION
-    if (task := trial.model.tasks.get(name)) and is_full and not trial.scenario.has_planned_events:
-        peers = trial.model.tasks_of(task.endpoint)
-        share = fmean(resources.get_utilization(f"{each.name}/{kind}") for each in peers)
-        is_explained = any(each.where == task.endpoint for each in _explain_imbalance(trial))
-        if share < BUSY_UTILIZATION / 2 and not is_explained:
-            text = message(
-                "slowdown.hot_tasks", service=task.endpoint, tasks=len(peers), share=share
-            )
-            yield Slowdown.at(task.endpoint, text)
+    task = trial.model.tasks.get(name)
+    if not (task and is_full) or trial.scenario.has_planned_events:
+        return
+    peers = trial.model.tasks_of(task.endpoint)
+    share = fmean(resources.get_utilization(f"{each.name}/{kind}") for each in peers)
+    is_explained = any(each.where == task.endpoint for each in _explain_imbalance(trial))
+    if share < BUSY_UTILIZATION / 2 and not is_explained:
+        text = message("slowdown.hot_tasks", service=task.endpoint, tasks=len(peers), share=share)
+        yield Slowdown.at(task.endpoint, text)
 
 
 def _find_longest_wait(trial: TrialMeasurements, workload: str) -> str | None:
@@ -145,11 +145,12 @@ def _explain_imbalance(trial: TrialMeasurements) -> Iterator[Slowdown]:
         if takes_turns and not is_reused and usage.balancer != "dns":
             continue  # A short run ends before each node has given every task its turn.
         # Tasks that stop or start during a run also get unequal shares.
-        if has_events or len(endpoints[service].tasks if service in endpoints else ()) != len(
-            trial.model.tasks_of(service)
-        ):
+        recorded_tasks = len(endpoints[service].tasks) if service in endpoints else 0
+        if has_events or recorded_tasks != len(trial.model.tasks_of(service)):
             continue
-        if usage.balancer and (share := measure_excessive_task_share(trial, service)):
+        if not usage.balancer:
+            continue
+        if share := measure_excessive_task_share(trial, service):
             yield Slowdown.at(
                 service,
                 message(
@@ -182,12 +183,11 @@ def _explain_idle_new_tasks(trial: TrialMeasurements) -> Iterator[Slowdown]:
 
 def _explain_throttling(trial: TrialMeasurements) -> Iterator[Slowdown]:
     runs_by_name = group_by_key(item for run in trial.records for item in run.endpoints.items())
-    throttled = {
-        name: share
-        for name, runs in runs_by_name.items()
-        if (share := fmean(run.throttled_fraction for run in runs)) >= HEAVY_THROTTLING_FRACTION
-        and runs[0].sum_over_tasks("requests")
-    }
+    throttled = {}
+    for name, runs in runs_by_name.items():
+        share = fmean(run.throttled_fraction for run in runs)
+        if share >= HEAVY_THROTTLING_FRACTION and runs[0].sum_over_tasks("requests"):
+            throttled[name] = share
     if names := sorted(throttled, key=throttled.__getitem__, reverse=True):
         yield Slowdown.at(
             names[0], message("slowdown.throttled", services=names, share=throttled[names[0]])

@@ -85,7 +85,10 @@ _trials = WeakKeyDictionary[Evidence, Trial]()
 
 def get_trial(evidence: Evidence | None) -> Trial | None:
     """Return the measurements of some evidence, or None if it has none."""
-    if evidence is None or (metrics := evidence.metrics) is None:
+    if evidence is None:
+        return None
+    metrics = evidence.metrics
+    if metrics is None:
         return None
     if evidence not in _trials:
         trial = Trial(metrics.model.scenario, metrics.model, metrics.records)

@@ -140,7 +140,9 @@ class BottleneckCandidate:
             return self.join([p.find_candidate_for_same_resource(others) or p for p in self.parts])
         similar = list(filter(self.has_same_cause, others))
         identical = [each for each in similar if each.description == self.description]
-        return next(iter(identical or similar), None)
+        if identical:
+            return identical[0]
+        return similar[0] if similar else None
 
     def list_limits(self) -> list[BottleneckCandidate]:
         """Return the limits that it stands for. Those on the replicas of one service are one."""

@@ -87,7 +87,9 @@ def find_service_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
     """
     for name, service in trial.scenario.services.items():
         tasks = trial.model.services.get(name, [])
-        for calls in group_calls_by_pool(service) if tasks else ():
+        if not tasks:
+            continue
+        for calls in group_calls_by_pool(service):
             call = next(iter(calls.values()))
             if call.connection.kind != "pool":
                 continue
@@ -188,7 +190,10 @@ def find_connection_cap_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
     demands = open_connections_per_task(trial.model, are_pools_full=True)
     for name in dict.fromkeys(names):
         tasks = trial.model.tasks_of(name)
-        if not tasks or (cap := find_connection_cap(trial.model, tasks[0])) is None:
+        if not tasks:
+            continue
+        cap = find_connection_cap(trial.model, tasks[0])
+        if cap is None:
             continue
         old = cap.connections
         needed = demands.get(name, 0.0)

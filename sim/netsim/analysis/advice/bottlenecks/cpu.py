@@ -140,7 +140,9 @@ def _find_top_cpu_consumers(
     top = max(request_cpus, key=request_cpus.__getitem__, default="")
     top_background = max(background_cpus, key=background_cpus.__getitem__, default="")
     dominates = background_cpus.get(top_background, 0.0) > math.fsum(request_cpus.values())
-    return top if request_cpus.get(top) else None, top_background if dominates else None
+    request_service = top if request_cpus.get(top) else None
+    background_service = top_background if dominates else None
+    return request_service, background_service
 
 
 def _measure_request_cpus(trial: TrialMeasurements, task: Task) -> float:

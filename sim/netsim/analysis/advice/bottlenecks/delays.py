@@ -70,7 +70,8 @@ def find_delay_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandi
     for delay in list_largest_delays(trial):
         awaited = sorted(list_awaited_endpoints(scenario, delay.workload))
         codes = list_causes_of_delay(delay.component)
-        if "wan_latency" in codes and (wan := scenario.fabric.wan):
+        wan = scenario.fabric.wan
+        if "wan_latency" in codes and wan:
             relief = {("fabric", "wan"): wan.replace(latency=1, between=type(wan.between)())}
             text = message("bottleneck.wan_hops")
             yield BottleneckCandidate("wan_latency", "fabric", text, rank, relief, services=awaited)
@@ -80,7 +81,9 @@ def find_delay_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandi
             relief = {("services", x, "sysctls", "tcp_slow_start_after_idle"): 0 for x in names}
             text = message("bottleneck.slow_start", services=names)
             yield BottleneckCandidate("slow_start", names[0], text, rank, relief, services=names)
-        for name in awaited if "external" in codes else ():
+        if "external" not in codes:
+            continue
+        for name in awaited:
             if spec := scenario.external.get(name):
                 relief = {("external", name): spec.replace(rtt=1, response_time=ZERO_DURATION)}
                 time_s = (spec.response_time.mean + scenario.get_external_rtt_ps(name)) / PS_PER_S

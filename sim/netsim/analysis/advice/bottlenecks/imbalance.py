@@ -57,7 +57,9 @@ def find_node_hot_spot(trial: TrialMeasurements, group: str) -> NodeHotSpot | No
         cpu_ps = {k: x.cpu_ps for each in run.endpoints.values() for k, x in each.tasks.items()}
         by_node = sum_by_key((task.node.name, cpu_ps.get(task.name, 0)) for task in tasks)
         busiest = max(by_node, key=by_node.__getitem__)
-        for task in (x for x in tasks if x.node.name == busiest and x.name in cpu_ps):
+        for task in tasks:
+            if task.node.name != busiest or task.name not in cpu_ps:
+                continue
             endpoint = run.endpoints[task.endpoint]
             used_ps[task.endpoint] += cpu_ps[task.name]
             fair_ps[task.endpoint] += endpoint.sum_over_tasks("cpu_ps") // len(endpoint.tasks)

@@ -198,9 +198,9 @@ def _measure_receive_cpu_utilization(
 
 def _measure_cpus_used(trial: TrialMeasurements, tasks: Sequence[Task]) -> float:
     """Return the number of CPUs that some tasks keep busy, as a mean over the runs."""
-    cpu_ps = sum(
-        endpoint.tasks[task.name].cpu_ps
-        for task, record in product(tasks, trial.records)
-        if (endpoint := record.endpoints.get(task.endpoint)) and task.name in endpoint.tasks
-    )
+    cpu_ps = 0
+    for task, record in product(tasks, trial.records):
+        endpoint = record.endpoints.get(task.endpoint)
+        if endpoint and task.name in endpoint.tasks:
+            cpu_ps += endpoint.tasks[task.name].cpu_ps
     return cpu_ps / sum(record.duration_ps for record in trial.records)

@@ -115,7 +115,8 @@ def find_retry_storm_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
 
     The server still works on an attempt that has timed out, so each retry adds to its load.
     """
-    if (paths := list_repeating_retries(trial.scenario)) and has_errors(trial, "timeout"):
+    paths = list_repeating_retries(trial.scenario)
+    if paths and has_errors(trial, "timeout"):
         clients = list(dict.fromkeys(str(path[1]) for path in paths))
         yield BottleneckCandidate(
             "retry_storm",

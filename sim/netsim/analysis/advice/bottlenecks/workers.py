@@ -82,7 +82,9 @@ def find_listen_backlog_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
     """Yield a bottleneck candidate for each listen backlog that has dropped a SYN."""
     usages = (each for run in trial.records for each in run.connections.values())
     full = {each.callee for each in usages if each.delayed_by_reason.get("backlog_full")}
-    for name in filter(full.__contains__, trial.scenario.services):
+    for name in trial.scenario.services:
+        if name not in full:
+            continue
         text = message("bottleneck.backlog", service=name)
         relief: dict[PathTuple, int] = {("services", name, "work", "backlog"): MAX_LISTEN_BACKLOG}
         yield BottleneckCandidate("backlog", name, text, 1.0, relief)

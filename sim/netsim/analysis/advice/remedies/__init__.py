@@ -134,7 +134,9 @@ def propose_remedy(name: str, cause: Diagnosis) -> Iterator[ScenarioChange]:
 
 def propose_changes(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Yield the changes for a cause in the order of the table, after those that balance it."""
-    for each in filter(None, (cause.find_imbalance(), cause)):
+    imbalance = cause.find_imbalance()
+    causes = [imbalance, cause] if imbalance else [cause]
+    for each in causes:
         for name in list_remedies(each.code):
             yield from propose_remedy(name, each)
 
@@ -145,6 +147,10 @@ def propose_together(causes: Sequence[Diagnosis]) -> Iterator[ScenarioChange]:
     for cause in sorted(causes, key=lambda each: each.scale):  # The most replicas are kept.
         allowed = [each for each in propose_changes(cause) if each.is_allowed(cause.scenario)]
         yield from (each for each in allowed if each.cost == "free")
-        enlargements += [each for each in allowed if each.cost != "free"][:1] or allowed[:1]
+        purchases = [each for each in allowed if each.cost != "free"]
+        if purchases:
+            enlargements.append(purchases[0])
+        elif allowed:
+            enlargements.append(allowed[0])
     if enlargements:
         yield join_changes(enlargements)

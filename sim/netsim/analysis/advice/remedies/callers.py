@@ -147,21 +147,22 @@ def propose_longer_timeout(cause: Diagnosis) -> Iterator[ScenarioChange]:
         calls |= further
         waiting.extend(further)
     timeouts_ps = {path: each.timeout for path, each in calls.items() if each.timeout}
-    for path in rank_timeouts(scenario, calls)[:1]:
-        callee = None if path[0] == "load" else calls[path].to.label
-        old_ps = timeouts_ps[path]
-        # Any less, and a short queue would make requests time out again.
-        least_ps = TIMEOUT_INCREASE_FACTORS[0] * estimate_wait_ps(scenario, calls[path])
-        sizes_ps = [factor * old_ps for factor in TIMEOUT_INCREASE_FACTORS]
-        for new_ps in [each for each in sizes_ps if each >= least_ps][:2] or sizes_ps[-1:]:
-            old_s = old_ps / PS_PER_S
-            new_s = new_ps / PS_PER_S
-            step = message(
-                "change.timeout", client=path[1], callee=callee, old_s=old_s, new_s=new_s
-            )
-            yield ScenarioChange.from_keys_and_value(
-                [(*path, "timeout")], new_ps, step, f"{new_s:g}s"
-            )
+    ranked = rank_timeouts(scenario, calls)
+    if not ranked:
+        return
+    path = ranked[0]
+    callee = None if path[0] == "load" else calls[path].to.label
+    old_ps = timeouts_ps[path]
+    # Any less, and a short queue would make requests time out again.
+    least_ps = TIMEOUT_INCREASE_FACTORS[0] * estimate_wait_ps(scenario, calls[path])
+    sizes_ps = [factor * old_ps for factor in TIMEOUT_INCREASE_FACTORS]
+    sufficient_ps = [each for each in sizes_ps if each >= least_ps]
+    proposed_ps = sufficient_ps[:2] if sufficient_ps else [sizes_ps[-1]]
+    for new_ps in proposed_ps:
+        old_s = old_ps / PS_PER_S
+        new_s = new_ps / PS_PER_S
+        step = message("change.timeout", client=path[1], callee=callee, old_s=old_s, new_s=new_s)
+        yield ScenarioChange.from_keys_and_value([(*path, "timeout")], new_ps, step, f"{new_s:g}s")
 
 
 def propose_higher_call_limit(cause: Diagnosis) -> Iterator[ScenarioChange]:

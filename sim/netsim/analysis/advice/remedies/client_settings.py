@@ -100,8 +100,8 @@ def propose_dead_connection_detection(scenario: Scenario, where: str) -> Iterato
             changes.append(_propose_keepalive(scenario, path, caller))
         if not caller.connection.closes_on_timeout:
             notes = [message("change.timeout_keeps_connection")]
-    if any(changes):
-        yield reduce(ScenarioChange.combine, filter(None, changes))._replace(notes=tuple(notes))
+    if available := [each for each in changes if each]:
+        yield reduce(ScenarioChange.combine, available)._replace(notes=tuple(notes))
 
 
 def propose_round_robin(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
@@ -128,6 +128,6 @@ def propose_round_robin(scenario: Scenario, service: str) -> Iterator[ScenarioCh
             step = message("change.round_robin", caller=name)
             key = (*path, "connection", "balance")
             changes.append(ScenarioChange.from_keys_and_value([key], "round_robin", step))
-    if any(changes):
+    if available := [each for each in changes if each]:
         note = message("change.find_new_tasks")
-        yield reduce(ScenarioChange.combine, filter(None, changes))._replace(notes=(note,))
+        yield reduce(ScenarioChange.combine, available)._replace(notes=(note,))

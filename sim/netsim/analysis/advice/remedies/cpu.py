@@ -31,8 +31,11 @@ CPU_LIMIT_STEP_CORES = 0.01
 def propose_limit_for_background_threads(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose a CPU limit for a service whose background threads crowd out request handling."""
     trial = cause.trial
-    service = cause.bottleneck and cause.bottleneck.background_service
-    if not (trial and service and (node := cause.node)):
+    service = cause.bottleneck.background_service if cause.bottleneck else None
+    if not (trial and service):
+        return
+    node = cause.node
+    if not node:
         return
     tasks = [task for task in trial.model.tasks.values() if task.node.name == node.name]
     request_cpus = math.fsum(
@@ -51,11 +54,15 @@ def propose_limit_for_background_threads(cause: Diagnosis) -> Iterator[ScenarioC
 def propose_higher_cpu_limit(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose a CPU limit that suits the demand, and ones that do not throttle a burst."""
     service = cause.scenario.services.get(cause.service)
-    if service and (cpus := service.resources.limits.cpus):
-        sizes = [math.ceil(10 * cpus * max(cause.scale, 1.5)) / 10]
-        if cause.throttles_bursts:  # A thread runs unhindered only with a whole CPU.
-            sizes = [max(1.0, 2 * cpus), max(2.0, 4 * cpus)]
-        yield from propose_cpu_limits(cause.model, cause.service, *sizes)
+    if not service:
+        return
+    cpus = service.resources.limits.cpus
+    if not cpus:
+        return
+    sizes = [math.ceil(10 * cpus * max(cause.scale, 1.5)) / 10]
+    if cause.throttles_bursts:  # A thread runs unhindered only with a whole CPU.
+        sizes = [max(1.0, 2 * cpus), max(2.0, 4 * cpus)]
+    yield from propose_cpu_limits(cause.model, cause.service, *sizes)
 
 
 def propose_more_cores(cause: Diagnosis) -> Iterator[ScenarioChange]:

@@ -46,27 +46,32 @@ def propose_proxy_vip(scenario: Scenario, where: str) -> Iterator[ScenarioChange
     options = service.proxy_options | {"lbswarm": "true"}
     for path, call in list_callers_of(scenario, where):
         is_polled = isinstance(call, CallSpec) and call.discovery and not call.to.group
-        if is_polled and "lbswarm" in identify_endpoint(scenario, str(path[1])).facts.get(
-            "labels", ()
-        ):
-            values |= {(*path, key): None for key in ("discovery", "active_check", "passive_check")}
-            if not scenario.get_input_at((*path, "dns")):  # The preset's is for several addresses.
-                values[*path, "dns", "next_address"] = call.dns.defaults().next_address
-            values[*path, "to"] = target = replace(call.to, is_tasks=False)
-            overrides[format_key_path((*path, "to"))] = str(target)
-            if scenario.get_input_at((*path, "discovery")):
-                overrides[format_key_path((*path, "discovery"))] = "null"
-            proxy = str(path[1])
-    if values:
-        values[path := ("services", where, "proxy_options")] = options
-        overrides[format_key_path(path)] = to_yaml_text(options)
-        # Traefik 3.2.2 renamed the labels of its Swarm provider.
-        is_renamed = parse_image_version(scenario.endpoints[proxy].image.name) >= (3, 2, 2)
-        # Later ones accept the old ones, which therefore suit a Traefik of unknown version.
-        is_renamed &= not is_assumed_service(proxy)
-        label = f"traefik.{'swarm' if is_renamed else 'docker'}.lbswarm"
-        step = message("change.proxy_vip", proxy=proxy, service=where, label=label)
-        yield ScenarioChange(values, overrides, (step,), label=label)
+        if not is_polled:
+            continue
+        labels = identify_endpoint(scenario, str(path[1])).facts.get("labels", ())
+        if "lbswarm" not in labels:
+            continue
+        values |= {(*path, key): None for key in ("discovery", "active_check", "passive_check")}
+        if not scenario.get_input_at((*path, "dns")):  # The preset's is for several addresses.
+            values[*path, "dns", "next_address"] = call.dns.defaults().next_address
+        target = replace(call.to, is_tasks=False)
+        values[*path, "to"] = target
+        overrides[format_key_path((*path, "to"))] = str(target)
+        if scenario.get_input_at((*path, "discovery")):
+            overrides[format_key_path((*path, "discovery"))] = "null"
+        proxy = str(path[1])
+    if not values:
+        return
+    path = ("services", where, "proxy_options")
+    values[path] = options
+    overrides[format_key_path(path)] = to_yaml_text(options)
+    # Traefik 3.2.2 renamed the labels of its Swarm provider.
+    is_renamed = parse_image_version(scenario.endpoints[proxy].image.name) >= (3, 2, 2)
+    # Later ones accept the old ones, which therefore suit a Traefik of unknown version.
+    is_renamed &= not is_assumed_service(proxy)
+    label = f"traefik.{'swarm' if is_renamed else 'docker'}.lbswarm"
+    step = message("change.proxy_vip", proxy=proxy, service=where, label=label)
+    yield ScenarioChange(values, overrides, (step,), label=label)
 
 
 def propose_faster_polling(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:

@@ -15,7 +15,10 @@ from netsim.scenario.schema.work import UNLIMITED_WORKERS
 
 def propose_tolerant_health_check(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
     """Propose a longer health check timeout and more retries, so that tasks survive load peaks."""
-    if service not in scenario.services or not (check := scenario.services[service].healthcheck):
+    if service not in scenario.services:
+        return
+    check = scenario.services[service].healthcheck
+    if not check:
         return
     path = ("services", service, "healthcheck")
     timeout_s = max(get_proposed("min_healthcheck_timeout_s"), 2 * check.timeout // PS_PER_S)

@@ -93,7 +93,9 @@ def propose_more_edge_nodes(cause: Diagnosis) -> Iterator[ScenarioChange]:
 
 def propose_faster_fabric(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose at least twice the rate for the switch, the uplinks or the WAN links."""
-    for path, old_bps in () if cause.node else list_fabric_rates_bps(cause.scenario).items():
+    if cause.node:
+        return
+    for path, old_bps in list_fabric_rates_bps(cause.scenario).items():
         new_bps = old_bps * max(2, math.ceil(cause.scale))
         step = message("change.fabric_rate", part=path[1], old_bps=old_bps, new_bps=new_bps)
         yield _change_link_rate(path, new_bps, step)
@@ -101,15 +103,22 @@ def propose_faster_fabric(cause: Diagnosis) -> Iterator[ScenarioChange]:
 
 def propose_higher_baseline(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose instances whose bandwidth is enough without burst credit."""
-    if (node := cause.node) and (burst := node.nic.burst):
-        new_bps = math.ceil(burst.baseline * max(cause.scale, 1.5) / 1e8) * 10**8
-        step = message("change.baseline", group=node.group, old_bps=burst.baseline, new_bps=new_bps)
-        yield _change_link_rate(("nodes", node.group, "nic", "burst", "baseline"), new_bps, step)
+    node = cause.node
+    if not (node and node.nic.burst):
+        return
+    burst = node.nic.burst
+    new_bps = math.ceil(burst.baseline * max(cause.scale, 1.5) / 1e8) * 10**8
+    step = message("change.baseline", group=node.group, old_bps=burst.baseline, new_bps=new_bps)
+    yield _change_link_rate(("nodes", node.group, "nic", "burst", "baseline"), new_bps, step)
 
 
 def propose_more_rx_queues(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose a receive queue for each core."""
-    if (node := cause.node) and (new := min(MAX_RX_QUEUES, node.cores)) > node.rx_queues:
+    node = cause.node
+    if not node:
+        return
+    new = min(MAX_RX_QUEUES, node.cores)
+    if new > node.rx_queues:
         step = message("change.rx_queues", group=node.group, old=node.rx_queues, new=new)
         path = ("nodes", node.group, "nic", "rx_queues")
         yield ScenarioChange.from_keys_and_value([path], new, step)
@@ -146,7 +155,9 @@ def propose_fitting_mtu(cause: Diagnosis) -> Iterator[ScenarioChange]:
 def propose_repairs(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose the repairs for the settings of nodes and networks that block traffic."""
     for blockage in list_traffic_blockages(cause.model):
-        for step, values in blockage.repairs if blockage.is_in_use else ():
+        if not blockage.is_in_use:
+            continue
+        for step, values in blockage.repairs:
             overrides = {format_key_path(path): to_yaml_text(x) for path, x in values.items()}
             yield ScenarioChange(values, overrides, (step,))
 

@@ -49,36 +49,49 @@ def propose_more_managers(scenario: Scenario, where: str) -> Iterator[ScenarioCh
 def propose_more_replicas_per_node(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose a higher `max_replicas_per_node`, so that a node can take over from another."""
     service = scenario.services.get(where)
-    if service and (old := service.placement.max_replicas_per_node):
-        path = ("services", where, "placement", "max_replicas_per_node")
-        step = message("change.replicas_per_node", service=where, old=old, new=2 * old)
-        yield ScenarioChange.from_keys_and_value([path], 2 * old, step)
+    if not service:
+        return
+    old = service.placement.max_replicas_per_node
+    if not old:
+        return
+    path = ("services", where, "placement", "max_replicas_per_node")
+    step = message("change.replicas_per_node", service=where, old=old, new=2 * old)
+    yield ScenarioChange.from_keys_and_value([path], 2 * old, step)
 
 
 def propose_lower_cpu_reservation(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose reserving only the CPUs that the requests of the service `where` need."""
     service = scenario.services.get(where)
-    if service and (old := service.resources.reservations.cpus) and not service.is_global:
-        needed = compute_min_cpus(scenario, get_peak_rates(scenario)).get(where, 0.0)
-        new = math.ceil(10 * needed / max(1, service.replicas) / TARGET_UTILIZATION) / 10
-        if 0 < new < old and not service.work.background_threads:
-            path = ("services", where, "resources", "reservations", "cpus")
-            step = message("change.cpu_reservation", service=where, old=old, new=new)
-            yield ScenarioChange.from_keys_and_value([path], new, step, f'"{new:g}"')
+    if not service or service.is_global:
+        return
+    old = service.resources.reservations.cpus
+    if not old:
+        return
+    needed = compute_min_cpus(scenario, get_peak_rates(scenario)).get(where, 0.0)
+    new = math.ceil(10 * needed / max(1, service.replicas) / TARGET_UTILIZATION) / 10
+    if 0 < new < old and not service.work.background_threads:
+        path = ("services", where, "resources", "reservations", "cpus")
+        step = message("change.cpu_reservation", service=where, old=old, new=new)
+        yield ScenarioChange.from_keys_and_value([path], new, step, f'"{new:g}"')
 
 
 def propose_lower_memory_reservation(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose reserving only the memory that the service `where` is known to use."""
     service = scenario.services.get(where)
-    if service and (old_bytes := service.resources.reservations.memory):
-        used_bytes = service.memory.base + service.memory.per_request * service.work.workers
-        new_mib = math.ceil(used_bytes / TARGET_UTILIZATION / 2**20)
-        if 0 < (new_bytes := new_mib * 2**20) < old_bytes:
-            path = ("services", where, "resources", "reservations", "memory")
-            step = message(
-                "change.memory_reservation", service=where, old_bytes=old_bytes, new_bytes=new_bytes
-            )
-            yield ScenarioChange.from_keys_and_value([path], new_bytes, step, f"{new_mib}MiB")
+    if not service:
+        return
+    old_bytes = service.resources.reservations.memory
+    if not old_bytes:
+        return
+    used_bytes = service.memory.base + service.memory.per_request * service.work.workers
+    new_mib = math.ceil(used_bytes / TARGET_UTILIZATION / 2**20)
+    new_bytes = new_mib * 2**20
+    if 0 < new_bytes < old_bytes:
+        path = ("services", where, "resources", "reservations", "memory")
+        step = message(
+            "change.memory_reservation", service=where, old_bytes=old_bytes, new_bytes=new_bytes
+        )
+        yield ScenarioChange.from_keys_and_value([path], new_bytes, step, f"{new_mib}MiB")
 
 
 def propose_another_node(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
@@ -88,7 +101,9 @@ def propose_another_node(scenario: Scenario, where: str) -> Iterator[ScenarioCha
         return  # It would recover on the new node without its data.
     for change in propose_more_nodes(scenario, where):
         yield change
-        for name in filter(scenario.services.__contains__, list_used_endpoints(scenario)):
+        for name in list_used_endpoints(scenario):
+            if name not in scenario.services:
+                continue
             old = scenario.services[name].replicas
             if old > 1 and can_scale(scenario, name):
                 change = change.combine(change_replicas(name, old, old + 1))

@@ -20,11 +20,15 @@ from netsim.scenario.schema.root import Scenario
 def propose_start_interval(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose frequent health checks while a task starts, which need a `start_period`."""
     path = ("services", where, "healthcheck")
-    if where in scenario.services and (check := scenario.services[where].enabled_healthcheck):
-        values_s: dict[PathTuple, int] = {(*path, "start_interval"): get_proposed("delay_s")}
-        if check.start_period < MIN_START_PERIOD_S * PS_PER_S:
-            values_s[*path, "start_period"] = MIN_START_PERIOD_S
-        yield _set_seconds(values_s, message("change.start_interval", service=where))
+    if where not in scenario.services:
+        return
+    check = scenario.services[where].enabled_healthcheck
+    if not check:
+        return
+    values_s: dict[PathTuple, int] = {(*path, "start_interval"): get_proposed("delay_s")}
+    if check.start_period < MIN_START_PERIOD_S * PS_PER_S:
+        values_s[*path, "start_period"] = MIN_START_PERIOD_S
+    yield _set_seconds(values_s, message("change.start_interval", service=where))
 
 
 def propose_check_interval(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:

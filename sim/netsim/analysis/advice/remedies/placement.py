@@ -65,7 +65,8 @@ def propose_leaving_managers(cause: Diagnosis) -> Iterator[ScenarioChange]:
 
 def propose_same_site(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose moving one end of a call to the site of the other, the most frequent call first."""
-    scenario, wan = cause.scenario, cause.scenario.fabric.wan
+    scenario = cause.scenario
+    wan = scenario.fabric.wan
     if wan is None:
         return
     sites = {
@@ -106,7 +107,11 @@ def propose_spread(cause: Diagnosis) -> Iterator[ScenarioChange]:
 
 def propose_no_spread(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose removing a spread preference that gives one node far more tasks than the others."""
-    for name in filter(cause.scenario.services.__contains__, cause.services) if cause.node else ():
+    if not cause.node:
+        return
+    for name in cause.services:
+        if name not in cause.scenario.services:
+            continue
         counts = Counter(cause.model.placement[name]).values()
         is_crowded = counts and max(counts) > MIN_IMBALANCE_RATIO * math.ceil(fmean(counts))
         if is_crowded and cause.scenario.services[name].placement.preferences:
@@ -117,11 +122,13 @@ def propose_no_spread(cause: Diagnosis) -> Iterator[ScenarioChange]:
 
 def propose_more_entry_nodes(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose sending outside clients to all nodes with a published port, or all of their group."""
-    model, old = cause.model, set(cause.model.entry_nodes())
+    model = cause.model
+    old = set(model.entry_nodes())
     if cause.scenario.outside.load_balancer.vrrp or (cause.node and cause.node.name not in old):
         return
     serving = {task.node.group for port in model.ports for task in model.tasks_of(port.endpoint)}
-    for groups in sorted({model.nodes[name].group for name in old}), sorted(serving):
+    current = {model.nodes[name].group for name in old}
+    for groups in (sorted(current), sorted(serving)):
         if any(node.group in groups and name not in old for name, node in model.nodes.items()):
             path = ("outside", "load_balancer", "nodes")
             step = message("change.entry_nodes", groups=groups)

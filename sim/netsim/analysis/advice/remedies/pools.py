@@ -38,7 +38,8 @@ def propose_larger_pool(cause: Diagnosis) -> Iterator[ScenarioChange]:
     )
     for (client, _, _), paths in pools.items():
         call = cause.calls[paths[0]]
-        if (policy := call.connection).kind != "pool":
+        policy = call.connection
+        if policy.kind != "pool":
             continue
         key, old = ("streams", policy.streams) if policy.streams > 1 else ("pool", policy.size)
         # A queue at the server inflates the demand, so the growth in one step is limited.
@@ -152,7 +153,8 @@ def propose_tcp_keepalive(cause: Diagnosis) -> Iterator[ScenarioChange]:
     scenario = cause.scenario
     names = cause.services
     seconds = get_proposed("tcp_keepalive_time_s")
-    if cause.code == "gateway_timeout" and (gateway := scenario.outside.nat_gateway):
+    gateway = scenario.outside.nat_gateway
+    if cause.code == "gateway_timeout" and gateway:
         names = list(dict.fromkeys(str(path[1]) for path in cause.calls))
         seconds = max(1, (gateway.idle_timeout or 0) // PS_PER_S // 2)
     elif scenario.duration < seconds * PS_PER_S and cause.code != "ipvs_timeout":
@@ -166,11 +168,13 @@ def propose_tcp_keepalive(cause: Diagnosis) -> Iterator[ScenarioChange]:
 def propose_shorter_idle_time(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose that pools close their idle connections before the server does."""
     spec = cause.scenario.endpoints.get(cause.service)
-    if spec and (server_ps := spec.work.keepalive_timeout):
-        values = {
-            (*path, "connection", "idle"): format_exact_duration(server_ps // 2)
-            for path, client in cause.calls.items()
-            if client.connection.pool and (client.connection.idle or math.inf) >= server_ps
-        }
-        step = message("change.idle", service=cause.service, idle_s=server_ps / 2 / PS_PER_S)
-        yield from propose_settings(cause.scenario, values, step)
+    if not (spec and spec.work.keepalive_timeout):
+        return
+    server_ps = spec.work.keepalive_timeout
+    values = {
+        (*path, "connection", "idle"): format_exact_duration(server_ps // 2)
+        for path, client in cause.calls.items()
+        if client.connection.pool and (client.connection.idle or math.inf) >= server_ps
+    }
+    step = message("change.idle", service=cause.service, idle_s=server_ps / 2 / PS_PER_S)
+    yield from propose_settings(cause.scenario, values, step)

@@ -53,7 +53,8 @@ def propose_more_replicas(cause: Diagnosis) -> Iterator[ScenarioChange]:
         yield ScenarioChange.from_keys_and_value([path], new, step)
         return
     replicas = max(service.replicas + 1, math.ceil(service.replicas * cause.scale))
-    yield (change := change_replicas(name, service.replicas, replicas))
+    change = change_replicas(name, service.replicas, replicas)
+    yield change
     reserved = service.resources.reservations
     tasks = cause.model.tasks_of(name)
     if service.resources.limits.memory or reserved.memory or reserved.cpus:
@@ -71,29 +72,36 @@ def propose_first_replica(scenario: Scenario, where: str) -> Iterator[ScenarioCh
 
 def propose_more_workers(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose enough workers for the demand, and at least twice as many."""
-    scenario, spec = cause.scenario, cause.scenario.endpoints.get(cause.service)
-    if spec and (old := spec.work.workers) < UNLIMITED_WORKERS:
-        # Processes need memory that a simulation does not show, but a replica has its limit.
-        if get_process_setting(scenario, cause.service):
-            yield from propose_more_replicas(cause)
-        new = min(MAX_WORKERS_PER_TASK, math.ceil(old * max(cause.scale, 2.0)))
-        yield change_workers(scenario, cause.service, new)
+    scenario = cause.scenario
+    spec = scenario.endpoints.get(cause.service)
+    if not spec or spec.work.workers >= UNLIMITED_WORKERS:
+        return
+    old = spec.work.workers
+    # Processes need memory that a simulation does not show, but a replica has its limit.
+    if get_process_setting(scenario, cause.service):
+        yield from propose_more_replicas(cause)
+    new = min(MAX_WORKERS_PER_TASK, math.ceil(old * max(cause.scale, 2.0)))
+    yield change_workers(scenario, cause.service, new)
 
 
 def propose_more_processes(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose more processes for a service whose threads cannot use further cores."""
-    scenario, spec = cause.scenario, cause.scenario.endpoints.get(cause.service)
-    if spec and (old := spec.work.threads):
-        change = change_processes(scenario, cause.service, cause.scale)
-        scale = 1 + 1 / old
-        yield add_memory_for_processes(scenario, cause.service, change, max(cause.scale, scale))
+    scenario = cause.scenario
+    spec = scenario.endpoints.get(cause.service)
+    if not (spec and spec.work.threads):
+        return
+    old = spec.work.threads
+    change = change_processes(scenario, cause.service, cause.scale)
+    scale = 1 + 1 / old
+    yield add_memory_for_processes(scenario, cause.service, change, max(cause.scale, scale))
 
 
 def propose_longer_backlog(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose the usual length for a shorter accept queue."""
     service = scenario.services.get(where)
     new = get_proposed("backlog")
-    if service and (old := service.work.backlog) < new:
+    if service and service.work.backlog < new:
+        old = service.work.backlog
         step = message("change.backlog", service=where, old=old, new=new)
         yield ScenarioChange.from_keys_and_value(
             [("services", where, "work", "backlog")], new, step
@@ -103,9 +111,13 @@ def propose_longer_backlog(scenario: Scenario, where: str) -> Iterator[ScenarioC
 def propose_higher_memory_limit(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose a memory limit for the measured peak, or twice the memory if tasks were killed."""
     service = cause.scenario.services.get(cause.service)
-    if service and (old_bytes := service.resources.limits.memory):
-        new_bytes = max(1.25, cause.scale) * max(old_bytes, service.memory.base)
-        yield change_memory_limit(cause.service, old_bytes, math.ceil(new_bytes))
+    if not service:
+        return
+    old_bytes = service.resources.limits.memory
+    if not old_bytes:
+        return
+    new_bytes = max(1.25, cause.scale) * max(old_bytes, service.memory.base)
+    yield change_memory_limit(cause.service, old_bytes, math.ceil(new_bytes))
 
 
 def propose_unlimited_restarts(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
@@ -123,19 +135,23 @@ def propose_more_connections(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose a limit on connections or files that fits the full pools of old and new tasks."""
     model = cause.model
     name = cause.service
-    for task in model.tasks_of(name)[:1]:
-        if cap := find_connection_cap(model, task):
-            needed = open_connections_per_task(model, are_pools_full=True).get(name, 0.0)
-            new = max(2 * cap.connections, math.ceil(needed / TARGET_UTILIZATION))
-            key = ("work", "connections")
-            new = min(MAX_POOL_SIZE, new)
-            step = message("change.connections", service=name, old=cap.connections, new=new)
-            if cap.cause_code == "open_files":
-                key = ("ulimits", "nofile")
-                new = max(new, get_proposed("open_files"))
-                step = message("change.open_files", service=name, new=new)
-            path = (*cause.scenario.get_endpoint_path(name), *key)
-            yield ScenarioChange.from_keys_and_value([path], new, step)
+    tasks = model.tasks_of(name)
+    if not tasks:
+        return
+    cap = find_connection_cap(model, tasks[0])
+    if not cap:
+        return
+    needed = open_connections_per_task(model, are_pools_full=True).get(name, 0.0)
+    new = max(2 * cap.connections, math.ceil(needed / TARGET_UTILIZATION))
+    key = ("work", "connections")
+    new = min(MAX_POOL_SIZE, new)
+    step = message("change.connections", service=name, old=cap.connections, new=new)
+    if cap.cause_code == "open_files":
+        key = ("ulimits", "nofile")
+        new = max(new, get_proposed("open_files"))
+        step = message("change.open_files", service=name, new=new)
+    path = (*cause.scenario.get_endpoint_path(name), *key)
+    yield ScenarioChange.from_keys_and_value([path], new, step)
 
 
 def propose_second_replica(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:

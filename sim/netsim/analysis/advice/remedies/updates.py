@@ -133,8 +133,9 @@ def propose_longer_healthcheck_start_period(
 ) -> Iterator[ScenarioChange]:
     """Propose a health check `start_period` of twice the service's longest startup time."""
     service = scenario.services.get(where)
-    if service is None or (check := service.healthcheck) is None:
+    if service is None or service.healthcheck is None:
         return
+    check = service.healthcheck
     longest_ps = max(_get_longest_startup_time_ps(scenario, where), check.interval * check.retries)
     period_s = 2 * longest_ps // PS_PER_S
     yield ScenarioChange.from_keys_and_value(
