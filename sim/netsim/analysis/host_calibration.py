@@ -114,14 +114,20 @@ def _select_evidence(
     name: str, usable: Sequence[Measurement], factors: Mapping[str, float]
 ) -> list[Measurement]:
     """Return the most direct measurements of a factor. Unlike sockperf, ping wakes no server."""
+    overlay_round_trips = [("sockperf", "overlay"), ("ping", "overlay")]
     if name == "data":
         kinds = [("iperf3", "host"), ("iperf3", "overlay")]
+    elif name == "idle":
+        kinds = [("sockperf", "host"), ("ping", "host"), *overlay_round_trips]
+    elif "idle" in factors:
+        kinds = overlay_round_trips
     else:
         # An overlay's own share is known only as the difference from the hosts' round trip.
-        networks = ("host", "overlay") if name == "idle" else ("overlay",) * ("idle" in factors)
-        kinds = [(tool, network) for network in networks for tool in ("sockperf", "ping")]
-    groups = ([x for x in usable if (x.tool, x.network) == kind] for kind in kinds)
-    return next(filter(None, groups), [])
+        return []
+    for kind in kinds:
+        if matching := [each for each in usable if (each.tool, each.network) == kind]:
+            return matching
+    return []
 
 
 def _solve(
@@ -149,7 +155,8 @@ def _predict(measurement: Measurement, base: str, factors: Mapping[str, float]) 
             "nodes.n.nic.mtu": min(9000, max(1500, measurement.mss_bytes + TCP_IP_HEADER_BYTES)),
             **{f"containers.{name}.networks": [measurement.network] for name in "ab"},
         }
-        model = build_model(scenario := loads(SCENARIO, overrides=overrides))
+        scenario = loads(SCENARIO, overrides=overrides)
+        model = build_model(scenario)
     if measurement.tool != "iperf3":
         return float(trace(model, "a", "b", PING_BYTES)["total_ns"]) * 1e-9
     with open_runner(Execution(jobs=1), Effort(), 1, "fast") as runner:

@@ -199,7 +199,9 @@ def _pair_utilizations_across_results(a: ResultData, b: ResultData) -> Iterator[
     """
     groups = {setup.group for setup in a.setup.nodes}
     cpu_paths_by_group = defaultdict(list)
-    for path in filter(b.samples.__contains__, a.samples):
+    for path in a.samples:
+        if path not in b.samples:
+            continue
         section, _, rest = path.partition(".")
         name, _, metric = rest.rpartition(".")
         if section == "nodes" or (section, metric) == ("resources", "utilization"):
@@ -211,7 +213,8 @@ def _pair_utilizations_across_results(a: ResultData, b: ResultData) -> Iterator[
                 can_be_regression=False,
                 quantity=metric,
             )
-        if (section, metric) == ("nodes", "cpu") and (group := name.rpartition("-")[0]) in groups:
+        group, _, _ = name.rpartition("-")
+        if (section, metric) == ("nodes", "cpu") and group in groups:
             cpu_paths_by_group[group].append(path)
     for group, paths in cpu_paths_by_group.items():
         means = _average_by_run(a, paths), _average_by_run(b, paths)
@@ -306,13 +309,9 @@ def _classify_metric_change(metric: MetricChange, pair: _MetricSamplePair) -> Ch
         or _is_too_large_for_noise(pair)
         or _are_intervals_far_apart(pair)
     ):
-        return (
-            "changed"
-            if not metric.can_be_regression
-            else "worse"
-            if metric.is_adverse
-            else "better"
-        )
+        if not metric.can_be_regression:
+            return "changed"
+        return "worse" if metric.is_adverse else "better"
     low = metric.relative.low
     high = metric.relative.high
     is_negligible = (

@@ -57,7 +57,7 @@ def compare(
         the defaults. `position` counts the scenarios simulated before, for the progress report.
         """
         template = other.manifest if isinstance(other, ResultData) else None
-        command = template and template.command
+        command = template.command if template else None
         on_progress = callbacks.on_progress
         return run(
             scenario,

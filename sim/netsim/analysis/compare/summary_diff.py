@@ -154,7 +154,8 @@ def _judge_metric_change(
     """
 
     def is_higher(this: Estimate, other: Estimate) -> bool:
-        value, reference = this.value or 0.0, other.value or 0.0
+        value = this.value or 0.0
+        reference = other.value or 0.0
         if other.high == math.inf or value <= min_factor * reference:
             return False
         is_apart = this.low is not None and other.high is not None and this.low > other.high
@@ -199,14 +200,16 @@ def list_new_failures(a: ResultData, b: ResultData) -> Iterator[Message]:
     """
     yield from list_failures_during_upgrade(a.setup.docker, b.setup.docker)
     for _, rows_a, rows_b in _pair_failure_cases(a.summary, b.summary):
-        before, after = (max(rows, key=_rank_lasting_harm) for rows in (rows_a, rows_b))
+        before = max(rows_a, key=_rank_lasting_harm)
+        after = max(rows_b, key=_rank_lasting_harm)
         if _rank_lasting_harm(after) > _rank_lasting_harm(before):
+            cause = after.outcome_cause or after.cause
             yield message(
                 "analysis.lasting_failure",
                 kind=after.kind,
                 target=after.target,
                 is_ongoing=after.is_ongoing,
-                cause=cause.message if (cause := after.outcome_cause or after.cause) else None,
+                cause=cause.message if cause else None,
             )
     # A result leaves out most of the implicit thresholds that pass.
     before_by_text = {each.text: each.status for each in a.thresholds}

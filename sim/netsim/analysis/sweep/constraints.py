@@ -107,7 +107,8 @@ class SweepConstraint:
         return f"({number!r})"
 
     def _get_token_at_column(self, column: int) -> str:
-        return next(iter(self.text[column - 1 :].split()), "the end of the constraint")
+        tokens = self.text[column - 1 :].split()
+        return tokens[0] if tokens else "the end of the constraint"
 
     def _check_syntax_is_allowed(self, node: ast.AST) -> None:
         if not (

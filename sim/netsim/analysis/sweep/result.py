@@ -152,7 +152,9 @@ class SweepData(AnalysisModel):
         statuses = {point.gate_status for point in self.points}
         if fail_on == "any":
             return combine_statuses(statuses)
-        return "pass" if "pass" in statuses else "inconclusive" if statuses - {"fail"} else "fail"
+        if "pass" in statuses:
+            return "pass"
+        return "inconclusive" if statuses - {"fail"} else "fail"
 
     @property
     def changing_parameters(self) -> list[str]:

@@ -317,10 +317,12 @@ class _SweepReader:
                 load(scenario, apply_point(Overrides(), values | first))
             except ScenarioError as error:
                 for problem in select_override_path_problems(error):
-                    help = problem.help and problem.help.replace("--add ", ADD_PREFIX).replace(
-                        "--set ", ""
-                    )
-                    key = ADD_PREFIX * problem.file.startswith("--add") + problem.path
+                    help = problem.help
+                    if help:
+                        help = help.replace("--add ", ADD_PREFIX).replace("--set ", "")
+                    key = problem.path
+                    if problem.file.startswith("--add"):
+                        key = ADD_PREFIX + key
                     path = ("variants", name, key) if key in values else ("vary", key)
                     self._report_problem(path, problem.code, problem.message, help, of_key=True)
 

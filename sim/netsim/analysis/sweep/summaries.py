@@ -234,12 +234,12 @@ def build_pareto_front(sweep: SweepData) -> ParetoFront | None:
         (PRICE_METRIC, 1),
         (latency.replace(P99_METRIC_SUFFIX, ".throughput"), -1),
     ):
-        known = [
-            (point, x, y)
-            for point in sweep.points
-            if (x := point.get_number(x_metric)) is not None
-            and (y := point.get_number(latency)) is not None
-        ]
+        known = []
+        for point in sweep.points:
+            x = point.get_number(x_metric)
+            y = point.get_number(latency)
+            if x is not None and y is not None:
+                known.append((point, x, y))
         is_comparable = x_metric != PRICE_METRIC or sweep.has_comparable_prices
         if is_comparable and len({x for _, x, _ in known}) > 1:
             costs = [(sign * x, y) for _, x, y in known]

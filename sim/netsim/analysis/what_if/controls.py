@@ -225,15 +225,10 @@ def build_overrides(scenario: Scenario, values: Mapping[str, float | str | None]
     """
     controls = {control.path: control for control in list_adjustable_settings(scenario)}
     texts: dict[str, str] = {}
-    load, load_rps = 1.0, None
+    load = 1.0
+    load_rps = None
     for path, value in values.items():
-        if (control := controls.get(path)) is None:
-            raise InvalidChangeError(f"{path} is not a setting of this scenario")
-        if not control.allows(value):
-            expected = f"a value from {control.low:g} to {control.high:g}"
-            raise InvalidChangeError(
-                f"{path}: expected {'one of the listed values' if control.choices else expected}"
-            )
+        control = _get_control_allowing(controls, path, value)
         if control.kind == "load_rps":
             load_rps = float(control.to_yaml(value))
         elif control.kind == "load_factor":
@@ -247,7 +242,8 @@ def build_overrides(scenario: Scenario, values: Mapping[str, float | str | None]
             texts[".".join(option)] = "null"
         if control.kind == "machine":
             original = scenario.to_input_data()["nodes"][control.subject] or {}
-            for key in filter(original.__contains__, _KEYS_SET_BY_MACHINE):
+            replaced_keys = [key for key in _KEYS_SET_BY_MACHINE if key in original]
+            for key in replaced_keys:
                 texts.setdefault(f"nodes.{control.subject}.{key}", "null")
     for nic in (f"nodes.{name}.nic" for name in scenario.nodes):
         if nic in texts and f"{nic}.rate" in texts:  # A new machine type has removed the old NIC.
@@ -255,6 +251,20 @@ def build_overrides(scenario: Scenario, values: Mapping[str, float | str | None]
     for name, service in scenario.services.items():
         texts.update(_merge_healthcheck_changes(f"services.{name}.healthcheck", service, texts))
     return Overrides(texts, load=load, load_rps=load_rps)
+
+
+def _get_control_allowing(
+    controls: Mapping[str, Control], path: str, value: float | str | None
+) -> Control:
+    """Return the control at a path, or raise `InvalidChangeError` if it cannot take a value."""
+    control = controls.get(path)
+    if control is None:
+        raise InvalidChangeError(f"{path} is not a setting of this scenario")
+    if control.allows(value):
+        return control
+    if control.choices:
+        raise InvalidChangeError(f"{path}: expected one of the listed values")
+    raise InvalidChangeError(f"{path}: expected a value from {control.low:g} to {control.high:g}")
 
 
 def _set_port_mode(scenario: Scenario, service: str, mode: str) -> Iterator[tuple[str, str]]:
