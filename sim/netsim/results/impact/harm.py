@@ -1,4 +1,16 @@
-"""Measures what one fault or operation cost at each place, until the next one."""
+"""Measures what one fault or operation cost at each place, until the next one.
+
+A *place* is a workload, an asynchronous call, a queue or the sessions of a workload. Its harm has
+three parts:
+
+1. The work that failed, beyond the errors that were usual before the first event.
+2. The outages: the times in which more than 1% of the work failed for that reason.
+3. The problem that remains at the end, if any. It is *final* if it is severe and still there a
+   minute after the swarm has recovered.
+
+To save time, the failure matrix may simulate an event at a lower load, or only some batches of an
+update. A `Scale` describes such a run, and its harm is extrapolated to the real event.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +20,7 @@ from typing import NamedTuple
 import numpy as np
 
 from netsim.core.arrays import Float64Array
-from netsim.core.cause import CauseCode
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.time_units import PS_PER_S
 from netsim.results.impact.history import History
@@ -18,6 +30,7 @@ from netsim.results.impact.recovery import (
     ClientProblem,
     Recovery,
     get_fault_and_next_fault_times_ps,
+    get_observation_end_ps,
     get_swarm_recovery_time_ps,
     list_recoveries,
 )
@@ -30,14 +43,17 @@ from netsim.results.metrics.sessions import (
 from netsim.results.records.accounts import Place
 from netsim.results.records.run_record import RunRecord
 
+#: A place that loses more than this fraction of its work is not expected to recover by itself.
+_SEVERE_ERROR_RATE = 0.5
+
 
 class Segment(NamedTuple):
     """A part of a shortened update or drain, which lasts until the next part.
 
     Attributes:
         since_ps: Its start.
-        repeats: The tasks or nodes that it stands for, over those that it replaced or drained.
-        width: How many times as many of them it handled at once as the real event does.
+        repeats: The number of real tasks or nodes that each simulated one stands for.
+        width: The number that it handled at once, divided by that of the real event.
     """
 
     since_ps: int = 0
@@ -49,7 +65,7 @@ class Scale(NamedTuple):
     """How a run relates to the event that it stands for. By default, it is that event.
 
     Attributes:
-        load: The real load over the simulated one.
+        load: The real load divided by the simulated one.
         segments: The parts of the run, in time order.
         is_cut_off: Whether the run ended on purpose while the event went on.
         full_until_ps: Until this time, the run had the real load.
@@ -65,18 +81,19 @@ class Scale(NamedTuple):
     def compute_weights(self, history: History, *, is_per_connection: bool = False) -> Float64Array:
         """Return how many real failures a simulated one stands for, in each time bucket."""
         weights = np.ones(len(history.demand))
-        for each in self.segments:
-            weights[each.since_ps // history.bucket_ps :] = each.repeats
-        weights[self.full_until_ps // history.bucket_ps :] *= (
-            self.connections if is_per_connection else self.load
-        )
+        for segment in self.segments:
+            first_bucket = segment.since_ps // history.bucket_ps
+            weights[first_bucket:] = segment.repeats
+        first_reduced_bucket = self.full_until_ps // history.bucket_ps
+        weights[first_reduced_bucket:] *= self.connections if is_per_connection else self.load
         return weights
 
     def iter_periods(self, since_ps: int, until_ps: int) -> Iterator[tuple[int, int, Segment]]:
         """Yield the start and the end of each segment within a period, and the segment."""
-        ends_ps = [*(each.since_ps for each in self.segments[1:]), until_ps]
-        for each, end_ps in zip(self.segments, ends_ps, strict=True):
-            yield max(since_ps, each.since_ps), max(since_ps, end_ps), each
+        ends_ps = [segment.since_ps for segment in self.segments[1:]]
+        ends_ps.append(until_ps)
+        for segment, end_ps in zip(self.segments, ends_ps, strict=True):
+            yield max(since_ps, segment.since_ps), max(since_ps, end_ps), segment
 
 
 UNSCALED = Scale()
@@ -88,7 +105,7 @@ class Harm(NamedTuple):
     Attributes:
         failed: The requests, calls or jobs that were not served, or the sessions that did not
             come back.
-        counted: Those of them that were simulated. They are fewer in a scaled run.
+        counted: The failures in the run itself, before they are extrapolated to `failed`.
         outage_s: How long more than 1% were not served, or the longest disconnection.
         outages_ps: The start and end of each outage in the run.
         problem: Why the place is still badly served at the end, if it is.
@@ -115,93 +132,170 @@ def measure_harms(record: RunRecord, index: int, scale: Scale = UNSCALED) -> dic
 
     Calls that a request waits for count as that request, and optional calls may fail.
     """
-    harms = {each.place: _measure(each, index, scale) for each in list_recoveries(record)}
-    period_ps = get_fault_and_next_fault_times_ps(record, index)
+    harms = {}
+    for recovery in list_recoveries(record):
+        harms[recovery.place] = _measure_work_harm(recovery, index, scale)
+    start_ps, next_ps = get_fault_and_next_fault_times_ps(record, index)
     for name in record.sessions:
-        losses = measure_session_disconnections(record, name, *period_ps)
-        harms[Place("session", name)] = _measure_sessions(losses, period_ps[0])
+        disconnections = measure_session_disconnections(record, name, start_ps, next_ps)
+        harms[Place("session", name)] = _measure_session_harm(disconnections, start_ps)
     return harms
 
 
-def _measure(recovery: Recovery, index: int, scale: Scale) -> Harm:
+def _measure_work_harm(recovery: Recovery, index: int, scale: Scale) -> Harm:
+    """Return the harm to the requests, calls or jobs of one place."""
     record = recovery.record
     start_ps, next_ps = get_fault_and_next_fault_times_ps(record, index)
-    until_ps = record.duration_ps if next_ps is None else next_ps
-    failures, losses = recovery.measure_failures(start_ps, next_ps)
-    counted = failed = float(failures.sum())
-    if scale != UNSCALED:
-        failed, losses = _scale_up(recovery, failures, losses, scale)
-    outage_ps = 0.0
-    outages_ps = []
-    for begin_ps, end_ps, segment in scale.iter_periods(start_ps, until_ps):
-        for first_ps, last_ps in recovery.list_outages_ps(begin_ps, end_ps, segment.width):
-            outage_ps += (last_ps - first_ps) * segment.repeats * segment.width
-            # The next event also hits the requests that started shortly before it.
-            if last_ps != next_ps or last_ps - first_ps > recovery.lead_ps:
-                outages_ps.append((first_ps, last_ps))
+    until_ps = get_observation_end_ps(record, next_ps)
     settled_ps = get_swarm_recovery_time_ps(record.failovers[index])
+
+    failures, losses = recovery.measure_failures(start_ps, next_ps)
+    counted = float(failures.sum())
+    failed = counted
+    if scale != UNSCALED:
+        # The outages and the final problem below are judged from the corrected history.
+        recovery.history = _discount_per_connection_failures(recovery.history, losses, scale)
+        failed, losses = _extrapolate_failures(recovery.history, failures, losses, scale)
+
+    outage_s, outages_ps = _measure_outages(recovery, start_ps, next_ps, scale)
+    problem = None if scale.is_cut_off else _find_remaining_problem(recovery, settled_ps, next_ps)
     return Harm(
-        round(failed, 4),
-        round(counted, 4),
-        outage_ps / PS_PER_S,
-        outages_ps,
-        None if scale.is_cut_off else _find_final_problem(recovery, settled_ps, next_ps),
-        recovery.measure_excess_error_rate(settled_ps, until_ps),
-        losses,
+        failed=round(failed, 4),
+        counted=round(counted, 4),
+        outage_s=outage_s,
+        outages_ps=outages_ps,
+        problem=problem,
+        final_error_rate=recovery.measure_excess_error_rate(settled_ps, until_ps),
+        losses=losses,
     )
 
 
-def _scale_up(
-    recovery: Recovery, failures: Float64Array, losses: Sequence[Loss], scale: Scale
-) -> tuple[float, list[Loss]]:
-    """Return the failures and losses of the real event, and correct the history's error rates."""
-    history = recovery.history
-    if not losses:
-        return max(0.0, float((failures * scale.compute_weights(history)).sum())), []
-    # Fewer requests need longer to use up the dead connections, which must not look like an outage.
-    thin = slice(scale.full_until_ps // history.bucket_ps, None)
+def _discount_per_connection_failures(
+    history: History, losses: Sequence[Loss], scale: Scale
+) -> History:
+    """Return the history with the error rates that the real load would have.
+
+    A dead connection fails once at any load. At a reduced load, these failures are a larger share
+    of the requests and go on for longer, which must not look like an outage.
+    """
+    at_reduced_load = slice(scale.full_until_ps // history.bucket_ps, None)
     unserved = history.unserved.copy()
-    for each in (x for x in losses if x.failure.is_per_connection):
-        unserved[thin] -= each.by_bucket[thin] * (1 - 1 / scale.load)
-    recovery.history = history._replace(unserved=unserved)
-    scaled = [
-        x.weigh(scale.compute_weights(history, is_per_connection=x.failure.is_per_connection))
-        for x in losses
-    ]
-    return sum(each.total for each in scaled), scaled
+    for loss in losses:
+        if loss.failure.is_per_connection:
+            unserved[at_reduced_load] -= loss.by_bucket[at_reduced_load] * (1 - 1 / scale.load)
+    return history._replace(unserved=unserved)
 
 
-def _find_final_problem(
+def _extrapolate_failures(
+    history: History, failures: Float64Array, losses: Sequence[Loss], scale: Scale
+) -> tuple[float, list[Loss]]:
+    """Return the number of failures in the real event, and their causes if these are recorded."""
+    if not losses:
+        total = float((failures * scale.compute_weights(history)).sum())
+        return max(0.0, total), []
+    real_losses = []
+    for loss in losses:
+        weights = scale.compute_weights(history, is_per_connection=loss.failure.is_per_connection)
+        real_losses.append(loss.weigh(weights))
+    return sum(loss.total for loss in real_losses), real_losses
+
+
+def _measure_outages(
+    recovery: Recovery, start_ps: int, next_ps: int | None, scale: Scale
+) -> tuple[float, list[tuple[int, int]]]:
+    """Return the seconds of outage in the real event, and the start and end of each in the run."""
+    until_ps = get_observation_end_ps(recovery.record, next_ps)
+    total_ps = 0.0
+    outages_ps = []
+    for begin_ps, end_ps, segment in scale.iter_periods(start_ps, until_ps):
+        for first_ps, last_ps in recovery.list_outages_ps(begin_ps, end_ps, segment.width):
+            length_ps = last_ps - first_ps
+            total_ps += length_ps * segment.repeats * segment.width
+            # The next event also hits the requests that started shortly before it.
+            is_from_next_event = last_ps == next_ps and length_ps <= recovery.lead_ps
+            if not is_from_next_event:
+                outages_ps.append((first_ps, last_ps))
+    return total_ps / PS_PER_S, outages_ps
+
+
+def _find_remaining_problem(
     recovery: Recovery, settled_ps: int, next_ps: int | None
 ) -> ClientProblem | None:
-    record = recovery.record
-    until_ps = record.duration_ps if next_ps is None else next_ps
-    if not (problem := recovery.find_problem(settled_ps, until_ps)):
+    """Return why the place is still badly served at the next event or the end of the run."""
+    until_ps = get_observation_end_ps(recovery.record, next_ps)
+    problem = recovery.find_problem(settled_ps, until_ps)
+    if problem is None:
         return None
-    if next_ps is not None and next_ps - settled_ps < RECOVERY_CHECK_WINDOW_PS:
-        # The next event left the clients no time to recover, so the end of the run decides.
-        last_ps = max(map(get_swarm_recovery_time_ps, record.failovers))
-        if last_ps < record.duration_ps and not recovery.find_problem(last_ps, record.duration_ps):
-            return None
+    # If the next event left the clients no time to recover, the end of the run decides.
+    is_interrupted = next_ps is not None and next_ps - settled_ps < RECOVERY_CHECK_WINDOW_PS
+    if is_interrupted and _has_recovered_by_end_of_run(recovery):
+        return None
     if problem.code != CauseCode.UNSERVED:
         return problem
-    final_ps = max((settled_ps + until_ps) // 2, until_ps - MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS)
-    causes = rank_causes(recovery.measure_failures(final_ps, next_ps)[1])
-    cause = next((each for each in causes if each.code != CauseCode.UNEXPLAINED), None)
-    is_dead = cause is not None and cause.code == CauseCode.DEAD_CONNECTION
-    is_severe = problem.error_rate > 0.5 or is_dead or recovery.has_stuck_users(settled_ps)
+
+    cause = _find_cause_of_last_failures(recovery, settled_ps, next_ps)
+    has_dead_connections = cause is not None and cause.code == CauseCode.DEAD_CONNECTION
+    is_severe = (
+        problem.error_rate > _SEVERE_ERROR_RATE
+        or has_dead_connections
+        or recovery.has_stuck_users(settled_ps)
+    )
     is_lasting = until_ps - settled_ps >= MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
     return problem._replace(cause=cause, is_final=is_severe and is_lasting)
 
 
-def _measure_sessions(losses: SessionDisconnections, start_ps: int) -> Harm:
-    problem = None
-    share = losses.ongoing / losses.session_count
-    if losses.is_unresolved and (cause := explain_session_disconnections(losses)):
-        is_final = losses.permanent > MAX_ERROR_RATE * losses.session_count
-        problem = ClientProblem(
-            CauseCode.UNSERVED, cause.message, share, cause=cause, is_final=is_final
-        )
-    outages_ps = [(start_ps, losses.last_end_ps)] if losses.lengths_s else []
-    longest_s = max(losses.lengths_s, default=0.0)
-    return Harm(losses.ongoing, losses.ongoing, longest_s, outages_ps, problem, share)
+def _has_recovered_by_end_of_run(recovery: Recovery) -> bool:
+    """Return whether the place is served as usual after the swarm's last recovery in the run."""
+    record = recovery.record
+    settled_ps = max(get_swarm_recovery_time_ps(event) for event in record.failovers)
+    if settled_ps >= record.duration_ps:
+        return False
+    return recovery.find_problem(settled_ps, record.duration_ps) is None
+
+
+def _find_cause_of_last_failures(
+    recovery: Recovery, settled_ps: int, next_ps: int | None
+) -> Cause | None:
+    """Return the main known cause in the second half of the time since `settled_ps`.
+
+    At most the last minute is used, so that causes which have ended do not count.
+    """
+    until_ps = get_observation_end_ps(recovery.record, next_ps)
+    midpoint_ps = (settled_ps + until_ps) // 2
+    since_ps = max(midpoint_ps, until_ps - MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS)
+    _, losses = recovery.measure_failures(since_ps, next_ps)
+    for cause in rank_causes(losses):
+        if cause.code != CauseCode.UNEXPLAINED:
+            return cause
+    return None
+
+
+def _measure_session_harm(disconnections: SessionDisconnections, start_ps: int) -> Harm:
+    """Return the harm to a workload's sessions. Only those that stay disconnected have failed."""
+    disconnected_share = disconnections.ongoing / disconnections.session_count
+    outages_ps = []
+    if disconnections.lengths_s:
+        outages_ps.append((start_ps, disconnections.last_end_ps))
+    return Harm(
+        failed=disconnections.ongoing,
+        counted=disconnections.ongoing,
+        outage_s=max(disconnections.lengths_s, default=0.0),
+        outages_ps=outages_ps,
+        problem=_find_session_problem(disconnections, disconnected_share),
+        final_error_rate=disconnected_share,
+    )
+
+
+def _find_session_problem(
+    disconnections: SessionDisconnections, disconnected_share: float
+) -> ClientProblem | None:
+    """Return why sessions are still disconnected. It is final if over 1% can never come back."""
+    if not disconnections.is_unresolved:
+        return None
+    cause = explain_session_disconnections(disconnections)
+    if cause is None:
+        return None
+    is_final = disconnections.permanent > MAX_ERROR_RATE * disconnections.session_count
+    return ClientProblem(
+        CauseCode.UNSERVED, cause.message, disconnected_share, cause=cause, is_final=is_final
+    )

@@ -1,4 +1,6 @@
-"""The demand and the unserved work of a place over time. More than 1% unserved is an outage.
+"""Counts the demand and the unserved work of a place over time, and finds its outages.
+
+An *outage* is a time in which the unserved share of the demand exceeds the usual one by over 1%.
 
 A request is *unserved* if it fails or never gets a response. Without a timeout, a response that a
 run would not have waited for at its end does not count either, or the result would depend on the
@@ -28,9 +30,9 @@ from netsim.scenario.time_scales import MIN_RESPONSE_DEADLINE_PS
 MIN_REQUESTS_PER_ERROR_RATE_WINDOW = 20
 #: A request is slow rather than stalled unless it waits this many times the usual latency.
 MIN_STALL_TO_LATENCY_RATIO = 10
-#: Less is enough once a run has waited in vain for twice the time that the slowest work needs.
+#: If every unfinished request has waited this many times the usual latency, all of them hang.
 MIN_HANG_TO_LATENCY_RATIO = 2
-#: Fewer asynchronous calls can be in progress at the end of a run by chance.
+#: Up to this many asynchronous calls can be in progress at the end of a run by chance.
 MIN_HUNG_CALLS = 50
 #: The buckets of an account are as long as those of a workload, and no more numerous.
 MIN_BUCKET_PS = PS_PER_S // 10
@@ -58,25 +60,17 @@ class History(NamedTuple):
     @classmethod
     def from_record(cls, record: WorkloadRecord) -> History:
         """Count a workload's wanted and unserved requests per time bucket from a run's record."""
-        bucket_ps = record.outage_bucket_duration_ps
         started, failed = record.started_and_failed_by_outage_bucket.T.astype(np.float64)
-        usual_ps = min(list_mean_latency_per_interval_ps(record), default=None)
-        # Without any response, a stalled request cannot be told from a long transfer.
-        min_stall_ps = MIN_STALL_TO_LATENCY_RATIO * (math.inf if usual_ps is None else usual_ps)
-        in_flight, stall_changes, late = record.stalls_by_outage_bucket.T
-        # The run goes on for longer than this after its last bucket if a request is in flight.
-        ages_ps = np.arange(len(started))[::-1] * float(bucket_ps) + STALLED_REQUEST_AGE_PS
-        waits_ps = record.unserved_ages_ps
-        long_ps = MIN_HANG_TO_LATENCY_RATIO * (usual_ps or math.inf)
-        all_hang = len(waits_ps) > 0 and waits_ps.min() >= max(long_ps, MIN_RESPONSE_DEADLINE_PS)
-        hung = in_flight * ((ages_ps >= min_stall_ps) | all_hang)
-        unsent = np.zeros(len(started))
-        if record.users and started.any():
-            blocked = np.cumsum(hung + stall_changes * (min_stall_ps <= STALLED_REQUEST_AGE_PS))
-            active = (record.users - blocked)[np.flatnonzero(started)[0] :]
-            unsent = blocked * started.sum() / max(1, active.sum())
-        late = late * (min_stall_ps <= MIN_RESPONSE_DEADLINE_PS)
-        return cls(bucket_ps, usual_ps, started + unsent, failed + hung + late + unsent)
+        usual_latency_ps = min(list_mean_latency_per_interval_ps(record), default=None)
+        hung = _count_hung_requests(record, usual_latency_ps)
+        late = _count_late_responses(record, usual_latency_ps)
+        unsent = _estimate_unsent_requests(record, started, hung, usual_latency_ps)
+        return cls(
+            bucket_ps=record.outage_bucket_duration_ps,
+            usual_latency_ps=usual_latency_ps,
+            demand=started + unsent,
+            unserved=failed + hung + late + unsent,
+        )
 
     @classmethod
     def from_account(cls, account: Account, max_in_progress: float = math.inf) -> History:
@@ -87,25 +81,25 @@ class History(NamedTuple):
         """
         end_ps = max(1, int(account.times_ps[-1]))
         bucket_ps = max(MIN_BUCKET_PS, end_ps // MAX_BUCKETS)
-        staying = np.minimum.accumulate(account.in_progress[::-1])[::-1]
-        hung = np.maximum(0.0, staying - max_in_progress)
-        hung *= hung[-1] > max(MIN_HUNG_CALLS, MAX_ERROR_RATE * account.started[-1])
         edges_ps = bucket_ps * np.arange(math.ceil(end_ps / bucket_ps) + 1)
-        served, unserved = (
-            np.diff(np.interp(edges_ps, account.times_ps, totals))
-            for totals in (account.completed, account.failed + hung)
-        )
-        return cls(bucket_ps, None, served + unserved, unserved)
+        hung = _count_hung_work(account, max_in_progress)
+        served = np.diff(np.interp(edges_ps, account.times_ps, account.completed))
+        unserved = np.diff(np.interp(edges_ps, account.times_ps, account.failed + hung))
+        return cls(bucket_ps, usual_latency_ps=None, demand=served + unserved, unserved=unserved)
+
+    def select_buckets(self, since_ps: int, until_ps: int | None) -> slice:
+        """Return the buckets of a period. If `until_ps` is None, it lasts to the end of the run."""
+        first = max(0, since_ps) // self.bucket_ps
+        if until_ps is None:
+            return slice(first, None)
+        return slice(first, max(0, until_ps) // self.bucket_ps)
 
     def count_demand_and_unserved(self, since_ps: int, until_ps: int | None) -> tuple[float, float]:
         """Return how many requests clients wanted to send in a period, and how many went unserved.
 
         If `until_ps` is None, the period lasts until the end of the run.
         """
-        period = slice(
-            max(0, since_ps) // self.bucket_ps,
-            None if until_ps is None else max(0, until_ps) // self.bucket_ps,
-        )
+        period = self.select_buckets(since_ps, until_ps)
         return float(self.demand[period].sum()), float(self.unserved[period].sum())
 
     def list_outages_ps(
@@ -118,16 +112,19 @@ class History(NamedTuple):
         `width`.
         """
         edges = np.array(_list_error_rate_window_edges(self.demand.tolist()))
-        demand, unserved = (
-            np.add.reduceat(each, edges[:-1]) for each in (self.demand, self.unserved)
-        )
-        usual = usual_error_rate * demand
-        excess = (
-            unserved - usual - MIN_SIGNIFICANT_Z_SCORE * np.sqrt(usual * (1 - usual_error_rate))
-        )
+        demand = np.add.reduceat(self.demand, edges[:-1])
+        unserved = np.add.reduceat(self.unserved, edges[:-1])
+
+        # The usual errors of a window are a binomial count.
+        expected = usual_error_rate * demand
+        standard_deviation = np.sqrt(expected * (1 - usual_error_rate))
+        excess = unserved - expected - MIN_SIGNIFICANT_Z_SCORE * standard_deviation
         is_outage = excess > width * MAX_ERROR_RATE * demand
-        changes = edges[np.flatnonzero(np.diff(is_outage, prepend=False, append=False))]
-        periods_ps = np.clip(changes * self.bucket_ps, since_ps, until_ps).reshape(-1, 2).tolist()
+
+        # With a good window added at both ends, the changes alternate between a start and an end.
+        is_change = np.diff(is_outage, prepend=False, append=False)
+        changes_ps = edges[np.flatnonzero(is_change)] * self.bucket_ps
+        periods_ps = np.clip(changes_ps, since_ps, until_ps).reshape(-1, 2).tolist()
         return [(start_ps, end_ps) for start_ps, end_ps in periods_ps if start_ps < end_ps]
 
 
@@ -144,9 +141,73 @@ def list_mean_latency_per_interval_ps(record: WorkloadRecord) -> list[float]:
     """Return the mean latency of each time slice that has enough successful requests."""
     counts = record.outcome_counts_by_start_slice[:, RequestOutcome.COMPLETED]
     seconds, remainders_ps, _ = record.latency_sum_and_max_by_start_slice.T
-    is_used = counts >= np.clip(counts.max(), 1, MIN_REQUESTS_PER_ERROR_RATE_WINDOW)
+    # If no slice has enough requests, the fullest ones are used.
+    min_count = np.clip(counts.max(), 1, MIN_REQUESTS_PER_ERROR_RATE_WINDOW)
+    is_used = counts >= min_count
     sums_ps = seconds * float(PS_PER_S) + remainders_ps
     return list(sums_ps[is_used] / counts[is_used])
+
+
+def _compute_min_stall_ps(usual_latency_ps: float | None) -> float:
+    """Return how long a request must wait to count as stalled rather than slow."""
+    if usual_latency_ps is None:
+        # Without any response, a stalled request cannot be told from a long transfer.
+        return math.inf
+    return MIN_STALL_TO_LATENCY_RATIO * usual_latency_ps
+
+
+def _count_hung_requests(record: WorkloadRecord, usual_latency_ps: float | None) -> Float64Array:
+    """Count by bucket the requests that never finished, and waited too long to be merely slow."""
+    unfinished = record.stalls_by_outage_bucket[:, 0].astype(np.float64)
+    waits_ps = record.unserved_ages_ps
+    long_wait_ps = MIN_HANG_TO_LATENCY_RATIO * (usual_latency_ps or math.inf)
+    if len(waits_ps) > 0 and waits_ps.min() >= max(long_wait_ps, MIN_RESPONSE_DEADLINE_PS):
+        return unfinished
+    # After its last bucket, a run waits at least `STALLED_REQUEST_AGE_PS` for requests in flight.
+    buckets_left = np.arange(len(unfinished))[::-1]
+    ages_ps = buckets_left * float(record.outage_bucket_duration_ps) + STALLED_REQUEST_AGE_PS
+    return np.where(ages_ps >= _compute_min_stall_ps(usual_latency_ps), unfinished, 0.0)
+
+
+def _count_late_responses(record: WorkloadRecord, usual_latency_ps: float | None) -> Float64Array:
+    """Count by bucket the responses that missed the deadline, unless the work is that slow."""
+    late = record.stalls_by_outage_bucket[:, 2].astype(np.float64)
+    if _compute_min_stall_ps(usual_latency_ps) <= MIN_RESPONSE_DEADLINE_PS:
+        return late
+    return np.zeros(len(late))
+
+
+def _estimate_unsent_requests(
+    record: WorkloadRecord,
+    started: Float64Array,
+    hung: Float64Array,
+    usual_latency_ps: float | None,
+) -> Float64Array:
+    """Estimate by bucket what the blocked users of a closed loop would have sent.
+
+    A blocked user is assumed to want as many requests as the average active user sent.
+    """
+    if not record.users or not started.any():
+        return np.zeros(len(started))
+    # A hung request blocks its user for good, and a stalled one until its response arrives.
+    blocked_changes = hung
+    if _compute_min_stall_ps(usual_latency_ps) <= STALLED_REQUEST_AGE_PS:
+        blocked_changes = hung + record.stalls_by_outage_bucket[:, 1]
+    blocked_users = np.cumsum(blocked_changes)
+    first_bucket = np.flatnonzero(started)[0]
+    active_users = record.users - blocked_users[first_bucket:]
+    unsent: Float64Array = blocked_users * started.sum() / max(1, active_users.sum())
+    return unsent
+
+
+def _count_hung_work(account: Account, max_in_progress: float) -> Float64Array:
+    """Return the running total of the work beyond `max_in_progress` that never ends."""
+    # The lowest level from a reading onward is the work that stays to the end of the run.
+    staying = np.minimum.accumulate(account.in_progress[::-1])[::-1]
+    hung: Float64Array = np.maximum(0.0, staying - max_in_progress)
+    if hung[-1] > max(MIN_HUNG_CALLS, MAX_ERROR_RATE * account.started[-1]):
+        return hung
+    return np.zeros(len(hung))
 
 
 def _list_error_rate_window_edges(demand: list[float]) -> list[int]:

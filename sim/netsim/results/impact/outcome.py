@@ -2,7 +2,12 @@
 
 The control plane says whether all tasks run again. That is no recovery while work still fails or
 piles up, so `measure_client_impact` adds the harm of one run. `classify` then judges all runs of an
-event, together with what is known apart from them.
+event, together with what is known apart from them:
+
+1. The worst run gives the state: recovered, degraded or not recovered.
+2. A lasting outage, a missed threshold or a calculated overload can only make that state worse.
+3. If requests, jobs or calls keep failing, the event is named after them.
+4. Otherwise, a recovery is named by how much the runs prove, and any other state by its damage.
 """
 
 from __future__ import annotations
@@ -22,6 +27,7 @@ from netsim.results.impact.recovery import (
     RECOVERY_CHECK_WINDOW_PS,
     ClientProblem,
     get_fault_and_next_fault_times_ps,
+    get_observation_end_ps,
     get_swarm_recovery_time_ps,
 )
 from netsim.results.metrics.health_checks import is_health_check_cause
@@ -47,7 +53,7 @@ _OUTCOME_BY_CAUSE = {
     CauseCode.JOBS_LOST: Outcome.LOSES_JOBS,
     CauseCode.THRESHOLD: Outcome.MISSES_THRESHOLDS,
 }
-#: What it is called if the work of a place keeps failing, the worst first.
+#: The outcome if the work at a kind of place keeps failing, the worst first.
 _OUTCOME_BY_FAILING_PLACE = {
     "workload": Outcome.NO_RECOVERY,
     "queue": Outcome.LOSES_JOBS,
@@ -83,17 +89,17 @@ class ClientImpact(NamedTuple):
 
     @property
     def failed_requests(self) -> float:
-        """The requests among them."""
+        """The requests that were not served."""
         return sum(each.failed for each in self.select("workload"))
 
     @property
     def outage_s(self) -> float | None:
-        """The longest total outage of any of their places. None if there is no load."""
+        """The longest total outage of any workload, call or queue. None if there is no load."""
         return max((each.outage_s for each in self.select(*WORK_KINDS)), default=None)
 
     @property
     def problem(self) -> ClientProblem | None:
-        """The worst reason why any of them is still badly served at the end."""
+        """The worst reason why a workload, call or queue is still badly served at the end."""
         return _find_worst_problem(self.select(*WORK_KINDS))
 
 
@@ -101,14 +107,15 @@ class Circumstances(NamedTuple):
     """What is known about an event apart from its runs.
 
     Attributes:
-        kind: As in `FailureCase`.
-        target: Likewise.
+        kind: The kind of event, as in `FailureCase`.
+        target: The node, service or other part that the event hits, as in `FailureCase`.
         method: How the runs came about.
         checks_after: The checks that held before the event, on the state that it leaves.
         awaited: The services that requests wait for.
         is_outage: Whether something that requests need is gone for good.
         overload: Why the calculated demand exceeds a capacity afterward, if it does.
-        is_nearly_full: Whether it comes close, so that only `checks_after` can rule that out.
+        is_nearly_full: Whether the demand is so near a capacity that only `checks_after` can
+            rule out an overload.
         coverage: Whether enough requests reach all, some or none of the affected services.
         has_hot_spot: Whether `checks_after` are on the aligned round robins of an update alone.
         may_be_lucky: Whether there are too few runs to rule out a rare loss.
@@ -147,19 +154,25 @@ def measure_client_impact(record: RunRecord, index: int, scale: Scale = UNSCALED
     event = record.failovers[index]
     harms = measure_harms(record, index, scale)
     start_ps, next_ps = get_fault_and_next_fault_times_ps(record, index)
-    until_ps = record.duration_ps if next_ps is None else next_ps
+    until_ps = get_observation_end_ps(record, next_ps)
     jobs = [each for each in record.job_interruptions if start_ps <= each.at_ps < until_ps]
+    sessions = [
+        measure_session_disconnections(record, name, start_ps, next_ps) for name in record.sessions
+    ]
+    swarm = _get_swarm_outcome(record, index, scale)
+    where = event["target"] or event["kind"]
+    worse = _downgrade_for_clients(swarm, harms, where) or _downgrade_for_jobs(swarm, jobs)
+    if worse is not None:
+        return ClientImpact(worse, harms, None, jobs, sessions)
+    return ClientImpact(swarm, harms, _measure_recovery_s(event, harms), jobs, sessions)
+
+
+def _get_swarm_outcome(record: RunRecord, index: int, scale: Scale) -> RecoveryOutcome:
+    """Return the control plane's view of an event, which ignores the clients."""
     swarm = record.outcomes[index] if index < len(record.outcomes) else RecoveryOutcome(None)
-    if scale.is_cut_off and swarm.state is None:  # The other batches would go as the first did.
-        swarm = RecoveryOutcome("recovered")
-    outcome = _add_harm(swarm, harms, jobs, event["target"] or event["kind"])
-    return ClientImpact(
-        outcome,
-        harms,
-        _measure_recovery_s(event, harms) if outcome is swarm else None,
-        jobs,
-        [measure_session_disconnections(record, x, start_ps, next_ps) for x in record.sessions],
-    )
+    if scale.is_cut_off and swarm.state is None:
+        return RecoveryOutcome("recovered")  # The other batches would go as the first did.
+    return swarm
 
 
 def _find_worst_problem(harms: Iterable[Harm]) -> ClientProblem | None:
@@ -167,35 +180,50 @@ def _find_worst_problem(harms: Iterable[Harm]) -> ClientProblem | None:
     return max(problems, key=lambda each: (each.is_final, each.error_rate), default=None)
 
 
-def _add_harm(
-    swarm: RecoveryOutcome, harms: Mapping[Place, Harm], jobs: Sequence[JobInterruption], where: str
-) -> RecoveryOutcome:
-    """Return the swarm's own outcome, unless its tasks run while its clients still suffer."""
-    code = swarm.cause and swarm.cause.code
-    missed = swarm.missed_milestones | {"recovered_s"}
+def _downgrade_for_clients(
+    swarm: RecoveryOutcome, harms: Mapping[Place, Harm], where: str
+) -> RecoveryOutcome | None:
+    """Return a worse outcome if the swarm's tasks run while its clients are still badly served."""
+    code = swarm.cause.code if swarm.cause else None
     is_serving = swarm.state == "recovered" or code in (CauseCode.MEMBER_LOST, CauseCode.BLOCKED)
-    if is_serving and (problem := _find_worst_problem(harms.values())):
-        cause = problem.cause or Cause(code=problem.code, where=where, message=problem.message)
+    problem = _find_worst_problem(harms.values())
+    if not is_serving or problem is None:
+        return None
+    if code == CauseCode.BLOCKED or is_health_check_cause(swarm.cause):
         # A firewall or killed tasks explain the clients' problem, which is only the symptom.
-        is_explained = code == CauseCode.BLOCKED or is_health_check_cause(swarm.cause)
-        return replace(
-            swarm,
-            state="not_recovered" if problem.is_final else "degraded",
-            cause=swarm.cause if is_explained else cause.model_copy(update={"share": None}),
-            missed_milestones=missed,
-        )
-    cause_of_jobs = explain_job_interruptions(each for each in jobs if not each.is_assumed)
-    if swarm.state == "recovered" and cause_of_jobs:
-        return replace(swarm, state="degraded", cause=cause_of_jobs, missed_milestones=missed)
-    return swarm
+        cause = swarm.cause
+    else:
+        cause = problem.cause or Cause(code=problem.code, where=where, message=problem.message)
+        cause = cause.model_copy(update={"share": None})
+    return _downgrade(swarm, "not_recovered" if problem.is_final else "degraded", cause)
+
+
+def _downgrade_for_jobs(
+    swarm: RecoveryOutcome, jobs: Sequence[JobInterruption]
+) -> RecoveryOutcome | None:
+    """Return a worse outcome if the swarm recovered, but the event has harmed jobs."""
+    cause = explain_job_interruptions(each for each in jobs if not each.is_assumed)
+    if swarm.state != "recovered" or cause is None:
+        return None
+    return _downgrade(swarm, "degraded", cause)
+
+
+def _downgrade(
+    swarm: RecoveryOutcome, state: Literal["degraded", "not_recovered"], cause: Cause | None
+) -> RecoveryOutcome:
+    missed = swarm.missed_milestones | {"recovered_s"}
+    return replace(swarm, state=state, cause=cause, missed_milestones=missed)
 
 
 def _measure_recovery_s(event: RecordedEvent, harms: Mapping[Place, Harm]) -> float | None:
     """Return the swarm's time to recover, extended by the outages that follow without a pause."""
-    if (swarm_s := get_milestone_s(event, "recovered_s")) is None:
+    swarm_s = get_milestone_s(event, "recovered_s")
+    if swarm_s is None:
         return None
-    recovered_ps = swarm_ps = get_swarm_recovery_time_ps(event)
-    for begin_ps, end_ps in sorted(x for each in harms.values() for x in each.outages_ps):
+    swarm_ps = get_swarm_recovery_time_ps(event)
+    outages_ps = sorted(outage for harm in harms.values() for outage in harm.outages_ps)
+    recovered_ps = swarm_ps
+    for begin_ps, end_ps in outages_ps:
         if begin_ps < recovered_ps + RECOVERY_CHECK_WINDOW_PS:
             recovered_ps = max(recovered_ps, end_ps)
     return float(swarm_s) + (recovered_ps - swarm_ps) / PS_PER_S
@@ -209,18 +237,12 @@ def merge_recovery_outcomes(
     The state is the worst of any run, and the cause is the most frequent one among the runs with
     that state. If some runs do not have this cause, its message says how many runs do.
     """
-    state = min(
-        (run.state for run in outcomes), key=RECOVERY_STATES_WORST_FIRST.index, default=None
-    )
-    # Causes with the same code and location are the same, although their numbers may differ.
-    groups: dict[tuple[str, str], Counter[Cause]] = {}
-    for run in outcomes:
-        if run.state == state and run.cause is not None:
-            groups.setdefault((run.cause.code, run.cause.where), Counter())[run.cause] += 1
-    if not groups:
+    states = [run.state for run in outcomes]
+    state = min(states, key=RECOVERY_STATES_WORST_FIRST.index, default=None)
+    ranked = _count_causes(run.cause for run in outcomes if run.state == state and run.cause)
+    if not ranked:
         return state, None
-    ranked = sorted(groups.values(), key=Counter.total, reverse=True)
-    (cause, count), *others = [(group.most_common(1)[0][0], group.total()) for group in ranked]
+    cause, count = ranked[0]
     if count == len(outcomes):
         return state, cause
     explanation = message(
@@ -228,40 +250,74 @@ def merge_recovery_outcomes(
         cause=cause.message,
         count=count,
         runs=len(outcomes),
-        others=[(other.message, other_count) for other, other_count in others],
+        others=[(other.message, other_count) for other, other_count in ranked[1:]],
     )
     return state, Cause(code=cause.code, where=cause.where, message=explanation)
 
 
+def _count_causes(causes: Iterable[Cause]) -> list[tuple[Cause, int]]:
+    """Return each distinct cause and how often it occurs, the most frequent first.
+
+    Causes with the same code and location are the same, although their numbers may differ. The
+    most common variant stands for them.
+    """
+    variants_by_key: dict[tuple[str, str], Counter[Cause]] = {}
+    for cause in causes:
+        variants = variants_by_key.setdefault((cause.code, cause.where), Counter())
+        variants[cause] += 1
+    ranked = []
+    for variants in sorted(variants_by_key.values(), key=Counter.total, reverse=True):
+        most_common, _ = variants.most_common(1)[0]
+        ranked.append((most_common, variants.total()))
+    return ranked
+
+
 def classify(runs: Sequence[ClientImpact], known: Circumstances) -> Ending:
     """Decide how an event ends, from the worst of its runs and the state that it leaves."""
-    state, cause = merge_recovery_outcomes([each.outcome for each in runs])
-    if state == "recovered" and is_negligible([each.failed for each in runs]):
-        cause = None
-    if known.is_outage:
-        state = "not_recovered"
-    elif missed := [each for each in known.checks_after if is_missed(each)]:
-        cause = _explain_missed(missed, cause, known, has_recovered=state == "recovered")
-        state = "degraded" if state == "recovered" else state
-    elif known.overload and not known.is_load_tested and state == "recovered":
-        state = "degraded"
-        cause = known.overload
-    overload = _judge_overload(known, cause)
-    failing = {place.kind for run in runs for place, harm in run.harms.items() if harm.is_ongoing}
-    if known.is_outage or overload == "fail":
-        failing.add("workload")
+    state, cause = _decide_state(runs, known)
     outcome: MatrixOutcome = state or "degraded"
-    is_in_doubt = overload == "inconclusive"
+    overload = _judge_overload(known, cause)
+
+    failing_kinds = _find_failing_place_kinds(runs)
+    if known.is_outage or overload == "fail":
+        failing_kinds.add("workload")
     for kind, result in _OUTCOME_BY_FAILING_PLACE.items():
-        if kind in failing:
+        if kind in failing_kinds:
             return Ending(result, outcome, cause, is_ongoing=True)
+
+    may_be_overloaded = overload == "inconclusive"
     if outcome == "recovered":
-        result, outcome = _classify_recovery(runs, known, is_in_doubt=is_in_doubt)
-    elif outcome == "not_recovered" and "session" in failing:
+        result, outcome = _classify_recovery(runs, known, may_be_overloaded=may_be_overloaded)
+    elif outcome == "not_recovered" and "session" in failing_kinds:
         result = Outcome.NO_RECOVERY
     else:
         result = _name_damage(runs, known, cause, is_final=outcome == "not_recovered")
-    return Ending(result, outcome, cause, may_be_overloaded=is_in_doubt)
+    return Ending(result, outcome, cause, may_be_overloaded=may_be_overloaded)
+
+
+def _decide_state(
+    runs: Sequence[ClientImpact], known: Circumstances
+) -> tuple[RecoveryState | None, Cause | None]:
+    """Return the state and cause of the worst run, made worse by what the runs could not show."""
+    state, cause = merge_recovery_outcomes([run.outcome for run in runs])
+    has_recovered = state == "recovered"
+    if has_recovered and is_negligible([run.failed for run in runs]):
+        cause = None
+    if known.is_outage:
+        return "not_recovered", cause
+    if missed := [check for check in known.checks_after if is_missed(check)]:
+        cause = _explain_missed(missed, cause, known, has_recovered=has_recovered)
+        if has_recovered:
+            return "degraded", cause
+        return state, cause
+    if has_recovered and known.overload and not known.is_load_tested:
+        return "degraded", known.overload
+    return state, cause
+
+
+def _find_failing_place_kinds(runs: Sequence[ClientImpact]) -> set[str]:
+    """Return the kinds of places whose work still fails at the end of any run."""
+    return {place.kind for run in runs for place, harm in run.harms.items() if harm.is_ongoing}
 
 
 def is_negligible(failed_by_run: Sequence[float]) -> bool:
@@ -271,25 +327,36 @@ def is_negligible(failed_by_run: Sequence[float]) -> bool:
 
 def is_missed(check: ThresholdResult) -> bool:
     """Return whether a check fails, or is undecided with a value beyond its limit."""
-    return check.status == "fail" or (check.status == "inconclusive" and (check.margin or 0) < 0)
+    if check.status == "inconclusive":
+        return check.margin is not None and check.margin < 0
+    return check.status == "fail"
 
 
 def _classify_recovery(
-    runs: Sequence[ClientImpact], known: Circumstances, *, is_in_doubt: bool
+    runs: Sequence[ClientImpact], known: Circumstances, *, may_be_overloaded: bool
 ) -> tuple[Outcome, MatrixOutcome]:
-    is_harmless = is_negligible([each.failed for each in runs]) and not any(
-        run.job_interruptions or any(each.outages_ps for each in run.select("session"))
-        for run in runs
-    )
-    if is_in_doubt and not known.checks_after:
+    """Name a recovery. "No impact" needs enough full runs, with requests to every affected part."""
+    if may_be_overloaded and not known.checks_after:
         return Outcome.MAY_BE_OVERLOADED, "recovered"
+    is_harmless = _is_harmless(runs)
     if is_harmless and known.coverage == "none":
         return Outcome.NOT_TESTED, "not_simulated"
     if known.method == "screened":
         return Outcome.SHOULD_RECOVER, "recovered"
     if not is_harmless or known.may_be_lucky or known.method == "estimated":
         return Outcome.RECOVERS, "recovered"
-    return Outcome.NO_IMPACT if known.coverage == "all" else Outcome.PARTLY_TESTED, "unaffected"
+    if known.coverage == "all":
+        return Outcome.NO_IMPACT, "unaffected"
+    return Outcome.PARTLY_TESTED, "unaffected"
+
+
+def _is_harmless(runs: Sequence[ClientImpact]) -> bool:
+    """Return whether next to nothing failed, and no job or session was interrupted."""
+    if not is_negligible([run.failed for run in runs]):
+        return False
+    if any(run.job_interruptions for run in runs):
+        return False
+    return not any(harm.outages_ps for run in runs for harm in run.select("session"))
 
 
 def _name_damage(
@@ -307,8 +374,9 @@ def _name_damage(
     if any(each.status == "fail" for each in known.checks_after):
         return Outcome.MISSES_THRESHOLDS
     if is_final or (cause and cause.code == CauseCode.MEMBER_LOST):
-        is_in_doubt = known.is_nearly_full and not known.checks_after
-        return Outcome.MAY_BE_OVERLOADED if is_in_doubt else Outcome.FEWER_REPLICAS
+        if known.is_nearly_full and not known.checks_after:
+            return Outcome.MAY_BE_OVERLOADED
+        return Outcome.FEWER_REPLICAS
     return Outcome.DEGRADED
 
 
@@ -319,7 +387,9 @@ def _explain_missed(
     *,
     has_recovered: bool,
 ) -> Cause:
-    first = min(missed, key=lambda each: each.status != "fail")
+    """Return a cause that names the missed thresholds, after the event's own cause if any."""
+    failed = [check for check in missed if check.status == "fail"]
+    first = failed[0] if failed else missed[0]
     # The reason of an undecided value is about its precision, and not about the swarm.
     is_imprecise = first.status == "inconclusive" and first.value is not None
     text = message(
@@ -343,17 +413,27 @@ def _judge_overload(known: Circumstances, cause: Cause | None) -> Status:
 
     A slight overload causes its first timeouts only minutes after the runs of the event have ended.
     """
-    if not (checks := known.checks_after):
-        is_queued = cause is not None and cause.code == CauseCode.BACKLOG
-        return "inconclusive" if is_queued or known.is_nearly_full or known.overload else "pass"
+    checks = known.checks_after
+    if not checks:
+        has_backlog = cause is not None and cause.code == CauseCode.BACKLOG
+        if has_backlog or known.is_nearly_full or known.overload:
+            return "inconclusive"
+        return "pass"
+
     backlog = combine_statuses(
-        x.status for x in checks if x.kind == "backlog" and x.is_at("workload")
+        check.status for check in checks if check.kind == "backlog" and check.is_at("workload")
     )
-    capacity = next((x for x in checks if x.kind == "capacity" and x.status != "pass"), None)
-    if capacity is None or backlog == "fail":
+    saturated = [check for check in checks if check.kind == "capacity" and check.status != "pass"]
+    if backlog == "fail" or not saturated:
         return backlog
-    owner = capacity.place
-    if backlog != "pass" or (owner and (owner.kind == "workload" or owner.name in known.awaited)):
+    capacity = saturated[0]
+    if backlog != "pass":
         return capacity.status
-    # Jobs can pile up without delaying requests, unless both share a node's CPU or link.
-    return "pass" if owner else "inconclusive"
+
+    # A resource is full although no requests pile up yet. That matters if requests wait for it.
+    owner = capacity.place
+    if owner is None:
+        return "inconclusive"  # Requests and jobs may share a node's CPU or link.
+    if owner.kind == "workload" or owner.name in known.awaited:
+        return capacity.status
+    return "pass"  # Jobs can pile up without delaying requests.

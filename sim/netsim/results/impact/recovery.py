@@ -3,6 +3,10 @@
 The control plane knows when all tasks run again. That is not recovery if requests still fail or
 hang, if a closed loop has lost throughput, or if a backlog of requests or messages remains.
 
+`Recovery.find_problem` compares the last 10 s (or 100 requests) with the usual service, and ignores
+differences within the sampling error. Every place is checked for errors. `WorkloadRecovery` adds
+throughput and waiting requests, and `QueueRecovery` adds waiting messages.
+
 A blocked user counts with the requests that it did not send. Otherwise a closed loop that hangs for
 an hour would lose one request.
 """
@@ -39,9 +43,11 @@ RECOVERY_CHECK_WINDOW_MIN_REQUESTS = 100
 MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS = 60 * PS_PER_S
 #: A closed loop is degraded below this fraction of its earlier throughput.
 MIN_RECOVERED_THROUGHPUT_FRACTION = 0.85
-#: Waiting requests or messages are a backlog if they exceed the arrivals of this many seconds...
-MIN_REQUEST_BACKLOG_S, MIN_MESSAGE_BACKLOG_S = 1, 5
-#: ...and this count.
+#: Waiting requests are a backlog if they exceed the arrivals of this many seconds.
+MIN_REQUEST_BACKLOG_S = 1
+#: Waiting messages are a backlog if they exceed the arrivals of this many seconds.
+MIN_MESSAGE_BACKLOG_S = 5
+#: Up to this many waiting requests or messages are never a backlog.
 MIN_BACKLOG_REQUESTS = 20
 
 
@@ -62,12 +68,19 @@ class ServicePeriod(NamedTuple):
 
     def at_load(self, factor: float) -> ServicePeriod:
         """Return the same service for a multiple of the demand."""
-        return ServicePeriod(self.duration_ps, *(factor * count for count in self[1:]))
+        return ServicePeriod(
+            self.duration_ps, factor * self.demand, factor * self.unserved, factor * self.waiting
+        )
 
     @property
     def error_rate(self) -> float:
         """The fraction of the demand that was not served."""
         return self.unserved / max(1.0, self.demand)
+
+    @property
+    def rate_per_ps(self) -> float:
+        """The demand per picosecond."""
+        return self.demand / max(1, self.duration_ps)
 
 
 class ClientProblem(NamedTuple):
@@ -95,16 +108,24 @@ def get_fault_and_next_fault_times_ps(record: RunRecord, index: int) -> tuple[in
 
     The second time is None if no later fault or operation follows.
     """
-    times_ps = (round(event["at_s"] * PS_PER_S) for event in record.failovers[index:])
-    at_ps = next(times_ps)
-    return at_ps, next((time for time in times_ps if time > at_ps), None)
+    at_ps = round(record.failovers[index]["at_s"] * PS_PER_S)
+    for event in record.failovers[index:]:
+        event_ps = round(event["at_s"] * PS_PER_S)
+        if event_ps > at_ps:
+            return at_ps, event_ps
+    return at_ps, None
+
+
+def get_observation_end_ps(record: RunRecord, next_ps: int | None) -> int:
+    """Return until when an event is observed: the next one at `next_ps`, or the end of the run."""
+    return record.duration_ps if next_ps is None else next_ps
 
 
 def get_swarm_recovery_time_ps(event: RecordedEvent) -> int:
     """Return when the swarm had recovered from an entry of `failovers`, or else when that began."""
-    return sum(
-        round((get_milestone_s(event, key) or 0) * PS_PER_S) for key in ("at_s", "recovered_s")
-    )
+    at_s = get_milestone_s(event, "at_s") or 0
+    recovered_after_s = get_milestone_s(event, "recovered_s") or 0
+    return round(at_s * PS_PER_S) + round(recovered_after_s * PS_PER_S)
 
 
 class Recovery:
@@ -115,13 +136,18 @@ class Recovery:
 
     Attributes:
         usual: The service before the first event, or in the whole run if it has none.
+        usual_ps: The work that started before this time was not hit by any event.
         lead_ps: An event also hits the work that started up to this long before it.
     """
 
     def __init__(self, record: RunRecord, place: Place, history: History, lead_ps: int = 0) -> None:
-        self.record, self.place, self.history, self.lead_ps = record, place, history, lead_ps
+        self.record = record
+        self.place = place
+        self.history = history
+        self.lead_ps = lead_ps
         first_ps = _get_first_event_ps(record)
         self.usual_ps = first_ps - lead_ps
+        # The usual error rate leaves out the work that was in flight when the first event hit.
         before = self._measure(0, first_ps)
         unharmed = self._measure(0, self.usual_ps)
         self.usual = before._replace(unserved=unharmed.error_rate * before.demand)
@@ -136,16 +162,20 @@ class Recovery:
         self, since_ps: int, until_ps: int | None
     ) -> tuple[Float64Array, list[Loss]]:
         """Return the unusual failures between two events by bucket, and by cause if it is known."""
-        bucket_ps, _, demand, unserved = self.history
-        period = slice(max(0, since_ps) // bucket_ps, until_ps and max(0, until_ps) // bucket_ps)
-        failures = np.zeros(len(demand))
-        failures[period] = unserved[period] - self.usual.error_rate * demand[period]
-        return failures * (failures.sum() > 0), []
+        history = self.history
+        period = history.select_buckets(since_ps, until_ps)
+        failures = np.zeros(len(history.demand))
+        failures[period] = history.unserved[period] - self.usual.error_rate * history.demand[period]
+        if failures.sum() > 0:
+            return failures, []
+        return np.zeros(len(failures)), []
 
     def measure_excess_error_rate(self, since_ps: int, until_ps: int) -> float | None:
         """Return the unusual error rate in the second half of a period, or None without demand."""
         half = self.measure_second_half(since_ps, until_ps)
-        return max(0.0, half.error_rate - self.usual.error_rate) if half.demand else None
+        if not half.demand:
+            return None
+        return max(0.0, half.error_rate - self.usual.error_rate)
 
     def has_stuck_users(self, before_ps: int) -> bool:
         """Return whether a closed-loop user sent a request before this time that never ended."""
@@ -163,24 +193,24 @@ class Recovery:
         enough_ps = round(half.duration_ps * RECOVERY_CHECK_WINDOW_MIN_REQUESTS / half.demand)
         window_ps = min(half.duration_ps, max(RECOVERY_CHECK_WINDOW_PS, enough_ps))
         final = self._measure(until_ps - window_ps, until_ps)
-        problem = self.compare(final)
-        suspected = self.compare(final, z_score=0)
-        if not problem and suspected and suspected.error_rate and self.compare(half):
-            problem = suspected  # A low error rate is significant only over the longer time.
+        problem = self.compare(final) or self._find_low_error_rate(final, half)
         if problem is None:
             return None
         if problem.code == CauseCode.BACKLOG:
-            earlier = self._measure(0, until_ps - half.duration_ps)
+            midway = self._measure(0, until_ps - half.duration_ps)
+            is_growing = final.waiting > midway.waiting
             cause = self._explain_wait_for_task(final.waiting, until_ps)
-            return problem._replace(persists=final.waiting > earlier.waiting, cause=cause)
-        last = self._measure(until_ps - window_ps // 2, until_ps)
-        return problem._replace(persists=bool(self.compare(last, z_score=0)))
+            return problem._replace(persists=is_growing, cause=cause)
+        end_of_window = self._measure(until_ps - window_ps // 2, until_ps)
+        persists = self.compare(end_of_window, z_score=0) is not None
+        return problem._replace(persists=persists)
 
     def had_problem_earlier(self, settled_ps: int, until_ps: int) -> bool:
         """Return whether clients have had their time to recover, and had a problem midway too."""
         wait_ps = MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
-        is_observed = until_ps - settled_ps >= wait_ps
-        return is_observed and bool(self.find_problem(settled_ps, until_ps - wait_ps // 2))
+        if until_ps - settled_ps < wait_ps:
+            return False
+        return self.find_problem(settled_ps, until_ps - wait_ps // 2) is not None
 
     def compare(
         self, period: ServicePeriod, z_score: float = MIN_SIGNIFICANT_Z_SCORE
@@ -205,6 +235,15 @@ class Recovery:
         """Return how clients were served in the second half of a period."""
         return self._measure((since_ps + until_ps) // 2, until_ps)
 
+    def _find_low_error_rate(
+        self, final: ServicePeriod, longer: ServicePeriod
+    ) -> ClientProblem | None:
+        """Return errors that are too few to be significant in `final`, if `longer` confirms it."""
+        suspected = self.compare(final, z_score=0)
+        if suspected and suspected.error_rate and self.compare(longer):
+            return suspected
+        return None
+
     def _explain_wait_for_task(self, count: float, at_ps: int) -> Cause | None:
         """Return the cause of a backlog whose requests wait for a service without tasks."""
         name = self.place.name
@@ -215,8 +254,8 @@ class Recovery:
         return Cause(code=cause.code, where=cause.where, message=text)
 
     def _measure(self, since_ps: int, until_ps: int) -> ServicePeriod:
-        counts = self.history.count_demand_and_unserved(since_ps, until_ps)
-        return ServicePeriod(until_ps - since_ps, *counts)
+        demand, unserved = self.history.count_demand_and_unserved(since_ps, until_ps)
+        return ServicePeriod(until_ps - since_ps, demand, unserved)
 
 
 class QueueRecovery(Recovery):
@@ -224,14 +263,17 @@ class QueueRecovery(Recovery):
 
     def find_problem(self, settled_ps: int, until_ps: int) -> ClientProblem | None:
         """Return why jobs still fail, or a backlog at the end that the events have worsened."""
+        if problem := super().find_problem(settled_ps, until_ps):
+            return problem
         record = self.record
+        if until_ps < record.duration_ps:
+            return None  # Only the depth at the end of the run is judged.
         name = self.place.name
-        problem = super().find_problem(settled_ps, until_ps)
         queue = record.queues[name]
         rate_per_s = queue.published / (record.duration_ps / PS_PER_S)
         limit = max(MIN_BACKLOG_REQUESTS, MIN_MESSAGE_BACKLOG_S * rate_per_s)
-        if problem or until_ps < record.duration_ps or queue.depth_at_end_of_run <= limit:
-            return problem
+        if queue.depth_at_end_of_run <= limit:
+            return None
         if is_backlog_unaffected(record.accounts[self.place], self.usual_ps, limit):
             return None
         text = message("recovery.message_backlog", queue=name, count=queue.depth_at_end_of_run)
@@ -248,55 +290,72 @@ class WorkloadRecovery(Recovery):
         history = History.from_record(self.workload)
         self.slow_request_ps = round(MIN_STALL_TO_LATENCY_RATIO * (history.usual_latency_ps or 0))
         slowest_ps = max(self.slow_request_ps, measure_max_latency_ps(self.workload, half_ps))
-        super().__init__(record, Place("workload", name), history, min(slowest_ps, half_ps))
+        # At least half of the time before the first event remains to measure the usual service.
+        lead_ps = min(slowest_ps, half_ps)
+        super().__init__(record, Place("workload", name), history, lead_ps)
 
     def measure_failures(
         self, since_ps: int, until_ps: int | None
     ) -> tuple[Float64Array, list[Loss]]:
         """Count by cause, so that usual errors which stop do not offset those of the event."""
-        period_ps = since_ps - self.lead_ps, None if until_ps is None else until_ps - self.lead_ps
-        losses = list_losses(self.record, self.place.name, *period_ps, self.usual_ps)
-        return sum((each.by_bucket for each in losses), np.zeros(len(self.history.demand))), losses
+        # Requests count by their start, which is up to `lead_ps` before the event that hits them.
+        first_ps = since_ps - self.lead_ps
+        last_ps = None if until_ps is None else until_ps - self.lead_ps
+        losses = list_losses(self.record, self.place.name, first_ps, last_ps, self.usual_ps)
+        failures = np.zeros(len(self.history.demand))
+        for loss in losses:
+            failures += loss.by_bucket
+        return failures, losses
 
     def has_stuck_users(self, before_ps: int) -> bool:
         """Return whether a closed-loop user sent a request before this time that never ended."""
+        if not self.workload.users:
+            return False
         never_finished = self.workload.stalls_by_outage_bucket[:, 0]
-        return bool(
-            self.workload.users and never_finished[: before_ps // self.history.bucket_ps].any()
-        )
+        return bool(never_finished[: before_ps // self.history.bucket_ps].any())
 
     def compare(
         self, period: ServicePeriod, z_score: float = MIN_SIGNIFICANT_Z_SCORE
     ) -> ClientProblem | None:
         """Return how a period is worse than usual: by its errors, throughput or backlog."""
-        if problem := super().compare(period, z_score):
-            return problem
-        name = self.place.name
+        return (
+            super().compare(period, z_score)
+            or self._find_low_throughput(period, z_score)
+            or self._find_backlog(period)
+        )
+
+    def _find_low_throughput(self, period: ServicePeriod, z_score: float) -> ClientProblem | None:
+        """Return a problem if the users of a closed loop send significantly less than usual."""
         usual = self.usual
-        rate_per_ps = period.demand / max(1, period.duration_ps)
-        if self.workload.users and usual.demand:
-            fraction = rate_per_ps * usual.duration_ps / usual.demand
-            noise = z_score * math.sqrt(1 / usual.demand + fraction / max(1.0, period.demand))
-            if fraction < min(MIN_RECOVERED_THROUGHPUT_FRACTION, 1 - noise):
-                text = message("recovery.low_throughput", workload=name, fraction=fraction)
-                return ClientProblem(CauseCode.LOW_THROUGHPUT, text)
-        arrivals = rate_per_ps * max(MIN_REQUEST_BACKLOG_S * PS_PER_S, self.slow_request_ps)
-        if period.waiting > max(MIN_BACKLOG_REQUESTS, arrivals) + 2 * usual.waiting:
-            text = message("recovery.request_backlog", workload=name, count=period.waiting)
-            return ClientProblem(CauseCode.BACKLOG, text)
-        return None
+        if not self.workload.users or not usual.demand:
+            return None
+        fraction = period.rate_per_ps * usual.duration_ps / usual.demand
+        # The fraction is a ratio of two Poisson counts.
+        standard_error = math.sqrt(1 / usual.demand + fraction / max(1.0, period.demand))
+        if fraction >= min(MIN_RECOVERED_THROUGHPUT_FRACTION, 1 - z_score * standard_error):
+            return None
+        text = message("recovery.low_throughput", workload=self.place.name, fraction=fraction)
+        return ClientProblem(CauseCode.LOW_THROUGHPUT, text)
+
+    def _find_backlog(self, period: ServicePeriod) -> ClientProblem | None:
+        """Return a problem if far more requests wait at the end of a period than usual."""
+        tolerated_wait_ps = max(MIN_REQUEST_BACKLOG_S * PS_PER_S, self.slow_request_ps)
+        arrivals = period.rate_per_ps * tolerated_wait_ps
+        if period.waiting <= max(MIN_BACKLOG_REQUESTS, arrivals) + 2 * self.usual.waiting:
+            return None
+        text = message("recovery.request_backlog", workload=self.place.name, count=period.waiting)
+        return ClientProblem(CauseCode.BACKLOG, text)
 
     def _measure(self, since_ps: int, until_ps: int) -> ServicePeriod:
         workload = self.workload
         history = self.history
         is_end = until_ps >= len(history.demand) * history.bucket_ps
         slices = slice(None if is_end else until_ps // workload.slice_ps)
+        # The last column has the requests that never finished, which are unserved, not waiting.
         started = np.sum(workload.outcome_counts_by_start_slice[slices, :-1])
-        return ServicePeriod(
-            until_ps - since_ps,
-            *history.count_demand_and_unserved(since_ps, until_ps),
-            int(started - np.sum(workload.request_totals_by_end_slice[slices, :2])),
-        )
+        ended = np.sum(workload.request_totals_by_end_slice[slices, :2])  # Completed or failed.
+        demand, unserved = history.count_demand_and_unserved(since_ps, until_ps)
+        return ServicePeriod(until_ps - since_ps, demand, unserved, waiting=int(started - ended))
 
 
 def list_recoveries(record: RunRecord) -> list[Recovery]:
@@ -313,11 +372,15 @@ def get_recovery(record: RunRecord, place: Place) -> Recovery:
     account = record.accounts[place]
     if place.kind == "queue":
         return QueueRecovery(record, place, History.from_account(account))
-    usual = np.interp(_get_first_event_ps(record), account.times_ps, account.in_progress)
-    return Recovery(record, place, History.from_account(account, 2 * float(usual)))
+    usual_in_progress = np.interp(
+        _get_first_event_ps(record), account.times_ps, account.in_progress
+    )
+    history = History.from_account(account, max_in_progress=2 * float(usual_in_progress))
+    return Recovery(record, place, history)
 
 
 def _get_first_event_ps(record: RunRecord) -> int:
     if not record.failovers:
         return record.duration_ps
-    return max(0, get_fault_and_next_fault_times_ps(record, 0)[0])
+    at_ps, _ = get_fault_and_next_fault_times_ps(record, 0)
+    return max(0, at_ps)
