@@ -1,7 +1,16 @@
-"""The thresholds that apply although the scenario does not list them.
+"""Evaluates the thresholds that apply although the scenario does not list them.
 
-They keep a run from passing while its requests fail, a backlog grows, clients never recover from a
-fault or a rolling update does not complete. `thresholds: []` turns them off.
+They keep a run from passing while the swarm is plainly unhealthy. In the order of their verdicts:
+
+1. Workloads have at most 1% errors, recover from each event and build no backlog.
+2. Sessions stay connected.
+3. Queues and asynchronous calls keep up, and their work does not fail.
+4. CPU credits, hard limits, services and resources suffice for the load.
+5. Tasks stay healthy and reachable.
+6. The model can be trusted. If it cannot, the verdict is inconclusive.
+7. Docker accepts every task, and rolling updates and scaling complete.
+
+Only the last applies if netsim had to assume the load. `thresholds: []` turns all of them off.
 """
 
 from __future__ import annotations
@@ -12,7 +21,7 @@ from statistics import fmean
 import numpy as np
 
 from netsim.core.criteria import MAX_ERROR_RATE
-from netsim.core.messages import message
+from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import estimate_mean
 from netsim.network.limits.max_connections import enforced_connection_limits
 from netsim.network.model.entities import Model
@@ -23,8 +32,7 @@ from netsim.results.metrics.failovers import is_superseded
 from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.records.accounts import BACKGROUND_KINDS, Place
-from netsim.results.records.run_record import RunRecord
-from netsim.results.schema.failovers import FailoverMetrics
+from netsim.results.records.run_record import RecoveryOutcome, RunRecord
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds.accounts import is_error_burst, judge_backlog, judge_calm_errors
 from netsim.results.thresholds.recovery import judge_recovery
@@ -39,6 +47,7 @@ from netsim.scenario.open_load import split_endpoints_by_load
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import parse_thresholds
 
+#: The findings of limits whose value may be a guess. They only fail if the limit is enforced.
 _LIMITS_WITH_ASSUMED_DEFAULTS = ("connections", "open-files")
 #: The finding for a task that dockerd rejects, although the simulation starts it.
 _FINDING_REJECTED_TASK = "cpu.limit"
@@ -55,46 +64,244 @@ def evaluate_implicit_thresholds(metrics: RunMetrics) -> list[ThresholdResult]:
         return []
     warnings = (warning for record in metrics.records for warning in record.warnings)
     findings = collect_findings(metrics.measured_model, warnings)
-    return [
-        *(() if scenario.is_load_assumed else _judge_load(metrics, findings)),
-        *(_fail_limit(each) for each in findings if each.code == _FINDING_REJECTED_TASK),
-        *_judge_rollouts(scenario, metrics.records),
-    ]
+    verdicts: list[ThresholdResult] = []
+    if not scenario.is_load_assumed:
+        verdicts += _judge_load(metrics, findings)
+    verdicts += [_fail_limit(each) for each in findings if each.code == _FINDING_REJECTED_TASK]
+    verdicts += _judge_rollouts(scenario, metrics.records)
+    return verdicts
 
 
 def _judge_load(metrics: RunMetrics, findings: Sequence[Finding]) -> Iterator[ThresholdResult]:
+    """Yield the verdicts that depend on the load."""
     scenario = metrics.model.scenario
     for name in scenario.load:
         yield from _judge_workload(name, metrics)
     for name in scenario.sessions:
-        yield _judge_sessions_stay_connected(name, metrics, metrics.failovers)
-    places = [Place("queue", name) for name in scenario.queues]
-    places += (
-        Place.of_call(scenario, by, x) for _, by, x in iter_endpoint_calls(scenario) if not x.wait
-    )
-    for place in dict.fromkeys(places):
+        yield _judge_sessions_stay_connected(name, metrics)
+    for place in _list_queues_and_unawaited_calls(scenario):
         yield from judge_backlog(place, metrics)
         if place.kind in BACKGROUND_KINDS:
             yield from _judge_background_errors(place, metrics)
     yield from judge_cpu_credits(metrics)
-    exceeded = list(_list_exceeded_limits(metrics.measured_model, findings))
-    if not exceeded and (survivors := metrics.surviving_model) and survivors.down_nodes:
-        exceeded += _list_exceeded_limits(survivors, collect_findings(survivors))
-    yield from exceeded
-    for name in sorted(split_endpoints_by_load(scenario)[0]):
+    yield from _judge_limits(metrics, findings)
+    open_loop_endpoints, _ = split_endpoints_by_load(scenario)
+    for name in sorted(open_loop_endpoints):
         yield from judge_backlog(Place("service", name), metrics)
     yield from judge_capacity(metrics)
+    yield from _judge_health(metrics)
+    yield from _judge_reachability(findings)
+    yield from _judge_model_validity(metrics, findings)
+
+
+def _has_events(scenario: Scenario) -> bool:
+    return bool(scenario.faults or scenario.operations)
+
+
+def _has_failure(verdicts: Sequence[ThresholdResult]) -> bool:
+    return any(verdict.status == "fail" for verdict in verdicts)
+
+
+def _judge_workload(name: str, metrics: RunMetrics) -> list[ThresholdResult]:
+    """Judge a workload's errors, its recovery from events and its backlog."""
+    scenario = metrics.model.scenario
+    place = Place("workload", name)
+    has_events = _has_events(scenario)
+    has_explicit_error_limit = _has_explicit_error_limit(scenario, name)
+
+    verdicts: list[ThresholdResult] = []
+    if not has_explicit_error_limit:
+        verdicts += _judge_undisturbed_errors(place, metrics)
+    if has_events and not _has_failure(verdicts):
+        recovery = judge_recovery(place, metrics, metrics.failovers)
+        if recovery is not None:
+            verdicts.append(recovery)
+    if has_events and not has_explicit_error_limit:
+        verdicts = _recheck_errors_after_recovery(place, metrics, verdicts)
+
+    if not scenario.load[name].rate:
+        return verdicts  # Only requests that arrive at a fixed rate can pile up.
+    if not _has_failure(verdicts):
+        return verdicts + judge_backlog(place, metrics)
+    if has_events:
+        return verdicts
+    # Requests that time out leave no backlog, so its absence is no sign of health here.
+    return verdicts + [each for each in judge_backlog(place, metrics) if each.status == "fail"]
+
+
+def _has_explicit_error_limit(scenario: Scenario, name: str) -> bool:
+    """Return whether the scenario limits a workload's errors, which replaces the default limit."""
+    return any(
+        threshold.metric == "errors" and name in threshold.filter_matching_names([name])
+        for threshold in parse_thresholds(scenario)
+    )
+
+
+def _judge_undisturbed_errors(place: Place, metrics: RunMetrics) -> list[ThresholdResult]:
+    """Judge a workload's error rate before the first event, or in the whole run without events."""
+    scenario = metrics.model.scenario
+    name = place.name
+    has_events = _has_events(scenario)
+    if has_events:
+        rates = [_measure_undisturbed_error_rate(scenario, run, name) for run in metrics.records]
+        rate = estimate_mean(rates)
+        is_burst = is_error_burst(rates)
+    else:
+        rate = metrics.workloads[name].error_rate
+        is_burst = False
+    # It is normal that no request ends before an early event, or during a long transfer.
+    may_lack_data = has_events or scenario.load[name].bulk is not None
+    if rate.value is None and may_lack_data:
+        return []
+    runs = len(metrics.records)
+    return [judge_default_error_rate(place, rate, scenario, runs, is_burst=is_burst)]
+
+
+def _measure_undisturbed_error_rate(
+    scenario: Scenario, record: RunRecord, name: str
+) -> float | None:
+    """Return the error rate of the requests that ended before the first event, if any did."""
+    workload = record.workloads[name]
+    slice_count = scenario.undisturbed_ps // workload.slice_ps
+    completed, failed = workload.request_totals_by_end_slice[:slice_count, :2].sum(axis=0).tolist()
+    ended = completed + failed
+    return failed / ended if ended else None
+
+
+def _recheck_errors_after_recovery(
+    place: Place, metrics: RunMetrics, verdicts: list[ThresholdResult]
+) -> list[ThresholdResult]:
+    """Return the verdicts, with the one on errors replaced if too many remain after the recovery.
+
+    Each run may be within its sampling error of the usual error rate, and their mean still too
+    high. That only needs checking if everything else looks fine.
+    """
+    if any(event.outcome != "recovered" for event in metrics.failovers):
+        return verdicts
+    if any(verdict.status != "pass" for verdict in verdicts):
+        return verdicts
+    calm_errors = judge_calm_errors(place, metrics)
+    if any((verdict.value or 0) > MAX_ERROR_RATE for verdict in calm_errors):
+        return calm_errors + [verdict for verdict in verdicts if verdict.kind != "errors"]
+    return verdicts
+
+
+def _judge_sessions_stay_connected(name: str, metrics: RunMetrics) -> ThresholdResult:
+    """Check that the long-lived connections (sessions) of the workload `name` stay connected.
+
+    The check fails if more than 1% are disconnected just before the first fault or operation, or at
+    the end of the run. It is inconclusive if they may still be recovering from an event.
+    """
+    scenario = metrics.model.scenario
+    events = metrics.failovers
+    may_be_recovering = bool(events) and all(event.outcome != "not_recovered" for event in events)
+    violation = None
+    status: Status = "fail"
+    for at_ps in (scenario.undisturbed_ps, scenario.duration):
+        fraction = _measure_disconnected_fraction(metrics.records, name, at_ps)
+        if fraction > MAX_ERROR_RATE:
+            is_before = at_ps < scenario.duration
+            is_final = is_before or not may_be_recovering
+            status = "fail" if is_final else "inconclusive"
+            violation = message(
+                "sessions.not_connected", fraction=fraction, is_before=is_before, is_final=is_final
+            )
+            break
+    return build_condition_verdict(
+        "sessions",
+        f"sessions.{name}.connected",
+        message("sessions.connected", workload=name),
+        violation,
+        status,
+        place=Place("session", name),
+    )
+
+
+def _measure_disconnected_fraction(records: Sequence[RunRecord], name: str, at_ps: int) -> float:
+    """Return the fraction of a workload's sessions that are down at a time, averaged over runs."""
+    fractions = []
+    for record in records:
+        sessions = record.sessions[name]
+        lost_ps = sessions.outages_ps[:, 0]
+        restored_ps = sessions.outages_ps[:, 2]
+        is_disconnected = (lost_ps < at_ps) & (restored_ps >= at_ps)
+        fractions.append(np.sum(is_disconnected) / sessions.count)
+    return fmean(fractions)
+
+
+def _list_queues_and_unawaited_calls(scenario: Scenario) -> list[Place]:
+    """Return each place whose work can pile up without delaying a request, once."""
+    places = [Place("queue", name) for name in scenario.queues]
+    for _, caller, call in iter_endpoint_calls(scenario):
+        if not call.wait:
+            places.append(Place.of_call(scenario, caller, call))
+    return list(dict.fromkeys(places))
+
+
+def _judge_background_errors(place: Place, metrics: RunMetrics) -> list[ThresholdResult]:
+    """Judge the errors of a queue or an asynchronous call. A good recovery gets no verdict."""
+    verdicts = judge_calm_errors(place, metrics)
+    if not metrics.list_accounts(place) or _has_failure(verdicts):
+        return verdicts
+    recovery = judge_recovery(place, metrics, metrics.failovers)
+    if recovery is not None and recovery.status != "pass":
+        verdicts.append(recovery)
+    return verdicts
+
+
+def _judge_limits(metrics: RunMetrics, findings: Sequence[Finding]) -> list[ThresholdResult]:
+    """Fail the limits that the swarm exceeds, or else those that its surviving nodes exceed."""
+    if exceeded := _fail_exceeded_limits(metrics.measured_model, findings):
+        return exceeded
+    survivors = metrics.surviving_model
+    if survivors is None or not survivors.down_nodes:
+        return []
+    return _fail_exceeded_limits(survivors, collect_findings(survivors))
+
+
+def _fail_exceeded_limits(model: Model, findings: Sequence[Finding]) -> list[ThresholdResult]:
+    """Return a failed verdict for each kind of exceeded capacity limit, such as a conntrack table.
+
+    Usage is predicted by formulas, so a limit fails even if a run is too short to reach it.
+    """
+    enforced = {limit.detail for limit in enforced_connection_limits(model)}
+    first_by_code = {}
+    for finding in reversed(findings):
+        is_assumed = finding.code in _LIMITS_WITH_ASSUMED_DEFAULTS
+        if finding.is_exceeded_limit and (not is_assumed or finding.detail in enforced):
+            first_by_code[finding.code] = finding
+    return [_fail_limit(finding) for finding in first_by_code.values()]
+
+
+def _fail_limit(finding: Finding) -> ThresholdResult:
+    condition = message("implicit.limit", limit=finding.code)
+    return build_condition_verdict("limit", f"limits.{finding.code}", condition, finding.detail)
+
+
+def _judge_health(metrics: RunMetrics) -> Iterator[ThresholdResult]:
+    """Yield a failure if tasks fail their health checks without any fault or operation."""
     unhealthy = list_unhealthy_services(metrics.records)
-    if unhealthy and not (scenario.faults or scenario.operations):
+    if unhealthy and not _has_events(metrics.model.scenario):
         reason = message("overload.unhealthy", services=unhealthy)
         yield build_condition_verdict("health", "healthy", message("implicit.healthy"), reason)
-    if finding := next((each for each in findings if each.code == FINDING_UNREACHABLE_TASKS), None):
-        yield build_condition_verdict(
-            "reachability", "reachable", message("implicit.reachable"), finding.detail
-        )
-    for each in findings:
-        if each.detail.code == "scenario.proxy_without_calls":
-            proxy = each.detail.params["proxy"]
+
+
+def _judge_reachability(findings: Sequence[Finding]) -> Iterator[ThresholdResult]:
+    """Yield one failure if any tasks cannot be reached."""
+    for finding in findings:
+        if finding.code == FINDING_UNREACHABLE_TASKS:
+            condition = message("implicit.reachable")
+            yield build_condition_verdict("reachability", "reachable", condition, finding.detail)
+            return
+
+
+def _judge_model_validity(
+    metrics: RunMetrics, findings: Sequence[Finding]
+) -> Iterator[ThresholdResult]:
+    """Yield an inconclusive verdict for each gap in the inputs that could hide an overload."""
+    for finding in findings:
+        if finding.detail.code == "scenario.proxy_without_calls":
+            proxy = finding.detail.params["proxy"]
             condition = message("implicit.forwards", proxy=proxy)
             reason = message("implicit.no_calls")
             yield build_condition_verdict(
@@ -106,140 +313,54 @@ def _judge_load(metrics: RunMetrics, findings: Sequence[Finding]) -> Iterator[Th
         )
 
 
-def _judge_background_errors(place: Place, metrics: RunMetrics) -> list[ThresholdResult]:
-    verdicts = judge_calm_errors(place, metrics)
-    if metrics.list_accounts(place) and all(each.status != "fail" for each in verdicts):
-        recovery = judge_recovery(place, metrics, metrics.failovers)
-        if recovery and recovery.status != "pass":
-            verdicts.append(recovery)
-    return verdicts
-
-
-def _judge_workload(name: str, metrics: RunMetrics) -> list[ThresholdResult]:
-    scenario = metrics.model.scenario
-    place = Place("workload", name)
-    verdicts = []
-    load = scenario.load[name]
-    has_events = bool(scenario.faults or scenario.operations)
-    rate = metrics.workloads[name].error_rate
-    is_burst = False
-    if has_events:
-        rates = [_measure_undisturbed_error_rate(scenario, run, name) for run in metrics.records]
-        rate = estimate_mean(rates)
-        is_burst = is_error_burst(rates)
-    is_replaced = any(
-        each.metric == "errors" and name in each.filter_matching_names([name])
-        for each in parse_thresholds(scenario)
-    )
-    if not is_replaced and (rate.value is not None or (load.bulk is None and not has_events)):
-        runs = len(metrics.records)
-        verdicts.append(judge_default_error_rate(place, rate, scenario, runs, is_burst=is_burst))
-    if has_events and all(each.status != "fail" for each in verdicts):
-        verdicts += filter(None, [judge_recovery(place, metrics, metrics.failovers)])
-    is_repaired = has_events and all(each.outcome == "recovered" for each in metrics.failovers)
-    if is_repaired and not is_replaced and all(each.status == "pass" for each in verdicts):
-        # Each run may be within its noise of the usual error rate, and their mean still too high.
-        later = judge_calm_errors(place, metrics)
-        if any((each.value or 0) > MAX_ERROR_RATE for each in later):
-            verdicts = later + [each for each in verdicts if each.kind != "errors"]
-    has_failed = any(each.status == "fail" for each in verdicts)
-    if load.rate and not (has_failed and has_events):
-        backlog = judge_backlog(place, metrics)
-        # Requests that time out leave no backlog, which is no sign of health.
-        verdicts += (each for each in backlog if each.status == "fail" or not has_failed)
-    return verdicts
-
-
-def _measure_undisturbed_error_rate(
-    scenario: Scenario, record: RunRecord, name: str
-) -> float | None:
-    workload = record.workloads[name]
-    before = workload.request_totals_by_end_slice[: scenario.undisturbed_ps // workload.slice_ps]
-    completed, failed = before[:, :2].sum(axis=0).tolist()
-    return failed / (completed + failed) if completed + failed else None
-
-
-def _judge_sessions_stay_connected(
-    name: str, metrics: RunMetrics, events: Sequence[FailoverMetrics]
-) -> ThresholdResult:
-    """Check that the long-lived connections (sessions) of the workload `name` stay connected.
-
-    The check fails if more than 1% are disconnected just before the first fault or operation, or at
-    the end of the run. It is inconclusive if they may still be recovering from one of `events`.
-    """
-    scenario = metrics.model.scenario
-    violation = None
-    is_final = True
-    runs = [record.sessions[name] for record in metrics.records]
-    for at_ps in (scenario.duration, scenario.undisturbed_ps):
-        fraction = fmean(
-            np.sum((run.outages_ps[:, 0] < at_ps) & (run.outages_ps[:, 2] >= at_ps)) / run.count
-            for run in runs
-        )
-        if fraction > MAX_ERROR_RATE:
-            is_before = at_ps < scenario.duration
-            is_final = is_before or not events or any(e.outcome == "not_recovered" for e in events)
-            violation = message(
-                "sessions.not_connected", fraction=fraction, is_before=is_before, is_final=is_final
-            )
-    condition = message("sessions.connected", workload=name)
-    status: Status = "fail" if is_final else "inconclusive"
-    return build_condition_verdict(
-        "sessions",
-        f"sessions.{name}.connected",
-        condition,
-        violation,
-        status,
-        place=Place("session", name),
-    )
-
-
-def _list_exceeded_limits(model: Model, findings: Sequence[Finding]) -> Iterator[ThresholdResult]:
-    """Yield a failed verdict for each kind of exceeded capacity limit, such as a conntrack table.
-
-    Usage is predicted by formulas, so a limit fails even if a run is too short to reach it.
-    """
-    certain = {limit.detail for limit in enforced_connection_limits(model)}
-    exceeded = {
-        finding.code: finding
-        for finding in reversed(findings)
-        if finding.is_exceeded_limit
-        and (finding.code not in _LIMITS_WITH_ASSUMED_DEFAULTS or finding.detail in certain)
-    }
-    return map(_fail_limit, exceeded.values())
-
-
-def _fail_limit(finding: Finding) -> ThresholdResult:
-    condition = message("implicit.limit", limit=finding.code)
-    return build_condition_verdict("limit", f"limits.{finding.code}", condition, finding.detail)
-
-
 def _judge_rollouts(scenario: Scenario, records: Sequence[RunRecord]) -> Iterator[ThresholdResult]:
     """Judge whether the rolling updates and the scaling of each service completed in every run."""
-    rollouts = (
-        (verb, service)
-        for operation in scenario.operations
-        for verb, services in (("update", operation.update), ("scale", operation.scale))
-        for service in services or ()
-    )
-    for verb, service in dict.fromkeys(rollouts):
-        events = [
-            (record, index)
-            for record in records
-            for index, event in enumerate(record.failovers[: len(record.outcomes)])
-            if (event["kind"], event["target"]) == (verb, service)
-        ]
+    for verb, service in _list_rollouts(scenario):
+        events = _find_events(records, verb, service)
         outcomes = [record.outcomes[index] for record, index in events]
-        failed = (each for each in outcomes if each.state == "not_recovered" or each.is_rolled_back)
-        cause = next((each.cause.message for each in failed if each.cause), None)
-        is_running = any("replaced_s" in each.missed_milestones for each in outcomes)
-        if events and not (cause or is_running) and all(is_superseded(*each) for each in events):
+        violation = _explain_failed_rollout(outcomes)
+        status: Status = "inconclusive"
+        if violation:
+            status = "fail"
+        elif any("replaced_s" in outcome.missed_milestones for outcome in outcomes):
+            violation = message("implicit.rollout_in_progress", verb=verb)
+        elif events and all(is_superseded(record, index) for record, index in events):
             continue  # The scenario itself cancels it.
         yield build_condition_verdict(
             "rollout",
             f"services.{service}.{verb}d",
             message("implicit.rollout", verb=verb, service=service),
-            cause or (message("implicit.rollout_in_progress", verb=verb) if is_running else None),
-            "fail" if cause else "inconclusive",
+            violation,
+            status,
             place=Place("service", service),
         )
+
+
+def _list_rollouts(scenario: Scenario) -> list[tuple[str, str]]:
+    """Return each pair of a verb ("update" or "scale") and a service in the operations, once."""
+    rollouts = []
+    for operation in scenario.operations:
+        rollouts += [("update", service) for service in operation.update or ()]
+        rollouts += [("scale", service) for service in operation.scale or ()]
+    return list(dict.fromkeys(rollouts))
+
+
+def _find_events(
+    records: Sequence[RunRecord], kind: str, target: str
+) -> list[tuple[RunRecord, int]]:
+    """Return the run and the index of each matching event that has an outcome."""
+    events = []
+    for record in records:
+        for index, event in enumerate(record.failovers[: len(record.outcomes)]):
+            if event["kind"] == kind and event["target"] == target:
+                events.append((record, index))
+    return events
+
+
+def _explain_failed_rollout(outcomes: Sequence[RecoveryOutcome]) -> Message | None:
+    """Return the cause in the first run in which a rollout got stuck or was rolled back."""
+    for outcome in outcomes:
+        has_failed = outcome.state == "not_recovered" or outcome.is_rolled_back
+        if has_failed and outcome.cause:
+            return outcome.cause.message
+    return None
