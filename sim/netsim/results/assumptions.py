@@ -150,7 +150,8 @@ def _list_fabric_assumptions(model: Model) -> Iterator[Message]:
             latency_s=latency_s,
             buffer_bytes=fabric.buffer,
         )
-    if (node := next(iter(model.nodes.values()))).vpn is not None:
+    node = next(iter(model.nodes.values()))
+    if node.vpn is not None:
         name = model.scenario.underlay.vpn
         yield message("modeling.vpn", name=name, mtu_bytes=node.underlay_mtu_bytes)
     if fabric.alpha is not None:

@@ -27,9 +27,9 @@ from netsim.scenario.schema.targets import list_targets
 
 def compute_monthly_cost(model: Model, factors: Mapping[str, float] | None = None) -> MonthlyCost:
     """Return the cost of the nodes and of each call. `factors` multiply the workloads' rates."""
-    scenario, prices = model.scenario, model.scenario.traffic_prices.by_kind
-    nodes = scenario.price
-    volumes = sum_by_key(_iter_monthly_bytes(model, factors or {}) if prices else ())
+    prices = model.scenario.traffic_prices.by_kind
+    nodes = model.scenario.price
+    volumes = sum_by_key(_iter_monthly_bytes(model, factors or {})) if prices else {}
     calls = [
         TrafficCost(
             caller=caller,
@@ -41,18 +41,21 @@ def compute_monthly_cost(model: Model, factors: Mapping[str, float] | None = Non
         for (caller, callee, kind), size in volumes.items()
         if kind in prices and size >= 1
     ]
-    currencies = (nodes and nodes.currency, *(each.currency for each in prices.values()))
+    currencies = [each.currency for each in prices.values() if each.currency]
+    if nodes and nodes.currency:
+        currencies.insert(0, nodes.currency)
     return MonthlyCost(
-        nodes=nodes and nodes.per_h * HOURS_PER_MONTH,
+        nodes=nodes.per_h * HOURS_PER_MONTH if nodes else None,
         traffic=sum(each.cost for each in calls) if prices else None,
-        currency=next(filter(None, currencies), None),
+        currency=currencies[0] if currencies else None,
         calls=tuple(sorted(calls, key=lambda each: -each.cost)),
     )
 
 
 def estimate_price(scenario: Scenario, factors: Mapping[str, float] | None = None) -> Price | None:
     """Return the hourly price of a variant's nodes and traffic, or None if it is unknown."""
-    if not (scenario.price and (prices := scenario.traffic_prices.by_kind)):
+    prices = scenario.traffic_prices.by_kind
+    if not scenario.price or not prices:
         return scenario.price
     try:
         traffic = compute_monthly_cost(build_model(scenario), factors).traffic or 0.0

@@ -373,11 +373,9 @@ def list_bugs_fixed_in_later_releases(docker: DockerSetup) -> Iterator[Message]:
             for r in docker.releases.values()
             if behavior.get_behavior_in_release(r).value is behavior.harmful_value
         ]
-        if (
-            name in docker.relevant_differences
-            and affected
-            and (fix := behavior.get_next_change_after(affected[0]))
-        ):
+        if name not in docker.relevant_differences or not affected:
+            continue
+        if fix := behavior.get_next_change_after(affected[0]):
             yield message(
                 "docker_release.fixed_later",
                 subject=behavior.subject,

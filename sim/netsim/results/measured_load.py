@@ -84,7 +84,9 @@ def explain_possible_overload(metrics: RunMetrics) -> Message | None:
     scenario = metrics.model.scenario
     records = metrics.records
     ratio = max(compute_peak_to_measured_rate_ratios(scenario).values(), default=0.0)
-    for assumed in scenario.assumptions if ratio else ():
+    if not ratio:
+        return None
+    for assumed in scenario.assumptions:
         name = str(assumed.path[1])
         tasks = metrics.model.services.get(name)
         if assumed.path[2:4] != ("work", "cpu") or not tasks or name not in records[0].endpoints:
@@ -97,7 +99,8 @@ def explain_possible_overload(metrics: RunMetrics) -> Message | None:
             run.sum_over_tasks("cpu_ps") + extra_ps * run.sum_over_tasks("requests") for run in runs
         )
         limits = (spec.resources.limits.cpus, spec.work.threads, spec.work.workers)
-        cpus = sum(min(task.node.cores, *filter(None, limits)) for task in tasks)
+        max_cpus = min(limit for limit in limits if limit)
+        cpus = sum(min(task.node.cores, max_cpus) for task in tasks)
         utilization = used_ps / (len(runs) * records[0].duration_ps * cpus)
         if utilization > BUSY_UTILIZATION:
             return message(

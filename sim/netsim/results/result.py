@@ -104,7 +104,7 @@ class ResultData(ResultModel):
     paths: list[RequestPath] = []
     """The network paths of the workloads' requests and of their calls; at most 8."""
     inputs: dict[str, Any] = {}
-    """The settings written in the scenario, by key path."""
+    """The explicit settings of the scenario, by key path."""
     samples: SamplesByMetric = {}
     """The value of each run by the path of its estimate, for workloads, nodes and the busiest
     resources. Null where a run has no value."""

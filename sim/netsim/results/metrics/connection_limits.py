@@ -50,8 +50,10 @@ def find_connection_limit_bottleneck(model: Model, busiest: Bottleneck) -> Bottl
     server's maximum counts only if it is exceeded, because its connection count depends on its
     callers' pool sizes and does not grow with the load.
     """
-    if len(peaks := list_peak_models(model)) > 1:
-        found = filter(None, (find_connection_limit_bottleneck(each, busiest) for each in peaks))
+    peaks = list_peak_models(model)
+    if len(peaks) > 1:
+        candidates = [find_connection_limit_bottleneck(each, busiest) for each in peaks]
+        found = [each for each in candidates if each is not None]
         return min(found, key=lambda each: each.headroom.value or 0.0, default=None)
     exceeded = (limit for limit in enforced_connection_limits(model) if limit.usage > 1)
     limits = [*((kind, rule(model)) for kind, rule in LOAD_LIMIT_RULES), ("connections", exceeded)]
@@ -59,7 +61,8 @@ def find_connection_limit_bottleneck(model: Model, busiest: Bottleneck) -> Bottl
     highest_usage = max(busiest.utilization.value or 0, MIN_LIMIT_USAGE_FOR_BOTTLENECK)
     for kind, limits_of_kind in limits:
         for limit in limits_of_kind:
-            if (usage := limit.usage) > highest_usage:
+            usage = limit.usage
+            if usage > highest_usage:
                 highest_usage = usage
                 utilization = min(usage, 1.0)
                 headroom = 1 / usage - 1

@@ -64,10 +64,12 @@ def compute_pooled_quantile_ps(runs: Sequence[WorkloadRecord], quantile: float) 
     request that never finished ranks above all that did. A quantile among those is a lower bound,
     from the time that they had waited.
     """
-    if not (count := sum(map(count_timed_requests, runs))):
+    count = sum(map(count_timed_requests, runs))
+    if not count:
         return None
     counts = np.sum([run.counts_by_bucket for run in runs], axis=0)
-    bucket = int(counts.cumsum().searchsorted((rank := get_quantile_index(quantile, count)) + 1))
+    rank = get_quantile_index(quantile, count)
+    bucket = int(counts.cumsum().searchsorted(rank + 1))
     if bucket == len(counts) or quantile >= 1:
         ages_ps = np.concatenate([run.unserved_ages_ps for run in runs])
         longest_ps = max(int(run.latency_sum_and_max_by_start_slice[:, 2].max()) for run in runs)

@@ -40,7 +40,8 @@ def compute_network_metrics(metrics: RunMetrics) -> NetworkMetrics:
     drops = [sum(x.table_full_count + x.no_nat_port_count for x in each) for each in tables]
     index = drops.index(max(drops))
     utilization = None
-    if (name := metrics.bottleneck.resource) and name in metrics.resources:
+    name = metrics.bottleneck.resource
+    if name and name in metrics.resources:
         samples = metrics.resources.measure_busiest([name]).samples
         busiest = measure_bottleneck(metrics.resources)
         # A run in which another resource is busier would contradict the summary.

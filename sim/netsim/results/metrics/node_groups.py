@@ -65,9 +65,9 @@ def explain_busiest_nodes(model: Model, nodes: Mapping[str, NodeMetrics]) -> Ite
     by_group = group_by_key((part.group, part) for part in parts)
     for part in sorted(parts, key=lambda part: -part.cpu):
         others = [other for other in by_group[part.group] if other is not part]
-        if _stands_out([part], others, MIN_ZONE_RATIO) and (
-            found := _explain_zone(model, nodes, part, others)
-        ):
+        if not _stands_out([part], others, MIN_ZONE_RATIO):
+            continue
+        if found := _explain_zone(model, nodes, part, others):
             yield found
             break
     if by_group:
@@ -126,7 +126,8 @@ def _explain_zone(
 ) -> Slowdown | None:
     count = len(part.nodes)
     other_count = len(_list_nodes(others))
-    tasks, other_tasks = part.tasks / count, sum(each.tasks for each in others) / other_count
+    tasks = part.tasks / count
+    other_tasks = sum(each.tasks for each in others) / other_count
     is_small = _MIN_COUNT_RATIO * count <= other_count / len(others)
     is_spread = part.label in _list_spread_labels(model, _count_tasks_by_service(model, [part]))
     if is_small and is_spread and tasks > other_tasks:
@@ -166,9 +167,14 @@ def _explain_group(
         for name, _ in _count_tasks_by_service(model, own).most_common()
         if name in specs and specs[name].placement.constraints and name not in elsewhere
     ]
-    cores, other_cores = (
-        fmean(model.nodes[name].cores for name in _list_nodes(parts)) for parts in (own, others)
-    )
+    cores = fmean(model.nodes[name].cores for name in _list_nodes(own))
+    other_cores = fmean(model.nodes[name].cores for name in _list_nodes(others))
+    if constrained:
+        reason = "constraints"
+    elif cores < other_cores:
+        reason = "cores"
+    else:
+        reason = "work"
     return Slowdown.at(
         own[0].group,
         message(
@@ -176,7 +182,7 @@ def _explain_group(
             group=own[0].group,
             share=_compute_mean_cpu(own),
             other_share=_compute_mean_cpu(others),
-            reason="constraints" if constrained else "cores" if cores < other_cores else "work",
+            reason=reason,
             services=constrained,
             cores=cores,
         ),

@@ -34,12 +34,13 @@ def list_calm_periods(scenario: Scenario, records: Sequence[RunRecord]) -> list[
     If the run ends too soon after that recovery, all of it stands in as an unsettled period.
     """
     end_ps = min(run.duration_ps for run in records)
-    periods = (
-        [Period(0, min(end_ps, scenario.undisturbed_ps))] if scenario.undisturbed_ps > 0 else []
-    )
+    periods = []
+    if scenario.undisturbed_ps > 0:
+        periods.append(Period(0, min(end_ps, scenario.undisturbed_ps)))
     changes_ps = [get_swarm_recovery_time_ps(event) for run in records for event in run.failovers]
     changes_ps += [fault.at + (fault.for_ or 0) for fault in scenario.faults]
-    if (since_ps := max(0, max(changes_ps, default=end_ps))) + MIN_CALM_PERIOD_PS <= end_ps:
+    since_ps = max(0, max(changes_ps, default=end_ps))
+    if since_ps + MIN_CALM_PERIOD_PS <= end_ps:
         is_settled = all(outcome.state for run in records for outcome in run.outcomes)
         periods.append(Period(since_ps, end_ps, is_settled))
     elif changes_ps:

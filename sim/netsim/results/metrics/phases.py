@@ -41,7 +41,7 @@ def find_typical_run(impacts: Sequence[ClientImpact]) -> int:
     ranks = [
         (
             RECOVERY_STATES_WORST_FIRST.index(each.outcome.state),
-            not each.failed,  # A lucky run cannot show what the others lost.
+            not each.failed,  # A run without failures cannot show what the others lost.
             abs(each.failed - mean),
         )
         for each in impacts

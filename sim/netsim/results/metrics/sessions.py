@@ -139,8 +139,15 @@ def summarize_fault_impact_on_sessions(
         max_disconnected_s=fmean(max(run, default=0) for run in lengths_s),
         peak_reconnects_per_s=fmean(map(find_peak_reconnects_per_s, attempts)),
         still_disconnected=fmean(sum(each.ongoing for each in run) for run in runs),
-        cause=next(filter(None, map(explain_session_disconnections, losses)), None),
+        cause=_find_first_cause(losses),
     )
+
+
+def _find_first_cause(losses: Sequence[SessionDisconnections]) -> Cause | None:
+    for each in losses:
+        if cause := explain_session_disconnections(each):
+            return cause
+    return None
 
 
 def explain_session_disconnections(losses: SessionDisconnections) -> Cause | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 
 import numpy as np
@@ -17,17 +18,7 @@ def add_cpu_limit_and_pool_resources(record: RunRecord) -> ResourceTable:
     that served no request are left out, because their limits do not limit the load.
     """
     table = ResourceTable.from_records(record.resources)
-    rows = [
-        (f"{name}/{kind}", kind, table.nodes[index], min(1.0, utilization))
-        for endpoint in record.endpoints.values()
-        for name, task in endpoint.tasks.items()
-        if task.requests and (index := table.index_by_name.get(f"{name}/workers")) is not None
-        for kind, utilization in (
-            ("cpu_limit", task.cpu_limit and task.cpu_ps / task.cpu_limit / record.duration_ps),
-            ("pool", task.pool_utilization),
-        )
-        if utilization
-    ]
+    rows = list(_iter_limit_rows(record, table))
     if not rows:
         return table
     names, kinds, nodes, utilizations = zip(*rows, strict=True)
@@ -43,3 +34,20 @@ def add_cpu_limit_and_pool_resources(record: RunRecord) -> ResourceTable:
         busy_by_slice_ps=np.pad(table.busy_by_slice_ps, ((0, len(rows)), (0, 0))),
         has_busy_time_series=np.pad(table.has_busy_time_series, (0, len(rows))),
     )
+
+
+def _iter_limit_rows(
+    record: RunRecord, table: ResourceTable
+) -> Iterator[tuple[str, str, str, float]]:
+    """Yield the name, kind, node and utilization of each CPU limit and pool that was used."""
+    for endpoint in record.endpoints.values():
+        for name, task in endpoint.tasks.items():
+            index = table.index_by_name.get(f"{name}/workers")
+            if not task.requests or index is None:
+                continue
+            node = table.nodes[index]
+            if task.cpu_limit and task.cpu_ps:
+                utilization = task.cpu_ps / task.cpu_limit / record.duration_ps
+                yield f"{name}/cpu_limit", "cpu_limit", node, min(1.0, utilization)
+            if task.pool_utilization:
+                yield f"{name}/pool", "pool", node, min(1.0, task.pool_utilization)

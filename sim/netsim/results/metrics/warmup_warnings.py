@@ -53,7 +53,10 @@ def find_size_warnings(scenario: Scenario, records: Sequence[RunRecord]) -> Iter
     """Yield a warning for each workload with under half the requests that its sizes need."""
     for name in scenario.load:
         sent = sum(int(x.workloads[name].outcome_counts_by_start_slice.sum()) for x in records)
-        if 0 < 2 * sent < (needed := count_requests_for_sizes(scenario, name)):
+        if not sent:
+            continue
+        needed = count_requests_for_sizes(scenario, name)
+        if 2 * sent < needed:
             suggested_s = math.ceil(scenario.duration / PS_PER_S * needed / sent)
             yield message(
                 "run_warning.few_sizes", workload=name, sent=sent, suggested_s=suggested_s

@@ -37,7 +37,12 @@ class Place:
     @classmethod
     def of_call(cls, scenario: Scenario, caller: str, call: CallSpec) -> Place:
         """Return the place of a call that a service or container makes."""
-        kind = "call" if call.wait else "optional_call" if call.optional else "async_call"
+        if call.wait:
+            kind = "call"
+        elif call.optional:
+            kind = "optional_call"
+        else:
+            kind = "async_call"
         return cls(kind, resolve_target_to_endpoint(scenario, call.to), caller)
 
     @property

@@ -30,8 +30,10 @@ from netsim.scenario.time_scales import estimate_handling_ps
 def judge_backlog(place: Place, metrics: RunMetrics) -> list[ThresholdResult]:
     """Check that no backlog grows at a place. There is no verdict if nothing was observed."""
     accounts = metrics.list_accounts(place)
+    if not accounts:
+        return []
     verdicts = []
-    for period in metrics.calm_periods if accounts else ():
+    for period in metrics.calm_periods:
         growth = measure_backlog_growth(accounts, period, _estimate_usual_time_ps(place, metrics))
         is_final = growth.is_certain and period.is_settled
         reason = message(
@@ -64,7 +66,8 @@ def judge_calm_errors(place: Place, metrics: RunMetrics) -> list[ThresholdResult
     verdicts = []
     for period in metrics.calm_periods:
         rates = [_measure_error_rate(each, period) for each in metrics.list_accounts(place)]
-        if (rate := estimate_mean(rates)).value is not None and period.is_settled:
+        rate = estimate_mean(rates)
+        if rate.value is not None and period.is_settled:
             is_burst = period.until_ps < scenario.duration and is_error_burst(rates)
             verdicts.append(
                 judge_default_error_rate(

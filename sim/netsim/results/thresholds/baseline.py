@@ -67,19 +67,16 @@ def evaluate_largest_regression(
 
     It fails if any compared metric of any workload is worse than the baseline by more than that.
     """
-    verdicts = [
-        _evaluate_change_from_baseline(
-            threshold,
-            metric_change,
-            runs,
-            f"{name}.{metric.name}",
-            negate=not metric.higher_is_worse,
-        )
-        for name in workloads
-        for path, metric in COMPARED_METRICS.items()
-        if (metric_change := samples.compute_change(f"workloads.{name}.{path}")) is not None
-        and None not in (metric_change.baseline_mean, metric_change.candidate_mean)
-    ]
+    verdicts = []
+    for name in workloads:
+        for path, metric in COMPARED_METRICS.items():
+            change = samples.compute_change(f"workloads.{name}.{path}")
+            if change is None or change.baseline_mean is None or change.candidate_mean is None:
+                continue
+            verdict = _evaluate_change_from_baseline(
+                threshold, change, runs, f"{name}.{metric.name}", negate=not metric.higher_is_worse
+            )
+            verdicts.append(verdict)
     if not verdicts:
         return build_verdict(
             threshold, "inconclusive", message("threshold_reason.no_common_metric")

@@ -76,7 +76,7 @@ def find_screening_bound(
     """Return the simulated row whose `metric`, times `SCREENING_MARGIN`, bounds a screened row's.
 
     It is the worst of the rows of the same kind that recover and have at least as much at risk.
-    The result is None if there is no such row, or if screening has doubts.
+    The result is None if there is no such row, or if screening is inconclusive.
     """
     if row.screening is None or row.screening.doubts or row.outcome != "recovered":
         return None

@@ -9,7 +9,7 @@ from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.baseline import BaselineAndCurrentSamples
 from netsim.results.thresholds.evaluate import evaluate_thresholds
 from netsim.results.thresholds.implicit import evaluate_implicit_thresholds
-from netsim.results.thresholds.policies import doubt_policies
+from netsim.results.thresholds.policies import flag_approximated_policies
 from netsim.results.thresholds.verdict import combine_statuses
 
 #: The implicit thresholds that find what the others miss, and otherwise repeat their failure.
@@ -33,7 +33,7 @@ def judge(
         *evaluate_thresholds(metrics.model.scenario, metrics, baseline),
         *evaluate_implicit_thresholds(metrics),
     ]
-    return doubt_policies(metrics, checks)
+    return flag_approximated_policies(metrics, checks)
 
 
 def select_reported(verdicts: Sequence[ThresholdResult]) -> list[ThresholdResult]:

@@ -12,7 +12,9 @@ from netsim.results.thresholds.verdict import build_condition_verdict
 from netsim.scenario.clients import iter_approximated_policies
 
 
-def doubt_policies(metrics: RunMetrics, checks: Sequence[ThresholdResult]) -> list[ThresholdResult]:
+def flag_approximated_policies(
+    metrics: RunMetrics, checks: Sequence[ThresholdResult]
+) -> list[ThresholdResult]:
     """Return the checks, with an inconclusive one if the choice of a backend can matter.
 
     Any policy will do for equal backends without events, if one of them could take all the load.
@@ -20,8 +22,10 @@ def doubt_policies(metrics: RunMetrics, checks: Sequence[ThresholdResult]) -> li
     """
     scenario = metrics.model.scenario
     has_events = scenario.has_planned_events or any(each.needs_matrix for each in checks)
-    targets = filter(None, (getattr(x, "degrade_task", None) for x in scenario.faults))
-    degraded = {x.task[0] if x.task else x.random_of or x.text for x in targets}
+    degraded = set()
+    for fault in scenario.faults:
+        if target := getattr(fault, "degrade_task", None):
+            degraded.add(target.task[0] if target.task else target.random_of or target.text)
     for caller, policy, services in iter_approximated_policies(scenario):
         tasks = [task for name in services for task in metrics.model.tasks_of(name)]
         if len(tasks) < 2 or not scenario.has_implicit_thresholds or scenario.is_load_assumed:
@@ -38,11 +42,11 @@ def doubt_policies(metrics: RunMetrics, checks: Sequence[ThresholdResult]) -> li
             continue
         reason = message("implicit.depends_on_policy", caller=caller, policy=policy)
         kinds = ("latency", "errors", "recovery") if degraded.intersection(services) else ()
-        doubt = {"status": "inconclusive", "reason": reason, "margin": None}
+        inconclusive = {"status": "inconclusive", "reason": reason, "margin": None}
         name = f"services.{caller}.policy"
         condition = message("implicit.policy")
         checks = [
-            *(x.model_copy(update=doubt) if x.kind in kinds else x for x in checks),
+            *(x.model_copy(update=inconclusive) if x.kind in kinds else x for x in checks),
             build_condition_verdict("policy", name, condition, reason, "inconclusive"),
         ]
     return list(checks)

@@ -44,7 +44,8 @@ def judge_capacity(metrics: RunMetrics) -> list[ThresholdResult]:
 
 def _judge_demand(metrics: RunMetrics) -> Iterator[ThresholdResult]:
     """Apply the utilization law to the initial tasks, and to those that the last event leaves."""
-    model, scenario = metrics.model, metrics.model.scenario
+    model = metrics.model
+    scenario = model.scenario
     may_grow = any(spec.autoscale for spec in scenario.services.values()) or any(
         operation.at < MIN_CALM_PERIOD_PS for operation in scenario.operations
     )
@@ -123,7 +124,9 @@ def _judge_utilization(metrics: RunMetrics) -> Iterator[ThresholdResult]:
         names = [name for name in names if _belongs_to(model, name, open_endpoints - elastic)]
     if relieved := _find_relieved_services(metrics, names):
         names = [name for name in names if not _belongs_to(model, name, relieved)]
-    for since_ps, until_ps, _ in metrics.calm_periods if open_endpoints - elastic else ():
+    if not open_endpoints - elastic:
+        return
+    for since_ps, until_ps, _ in metrics.calm_periods:
         if until_ps < min(MIN_CALM_PERIOD_PS, model.scenario.duration):
             continue
         if busiest := resources.find_fullest(names, since_ps, until_ps):
