@@ -51,8 +51,10 @@ def check_scenario(
         quiet=quiet,
         file=out,
     )
-    if (quiet or out or not is_text) and (errors := render_check_errors(report)):
-        print_stderr(errors)
+    if quiet or out or not is_text:
+        errors = render_check_errors(report)
+        if errors:
+            print_stderr(errors)
     if not report.valid:
         raise typer.Exit(ExitCode.INVALID_INPUT)
     raise typer.Exit(ExitCode.LIMIT_EXCEEDED if report.exceeded else ExitCode.OK)

@@ -101,16 +101,12 @@ def import_scenario(
     inspected = list(filter(is_inspect_file, sources or ()))
     files = [path for path in sources or () if path not in (*recordings, *traces, *inspected)]
     swarm_count = len(recordings) + is_daemon_active_in_swarm
-    if not (files or swarm_count or traces or inspected):
-        raise UsageError("nothing to import: pass stack files, a recording, --traces or --live")
-    if swarm_count and inspected:
-        raise UsageError("the output of docker inspect cannot be used with --live or a recording")
+    _check_sources(has_swarm=swarm_count > 0, files=[*files, *traces], inspected=inspected)
     if not is_daemon_active_in_swarm and (hosts or prometheus_url):
         raise UsageError("--host and --prometheus require --live")
-    if recordings and is_daemon_active_in_swarm:
-        raise UsageError("only one swarm can be imported: pass either --live or recordings")
-    if len(recordings) > 1 and requests is not None:
-        raise UsageError("--requests cannot be used with several recordings, which have their own")
+    _check_recordings(
+        recordings, is_live=is_daemon_active_in_swarm, has_requests=requests is not None
+    )
     if swarm_count and nodes is not None:
         raise UsageError("--nodes cannot be used with --live or a recording, which list the nodes")
     options.check_nodes(nodes)
@@ -131,9 +127,9 @@ def import_scenario(
         )
     else:
         traffic = source.read(quiet=quiet)
-        peak_rps = (
-            load_rps if traffic is None else load_rps or traffic.find_peak_request_rate()[0] or None
-        )
+        peak_rps = load_rps
+        if traffic is not None and not load_rps:
+            peak_rps = traffic.find_peak_request_rate()[0] or None
         import_files = partial(import_inspect_files, inspected) if inspected else import_stack
         imported = None
         if files or inspected:
@@ -143,8 +139,8 @@ def import_scenario(
         load_rps = peak_rps
     if traces:
         imported = import_traces(traces, imported, nodes=nodes, load_rps=load_rps, render=render)
-        for note in () if quiet else imported.traces["notes"]:
-            print_stderr(f"note: {note}")
+        if not quiet:
+            _print_trace_notes(imported)
     assert imported is not None
 
     if load_factor != 1:
@@ -160,6 +156,27 @@ def import_scenario(
         output_format,
         quiet=quiet and out is not None,
     )
+
+
+def _check_sources(*, has_swarm: bool, files: list[Path], inspected: list[Path]) -> None:
+    """Raise `UsageError` if there is nothing to import, or if two sources describe the swarm."""
+    if not (files or has_swarm or inspected):
+        raise UsageError("nothing to import: pass stack files, a recording, --traces or --live")
+    if has_swarm and inspected:
+        raise UsageError("the output of docker inspect cannot be used with --live or a recording")
+
+
+def _check_recordings(recordings: list[Path], *, is_live: bool, has_requests: bool) -> None:
+    """Raise `UsageError` if the other options conflict with the recordings."""
+    if recordings and is_live:
+        raise UsageError("only one swarm can be imported: pass either --live or recordings")
+    if len(recordings) > 1 and has_requests:
+        raise UsageError("--requests cannot be used with several recordings, which have their own")
+
+
+def _print_trace_notes(imported: ImportedStack) -> None:
+    for note in imported.traces["notes"]:
+        print_stderr(f"note: {note}")
 
 
 def _write_scenario(imported: ImportedStack, file: Path) -> list[str]:

@@ -100,7 +100,8 @@ def save_report(result: SavableResult, directory: Path | None) -> str | None:
         return None
     with convert_write_errors_to_usage_errors(directory):
         paths = result.save(directory)
-    if (older := directory / RESULT_FILE).exists() and str(older) not in paths:
+    older = directory / RESULT_FILE
+    if older.exists() and str(older) not in paths:
         # It may be a baseline, so it stays.
         print_warning(f"{older} is from an earlier run, and does not belong to the new report")
     return paths[-1]

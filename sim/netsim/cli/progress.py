@@ -122,7 +122,9 @@ def show_progress(
             live.start()
 
     def print_partial(result: ResultData) -> None:
-        if render_partial and (text := render_partial(result)):
+        if render_partial is None:
+            return
+        if text := render_partial(result):
             print_above_bar(text)
 
     def print_estimate(estimate: FirstEstimate) -> None:

@@ -205,11 +205,12 @@ class DriverContract:
 
     def test_configured_mtu_is_used(self) -> None:
         """Check that a network's `mtu` key sets the containers' MTU on any NIC."""
-        for network in self._network_specs() if self.driver.has_addresses else ():
+        if not self.driver.has_addresses:
+            return
+        for network in self._network_specs():
             configured = network.model_copy(update={"mtu": 1234})
-            assert {self.driver.mtu(configured, nic_mtu) for nic_mtu in TESTED_NIC_MTUS_BYTES} == {
-                1234
-            }
+            mtus = {self.driver.mtu(configured, nic_mtu) for nic_mtu in TESTED_NIC_MTUS_BYTES}
+            assert mtus == {1234}
 
     def test_replies_undo_nat(self) -> None:
         """Check that a reply passes the same NAT stages as its request."""
@@ -306,7 +307,9 @@ class DriverContract:
         """
         is_installed = self.driver.name in registry.available_drivers()
         with nullcontext() if is_installed else installed(self.driver):
-            for settings in self.networks if self.attachable else ():
+            if not self.attachable:
+                return
+            for settings in self.networks:
                 scenario = loads(_scenario_text(self.driver, settings))
                 yield build_model(scenario), self._parse_network(settings)
 

@@ -279,7 +279,9 @@ class Simulation(FaultAndOperationMethods):
 
     def _notify_waiters(self, timeline_event: str, subject: str) -> None:
         for match, event in self._waiters:
-            if not event.triggered and (value := match(timeline_event, subject)):
+            if event.triggered:
+                continue
+            if value := match(timeline_event, subject):
                 event.succeed(value)
         self._waiters = [(match, event) for match, event in self._waiters if not event.triggered]
 

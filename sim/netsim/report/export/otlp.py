@@ -49,7 +49,8 @@ def format_otlp_lines(traces: Sequence[RequestTrace], scenario: str, start_unix_
 def _iter_attempts(attempts: Sequence[AttemptTrace]) -> Iterator[AttemptTrace]:
     pending = list(attempts)
     while pending:
-        yield (attempt := pending.pop())
+        attempt = pending.pop()
+        yield attempt
         pending += attempt.children
 
 
@@ -144,13 +145,15 @@ class _TraceWriter:
             attributes |= _build_messaging_span_attributes(attempt, "send")
         else:
             kind_and_name = _CLIENT, f"GET {attempt.route or '/'}"
-            has_error_response = attempt.has_server_failed and attempt.response_breakdown_ps
+            status_code = None
+            if attempt.has_server_failed and attempt.response_breakdown_ps:
+                status_code = 500
+            elif not _get_error(attempt):
+                status_code = 200
             attributes |= {
                 "http.request.method": "GET",
                 "http.request.resend_count": attempt.retry_count,
-                "http.response.status_code": (
-                    500 if has_error_response else None if _get_error(attempt) else 200
-                ),
+                "http.response.status_code": status_code,
             }
         times_ps = attempt.start_ps, attempt.end_ps or 0
         return self._add_span(parent, kind_and_name, times_ps, attributes)

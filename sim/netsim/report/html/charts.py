@@ -113,7 +113,12 @@ def build_axis(
     exponents = range(
         math.floor(math.log10(min(positive))), math.ceil(math.log10(max(positive))) + 1
     )
-    digits = (1, 2, 5) if len(exponents) <= 3 else (1, 3) if len(exponents) <= 5 else (1,)
+    if len(exponents) <= 3:
+        digits = [1, 2, 5]
+    elif len(exponents) <= 5:
+        digits = [1, 3]
+    else:
+        digits = [1]
     ticks = [float(f"{digit}e{exponent}") for exponent in exponents for digit in digits]
     labels = [format_quantity(tick, unit if unit in _TICK_FORMATS else "") for tick in ticks]
     axis["title"] = {"text": f"{escape_label(title)} (log scale)" if title else "log scale"}
@@ -142,7 +147,7 @@ def add_threshold_line(figure: Figure, limit: float, label: str) -> None:
     # The range covers the traces so far and the line, with room for its label.
     values = [limit, *(y for trace in figure.data for y in trace.y if y)]
     if figure.layout.yaxis.type == "log":
-        low = math.log10(min(filter(None, values)))
+        low = math.log10(min(value for value in values if value))
         high = math.log10(max(values))
         figure.update_yaxes(range=[low - 0.06 * (high - low), high + 0.12 * (high - low)])
     else:

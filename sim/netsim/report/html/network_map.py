@@ -120,7 +120,8 @@ class NetworkMap:
     """
 
     def __init__(self, result: ResultData) -> None:
-        self.result, links = result, result.network.links
+        self.result = result
+        links = result.network.links
         by_owner = group_by_key(((link.kind, link.owner), link) for link in links)
         self.cables = {key: Cable(f"c{n}", by_owner[key]) for n, key in enumerate(by_owner)}
         self.backends = dict(self._list_backends())
@@ -135,7 +136,7 @@ class NetworkMap:
         self.limit: Limit | None = None
         self._add_calculated_limits()
         self._add_bottleneck()
-        cable = self.link and self.cables[self.link.kind, self.link.owner]
+        cable = self.cables[self.link.kind, self.link.owner] if self.link else None
         fullest = max(self.nodes.values(), key=lambda node: node.fullest.utilization, default=None)
         self.selected = cable or self.node or fullest
 
@@ -187,7 +188,8 @@ class NetworkMap:
                     node.gauges.append(gauge)
 
     def _add_bottleneck(self) -> None:
-        result, name = self.result, self.result.bottleneck.resource or ""
+        result = self.result
+        name = result.bottleneck.resource or ""
         busy = result.network.bottleneck_utilization
         if busy is None:
             where = name.rpartition("/")[0]
@@ -195,7 +197,10 @@ class NetworkMap:
             factor = 1 + (result.bottleneck.headroom.value or 0)
             self.limit = min(limits, key=lambda each: abs(each.usage * factor - 1), default=None)
             self.node = next(iter(self._find_nodes(where)), None)
-        elif not self.link and (resource := result.all_resources.get(name)):
+            return
+        if self.link:
+            return
+        if resource := result.all_resources.get(name):
             self.node = self.nodes.get(resource.node)
             if self.node and resource.kind in _LABEL_BY_TASK_RESOURCE:
                 self.node.gauges.append(Gauge(_LABEL_BY_TASK_RESOURCE[resource.kind], busy))
@@ -218,5 +223,5 @@ class NetworkMap:
         The busiest task's excess is measured in standard deviations of a Poisson count, so that
         services with few requests do not lead by chance.
         """
-        services = (tasks for tasks in self.backends.values() if tasks[1:] and tasks[0].rps)
+        services = (tasks for tasks in self.backends.values() if len(tasks) > 1 and tasks[0].rps)
         return sorted(services, key=lambda x: (1 - x[0].ratio) * (x[0].rps / x[0].ratio) ** 0.5)

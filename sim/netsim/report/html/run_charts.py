@@ -129,7 +129,8 @@ def _mark_current_and_max_load(figure: Figure, summary: Summary, highest_rps: fl
     if summary.load_rps:
         label = "Assumed" if summary.is_load_assumed else "Current"
         markers.append((summary.load_rps, f"{label}\n{format_rps(summary.load_rps)}", charts.GRAY))
-    if summary.capacity and (maximum := summary.capacity.rps).value:
+    maximum = summary.capacity.rps if summary.capacity else None
+    if maximum is not None and maximum.value:
         label = f"Max\n{format_rps(maximum.value, choose_max_load_significant_digits(summary))}"
         markers.append((maximum.value, label, charts.ORANGE))
         if maximum.low and maximum.high:

@@ -60,7 +60,7 @@ def compare_points(sweep: SweepData, labels: SweepLabels) -> PointComparison | N
     ]
     for suffix, title in _TITLE_BY_METRIC_SUFFIX.items():
         if names := [name for name in known if name.endswith(suffix)]:
-            owner = f" ({names[0].removesuffix(suffix)})" if names[1:] else ""
+            owner = f" ({names[0].removesuffix(suffix)})" if len(names) > 1 else ""
             columns[title + owner] = _build_bars(points, names[0])
     titles = list(columns)[:_MAX_COLUMNS]
     rows = [
@@ -88,7 +88,7 @@ def _build_bars(points: list[SweepPoint], metric: str) -> list[Bar]:
                 place(value)[0],
                 place(*_get_ends(point, f"{metric}.")),
                 place(*spread),
-                join_range(*ends) if ends[1:] else "",
+                join_range(*ends) if len(ends) > 1 else "",
             )
         )
     return bars

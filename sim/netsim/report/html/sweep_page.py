@@ -40,20 +40,19 @@ def render_sweep(sweep: SweepData) -> str:
             matching, labels
         )
     is_large = len(sweep.simulated_points) > MAX_COMPARED_POINTS
-    if (front := summaries.build_pareto_front(sweep)) and (
-        is_large or front.x_metric == PRICE_METRIC
-    ):
+    front = summaries.build_pareto_front(sweep)
+    if front and (is_large or front.x_metric == PRICE_METRIC):
         x_label = "cost" if front.x_metric == PRICE_METRIC else "throughput"
         figures[f"p99 latency by {x_label}"] = _build_pareto_chart(front, labels)
     heatmaps = summaries.build_heatmaps(sweep)
     for heatmap in heatmaps:
         highest = max(point.get_number(heatmap.metric) or 0.0 for point in sweep.points)
-        title = heatmap.metric + (f" with {labels.describe(heatmap.fixed)}" * bool(heatmap.fixed))
+        title = heatmap.metric
+        if heatmap.fixed:
+            title += f" with {labels.describe(heatmap.fixed)}"
         figures[title] = _build_heatmap(heatmap, labels, highest)
-    for metric in summaries.list_headline_metric_names(sweep)[:1] if is_large else ():
-        for path in () if heatmaps else sweep.changing_parameters:
-            title = f"{metric} of each point by {labels.names[path]}"
-            figures[title] = _build_scatter_plot(sweep, metric, path, labels)
+    if is_large and not heatmaps:
+        figures.update(_build_scatter_plots(sweep, labels))
     return render_page(
         "sweep.html.j2",
         figures,
@@ -79,6 +78,19 @@ def _build_sensitivity_chart(ranking: SensitivityRanking) -> Figure:
     return figure.update_xaxes(title_text=title)
 
 
+def _build_scatter_plots(sweep: SweepData, labels: SweepLabels) -> dict[str, Figure]:
+    """Plot the first headline metric against each varied parameter. The keys are the titles."""
+    metrics = summaries.list_headline_metric_names(sweep)
+    if not metrics:
+        return {}
+    metric = metrics[0]
+    figures = {}
+    for path in sweep.changing_parameters:
+        title = f"{metric} of each point by {labels.names[path]}"
+        figures[title] = _build_scatter_plot(sweep, metric, path, labels)
+    return figures
+
+
 def _build_p99_vs_load_chart(curves: list[summaries.SweepLoadCurve], labels: SweepLabels) -> Figure:
     x_title = "Concurrent users" if curves[0].unit == "users" else "Load (req/s)"
     figure = charts.create_figure(
@@ -101,7 +113,8 @@ def _build_p99_vs_load_chart(curves: list[summaries.SweepLoadCurve], labels: Swe
                 )
             ),
         )
-    if len(curves) == 1 and (knee := curves[0].knee_index) is not None:
+    knee = curves[0].knee_index if len(curves) == 1 else None
+    if knee is not None:
         charts.add_labeled_vertical_line(figure, curves[0].loads[knee], "Knee of the curve")
     return figure
 

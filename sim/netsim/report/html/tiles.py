@@ -89,9 +89,10 @@ def list_run_tiles(
         yield StatTile("Worst node crash", "…", "simulating")
     elif not view.events or (result.workload_metrics and not _has_worst_crash_as_fault(result)):
         yield _build_node_failure_tile(result)
-    for each in view.availability[:1]:
+    if view.availability:
+        each = view.availability[0]
         check = find_absolute_threshold_for_metric(result, f"{each.workload}.availability")
-        label = "Availability" + f" ({each.workload})" * (len(view.availability) > 1)
+        label = f"Availability ({each.workload})" if len(view.availability) > 1 else "Availability"
         yield StatTile(
             label,
             each.value,
@@ -157,7 +158,9 @@ def _list_workload_tiles(result: ResultData, name: str) -> Iterator[StatTile]:
         detail = f"including {name_all_events(result)}" if result.failovers else "with all nodes up"
         error_rate = workload.error_rate.value
         is_high = error_rate and error_rate >= MAX_ERROR_RATE
-        tone = ("bad" if result.status == "fail" else "warning") if is_high else ""
+        tone = ""
+        if is_high:
+            tone = "bad" if result.status == "fail" else "warning"
         yield build_tile("Error rate", "errors", format_percent(error_rate), detail, tone)
 
 
@@ -193,5 +196,10 @@ def _build_node_failure_tile(result: ResultData) -> StatTile:
         detail = f"{detail}; no figure for {format_count(skipped, 'kind')} of node"
     if list_services_that_lose_data(result):
         detail += "; local data is lost"
-    tone = "bad" if row.is_ongoing else "good" if row.outcome == "unaffected" else "warning"
+    if row.is_ongoing:
+        tone = "bad"
+    elif row.outcome == "unaffected":
+        tone = "good"
+    else:
+        tone = "warning"
     return StatTile(label, describe_client_impact(row), detail, tone)

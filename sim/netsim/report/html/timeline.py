@@ -66,6 +66,16 @@ class Timeline(NamedTuple):
     lanes: list[Lane]
 
 
+def _list_milestones(event: ExplainedEvent) -> list[tuple[float, str]]:
+    """Return the time and the label of each milestone that was reached, in time order."""
+    milestones = []
+    for field, label in RECOVERY_MILESTONE_LABELS.items():
+        estimate = getattr(event, field, None)
+        if estimate and estimate.value:
+            milestones.append((estimate.value, label))
+    return sorted(milestones)
+
+
 def lay_out_timeline(
     event: ExplainedEvent, at_s: float = 0, end_s: float | None = None
 ) -> Timeline:
@@ -79,11 +89,7 @@ def lay_out_timeline(
     errors = event.errors_by_cause
     stacked = np.cumsum(errors.failed_per_s, axis=0) if errors else np.zeros((1, 0))
     step_s = errors.step_s if errors else 0
-    milestones = sorted(
-        (estimate.value, label)
-        for field, label in RECOVERY_MILESTONE_LABELS.items()
-        if (estimate := getattr(event, field, None)) and estimate.value
-    )
+    milestones = _list_milestones(event)
     last_s = max(
         step_s * len(np.trim_zeros(stacked[-1], "b")),
         *(phase.end_s for phase in event.phases),

@@ -74,8 +74,9 @@ def build_service_table_rows(result: ResultData) -> dict[str, ServiceRow]:
         nodes = set(node_by_pool.values())
         cpus = [result.node_metrics[n].cpu.value or 0.0 for n in nodes if n in result.node_metrics]
         # The busiest node can be another one in each run, which the means of the nodes hide.
-        if measured := result.services.get(service.name):
-            cpus += filter(None, [measured.busiest_node_cpu])
+        measured = result.services.get(service.name)
+        if measured and measured.busiest_node_cpu:
+            cpus.append(measured.busiest_node_cpu)
         rows[service.name] = ServiceRow(
             service,
             nodes,
@@ -143,9 +144,7 @@ def list_busiest_resources(result: ResultData) -> dict[str, float]:
     """
     utilizations: dict[str, float] = {}
     for name, resource in result.resource_metrics.items():
-        if (
-            resource.kind != "cpu"
-            and (value := resource.utilization.value or 0) >= IDLE_UTILIZATION_THRESHOLD
-        ):
+        value = resource.utilization.value or 0
+        if resource.kind != "cpu" and value >= IDLE_UTILIZATION_THRESHOLD:
             utilizations.setdefault(format_resource_label(name), value)
     return dict(list(utilizations.items())[:MAX_BUSIEST_RESOURCES])

@@ -38,7 +38,7 @@ def describe_availability(result: ResultData) -> list[AvailabilityView]:
 def _describe(result: ResultData, name: str, found: Availability) -> AvailabilityView:
     parts = [
         (
-            label_class(x) + ", until the repair" * x.lasts_until_repair,
+            f"{label_class(x)}, until the repair" if x.lasts_until_repair else label_class(x),
             f"{format_number(x.per_year, 2)} per year",
             x.unavailability,
         )
@@ -48,13 +48,18 @@ def _describe(result: ResultData, name: str, found: Availability) -> Availabilit
     total = min(1.0, sum(share for *_, share in parts))
     threshold = find_absolute_threshold_for_metric(result, f"{name}.availability")
     budget = 1 - threshold.limit if threshold else 0.0
-    is_bound = found.value is None
+    downtime = format_duration(total * S_PER_MONTH)
+    if found.value is None:
+        value = f"at most {format_share(found.high)}"
+        downtime = f"over {downtime}"
+    elif found.caveat:
+        value = f"~{format_share(found.value)}"
+    else:
+        value = format_share(found.value)
     return AvailabilityView(
         name,
-        f"at most {format_share(found.high)}"
-        if is_bound
-        else "~" * bool(found.caveat) + format_share(found.value),
-        "over " * is_bound + format_duration(total * S_PER_MONTH),
+        value,
+        downtime,
         f"range {format_share(found.low)} to {format_share(found.high)}",
         "the error budget" if budget else "the downtime",
         [

@@ -146,13 +146,15 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
         if utilization and utilization > 1:
             detail = f"{format_percent(utilization - 1, 2)} over capacity at {load}"
         name = summary.capacity.cause.message
-        if len(limits := summary.capacity.bottlenecks) > 1:
+        limits = summary.capacity.bottlenecks
+        if len(limits) > 1:
             names = "; ".join(render(each.cause.message) for each in limits)
             return KeyFigure(f"{len(limits)} bottlenecks", names)
         if name.code == "bottleneck.cpu_limit" and (utilization or 0) <= 1:
             # Bursts are throttled long before the average usage reaches the limit.
             service = result.services.get(summary.capacity.cause.where)
-            if service and (throttled := service.throttled.value or 0) >= MIN_THROTTLED_FRACTION:
+            throttled = service.throttled.value if service else None
+            if throttled and throttled >= MIN_THROTTLED_FRACTION:
                 detail = f"throttled in {format_percent(throttled, 2)} of CFS periods at {load}"
         return KeyFigure("Bottleneck", render(name), _qualify_table_usage(summary, name, detail))
     always_fails = summary.capacity is not None and summary.capacity.factor.value == 0
@@ -243,7 +245,9 @@ def _describe_uncertain_metric_ranges(workload: WorkloadMetrics) -> Iterator[str
         and latencies["p50"].high > MIN_HIGH_TO_LOW_RATIO_TO_SHOW_RANGE * latencies["p50"].low
     ):
         for name, each in latencies.items():
-            if (low := format_duration(each.low)) != (high := format_duration(each.high)):
+            low = format_duration(each.low)
+            high = format_duration(each.high)
+            if low != high:
                 yield f"{name} {low} to {high}"
     rate = workload.throughput_range_per_s
     goodput = workload.goodput_range_bps
@@ -262,7 +266,7 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
     They say why the cluster is overloaded, what happens above the highest load that it can sustain,
     and which workloads the request rates include.
     """
-    summary, capacity = result.summary, result.summary.capacity
+    summary = result.summary
     yield from (render(each) for each in summary.notes if each.code == _ASSUMED_CLIENT_CODE)
     reason = summary.overload_reason
     # Without faults, the tables of thresholds and workloads already show these two reasons.
@@ -272,26 +276,9 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
         yield Detail(sentence) if any(render(reason) in each for each in shown) else sentence
     if failures := describe_failures_without_event(result):
         yield Detail(failures) if has_negligible_errors(result) else failures
-    if capacity is not None:
-        if capacity.cause and capacity.cause.message.code == "bottleneck.together":
-            yield "The bottlenecks appear at about the same load, so you need to fix each of them."
-        if capacity.factor.value and (effect := _describe_excess_load(capacity)):
-            sentence = _state_effect("Above the max load", effect)
-            # A current load above the max load already shows what happens there.
-            is_known = effect in (_SATURATED_TEXT, _QUEUEING_TEXT) or (
-                capacity.factor.value < 1 and capacity.limit and not result.failovers
-            )
-            yield Detail(sentence) if is_known else sentence
-        bottleneck = capacity.cause and (capacity.cause.code, capacity.cause.where)
-        for cause in summary.causes:
-            is_resource = cause.message.code.startswith(("bottleneck.", "resource."))
-            if is_resource and (cause.code, cause.where) != bottleneck:
-                lead = (
-                    "Requests fail because of"
-                    if summary.failing_workloads
-                    else "The current load is also limited by"
-                )
-                yield f"{lead} the {render(cause.message)}."
+    if summary.capacity is not None:
+        yield from _iter_max_load_notes(result, summary.capacity)
+        yield from _iter_other_resource_notes(summary, summary.capacity)
     for cause in summary.causes:
         is_unexplained = all(event.outcome_cause != cause for event in result.failovers)
         if is_unexplained and cause.message.code in ("impact.retry_storm", "cause.health_check"):
@@ -304,6 +291,33 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
     for note in (each for each in summary.notes if each.code != _ASSUMED_CLIENT_CODE):
         is_detail = note.code in _METHOD_NOTE_CODES and not note.params.get("top_rps")
         yield Detail(render(note)) if is_detail else render(note)
+
+
+def _iter_max_load_notes(result: ResultData, capacity: Capacity) -> Iterator[str]:
+    """Yield sentences on what happens at and above the max load."""
+    if capacity.cause and capacity.cause.message.code == "bottleneck.together":
+        yield "The bottlenecks appear at about the same load, so you need to fix each of them."
+    if not capacity.factor.value:
+        return
+    if effect := _describe_excess_load(capacity):
+        sentence = _state_effect("Above the max load", effect)
+        is_obvious = effect in (_SATURATED_TEXT, _QUEUEING_TEXT)
+        # A current load above the max load already shows what happens there.
+        is_shown = capacity.factor.value < 1 and capacity.limit and not result.failovers
+        yield Detail(sentence) if is_obvious or is_shown else sentence
+
+
+def _iter_other_resource_notes(summary: Summary, capacity: Capacity) -> Iterator[str]:
+    """Yield a sentence on each resource that limits the current load, besides the bottleneck."""
+    bottleneck = (capacity.cause.code, capacity.cause.where) if capacity.cause else None
+    if summary.failing_workloads:
+        lead = "Requests fail because of"
+    else:
+        lead = "The current load is also limited by"
+    for cause in summary.causes:
+        is_resource = cause.message.code.startswith(("bottleneck.", "resource."))
+        if is_resource and (cause.code, cause.where) != bottleneck:
+            yield f"{lead} the {render(cause.message)}."
 
 
 def _state_effect(load: str, effect: str) -> str:
@@ -349,8 +363,11 @@ def list_assumption_notes(result: ResultData) -> Iterator[str]:
         )
     shown = list(group_by_key((each.kind, each) for each in summary.guesses).values())
     for first, *others in shown:
-        names = join_with_conjunction([each.subject for each in others], limit=5) if others else ""
-        yield describe_fact(first) + f" This key is also guessed for {names}." * bool(others)
+        note = describe_fact(first)
+        if others:
+            names = join_with_conjunction([each.subject for each in others], limit=5)
+            note += f" This key is also guessed for {names}."
+        yield note
 
 
 def describe_assumption(assumed: AssumedInput) -> AssumptionRow:

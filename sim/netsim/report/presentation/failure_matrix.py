@@ -99,7 +99,7 @@ def format_failure_condition(case: FailureCase, *, in_past: bool = False) -> str
         return f"{start} for {case.duration_s} s"
     if case.kind in ("zone", "spine"):
         start = f"when {case.target} was lost" if in_past else f"if {case.target} is lost"
-        return start + " with the leader" * case.has_leader
+        return f"{start} with the leader" if case.has_leader else start
     return f"when {_name_target(case)} crashed" if in_past else f"if {_name_target(case)} crashes"
 
 
@@ -158,9 +158,11 @@ def describe_worst_case(result: ResultData) -> str | None:
         list_distinct_rows(result.summary.failure_matrix),
         key=lambda x: (x.kind == "external", not x.is_ongoing),
     )
-    if not (harmful := [row for row in rows if _describe_harm(result, row)]):
+    harmful = [row for row in rows if _describe_harm(result, row)]
+    if not harmful:
         return None
-    shown = [worst := harmful[0]]
+    worst = harmful[0]
+    shown = [worst]
     # A damaged swarm ranks first, but must not hide an event that users notice far more.
     own = (x for x in harmful if x.kind != "external")
     most = max(own, key=lambda x: x.harm_to_clients, default=worst)
@@ -177,12 +179,14 @@ def _describe_harm(result: ResultData, row: FailureImpact) -> str:
     if row.outcome == "not_recovered" and row.sessions and row.sessions.still_disconnected:
         return f"{condition}, sessions stay disconnected"
     effects = []
-    (outcome, tone) = describe_outcome(row)
+    outcome, tone = describe_outcome(row)
     if round(row.failed.value or 0):
         duration_s = row.errors_for_s.value if row.kind == "node" else None
         effects.append(f"{effect} in {format_seconds(duration_s)}" if duration_s else effect)
-    elif row.cause and (others := describe_job_and_session_effects(row)):
-        return f"{format_failure_condition(row, in_past=True)}, {others}"
+    elif row.cause:
+        others = describe_job_and_session_effects(row)
+        if others:
+            return f"{format_failure_condition(row, in_past=True)}, {others}"
     if tone in ("warning", "bad"):
         subject = "update" if row.result in (Outcome.STUCK, Outcome.ROLLED_BACK) else "swarm"
         effects.append(f"the {subject} {outcome.removeprefix('update ')}")
@@ -387,7 +391,7 @@ def label_class(case: FailureCase) -> str:
     if case.kind == "zone":
         others = [name.partition("=")[2] for name in case.equivalent]
         names = join_with_conjunction([case.target, *others], "or", limit=MAX_NODES_NAMED)
-        return f"{names} is lost" + " with the leader" * case.has_leader
+        return f"{names} is lost with the leader" if case.has_leader else f"{names} is lost"
     if case.target == LEADER_TARGET or not case.equivalent:
         return f"{_name_target(case)} crashes"
     return f"one of {len(case.equivalent) + 1} nodes like {case.target} crashes"
@@ -412,9 +416,10 @@ def _label_row(result: ResultData, row: FailureImpact, leaders: Container[str]) 
         return f"{node} {verb}"
     named = f"{node} ({', '.join(row.services)})"
     counted = f"{node} ({format_count(len(row.services), 'service')})"
-    if row.screening and (down := row.screening.services_down) and row.services[1:]:
-        counted = f"{node} ({down[0]} and {len(row.services) - 1} more)"
-    return f"{named if len(named) <= max(MAX_NODE_LABEL_LENGTH, len(counted)) else counted} {verb}"
+    if row.screening and row.screening.services_down and len(row.services) > 1:
+        counted = f"{node} ({row.screening.services_down[0]} and {len(row.services) - 1} more)"
+    label = named if len(named) <= max(MAX_NODE_LABEL_LENGTH, len(counted)) else counted
+    return f"{label} {verb}"
 
 
 def describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
@@ -424,7 +429,8 @@ def describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
 
 def _describe_screening(row: FailureImpact) -> str:
     """Return a sentence on what screening has found in a case that was not simulated, or ""."""
-    if row.method == "simulated" or (found := row.screening) is None:
+    found = row.screening
+    if row.method == "simulated" or found is None:
         return ""
     clauses = [render(row.cause.message)] if row.cause else []
     if found.services_down and not row.is_ongoing:
@@ -452,7 +458,9 @@ def _describe_imbalance(imbalance: Imbalance | None) -> str:
     if not clauses:
         return ""
     if names := join_with_conjunction(imbalance.emptied_nodes, limit=MAX_NODES_NAMED):
-        clauses.insert(0, f"{names} {'stay' if imbalance.emptied_nodes[1:] else 'stays'} empty")
+        clauses.insert(
+            0, f"{names} {'stay' if len(imbalance.emptied_nodes) > 1 else 'stays'} empty"
+        )
     return f"Swarm does not rebalance after the drains: {join_with_conjunction(clauses)}."
 
 
@@ -465,9 +473,10 @@ def _describe_cause(row: FailureImpact) -> str:
     if row.cause.message.code == "impact.degraded_external" and text == render(row.cause.message):
         return ""  # It would only repeat the event.
     if row.kind == "update" and row.outcome == "not_recovered" and not row.errors_by_cause:
-        needs_room = row.cause.code == "no_suitable_node"
-        reason = " With start-first, a new task must start before an old one stops." * needs_room
-        return to_sentence(text) + reason  # The text already names the update.
+        sentence = to_sentence(text)  # The text already names the update.
+        if row.cause.code == "no_suitable_node":
+            sentence += " With start-first, a new task must start before an old one stops."
+        return sentence
     return to_sentence(f"{format_failure_condition(row, in_past=True)}, {text}")
 
 
@@ -546,7 +555,8 @@ def _format_impact(row: FailureImpact, estimate: SampledEstimate, unit: str) -> 
         format_number(round(round_to_row_precision(row, number or 0), 1 if unit else 0), 2)
         for number in (estimate.value, estimate.low, estimate.high)
     )
-    if not unit and (noun := _name_work(row)) != "request":
+    noun = _name_work(row)
+    if not unit and noun != "request":
         value += f" {noun.split()[-1]}s"
     if row.method == "estimated":
         if row.is_ongoing or (row.may_be_overloaded and estimate.value):

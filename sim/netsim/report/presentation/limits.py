@@ -21,10 +21,13 @@ _NOUN_BY_NODE_RESOURCE = {
 def label_limit(limit: ResourceLimit) -> str:
     """Name a limit, such as `CPU of data nodes (db)`."""
     is_of_group = f"{limit.owner}-" in limit.resource
-    if is_of_group and (noun := _NOUN_BY_NODE_RESOURCE.get(limit.kind)):
+    noun = _NOUN_BY_NODE_RESOURCE.get(limit.kind)
+    if is_of_group and noun:
         group = "the" if limit.owner in ("node", "nodes") else limit.owner
-        return f"{noun} of {group} nodes" + f" ({limit.service})" * bool(limit.service)
-    return render(resource_label(limit.resource)) + " (packet rate)" * (limit.kind == "packet_rate")
+        label = f"{noun} of {group} nodes"
+        return f"{label} ({limit.service})" if limit.service else label
+    label = render(resource_label(limit.resource))
+    return f"{label} (packet rate)" if limit.kind == "packet_rate" else label
 
 
 def format_factor(factor: float) -> str:

@@ -40,8 +40,11 @@ def add_longest_phase(sentence: str, event: ExplainedEvent | None) -> str:
     if phase.kind in ("fault", "backlog", "unrecovered", "other"):  # The cause says more.
         return sentence
     is_mixed = any(x.kind == phase.kind and x.setting != phase.setting for x in event.phases)
-    setting = f" ({'mostly ' * is_mixed}{phase.setting})" if phase.setting else ""
-    setting += "; pulling it in advance avoids that" * (phase.kind == "image_pull")
+    setting = ""
+    if phase.setting:
+        setting = f" (mostly {phase.setting})" if is_mixed else f" ({phase.setting})"
+    if phase.kind == "image_pull":
+        setting += "; pulling it in advance avoids that"
     return (
         f"{sentence.removesuffix('.')}. Of the outage, "
         f"{format_seconds(phase.duration_s)} went to the {PHASE_LABELS[phase.kind]}{setting}."

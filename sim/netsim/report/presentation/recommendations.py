@@ -63,13 +63,14 @@ def list_advice_notes(result: ResultData, findings: Sequence[FindingRow]) -> lis
     if texts or summary.recommendations or not summary.capacity or result.interrupted:
         return texts
     if summary.is_load_assumed:
-        has_fixes = any(row.is_prominent and row.fix for row in findings)
-        return (
-            [] if has_fixes else ["Specify your load (--load) to get recommendations on capacity."]
-        )
-    if summary.load_status != "ok":
-        return [render(message("no_change.none_helped"))] * (summary.result != "pass")
-    return ["Capacity is sufficient for the current load."] * (summary.result == "pass")
+        if any(row.is_prominent and row.fix for row in findings):
+            return []
+        return ["Specify your load (--load) to get recommendations on capacity."]
+    if summary.load_status != "ok" and summary.result != "pass":
+        return [render(message("no_change.none_helped"))]
+    if summary.load_status == "ok" and summary.result == "pass":
+        return ["Capacity is sufficient for the current load."]
+    return []
 
 
 def describe_recommendation(

@@ -179,19 +179,8 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
     for event in result.failovers:
         if event.outcome == "not_recovered":
             yield f"The swarm did not recover from {refer_to_event(result, event)}."
-    rates = {name: each.error_rate.value or 0.0 for name, each in result.workload_metrics.items()}
-    worst = max(rates, key=rates.__getitem__, default="")
-    if rates.get(worst, 0.0) >= MAX_ERROR_RATE:
-        of_workload = f' of workload "{worst}"' if len(rates) > 1 else ""
-        metrics = [threshold.metric for threshold in result.thresholds if not threshold.implicit]
-        is_unchecked = not any(metric.endswith(_ERROR_METRIC_SUFFIXES) for metric in metrics)
-        failed = f"{format_percent(rates[worst])} of requests{of_workload} failed"
-        if result.failovers:
-            failed = f"Over the whole run, including {name_all_events(result)}, {failed}"
-        is_surprising = is_unchecked and result.thresholds and result.status == "pass"
-        # A threshold that allows for the errors of a planned fault needs no warning.
-        if is_unchecked or result.status != "pass" or not result.failovers:
-            yield f"{failed}, but no threshold limits that." if is_surprising else f"{failed}."
+    if errors := _describe_high_error_rate(result):
+        yield errors
     backlogs = _describe_growing_queues(result)
     if summary.load_status == "overloaded":
         may_suffice = summary.capacity and (summary.capacity.factor.high or 0) > 1
@@ -208,6 +197,26 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
             effects = describe_job_and_session_effects(event)
             yield f"After {name}, {effects or 'the swarm only partly recovered'}."
     yield from backlogs
+
+
+def _describe_high_error_rate(result: ResultData) -> str:
+    """Return a sentence on the workload with the most errors, or "" if they need no mention."""
+    rates = {name: each.error_rate.value or 0.0 for name, each in result.workload_metrics.items()}
+    worst = max(rates, key=rates.__getitem__, default="")
+    if rates.get(worst, 0.0) < MAX_ERROR_RATE:
+        return ""
+    metrics = [threshold.metric for threshold in result.thresholds if not threshold.implicit]
+    is_checked = any(metric.endswith(_ERROR_METRIC_SUFFIXES) for metric in metrics)
+    has_passed = result.status == "pass"
+    if is_checked and has_passed and result.failovers:
+        return ""  # A threshold that allows for the errors of a planned fault needs no warning.
+    of_workload = f' of workload "{worst}"' if len(rates) > 1 else ""
+    failed = f"{format_percent(rates[worst])} of requests{of_workload} failed"
+    if result.failovers:
+        failed = f"Over the whole run, including {name_all_events(result)}, {failed}"
+    if has_passed and result.thresholds and not is_checked:
+        return f"{failed}, but no threshold limits that."
+    return f"{failed}."
 
 
 def _describe_growing_queues(result: ResultData) -> list[str]:

@@ -221,10 +221,17 @@ def _format_relative_change(change: MetricChange) -> str:
 def _get_pass_fail_label_for_change(change: MetricChange) -> str:
     if change.is_possible_regression:
         return "INCONCLUSIVE"
-    return "FAIL" if change.verdict == "worse" else "PASS" if change.can_be_regression else ""
+    if change.verdict == "worse":
+        return "FAIL"
+    return "PASS" if change.can_be_regression else ""
 
 
 def _format_changed_input_row(change: InputChange) -> tuple[str, str]:
-    sign = "+" if change.a is None else "-" if change.b is None else "~"
+    if change.a is None:
+        sign = "+"
+    elif change.b is None:
+        sign = "-"
+    else:
+        sign = "~"
     values = (shorten_value(value) for value in (change.a, change.b) if value is not None)
     return f"{sign} {change.path}", " -> ".join(values)

@@ -34,6 +34,7 @@ from netsim.report.presentation.guesses import describe_fact, format_confirmatio
 from netsim.report.presentation.phrases import to_sentence
 from netsim.report.text.layout import format_diff, format_section, format_table, wrap
 from netsim.report.text.page import format_command_output, format_notes, replace_node_names
+from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.thresholds import ThresholdResult
 
 MAX_MATRIX_ROWS_SHOWN = 6
@@ -49,7 +50,8 @@ def render_fix_text(fix: FixData, next_step: str = "", *, verbose: bool = False)
     word, verdict = _describe_verdict(fix)
     rows = [row for goal in fix.goals for row in _list_goal_rows(goal)]
     old_price, new_price = (format_monthly_cost(each, fix.currency) for each in fix.price_per_h)
-    rows += [("", "Cost per month", old_price, new_price)] * (old_price != new_price)
+    if old_price != new_price:
+        rows.append(("", "Cost per month", old_price, new_price))
     title = "VERIFIED" if fix.status == "pass" else "GOALS"
     sections = (
         format_section(
@@ -141,21 +143,22 @@ def _format_figure(figures: GoalFigures) -> str:
 
 def _list_unsolved(fix: FixData) -> Iterator[str]:
     for goal in fix.goals:
-        if goal.is_required and (after := goal.after).status != "pass":
-            missed = (each for each in after.checks if each.status == after.status)
-            reason = render(after.reason) if after.reason else next((c.text for c in missed), "")
-            down = f" ({join_with_conjunction(after.nodes_down)})" if after.nodes_down else ""
-            state = "undecided: " * (after.status == "inconclusive")
-            yield wrap(f"{_describe_goal(goal)}{down}: {state}{reason.removesuffix('.')}.", "  - ")
-            yield from _list_deciding_facts(fix, goal)
-            names = {"update": [goal.target], "n_plus": after.services}.get(goal.kind, ())
-            accept = " ".join(f"--accept {name}" for name in names if name)
-            hints = [render(goal.remedy)] if goal.remedy else []
-            hints += (
-                [f"To accept the risk: `{accept}`"] if accept and after.status == "fail" else []
-            )
-            if hints:
-                yield wrap(" ".join(hints), "    ")
+        after = goal.after
+        if not goal.is_required or after.status == "pass":
+            continue
+        missed = (each.text for each in after.checks if each.status == after.status)
+        reason = render(after.reason) if after.reason else next(missed, "")
+        down = f" ({join_with_conjunction(after.nodes_down)})" if after.nodes_down else ""
+        state = "undecided: " if after.status == "inconclusive" else ""
+        yield wrap(f"{_describe_goal(goal)}{down}: {state}{reason.removesuffix('.')}.", "  - ")
+        yield from _list_deciding_facts(fix, goal)
+        names = {"update": [goal.target], "n_plus": after.services}.get(goal.kind, ())
+        accept = " ".join(f"--accept {name}" for name in names if name)
+        hints = [render(goal.remedy)] if goal.remedy else []
+        if accept and after.status == "fail":
+            hints.append(f"To accept the risk: `{accept}`")
+        if hints:
+            yield wrap(" ".join(hints), "    ")
 
 
 def _list_deciding_facts(fix: FixData, goal: GoalResult) -> Iterator[str]:
@@ -177,24 +180,30 @@ def _format_remaining_failures(fix: FixData, *, verbose: bool) -> str:
         for r in list_distinct_rows(fix.failure_matrix)
         if r.outcome not in ("unaffected", "not_simulated")
     ]
-    shown = harmful[: None if verbose else MAX_MATRIX_ROWS_SHOWN]
+    shown = harmful if verbose else harmful[:MAX_MATRIX_ROWS_SHOWN]
     rows = [
         (
             to_sentence(format_failure_condition(row)).removesuffix("."),
-            "over " * row.is_ongoing
-            + "~" * (row.method == "estimated")
-            + format_number(row.failed.value, 2)
-            if has_client_figures(row)
-            else MISSING_VALUE_TEXT,
+            _format_failed_requests(row),
             describe_outcome(row)[0],
         )
         for row in shown
     ]
-    more = f"  Use -v to see {len(harmful) - len(shown)} more." * (len(harmful) > len(shown))
+    hidden = len(harmful) - len(shown)
+    more = f"  Use -v to see {hidden} more." if hidden else ""
     table = (
         format_table([("Event", "Failed requests", "Result"), *rows], right=(1,)) if rows else ""
     )
     return format_section("REMAINING FAILURES (failure matrix of the patched files)", table, more)
+
+
+def _format_failed_requests(row: FailureImpact) -> str:
+    if not has_client_figures(row):
+        return MISSING_VALUE_TEXT
+    text = format_number(row.failed.value, 2)
+    if row.method == "estimated":
+        text = f"~{text}"
+    return f"over {text}" if row.is_ongoing else text
 
 
 def _list_notes(fix: FixData) -> Iterator[str]:

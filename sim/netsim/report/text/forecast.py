@@ -26,9 +26,11 @@ MAX_LIMITS_SHOWN = 3
 def name_tolerated_failures(plan: PlanData) -> str:
     """Return what may be down in a plan, such as "any 2 nodes down", or "" if nothing may."""
     count = plan.question.n_plus
-    parts = [f"any {format_count(count, 'node')}"] * bool(count) + [
-        "a spine"
-    ] * plan.question.spine_down
+    parts = []
+    if count:
+        parts.append(f"any {format_count(count, 'node')}")
+    if plan.question.spine_down:
+        parts.append("a spine")
     return f"{' or '.join(parts)} down" if parts else ""
 
 
@@ -49,12 +51,12 @@ class ForecastText:
         steps = []
         for step in self.forecast.stages:
             when, change, cost, load, lasts, limit = self._format_step(step)
-            price = f", {cost} per month" * (step.monthly_cost is not None)
+            price = f", {cost} per month" if step.monthly_cost is not None else ""
             details = f"Max load {load}{price}. Verified until: {lasts}. Next limit: {limit}."
             steps += [
                 wrap(f"{when}: {change}"),
                 wrap(details, "    "),
-                f"    {step.command}" * verbose,
+                f"    {step.command}" if verbose else "",
             ]
         limits: list[tuple[str, ...]] = [
             (
@@ -131,16 +133,13 @@ class ForecastText:
                     self._rename(f"without {each.node}") if each.node else f"with {self.condition}"
                 )
                 detail = f"max load {self._format_load(each)} {condition}"
-                yield label, _format_months(each), detail, "fail" * (each.months.value == 0)
+                status = "fail" if each.months.value == 0 else ""
+                yield label, _format_months(each), detail, status
         if self._final.monthly_cost is not None:
             detail = f"{self._format_cost(today)} today" if forecast.steps else "unchanged"
             detail += ", with traffic" if self.plan.counts_traffic else ", nodes only"
-            yield (
-                "Monthly cost" + " after all steps" * bool(forecast.steps),
-                self._format_cost(self._final),
-                detail,
-                "",
-            )
+            label = "Monthly cost after all steps" if forecast.steps else "Monthly cost"
+            yield label, self._format_cost(self._final), detail, ""
 
     def build_step_table(self) -> FormattedTable:
         """Return a row for the current swarm and for each step."""
@@ -171,8 +170,14 @@ class ForecastText:
 
     def _format_step(self, step: ForecastStep) -> tuple[str, ...]:
         limit = step.bottleneck.message if step.bottleneck else step.limit
+        if step is self._today:
+            when = "Today"
+        elif step.month:
+            when = f"By month {step.month}"
+        else:
+            when = "Now"
         return (
-            "Today" if step is self._today else f"By month {step.month}" if step.month else "Now",
+            when,
             to_sentence(join_with_conjunction(map(render, step.changes)) or "no change"),
             self._format_cost(step),
             self._format_load(step.capacity),

@@ -74,7 +74,8 @@ def format_section(title: str, *blocks: str) -> str:
 
     If all blocks are empty, return an empty string without the title.
     """
-    return "\n".join([title, *filter(None, blocks)]) if any(blocks) else ""
+    shown = [block for block in blocks if block]
+    return "\n".join([title, *shown]) if shown else ""
 
 
 def join_sections(*sections: str) -> str:

@@ -58,10 +58,11 @@ def _format_block(block: SectionContentBlock) -> str:
         fence = "`" * max([3, *(len(run) + 1 for run in re.findall("`+", block.text))])
         return textwrap.indent(f"{fence}diff\n{block.text}{fence}", "   ")
     if isinstance(block, ListEntry):
-        details = (
-            "   - " * (not isinstance(x, DiffText)) + _format_block(x) for x in block.details
-        )
-        return "\n".join([f"{block.marker or '-'} {escape_markdown(block.text)}", *details])
+        lines = [f"{block.marker or '-'} {escape_markdown(block.text)}"]
+        for detail in block.details:
+            bullet = "" if isinstance(detail, DiffText) else "   - "
+            lines.append(bullet + _format_block(detail))
+        return "\n".join(lines)
     return escape_markdown(block)
 
 

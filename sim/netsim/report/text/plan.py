@@ -137,7 +137,7 @@ def describe_verdict(plan: PlanData) -> tuple[str, str]:
         if plan.machine is None:
             return "FAIL", f"No machine type in the catalog passes{failures}."
         cost = _format_cost(plan, plan.monthly_cost)
-        changes = f", after {format_count(len(plan.changes), 'change')}" * bool(plan.changes)
+        changes = f", after {format_count(len(plan.changes), 'change')}" if plan.changes else ""
         answer = f"{plan.count} x {plan.machine} for {cost} per month{changes}"
         return "PASS", f"Cheapest{failures}: {answer}."
     if plan.status == "found":

@@ -88,33 +88,11 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         and not (has_events or verbose)
     ):
         workloads = []  # The line with the current load says it all.
-    assumptions = [row for row in view.assumptions if verbose or row.is_prominent]
     service_tables = list(list_service_tables(result))
     thresholds = sorted(view.thresholds, key=lambda row: row.status)  # FAIL comes first.
     failed = sum(row.status == "FAIL" for row in thresholds)
     sections = [
-        TextSection(
-            "Assumptions",
-            "values that you did not specify",
-            [
-                *_list_table(
-                    ("Input", "Assumed", "Possible max load", "Set it with"),
-                    [
-                        (
-                            row.input,
-                            _format_assumed_value(row, verbose=verbose),
-                            row.effect,
-                            row.flag,
-                        )
-                        for row in assumptions
-                    ],
-                ),
-                *_mention_hidden(
-                    len(view.assumptions) - len(assumptions), has_shown=bool(assumptions)
-                ),
-                *view.assumption_notes,
-            ],
-        ),
+        _build_assumptions_section(view, verbose=verbose),
         TextSection(
             "Thresholds",
             view.threshold_scope,
@@ -122,11 +100,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         ),
         TextSection(
             "Capacity",
-            "all nodes up"
-            if has_events and result.summary.capacity
-            else "estimate"
-            if view.assumptions
-            else "",
+            _describe_capacity_scope(result, view),
             list(_list_capacity_section_content(view, None if workloads else main, result.summary)),
         ),
         TextSection(
@@ -137,39 +111,47 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         TextSection("Services", "", _list_service_load_table(result, verbose=verbose)),
         TextSection("Requests by task", "in all runs", _list_unbalanced_services(result)),
         TextSection(_name_service_tables(service_tables), "mean per run", service_tables),
-        *([_build_events_section(view.events)] if view.events else []),
-        TextSection(
-            "Recovery timeline",
-            "time after the event",
-            list(_list_recovery_milestones(result))
-            if verbose or not result.workload_metrics
-            else [],
-        ),
-        *(
-            [_build_matrix_section(view.matrix, verbose=verbose)]
-            if view.matrix.rows or (result.summary.failure_matrix_note and result.summary.load_rps)
-            else []
-        ),
-        _build_availability_section(view, verbose=verbose),
-        TextSection(
-            "Cost",
-            "per month",
-            [*_list_table((), view.costs, min_rows=len(view.costs)), view.cost_note]
-            if view.costs
-            else [],
-        ),
-        TextSection(
-            "Recommendations",
-            "simulated" if view.recommendations else "",
-            list(_list_recommendations(view, verbose=verbose))
-            if view.recommendations or not result.interrupted
-            else [],
-        ),
+    ]
+    if view.events:
+        sections.append(_build_events_section(view.events))
+    if verbose or not result.workload_metrics:
+        milestones = _list_recovery_milestones(result)
+        sections.append(TextSection("Recovery timeline", "time after the event", list(milestones)))
+    if view.matrix.rows or (result.summary.failure_matrix_note and result.summary.load_rps):
+        sections.append(_build_matrix_section(view.matrix, verbose=verbose))
+    sections.append(_build_availability_section(view, verbose=verbose))
+    if view.costs:
+        costs = _list_table((), view.costs, min_rows=len(view.costs))
+        sections.append(TextSection("Cost", "per month", [*costs, view.cost_note]))
+    if view.recommendations or not result.interrupted:
+        scope = "simulated" if view.recommendations else ""
+        recommendations = list(_list_recommendations(view, verbose=verbose))
+        sections.append(TextSection("Recommendations", scope, recommendations))
+    sections += [
         TextSection("Findings", "", list(_list_findings(view.findings, verbose=verbose))),
         TextSection("Not modeled", "", _list_not_modeled(result, verbose=verbose)),
         TextSection("Simulation", "", list(_list_run_details(result, verbose=verbose))),
     ]
     return [section for section in sections if section.blocks]
+
+
+def _build_assumptions_section(view: RunView, *, verbose: bool) -> TextSection:
+    shown = [row for row in view.assumptions if verbose or row.is_prominent]
+    rows = [
+        (row.input, _format_assumed_value(row, verbose=verbose), row.effect, row.flag)
+        for row in shown
+    ]
+    table = _list_table(("Input", "Assumed", "Possible max load", "Set it with"), rows)
+    hidden = _mention_hidden(len(view.assumptions) - len(shown), has_shown=bool(shown))
+    return TextSection(
+        "Assumptions", "values that you did not specify", [*table, *hidden, *view.assumption_notes]
+    )
+
+
+def _describe_capacity_scope(result: ResultData, view: RunView) -> str:
+    if result.failovers and result.summary.capacity:
+        return "all nodes up"
+    return "estimate" if view.assumptions else ""
 
 
 def _format_assumed_value(row: AssumptionRow, *, verbose: bool) -> str:
@@ -449,9 +431,11 @@ def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSe
     main = [texts[0] for texts in by_result.values()]
     effects = [row.other_effects for row in matrix.rows if row.other_effects]
     blocks += dict.fromkeys([*main[:2], *matrix.notes, *effects, *main, *map(Detail, causes)])
-    alike = [(row.label, row.equivalent) for row in matrix.rows if row.equivalent and verbose]
+    if not verbose:
+        return TextSection("Failure matrix", matrix.scope, blocks)
+    alike = [(row.label, row.equivalent) for row in matrix.rows if row.equivalent]
     blocks += _list_table(("Event", "Also stands for"), alike)
-    for row in matrix.rows if verbose else ():
+    for row in matrix.rows:
         if row.reproduction:
             title = f'To reproduce "{row.label}" ({row.reproduction.expected}):'
             blocks.append(ListEntry("", title, [UnwrappedCommandText(row.reproduction.command)]))
@@ -464,14 +448,15 @@ def _build_availability_section(view: RunView, *, verbose: bool) -> TextSection:
         for x in view.availability
     ]
     blocks = _list_table(("Workload", "Availability", "Downtime per month", "Largest part"), rows)
-    for each in view.availability if verbose else ():
-        header = (
-            f"Event ({each.workload})",
-            "Frequency",
-            "Downtime per month",
-            f"Share of {each.budget}",
-        )
-        blocks += _list_table(header, [(*x[:3], format_percent(x.share, 2)) for x in each.rows])
+    if verbose:
+        for each in view.availability:
+            header = (
+                f"Event ({each.workload})",
+                "Frequency",
+                "Downtime per month",
+                f"Share of {each.budget}",
+            )
+            blocks += _list_table(header, [(*x[:3], format_percent(x.share, 2)) for x in each.rows])
     return TextSection(
         "Availability", "overlapping failures are left out", [*blocks, *view.availability_notes]
     )
@@ -498,26 +483,30 @@ def _format_recovery_milestone_time(time_s: SampledEstimate) -> str:
     """
     reached = [sample for sample in time_s.samples if sample is not None]
     text = format_seconds(time_s.value)
-    if len(ends := dict.fromkeys(map(format_seconds, sorted(reached)))) > 1:
-        text += f" ({next(iter(ends))} to {next(reversed(ends))})"
+    distinct_times = list(dict.fromkeys(map(format_seconds, sorted(reached))))
+    if len(distinct_times) > 1:
+        text += f" ({distinct_times[0]} to {distinct_times[-1]})"
     if 0 < len(reached) < len(time_s.samples):
         text += f", occurred in {len(reached)} of {len(time_s.samples)} runs"
     return text
 
 
 def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[SectionContentBlock]:
-    shown = view.recommendations
-    for number, each in enumerate(shown, 1):
-        effects = [
-            f"{effect.label}: {effect.before} -> {effect.after}{' (worse)' * effect.is_trade_off}"
-            for effect in each.effects
-        ]
-        details: list[str | UnwrappedCommandText | DiffText] = [
-            *filter(None, [each.warning, each.note]),
-            *(effects if verbose else filter(None, ["; ".join(effects)])),
-            *[DiffText(each.diff, each.flags)] * bool(each.diff),
-            *[UnwrappedCommandText(each.flags)] * (verbose or each.is_manual or not each.diff),
-        ]
+    for number, each in enumerate(view.recommendations, 1):
+        details: list[str | UnwrappedCommandText | DiffText] = []
+        details += [text for text in (each.warning, each.note) if text]
+        effects = []
+        for effect in each.effects:
+            suffix = " (worse)" if effect.is_trade_off else ""
+            effects.append(f"{effect.label}: {effect.before} -> {effect.after}{suffix}")
+        if verbose:
+            details += effects
+        elif effects:
+            details.append("; ".join(effects))
+        if each.diff:
+            details.append(DiffText(each.diff, each.flags))
+        if verbose or each.is_manual or not each.diff:
+            details.append(UnwrappedCommandText(each.flags))
         yield ListEntry(f"{number}.", each.title, details)
     yield from map(Essential, view.advice_notes)
 
@@ -532,14 +521,16 @@ def _list_findings(
     first_by_code = {row.code: row for row in reversed(findings) if row.is_prominent}
     shown = [row for row in findings if verbose or first_by_code.get(row.code) is row]
     for row in shown:
-        details = [row.problem, *([f"Fix: {row.fix}"] if row.fix else [])]
-        similar = 0 if verbose else sum(each.code == row.code for each in findings) - 1
-        parts = (
-            f"{row.severity}[{row.code}]",
-            row.location,
-            f"(+{similar} similar)" if similar else "",
-        )
-        yield ListEntry("", " ".join(filter(None, parts)), details)
+        details = [row.problem]
+        if row.fix:
+            details.append(f"Fix: {row.fix}")
+        title = f"{row.severity}[{row.code}]"
+        if row.location:
+            title += f" {row.location}"
+        similar = sum(each.code == row.code for each in findings) - 1
+        if similar and not verbose:
+            title += f" (+{similar} similar)"
+        yield ListEntry("", title, details)
     yield from _mention_hidden(len(findings) - len(shown) if shown else 0)
 
 

@@ -102,9 +102,13 @@ class TextSection(NamedTuple):
         has_table = any(isinstance(each, TextTable) for each in kept)
         # Nor can entries be counted next to a paragraph, which may stand for several more.
         is_list = all(isinstance(each, ListEntry) for each in self.blocks)
-        count = hidden_rows if has_table else hidden * is_list
-        more = f"{count:,} more with -v" if count else "more with -v" * bool(hidden)
-        scope = "; ".join(filter(None, [self.scope, more]))
+        if has_table and hidden_rows:
+            more = f"{hidden_rows:,} more with -v"
+        elif hidden and is_list and not has_table:
+            more = f"{hidden:,} more with -v"
+        else:
+            more = "more with -v" if hidden else ""
+        scope = "; ".join(part for part in (self.scope, more) if part)
         return TextSection(self.title, scope, kept)
 
 

@@ -218,22 +218,31 @@ def _summarize_points(sweep: SweepData) -> tuple[str, str]:
     sentence = f"{counts['pass']} of {total} passed"
     sentence += f", {counts['fail']} failed" if counts["fail"] else ""
     sentence += f", {counts['inconclusive']} inconclusive." if counts["inconclusive"] else "."
-    if not counts["inconclusive"] and (shared := find_values_shared_by_failures(sweep)):
+    shared = None if counts["inconclusive"] else find_values_shared_by_failures(sweep)
+    if shared:
         sentence += f" It fails only with {labels.describe(shared)}."
     has_traffic = any(TRAFFIC_COST_METRIC in point.metrics for point in sweep.points)
-    sentence += " Costs are for nodes only." * (sweep.has_comparable_prices and not has_traffic)
+    if sweep.has_comparable_prices and not has_traffic:
+        sentence += " Costs are for nodes only."
+    if best := _describe_best_point(sweep, labels, passed=results["pass"]):
+        sentence += f" {best}"
+    return "DONE", sentence
+
+
+def _describe_best_point(sweep: SweepData, labels: SweepLabels, passed: int) -> str:
+    """Return a sentence on the cheapest of the `passed` points, on why it is unknown, or ""."""
     cheapest = find_cheapest_passing_point_per_load(sweep)
     if len(cheapest) == 1 and cheapest[0] is not None:
-        sentence += f" {_name_best(sweep).capitalize()}: {labels.describe(cheapest[0].values)}."
-    elif results["pass"] and cheapest:
-        sentence += f" The {_name_best(sweep)} point for each load is marked."
-    elif sweep.has_comparable_prices:
-        return "DONE", sentence
-    elif results["pass"] and any(PRICE_METRIC in point.metrics for point in sweep.points):
-        sentence += " The cheapest is unknown: prices are missing or in different currencies."
-    elif results["pass"] > 1 and any(path.startswith("nodes.") for path in sweep.varied):
-        sentence += " Add prices to the node groups to see the cheapest."
-    return "DONE", sentence
+        return f"{_name_best(sweep).capitalize()}: {labels.describe(cheapest[0].values)}."
+    if passed and cheapest:
+        return f"The {_name_best(sweep)} point for each load is marked."
+    if sweep.has_comparable_prices:
+        return ""
+    if passed and any(PRICE_METRIC in point.metrics for point in sweep.points):
+        return "The cheapest is unknown: prices are missing or in different currencies."
+    if passed > 1 and any(path.startswith("nodes.") for path in sweep.varied):
+        return "Add prices to the node groups to see the cheapest."
+    return ""
 
 
 def build_table(sweep: SweepData, *, verbose: bool = False) -> FormattedTable:

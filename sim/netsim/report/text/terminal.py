@@ -122,7 +122,9 @@ def _render_parts(result: ResultData, report_path: str | None, *, verbose: bool)
     _fit(forms, SECTIONS_KNOWN_WITH_CAPACITY, LINES_WITH_CAPACITY)
     _fit(forms, forms, total - 1)  # The report's path does not change what else is shown.
     parts = {title: texts[0] for title, texts in forms.items()}
-    return parts | {"Verdict": f"Report: {report_path}\n" * bool(report_path) + parts["Verdict"]}
+    if report_path:
+        parts["Verdict"] = f"Report: {report_path}\n{parts['Verdict']}"
+    return parts
 
 
 def _fit(forms: dict[str, list[str]], titles: Collection[str], max_lines: int) -> None:
@@ -139,7 +141,8 @@ def _fit(forms: dict[str, list[str]], titles: Collection[str], max_lines: int) -
 
 def _format_section(section: TextSection) -> str:
     title, scope, blocks = section
-    return format_section(title.upper() + f" ({scope})" * bool(scope), *_format_blocks(blocks))
+    heading = f"{title.upper()} ({scope})" if scope else title.upper()
+    return format_section(heading, *_format_blocks(blocks))
 
 
 def _format_blocks(blocks: Iterable[SectionContentBlock]) -> Iterator[str]:
@@ -151,7 +154,8 @@ def _format_blocks(blocks: Iterable[SectionContentBlock]) -> Iterator[str]:
 def _format_block(block: SectionContentBlock, indent: int = INDENT_COLUMNS) -> str:
     margin = " " * indent
     if isinstance(block, TextTable):
-        return format_table([*filter(None, [block.header]), *block.rows], block.right, indent)
+        rows = [block.header, *block.rows] if block.header else list(block.rows)
+        return format_table(rows, block.right, indent)
     if isinstance(block, UnwrappedCommandText):
         return margin + block.text
     if isinstance(block, DiffText):

@@ -50,23 +50,24 @@ def render_trace(trace: TraceData, *, verbose: bool = False) -> str:
 
 
 def _format_stages(trace: TraceData, stages: Sequence[TraceStage], *, verbose: bool) -> str:
-    rows = [
-        (
-            stage.stage,
-            format_duration(stage.ns / 1e9),
-            f"{stage.bytes_added:+d} B" if stage.bytes_added else "",
-            replace_node_names(stage.node, trace.hostnames),
-            *([replace_node_names(stage.resource, trace.hostnames)] if verbose else []),
-            _LINK_STAGE_DESCRIPTIONS.get(stage.stage) or STAGE_DESCRIPTIONS.get(stage.stage, ""),
-        )
-        for stage in stages
+    columns = ["Stage", "Time", "Headers", "Node"]
+    if verbose:
+        columns.append("Resource")
+    columns.append("Description")
+    rows = [_format_stage(trace, stage, verbose=verbose) for stage in stages]
+    return FormattedTable(tuple(columns), rows).format(right=(1, 2))
+
+
+def _format_stage(trace: TraceData, stage: TraceStage, *, verbose: bool) -> tuple[str, ...]:
+    cells = [
+        stage.stage,
+        format_duration(stage.ns / 1e9),
+        f"{stage.bytes_added:+d} B" if stage.bytes_added else "",
+        replace_node_names(stage.node, trace.hostnames),
     ]
-    columns = (
-        "Stage",
-        "Time",
-        "Headers",
-        "Node",
-        *(["Resource"] if verbose else []),
-        "Description",
+    if verbose:
+        cells.append(replace_node_names(stage.resource, trace.hostnames))
+    cells.append(
+        _LINK_STAGE_DESCRIPTIONS.get(stage.stage) or STAGE_DESCRIPTIONS.get(stage.stage, "")
     )
-    return FormattedTable(columns, rows).format(right=(1, 2))
+    return tuple(cells)

@@ -73,16 +73,16 @@ def build_table(verification: VerificationData, *, verbose: bool = False) -> For
         result = "FAIL" if row.is_mismatch(verification.tolerance) else "PASS"
         interval = " to ".join(_format_value(end, row.unit) for end in row.model_95 or ())
         unjudged = "too small" if row.unit == "cores" else "imprecise"
-        rows.append(
-            (
-                result if row.judged else "",
-                label_metric(row),
-                _format_value(row.model, row.unit),
-                _format_value(row.measured, row.unit),
-                format_signed_percent(round(row.error, 2)) if row.judged else unjudged,
-                *([interval or MISSING_VALUE_TEXT] if verbose else []),
-            )
-        )
+        cells = [
+            result if row.judged else "",
+            label_metric(row),
+            _format_value(row.model, row.unit),
+            _format_value(row.measured, row.unit),
+            format_signed_percent(round(row.error, 2)) if row.judged else unjudged,
+        ]
+        if verbose:
+            cells.append(interval or MISSING_VALUE_TEXT)
+        rows.append(tuple(cells))
     extra = ["95% CI of the prediction"] if verbose else []
     return FormattedTable(("", "Metric", "Predicted", "Measured", "Error", *extra), rows)
 
