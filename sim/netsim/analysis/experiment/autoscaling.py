@@ -42,7 +42,7 @@ def count_settled_replicas(scenario: Scenario) -> dict[str, int]:
         rps = sum(each for (service, _), each in rps_by_handler.items() if service == name)
         busy = sum(utilization.get(f"{task}/workers", 0.0) for task in tasks)
         total = busy if rule.target.requests is None else rps
-        wanted = len(tasks) and compute_desired_replicas(rule, total, len(tasks))
+        wanted = compute_desired_replicas(rule, total, len(tasks)) if tasks else 0
         if wanted > len(tasks) and rps:
             flows = (x for x in list_flows(model) if tasks[0] in x.stops[-1] and _is_pinned(x))
             pinned = min(1.0, sum(x.compute_rps(demand.rps_by_workload) for x in flows) / rps)
@@ -54,7 +54,8 @@ def count_settled_replicas(scenario: Scenario) -> dict[str, int]:
 
 def _is_pinned(flow: Flow) -> bool:
     """Return whether a client opens all its connections at any load, and never replaces them."""
-    client, policy = flow.client, flow.client.connection
+    client = flow.client
+    policy = client.connection
     is_full = isinstance(client, WorkloadSpec) and client.rate and estimate_pool_cycle_s(client, 1)
     is_replaced = policy.requests or policy.max_age or getattr(client, "discovery", None)
     return bool(is_full or policy.is_channel) and not is_replaced

@@ -321,9 +321,10 @@ def estimate_settled_outage_s(scenario: Scenario, external: str) -> int | None:
 def list_spine_failures(model: Model) -> list[Case]:
     """List the loss of one spine, which stands for all."""
     names = list_spines(model.scenario)
-    return [
-        Case(FailureCase(kind="spine", target=x, equivalent=tuple(names[1:])), x) for x in names[:1]
-    ]
+    if not names:
+        return []
+    first, *others = names
+    return [Case(FailureCase(kind="spine", target=first, equivalent=tuple(others)), first)]
 
 
 def list_drains(model: Model) -> list[Case]:

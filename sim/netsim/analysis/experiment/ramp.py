@@ -26,7 +26,7 @@ from netsim.scenario.thresholds import parse_thresholds
 #: The steps, as fractions of the expected max load.
 RAMP_FRACTIONS = (0.25, 0.5, 0.65, 0.76, 0.85, 0.93, 1.01, 1.1, 1.2, 1.32)
 SHORT_RAMP_FRACTIONS = (0.3, 0.55, 0.75, 0.88, 1.0, 1.12, 1.25)
-#: Utilization is measured over this many steps, because in one the busiest node is the unluckiest.
+#: Utilization is measured over this many steps, because in one, noise picks the busiest node.
 UTILIZATION_STEPS = 3
 
 
@@ -92,7 +92,9 @@ def iter_steps(metrics: RunMetrics, factors: Sequence[float]) -> Iterator[Step]:
 
 def find_crossing(steps: Sequence[Step]) -> float | None:
     """Return the load from which all steps fail, or None if it is outside the ramp."""
-    for high, low in pairwise(reversed(steps)) if steps and steps[-1].margin < 0 else ():
+    if not steps or steps[-1].margin >= 0:
+        return None
+    for high, low in pairwise(reversed(steps)):
         if low.margin >= 0:
             return low.factor + (high.factor - low.factor) * low.margin / (low.margin - high.margin)
     return None
@@ -121,6 +123,9 @@ def _iter_margins(scenario: Scenario, workloads: dict[str, StepFigures]) -> Iter
         for name in workloads.keys() & each.filter_matching_names([*workloads]):
             if each.metric == "errors":
                 error_limits[name] = each.limit
-            elif each.metric == "latency" and (value := workloads[name].latency_s.get(each.detail)):
-                yield compute_margin(value, each.op, each.limit)
-    yield from (compute_margin(workloads[x].error_rate, "<=", y) for x, y in error_limits.items())
+            elif each.metric == "latency":
+                latency_s = workloads[name].latency_s.get(each.detail)
+                if latency_s:
+                    yield compute_margin(latency_s, each.op, each.limit)
+    for name, limit in error_limits.items():
+        yield compute_margin(workloads[name].error_rate, "<=", limit)

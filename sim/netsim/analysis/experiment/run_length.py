@@ -1,4 +1,9 @@
-"""Chooses how long an experiment is simulated, from the scenario's own time scales."""
+"""Chooses how long an experiment is simulated, from the scenario's own time scales.
+
+A run needs enough requests for its thresholds, and must outlast the slowest process in the swarm.
+Its warm-up must fill the empty system. `RunLength` measures these needs in a pilot run, and then
+gives the period for any multiple of that load, within a budget of events.
+"""
 
 from __future__ import annotations
 
@@ -53,7 +58,7 @@ TAIL_STANDARD_DEVIATIONS = 3.6
 MAX_POOL_CYCLE_S = 600
 #: The uses of a connection after which its window has settled, and the usual payload of a packet.
 WINDOW_SETTLING_USES, SEGMENT_BYTES = 3, 1400
-#: With fewer requests, the busiest of many nodes is mostly the unluckiest.
+#: With fewer requests, the busiest of many nodes stands out mostly by sampling error.
 MIN_REQUESTS_PER_NODE = 1000
 #: The heartbeats of this many simulated seconds, summed over all nodes, take about half a second.
 MAX_NODE_SECONDS = 10_000
@@ -87,14 +92,25 @@ def estimate_relaxation_ps(metrics: RunMetrics, utilization: float | None = None
     """
     scenario = metrics.model.scenario
     workloads = metrics.workloads.values()
-    calls = (call for _, _, call in iter_endpoint_calls(scenario))
-    is_hidden = scenario.queues or any(call.optional or not call.wait for call in calls)
-    is_hidden = is_hidden or any(each.sent != each.completed for each in workloads)
     if utilization is None:
         utilization = metrics.bottleneck.utilization.value or 0.0
-    p99_s = max(x.latency_s["p99"].value or x.latency_s["max"].value or 0 for x in workloads)
+    p99_s = max(
+        each.latency_s["p99"].value or each.latency_s["max"].value or 0 for each in workloads
+    )
     relaxation_ps = p99_s * PS_PER_S / (1 - min(utilization, MAX_RELAXING_UTILIZATION))
-    return max(relaxation_ps, estimate_settling_ps(scenario) if is_hidden else 0)
+    if _may_work_outlast_requests(metrics):
+        return max(relaxation_ps, estimate_settling_ps(scenario))
+    return relaxation_ps
+
+
+def _may_work_outlast_requests(metrics: RunMetrics) -> bool:
+    """Return whether there are jobs, calls that a request can leave behind, or failed requests."""
+    scenario = metrics.model.scenario
+    if scenario.queues:
+        return True
+    if any(call.optional or not call.wait for _, _, call in iter_endpoint_calls(scenario)):
+        return True
+    return any(each.sent != each.completed for each in metrics.workloads.values())
 
 
 def _measure_timer_reach_ps(record: RunRecord) -> int:
@@ -102,18 +118,24 @@ def _measure_timer_reach_ps(record: RunRecord) -> int:
 
     Service latencies count too, because no workload waits for jobs and asynchronous calls.
     """
-    slices = (each.latency_sum_and_max_by_start_slice for each in record.workloads.values())
-    bucket = max(
-        (x for each in record.endpoints.values() for x in each.latency_histogram), default=0
+    slowest_bucket = max(
+        (bucket for each in record.endpoints.values() for bucket in each.latency_histogram),
+        default=0,
     )
-    return 2 * max([get_bucket_start(bucket), *(int(each[:, 2].max()) for each in slices)])
+    slowest_ps = get_bucket_start(slowest_bucket)
+    for workload in record.workloads.values():
+        maxima_ps = workload.latency_sum_and_max_by_start_slice[:, 2]
+        slowest_ps = max(slowest_ps, int(maxima_ps.max()))
+    return 2 * slowest_ps
 
 
 def may_fail_in_bursts(scenario: Scenario, record: RunRecord) -> bool:
     """Return whether a run came close to a timeout, or to starting a feedback loop."""
     reach_ps = _measure_timer_reach_ps(record)
     timeouts_ps = (client.timeout for _, client in iter_callers(scenario) if client.timeout)
-    return any(x <= reach_ps for x in timeouts_ps) or find_feedback_period_ps(scenario, record) > 0
+    if any(timeout_ps <= reach_ps for timeout_ps in timeouts_ps):
+        return True
+    return find_feedback_period_ps(scenario, record) > 0
 
 
 def find_feedback_period_ps(scenario: Scenario, record: RunRecord) -> int:
@@ -130,7 +152,8 @@ def find_feedback_period_ps(scenario: Scenario, record: RunRecord) -> int:
         if client.retries.max and client.timeout and client.timeout <= reach_ps
     ]
     for service in scenario.services.values():
-        if (check := service.enabled_healthcheck) and check.timeout <= reach_ps:
+        check = service.enabled_healthcheck
+        if check and check.timeout <= reach_ps:
             periods_ps.append(check.retries * (check.interval + check.timeout))
         if service.memory.per_request and service.resources.limits.memory:
             periods_ps.append(reach_ps)
@@ -163,29 +186,23 @@ class RunLength:
     @classmethod
     def from_record(cls, scenario: Scenario, record: RunRecord) -> RunLength:
         """Derive the length from a scenario in its steady state and from one of its runs."""
-        names = list_request_workloads(scenario)
-        rates = {name: rps for name in names if (rps := measure_rps(record, name))}
-        needed_s = [count_needed_requests(scenario, name) / rps for name, rps in rates.items()]
-        needed_ps = PS_PER_S * max([MIN_REQUESTS / (sum(rates.values()) or 1), *needed_s])
+        needed_ps = _estimate_time_for_requests_ps(scenario, record)
         events_per_ps = max(1, record.events) / (record.duration_ps + scenario.warmup_ps)
         events = min(max(needed_ps * events_per_ps, MIN_EVENTS), EXPENSIVE_EVENTS)
         if list_unhealthy_services([record]):  # Replacing tasks costs far more than its events.
             events = min(events, FEEDBACK_LENGTH_FACTOR * record.events)
-        latency_ps = max(
-            (compute_mean_latency_ps(record.workloads[name]) or 0.0 for name in names), default=0.0
-        )
-        # With a growing backlog, latency grows with the run and is no time scale of the system.
-        useful_ps = min(MIN_DURATION_TO_LATENCY_RATIO * latency_ps, record.duration_ps)
         settling_ps = max(MIN_DURATION_PS, estimate_settling_ps(scenario))
-        loses = any(
-            measure_session_disconnections(record, x).is_unresolved for x in record.sessions
-        )
-        min_ps = max(record.duration_ps if loses else useful_ps, settling_ps)
+        min_warmup_ps = settling_ps
         # Sessions need the scenario's own warm-up to connect, and its events to happen.
-        needs_warmup = bool(scenario.sessions) or scenario.undisturbed_ps < 0
-        warmup_ps = max(settling_ps, scenario.warmup_ps * needs_warmup)
-        min_ps = min_ps if has_constant_load(scenario) else scenario.duration
-        return cls(events / events_per_ps, min_ps, warmup_ps, events_per_ps, record)
+        if scenario.sessions or scenario.undisturbed_ps < 0:
+            min_warmup_ps = max(settling_ps, scenario.warmup_ps)
+        return cls(
+            duration_ps=events / events_per_ps,
+            min_duration_ps=_find_min_duration_ps(scenario, record, settling_ps),
+            min_warmup_ps=min_warmup_ps,
+            events_per_ps=events_per_ps,
+            pilot=record,
+        )
 
     @property
     def max_load_factor(self) -> float:
@@ -228,32 +245,61 @@ class RunLength:
     def choose(self, scenario: Scenario, factor: float) -> RunPeriod:
         """Return the period for a scenario that has `factor` times the requests of the pilot."""
         events_per_ps = self.events_per_ps * factor
-        thresholds = parse_thresholds(scenario)
         longest_ps = max(scenario.warmup_ps + scenario.duration, MAX_EVENTS / events_per_ps)
         if not has_constant_load(scenario) or self.min_duration_ps > longest_ps:
             return RunPeriod(scenario.warmup_ps, scenario.duration)
+        duration_ps = self._choose_duration_ps(scenario, factor)
+        warmup_ps = self._choose_warmup_ps(scenario, duration_ps)
+        return RunPeriod(math.ceil(warmup_ps), math.ceil(duration_ps))
+
+    def _choose_duration_ps(self, scenario: Scenario, factor: float) -> float:
+        events_per_ps = self.events_per_ps * factor
+        thresholds = parse_thresholds(scenario)
         original_ps = min(scenario.duration, MAX_EVENTS / events_per_ps)
         duration_ps = self.duration_ps / max(factor, self.min_factor)
         if any(map(_is_highest_utilization, thresholds)):
-            per_ps = factor * max(1, count_requests(self.pilot)) / self.pilot.duration_ps
-            needed_ps = MIN_REQUESTS_PER_NODE * len(scenario.node_names()) / per_ps
+            requests_per_ps = factor * max(1, count_requests(self.pilot)) / self.pilot.duration_ps
+            needed_ps = MIN_REQUESTS_PER_NODE * len(scenario.node_names()) / requests_per_ps
             duration_ps = max(duration_ps, min(needed_ps, original_ps))
         if scenario.start == "cold":  # A plain run measures its transient, in this proportion.
             duration_ps = max(duration_ps, original_ps)
         if any((each.metric, each.detail) == ("latency", "max") for each in thresholds):
             # A maximum grows with the run, so its limit refers to the scenario's own duration.
             duration_ps = min(scenario.duration, EXPENSIVE_EVENTS / events_per_ps)
-        duration_ps = min(max(duration_ps, self.min_duration_ps), MAX_DURATION_PS)
-        warmup_ps = (
-            scenario.warmup_ps if scenario.start == "cold" else WARMUP_FRACTION * duration_ps
-        )
-        warmup_ps = max(warmup_ps, min(scenario.warmup_ps, estimate_window_settling_ps(scenario)))
-        return RunPeriod(math.ceil(max(warmup_ps, self.min_warmup_ps)), math.ceil(duration_ps))
+        return min(max(duration_ps, self.min_duration_ps), MAX_DURATION_PS)
+
+    def _choose_warmup_ps(self, scenario: Scenario, duration_ps: float) -> float:
+        usual_ps = scenario.warmup_ps if scenario.start == "cold" else WARMUP_FRACTION * duration_ps
+        windows_ps = min(scenario.warmup_ps, estimate_window_settling_ps(scenario))
+        return max(usual_ps, windows_ps, self.min_warmup_ps)
 
     def cover(self, duration_ps: int) -> RunLength:
         """Return a copy with at least the requests of this time, as far as that is affordable."""
         affordable_ps = min(duration_ps, MAX_EVENTS / self.events_per_ps)
         return replace(self, duration_ps=max(self.duration_ps, affordable_ps))
+
+
+def _estimate_time_for_requests_ps(scenario: Scenario, record: RunRecord) -> float:
+    """Return the time in which a run's load sends enough requests, in total and per workload."""
+    rates = {name: measure_rps(record, name) for name in list_request_workloads(scenario)}
+    needed_s = MIN_REQUESTS / (sum(rates.values()) or 1)
+    for name, rps in rates.items():
+        if rps:
+            needed_s = max(needed_s, count_needed_requests(scenario, name) / rps)
+    return PS_PER_S * needed_s
+
+
+def _find_min_duration_ps(scenario: Scenario, record: RunRecord, settling_ps: int) -> float:
+    """Return the duration that the time scales of a scenario and its run need at any load."""
+    if not has_constant_load(scenario):
+        return scenario.duration
+    if any(measure_session_disconnections(record, name).is_unresolved for name in record.sessions):
+        return max(record.duration_ps, settling_ps)
+    workloads = [record.workloads[name] for name in list_request_workloads(scenario)]
+    latency_ps = max((compute_mean_latency_ps(each) or 0.0 for each in workloads), default=0.0)
+    # With a growing backlog, latency grows with the run and is no time scale of the system.
+    useful_ps = min(MIN_DURATION_TO_LATENCY_RATIO * latency_ps, record.duration_ps)
+    return max(useful_ps, settling_ps)
 
 
 def _is_highest_utilization(threshold: Threshold) -> bool:
@@ -269,8 +315,10 @@ def fit_period(model: Model, events: float, min_duration_ps: float) -> RunPeriod
         return RunPeriod(scenario.warmup_ps, scenario.duration)
     span_ps = (scenario.duration + scenario.warmup_ps) * events / total
     duration_ps = round(min(scenario.duration, max(min_duration_ps, span_ps)))
+    if scenario.sessions:  # They need the whole warm-up to connect.
+        return RunPeriod(scenario.warmup_ps, duration_ps)
     warmup_ps = min(scenario.warmup_ps, round(WARMUP_FRACTION * duration_ps))
-    return RunPeriod(scenario.warmup_ps if scenario.sessions else warmup_ps, duration_ps)
+    return RunPeriod(warmup_ps, duration_ps)
 
 
 def limit_idle_time(scenario: Scenario, period: RunPeriod) -> RunPeriod:
@@ -292,7 +340,8 @@ def estimate_pool_cycle_s(load: WorkloadSpec, rps: float) -> float:
     is_on_demand = load.client or policy.max_idle is not None or policy.order != "fifo"
     if policy.kind == "new" or policy.is_channel or is_on_demand or not rps:
         return 0.0
-    return min(policy.size / rps, policy.idle / PS_PER_S if policy.idle else math.inf)
+    idle_timeout_s = policy.idle / PS_PER_S if policy.idle else math.inf
+    return min(policy.size / rps, idle_timeout_s)
 
 
 def estimate_window_settling_ps(scenario: Scenario) -> float:
@@ -304,7 +353,8 @@ def estimate_window_settling_ps(scenario: Scenario) -> float:
     tcp = load_tcp_constants()
     times_ps = [0.0]
     for load in scenario.load.values():
-        idle_ps = estimate_pool_cycle_s(load, load.rate.peak_per_s if load.rate else 0) * PS_PER_S
+        rps = load.rate.peak_per_s if load.rate else 0
+        idle_ps = estimate_pool_cycle_s(load, rps) * PS_PER_S
         packets = 2 * max(load.request_and_response_bytes) / SEGMENT_BYTES
         halvings = idle_ps // tcp.rto_min_ps
         if halvings and packets * 0.5**halvings > tcp.initial_window_packets:
@@ -313,13 +363,13 @@ def estimate_window_settling_ps(scenario: Scenario) -> float:
 
 
 def estimate_longest_pool_cycle_s(scenario: Scenario, pilot: RunRecord) -> float:
-    """Return the same for all workloads. Users send at their rate in `pilot`."""
-    cycles_s = (
-        estimate_pool_cycle_s(x, x.rate.peak_per_s if x.rate else measure_rps(pilot, name))
-        for name, x in scenario.load.items()
-        if name in pilot.workloads and x.bulk is None
-    )
-    return min(max(cycles_s, default=0.0), MAX_POOL_CYCLE_S)
+    """Return the longest pool cycle of any workload. Users send at their rate in `pilot`."""
+    longest_s = 0.0
+    for name, load in scenario.load.items():
+        if name in pilot.workloads and load.bulk is None:
+            rps = load.rate.peak_per_s if load.rate else measure_rps(pilot, name)
+            longest_s = max(longest_s, estimate_pool_cycle_s(load, rps))
+    return min(longest_s, MAX_POOL_CYCLE_S)
 
 
 def find_longest_feedback_ps(metrics: RunMetrics) -> int:
@@ -335,7 +385,8 @@ def count_needed_requests(scenario: Scenario, workload: str, runs: int = 1) -> f
     ]
     for each in parse_thresholds(scenario):
         if each.kind == "workload" and workload in each.filter_matching_names([workload]):
-            if (quantile := LATENCY_QUANTILES.get(each.detail, 1)) < 1:
+            quantile = LATENCY_QUANTILES.get(each.detail, 1)
+            if quantile < 1:
                 counts.append(min_samples_for_quantile_ci(quantile) / runs)
             elif each.metric == "errors" and each.limit:
                 counts.append(3 / each.limit / runs)  # The rule of three, if none of them fails.

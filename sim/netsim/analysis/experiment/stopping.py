@@ -142,26 +142,29 @@ class StoppingRule(NamedTuple):
 
     def describe_precision(self, evidence: Evidence) -> PrecisionReport | None:
         """Return how narrow the intervals became, or None if no precision ended the experiment."""
-        worst = measure_precision(evidence, only_busiest=not self.precision)
-        reasons = {
-            "decided": not self.precision,
-            "no_data": worst is None,
-            "precision": worst and worst[1] <= (self.precision or 0),
-            "max_runs": evidence.runs >= self.max_runs,
-            "max_time": True,
-        }
         is_cut_short = evidence.experiment.period or evidence.runs < self.runs
         if not (self.precision or (self.early_precision and is_cut_short)):
             return None
+        worst = measure_precision(evidence, only_busiest=not self.precision)
+        metric, achieved = worst or (None, None)
         return PrecisionReport.model_validate(
             {
                 "target": self.precision or self.early_precision,
-                "achieved": worst and worst[1],
-                "metric": worst and worst[0],
-                "stopped_by": next(name for name, applies in reasons.items() if applies),
+                "achieved": achieved,
+                "metric": metric,
+                "stopped_by": self._name_stop_reason(evidence.runs, achieved),
                 "runs_at_checks": evidence.batches,
             }
         )
+
+    def _name_stop_reason(self, runs: int, achieved: float | None) -> str:
+        if not self.precision:
+            return "decided"
+        if achieved is None:
+            return "no_data"
+        if achieved <= self.precision:
+            return "precision"
+        return "max_runs" if runs >= self.max_runs else "max_time"
 
     def _is_clear(self, evidence: Evidence) -> bool:
         """Return whether going on up to `runs` is unlikely to change the status."""
@@ -185,16 +188,13 @@ class StoppingRule(NamedTuple):
 
     def _is_final(self, check: ThresholdResult, done: int) -> bool:
         if check.status == "inconclusive":
-            is_futile = 2 * done >= self.runs and (check.more_runs or 0) > max(
-                self.runs, self.max_runs
-            )
+            needs_too_many = (check.more_runs or 0) > max(self.runs, self.max_runs)
+            is_futile = needs_too_many and 2 * done >= self.runs
             return check.margin is None or is_futile
         if check.value is None or check.low is None or check.high is None:
             return True
-        wide, narrow = (
-            t_quantile((1 + level) / 2, done - 1)
-            for level in (INTERIM_CONFIDENCE_LEVEL, CONFIDENCE_LEVEL)
-        )
+        wide = t_quantile((1 + INTERIM_CONFIDENCE_LEVEL) / 2, done - 1)
+        narrow = t_quantile((1 + CONFIDENCE_LEVEL) / 2, done - 1)
         half_width = max(check.high - check.value, check.value - check.low)
         return abs(check.value - check.limit) >= half_width * wide / narrow
 

@@ -1,4 +1,4 @@
-"""How many runs without a failed request show that a case is harmless, and not just lucky."""
+"""Zero-failure tests: how many runs without a failed request show that a case is harmless."""
 
 from __future__ import annotations
 
