@@ -34,14 +34,14 @@ S_PER_YEAR = 365 * 86_400
 class Downtime(NamedTuple):
     """The failed requests of one event, as the time in which as many arrive, with a range.
 
-    With a `doubt`, all requests may fail until the repair, or only those that were seen to.
+    With a `caveat`, all requests may fail until the repair, or only those that were seen to.
     """
 
     value_s: float
     low_s: float
     high_s: float
     lasts_until_repair: bool
-    doubt: Message | None = None
+    caveat: Message | None = None
 
 
 def compute_availability(
@@ -59,13 +59,14 @@ def _add_up(cases: Sequence[CaseSeries], spec: AvailabilitySpec, name: str) -> A
     unknown = []
     caveats = list[Message]()
     for series in (each for each in cases if each.case.description.kind in spec.rates):
-        row, rate = series.row, spec.rates[series.row.kind]
+        row = series.row
+        rate = spec.rates[row.kind]
         downtime = _measure_downtime(series, name, (rate.mttr or rate.period_ps) / PS_PER_S)
         if isinstance(downtime, Message):
             unknown.append(downtime)
             continue
-        if downtime.doubt:
-            caveats.insert(0, downtime.doubt)
+        if downtime.caveat:
+            caveats.insert(0, downtime.caveat)
         elif row.method == "estimated":
             caveats.append(message("matrix.only_estimated", target=row.target))
         per_s = series.occurrences * PS_PER_S / rate.period_ps
@@ -113,23 +114,21 @@ def _measure_downtime(series: CaseSeries, name: str, repair_s: float) -> Downtim
         return message("matrix.untested", target=row.target)
     failed = estimate_failures(runs, place.__eq__)
     shares = [_find_lasting_share(series, run, place) for run in runs]
-    if (
-        series.prediction.is_ongoing
-        and row.is_ongoing
-        and rps / runs[0].scale.load < MIN_TESTING_RPS
-    ):
+    is_ongoing = series.prediction.is_ongoing and row.is_ongoing
+    if is_ongoing and rps / runs[0].scale.load < MIN_TESTING_RPS:
         shares = [float(_needs_lost_service(series, name))] * len(runs)  # Too few to count.
     down_s = repair_s + _estimate_restart_s(series)
     seen_s = [row.duration_s or run.observed_s for run in runs]
     rests_s = [share * (down_s - time_s) for share, time_s in zip(shares, seen_s, strict=True)]
-    value_s, low_s, high_s = (
-        max(0.0, (count or 0.0) / rps + pick(rests_s))
-        for count, pick in ((failed.value, fmean), (failed.low, min), (failed.high, max))
-    )
-    if doubt := _find_doubt(series, name):
+    value_s = max(0.0, (failed.value or 0.0) / rps + fmean(rests_s))
+    low_s = max(0.0, (failed.low or 0.0) / rps + min(rests_s))
+    high_s = max(0.0, (failed.high or 0.0) / rps + max(rests_s))
+    caveat = _find_caveat(series, name)
+    if caveat:
         high_s = max(high_s, down_s)
-        low_s = (failed.low or 0.0) / rps if row.may_be_overloaded else low_s
-    return Downtime(value_s, low_s, high_s, any(shares), doubt)
+        if row.may_be_overloaded:
+            low_s = (failed.low or 0.0) / rps
+    return Downtime(value_s, low_s, high_s, any(shares), caveat)
 
 
 def _needs_lost_service(series: CaseSeries, workload: str) -> bool:
@@ -139,7 +138,7 @@ def _needs_lost_service(series: CaseSeries, workload: str) -> bool:
     return is_cut_off or not list_awaited_endpoints(model.scenario, workload).isdisjoint(down)
 
 
-def _find_doubt(series: CaseSeries, workload: str) -> Message | None:
+def _find_caveat(series: CaseSeries, workload: str) -> Message | None:
     """Return why the runs of an event may not show what it does until the repair."""
     row = series.row
     resource = series.prediction.screening.busiest_resource or ""
@@ -174,11 +173,8 @@ def _find_lasting_share(series: CaseSeries, run: CaseRun, place: Place) -> float
         return 1.0
     if harm.is_ongoing or row.outcome == "not_recovered" or is_unchecked:
         return harm.final_error_rate or 0.0
-    if (
-        series.after
-        and (after := series.after.workloads.get(place.name))
-        and row.outcome == "degraded"
-    ):
+    after = series.after.workloads.get(place.name) if series.after else None
+    if after and row.outcome == "degraded":
         usual = series.calm.workloads[place.name].error_rate.value or 0.0
         return max(0.0, (after.error_rate.value or 0.0) - usual)
     return 0.0

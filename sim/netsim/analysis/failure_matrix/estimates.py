@@ -89,15 +89,14 @@ def plan_estimate(series: CaseSeries, work: float) -> RunPlan:
         sample, tasks = _sample_update(series, work, *limits)
     events = share * _estimate_events(series, sample.recovery_s or 0.0)
     full_s = FULL_LOAD_S if _needs_full_start(series, kept) else 0
-    fixed = _estimate_fixed_work(series, tasks) + events_per_s * (
-        full_s and full_s + 2 * MIN_TIME_BEFORE_FAULT_S
-    )
-    least = (
-        max(half, min(MIN_SAMPLED_S * events_per_s, 2 * work)) if tasks and not case.nodes else half
-    )
-    fraction = min(
-        1.0, max(max(work - fixed, least) / (events or 1), _find_min_fraction(series, kept))
-    )
+    fixed = _estimate_fixed_work(series, tasks)
+    if full_s:
+        fixed += events_per_s * (full_s + 2 * MIN_TIME_BEFORE_FAULT_S)
+    least = half
+    if tasks and not case.nodes:
+        least = max(half, min(MIN_SAMPLED_S * events_per_s, 2 * work))
+    affordable_fraction = max(work - fixed, least) / (events or 1)
+    fraction = min(1.0, max(affordable_fraction, _find_min_fraction(series, kept)))
     will_recover = (
         prediction.outcome == "recovered" and "replacement" not in prediction.screening.doubts
     )
@@ -199,9 +198,8 @@ def _sample_update(
     )
     widest = max(size, int(MAX_BATCH_SHARE * tasks / lag)) if may_widen else size
     is_exposed = count_zero_failure_runs(model, series.case) > 1
-    is_affordable = tasks * _estimate_task_work(model) <= work * (
-        MAX_WHOLE_UPDATE_FACTOR if is_exposed else 1
-    )
+    max_work = work * MAX_WHOLE_UPDATE_FACTOR if is_exposed else work
+    is_affordable = tasks * _estimate_task_work(model) <= max_work
     is_short = is_affordable and tasks <= widest * MAX_WHOLE_UPDATE_BATCHES
     # Only the whole update shows harm that adds up, such as that of addresses which are kept.
     is_whole = is_short or name in traffic.sticky
@@ -263,7 +261,8 @@ def _iter_similar_nodes(series: CaseSeries) -> Iterator[dict[str, Counter[str]]]
     sole = defaultdict[str, Counter[str]](Counter)
     for name in series.case.description.services:
         for node, count in Counter(model.placement[name]).items():
-            tasks[node][name], share = count, count / len(model.placement[name])
+            tasks[node][name] = count
+            share = count / len(model.placement[name])
             rps[node] += share * series.screener.traffic.rps.get(name, 0.0)
             if share == 1:
                 sole[node][name] = count

@@ -154,7 +154,9 @@ def _estimate(samples: Sequence[float], count: float, resolution: float) -> Samp
     """
     mean = SampledEstimate.from_samples(samples)
     unit = (sum(samples) / count if count and sum(samples) else resolution) / len(samples)
-    low, high = (unit * bound for bound in compute_poisson_interval(count * any(samples)))
+    low_count, high_count = compute_poisson_interval(count if any(samples) else 0)
+    low = unit * low_count
+    high = unit * high_count
     if len(samples) >= MIN_RUNS_FOR_T_INTERVAL:
         low = min(low, mean.low or 0.0)
         high = max(high, mean.high or 0.0)

@@ -1,10 +1,15 @@
-"""Predicts the outcome of each case from the scheduler's rules and the demand model."""
+"""Predicts the outcome of each case from the scheduler's rules and the demand model.
+
+Nothing is simulated. For each case, screening finds where the lost tasks go, how many requests are
+at risk meanwhile, and which resource is busiest. Its *doubts* are the reasons why only a simulation
+can judge the case, such as a utilization at which queueing matters.
+"""
 
 from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import NamedTuple
@@ -80,12 +85,29 @@ class Prediction(NamedTuple):
         return outcome, not self.is_ongoing, -self.screening.requests_at_risk
 
 
+class _Loss(NamedTuple):
+    """What a crash takes away.
+
+    Attributes:
+        tasks: The number of lost tasks of each service or container.
+        shares: Those tasks, as a fraction of all its tasks.
+        entry_share: The lost fraction of the nodes at which requests enter the swarm.
+        replaced: Where the new tasks go, for each service that gets any.
+    """
+
+    tasks: Counter[str]
+    shares: dict[str, float]
+    entry_share: float
+    replaced: dict[str, Move]
+
+
 class Screener:
     """Screens the cases of one swarm."""
 
     def __init__(self, model: Model, demand: Demand) -> None:
         """Prepare to screen a swarm without faults or operations, under its peak demand."""
-        self.model, self._scenario = model, model.scenario
+        self.model = model
+        self._scenario = model.scenario
         self.traffic = Traffic(model, demand.rps_by_workload)
         self._scheduler = Rescheduler(model)
         self._managers = set(list_managers(model))
@@ -95,21 +117,9 @@ class Screener:
         self._cpus = CpuShift(model, demand.cpus)
         self._before = {each.name: each.utilization for each in demand.resources}
         self.peak_before = max(self._before.values(), default=0.0)
-        network = (
-            x
-            for x in demand.resources
-            if x.kind not in ("cpu", "cpu_credits", *TASK_RESOURCE_KINDS)
-        )
-        self._network_peak = next(
-            (PeakDemand(x.utilization, x.name) for x in network), PeakDemand()
-        )
+        self._network_peak = _find_network_peak(demand)
+        self._task_peaks = _find_task_peaks(model, demand)
         self._peaks_after: dict[tuple[str, ...], PeakDemand] = {}
-        self._task_peaks: dict[str, PeakDemand] = {}
-        for each in demand.resources:  # The busiest come first.
-            task = model.tasks.get(each.name.rpartition("/")[0])
-            if task and each.kind in TASK_RESOURCE_KINDS:
-                peak = PeakDemand(each.utilization, f"{task.endpoint}/{each.kind}")
-                self._task_peaks.setdefault(task.endpoint, peak)
 
     def predict_all(self, cases: Sequence[Case], max_tasks: int) -> dict[Case, Prediction]:
         """Predict all cases, as many as possible from the whole swarm that survives them.
@@ -122,15 +132,18 @@ class Screener:
         }
         crashes = [case for case in cases if case.description.kind == "node"]
         crashes.sort(key=lambda case: -found[case].screening.utilization)
-        count = max_tasks // (len(self.model.tasks) or 1)
-        busy = sum("utilization" in found[case].screening.doubts for case in crashes)
-        return found | {x: self.predict(x) for x in crashes[: min(count, max(busy, count // 10))]}
+        affordable = max_tasks // (len(self.model.tasks) or 1)
+        busy = [case for case in crashes if "utilization" in found[case].screening.doubts]
+        exact_count = min(affordable, max(len(busy), affordable // 10))
+        for case in crashes[:exact_count]:
+            found[case] = self.predict(case)
+        return found
 
     def predict(self, case: Case, *, is_exact: bool = True) -> Prediction:
         """Return the expected outcome of a case.
 
         Unless it `is_exact`, a crash is taken to raise the demand for every link and table as much
-        as that for the tasks of its most affected service. That can only raise a doubt.
+        as that for the tasks of its most affected service. That can only overestimate it.
         """
         if case.description.kind == "external":
             time_s = case.description.duration_s
@@ -141,20 +154,22 @@ class Screener:
             return self._predict_spine_loss(case)
         if case.description.kind == "update":
             return self._predict_update(case.subject)
-        return (
-            self._predict_crash(case, is_exact=is_exact)
-            if case.nodes
-            else self._predict_drain(case)
-        )
+        if case.nodes:
+            return self._predict_crash(case, is_exact=is_exact)
+        return self._predict_drain(case)
 
     def build_survivors(self, case: Case) -> Model | None:
         """Return the swarm once a crash's tasks are replaced, or None if requests fail for good."""
         if self.predict(case, is_exact=False).is_ongoing:
             return None
-        moves = self._replace_tasks(case)[0]
-        old = self.model.placement
-        added = {x.service: (*old[x.service], *x.targets) for x in moves}
-        return self._place({**old, **added}, case.nodes)
+        moves, _ = self._replace_tasks(case)
+        return self._place(self._add_replacements(moves), case.nodes)
+
+    def _add_replacements(self, moves: Iterable[Move]) -> Placement:
+        """Return the original placement with the tasks that replace lost ones."""
+        original = self.model.placement
+        added = {move.service: (*original[move.service], *move.targets) for move in moves}
+        return {**original, **added}
 
     def _place(self, placement: Placement, down: Collection[str] = ()) -> Model:
         specs = self._scenario.services
@@ -180,65 +195,92 @@ class Screener:
         return max(peaks, default=PeakDemand())
 
     def _predict_crash(self, case: Case, *, is_exact: bool) -> Prediction:
-        model = self.model
-        nodes = set(case.nodes)
-        lost = Counter(name for name, task in model.containers.items() if task.node.name in nodes)
-        for node in case.nodes:
-            lost.update(self._scheduler.services_by_node[node])
         moves, cause = self._replace_tasks(case)
-        replaced = {move.service: move for move in moves if move.targets}
-        share = {name: count / len(model.tasks_of(name)) for name, count in lost.items()}
-        down = [
-            name
-            for name in sorted(share)
-            if share[name] == 1 and name in self._required and not self._has_peers(name)
-        ]
-        gone = [name for name in down if name not in replaced]
-        entries = self.traffic.entry_nodes
-        is_cut_off = bool(entries) and nodes.issuperset(model.entry_nodes())
-        if gone or is_cut_off:
-            where = gone[0] if gone else case.subject
-            text = message("matrix.nothing_left", service=gone[0] if gone else None)
-            cause = cause or Cause(code=CauseCode.UNSERVED, where=where, message=text)
+        loss = self._measure_loss(case, moves)
+        emptied = sorted(name for name, share in loss.shares.items() if share == 1)
+        down = [name for name in emptied if self._is_indispensable(name)]
+        gone = [name for name in down if name not in loss.replaced]
+        is_ongoing = bool(gone) or self._loses_all_entry_nodes(case)
 
-        waits_s = {name: self._estimate_failover_s(name, case) for name in replaced}
-        exposure = Exposure()
-        if entry_share := len(entries & nodes) / (len(entries) or 1):
-            exposure = exposure.add(self.traffic.entry, entry_share)
-        for name in share:
-            outage_s = waits_s.get(name, PERMANENT_OUTAGE_OBSERVATION_S) * (name in down)
-            exposure = exposure.add(self.traffic.estimate_crash(name, share[name], outage_s))
-        during = self._cpus.find_peak(nodes, lost, {})
-        after = self._cpus.find_peak(nodes, lost, {k: v.targets for k, v in replaced.items()})
-        for name in share:
-            during = max(during, self._find_task_peak(name, share[name]))
-            placed = len(replaced[name].targets) if name in replaced else 0
-            after = max(after, self._find_task_peak(name, share[name] * (1 - placed / lost[name])))
-        if is_exact and not (gone or is_cut_off):
-            added = {name: (*model.placement[name], *x.targets) for name, x in replaced.items()}
-            if case.nodes not in self._peaks_after:  # The leader makes no difference.
-                self._peaks_after[case.nodes] = self._find_surviving_peak(
-                    {**model.placement, **added}, nodes
-                )
-            after = self._peaks_after[case.nodes]
-        elif not is_exact:
-            most = max(x for x in (0, entry_share, *share.values()) if x < 1)
-            bound = self._network_peak.utilization / (1 - most)
-            during = max(during, self._network_peak._replace(utilization=bound))
-        is_fragile = bool(entry_share) and self.traffic.has_fragile_entry
-        screening = self._describe(exposure, max(during, after), down, lost, is_fragile=is_fragile)
-        if gone or is_cut_off:
+        during, after = self._estimate_crash_peaks(case, loss)
+        if not is_exact:
+            during = max(during, self._bound_network_peak(loss))
+        elif not is_ongoing:
+            after = self._find_exact_peak_after(case, loss)
+        waits_s = {name: self._estimate_failover_s(name, case) for name in loss.replaced}
+        exposure = self._estimate_crash_exposure(loss, down, waits_s)
+        is_fragile = loss.entry_share > 0 and self.traffic.has_fragile_entry
+        peak = max(during, after)
+        screening = self._describe(exposure, peak, down, loss.tasks, is_fragile=is_fragile)
+
+        if is_ongoing:
+            cause = cause or _explain_nothing_left(case, gone)
             return Prediction(
                 screening, PERMANENT_OUTAGE_OBSERVATION_S, "not_recovered", cause, is_ongoing=True
             )
-        constants = load_swarm_constants()
-        election_s = 2 * constants.election_ticks * constants.raft_tick_ps / PS_PER_S
-        duration_s = max(exposure.duration_s, election_s * case.has_leader, *waits_s.values())
+        duration_s = max(exposure.duration_s, _estimate_election_s(case), *waits_s.values())
         if cause is None:
             return _judge_load(Prediction(screening, duration_s), after)
         is_incomplete = any(move.unplaced and not self._has_peers(move.service) for move in moves)
         outcome: RecoveryState = "not_recovered" if is_incomplete else "degraded"
         return _judge_load(Prediction(screening, duration_s, outcome, cause), after)
+
+    def _measure_loss(self, case: Case, moves: Sequence[Move]) -> _Loss:
+        model = self.model
+        nodes = set(case.nodes)
+        lost = Counter(name for name, task in model.containers.items() if task.node.name in nodes)
+        for node in case.nodes:
+            lost.update(self._scheduler.services_by_node[node])
+        entries = self.traffic.entry_nodes
+        return _Loss(
+            tasks=lost,
+            shares={name: count / len(model.tasks_of(name)) for name, count in lost.items()},
+            entry_share=len(entries & nodes) / (len(entries) or 1),
+            replaced={move.service: move for move in moves if move.targets},
+        )
+
+    def _loses_all_entry_nodes(self, case: Case) -> bool:
+        if not self.traffic.entry_nodes:
+            return False
+        return set(case.nodes).issuperset(self.model.entry_nodes())
+
+    def _estimate_crash_exposure(
+        self, loss: _Loss, down: Collection[str], waits_s: Mapping[str, float]
+    ) -> Exposure:
+        """Return the requests at risk. A service that is down waits for its new tasks, if any."""
+        exposure = Exposure()
+        if loss.entry_share:
+            exposure = exposure.add(self.traffic.entry, loss.entry_share)
+        for name, share in loss.shares.items():
+            outage_s = waits_s.get(name, PERMANENT_OUTAGE_OBSERVATION_S) if name in down else 0.0
+            exposure = exposure.add(self.traffic.estimate_crash(name, share, outage_s))
+        return exposure
+
+    def _estimate_crash_peaks(self, case: Case, loss: _Loss) -> tuple[PeakDemand, PeakDemand]:
+        """Return the busiest CPU or task resource before and after the tasks are replaced."""
+        nodes = set(case.nodes)
+        targets = {name: move.targets for name, move in loss.replaced.items()}
+        during = self._cpus.find_peak(nodes, loss.tasks, {})
+        after = self._cpus.find_peak(nodes, loss.tasks, targets)
+        for name, share in loss.shares.items():
+            replaced_fraction = len(targets.get(name, ())) / loss.tasks[name]
+            during = max(during, self._find_task_peak(name, share))
+            after = max(after, self._find_task_peak(name, share * (1 - replaced_fraction)))
+        return during, after
+
+    def _bound_network_peak(self, loss: _Loss) -> PeakDemand:
+        """Return the busiest link or table, if its demand rises as much as that for any task."""
+        shares = (loss.entry_share, *loss.shares.values())
+        largest_share = max((share for share in shares if share < 1), default=0)
+        utilization = self._network_peak.utilization / (1 - largest_share)
+        return self._network_peak._replace(utilization=utilization)
+
+    def _find_exact_peak_after(self, case: Case, loss: _Loss) -> PeakDemand:
+        """Return the busiest resource in a model of the whole swarm that survives a crash."""
+        if case.nodes not in self._peaks_after:  # The leader makes no difference.
+            placement = self._add_replacements(loss.replaced.values())
+            self._peaks_after[case.nodes] = self._find_surviving_peak(placement, set(case.nodes))
+        return self._peaks_after[case.nodes]
 
     def _replace_tasks(self, case: Case) -> tuple[list[Move], Cause | None]:
         """Return where the tasks of crashed nodes go, and why some are not replaced."""
@@ -250,7 +292,8 @@ class Screener:
         free = self._free_addresses.copy()
         for index, move in enumerate(moves):
             # The tasks of a node that is down keep their addresses.
-            networks = [x for x in self.model.services[move.service][0].addresses if x in free]
+            addresses = self.model.services[move.service][0].addresses
+            networks = [network for network in addresses if network in free]
             scarce = min(networks, key=free.__getitem__, default=None)
             if scarce and free[scarce] < len(move.targets):
                 moves[index] = move._replace(targets=move.targets[: max(0, free[scarce])])
@@ -274,20 +317,22 @@ class Screener:
         specs = self._scenario.services
         assert spec is not None
         rps = sum(compute_demand(self.model).rps_by_workload.values())
-        ports = {
-            x for each in iter_link_groups(self.model) if each.kind == "rack" for x in each.names
-        }
+        racks = [group for group in iter_link_groups(self.model) if group.kind == "rack"]
+        ports = {name for group in racks for name in group.names}
         if spec.spines == 1 and any(self._before.get(name) for name in ports):
             time_s = PERMANENT_OUTAGE_OBSERVATION_S
             text = message("matrix.no_spine_left")
             screening = self._describe(Exposure(rps * time_s, time_s), PeakDemand(), (), ())
             cause = Cause(code=CauseCode.LINK_DOWN, where=case.subject, message=text)
             return Prediction(screening, time_s, "not_recovered", cause, is_ongoing=True)
-        placed = {k: PlacedService(specs[k], tuple(x)) for k, x in self.model.placement.items()}
+        placed = {
+            name: PlacedService(specs[name], tuple(nodes))
+            for name, nodes in self.model.placement.items()
+        }
         failed = replace(self.model, scenario=case.add_to(self._scenario, 0))
         demands = compute_demand(build_surviving_model(failed, placed)).resources
         peak = max(
-            (PeakDemand(x.utilization, x.name) for x in demands if x.name in ports),
+            (PeakDemand(each.utilization, each.name) for each in demands if each.name in ports),
             default=PeakDemand(),
         )
         gap_s = spec.convergence / PS_PER_S
@@ -300,10 +345,12 @@ class Screener:
         config = spec.update_config
         step_s = estimate_replacement_s(spec)
         batch = min(config.parallelism or tasks, tasks)
-        share = batch / tasks * (config.order == "stop-first")
-        down = [name] * (share == 1 and name in self._required and not self._has_peers(name))
+        share = batch / tasks if config.order == "stop-first" else 0.0
+        is_down = share == 1 and self._is_indispensable(name)
+        down = [name] if is_down else []
+        outage_s = step_s if is_down else 0.0
         duration_s = math.ceil(tasks / batch) * (step_s + config.delay / PS_PER_S)
-        requests = self.traffic.estimate_restart(name, step_s * len(down))
+        requests = self.traffic.estimate_restart(name, outage_s)
         missing = Counter({name: round(share * tasks)})
         peak = max(self._cpus.find_peak((), missing, {}), self._find_task_peak(name, share))
         screening = self._describe(Exposure(requests, duration_s), peak, down, [name])
@@ -313,8 +360,9 @@ class Screener:
         if failing := self._explain_failing_start(name):
             return Prediction(screening, step_s, "not_recovered", failing)
         networks = self.model.services[name][0].addresses.keys() & self._free_addresses.keys()
-        if any(self._free_addresses[network] < batch for network in networks):
-            doubts = tuple(dict.fromkeys((*screening.doubts, "replacement")))
+        may_lack_addresses = any(self._free_addresses[network] < batch for network in networks)
+        if may_lack_addresses and "replacement" not in screening.doubts:
+            doubts = (*screening.doubts, "replacement")
             screening = screening.model_copy(update={"doubts": doubts})
         return Prediction(screening, duration_s)
 
@@ -325,17 +373,17 @@ class Screener:
         names = case.description.services
         steps_s = {name: estimate_replacement_s(specs[name]) for name in names}
         down = [
-            name
-            for name in names
-            if len({task.node.name for task in model.services[name]}) == 1
-            and name in self._required
-            and not self._has_peers(name)
+            name for name in names if self._is_on_one_node(name) and self._is_indispensable(name)
         ]
-        requests = sum(self.traffic.estimate_restart(x, steps_s[x] * (x in down)) for x in names)
-        duration_s = sum(
-            max((steps_s.get(name, 0.0) for name in self._scheduler.services_by_node[x]), default=0)
-            for x in case.drained
+        outages_s = {name: steps_s[name] for name in down}
+        requests = sum(
+            self.traffic.estimate_restart(name, outages_s.get(name, 0.0)) for name in names
         )
+        node_times_s = []
+        for node in case.drained:
+            services = self._scheduler.services_by_node[node]
+            node_times_s.append(max((steps_s.get(name, 0.0) for name in services), default=0))
+        duration_s = sum(node_times_s)
         imbalance = self.measure_imbalance(placement)
         peak = PeakDemand(imbalance.utilization_after, f"{imbalance.busiest_node}/cpu")
         peak = max(peak, self._find_surviving_peak(placement))
@@ -345,8 +393,10 @@ class Screener:
             during = max(during, self._cpus.find_peak((), Counter({name: count}), {}))
             during = max(during, self._find_task_peak(name, count / len(model.placement[name])))
         screening = self._describe(Exposure(requests, duration_s), during, down, names)
-        if cause := next(filter(None, map(self._explain_failing_start, names)), None):
-            return Prediction(screening, duration_s, "not_recovered", cause)
+        for name in names:
+            cause = self._explain_failing_start(name)
+            if cause:
+                return Prediction(screening, duration_s, "not_recovered", cause)
         return _judge_load(Prediction(screening, duration_s, imbalance=imbalance), peak)
 
     def may_wait_for(self, workload: str, resource: str) -> bool:
@@ -361,23 +411,28 @@ class Screener:
     def measure_imbalance(self, placement: Placement) -> Imbalance:
         """Compare the nodes' tasks and expected CPU usage under a placement with those at first."""
         first = self.model.placement
-        specs = self._scenario.services
-        before, after = (
-            Counter(
-                node for name, nodes in each.items() if not specs[name].is_global for node in nodes
-            )
-            for each in (first, placement)
-        )
+        before = self._count_replicated_tasks(first)
+        after = self._count_replicated_tasks(placement)
         utilizations = self._cpus.load.compute_utilizations(placement)
-        busiest = max(self.model.nodes, key=lambda x: (utilizations.get(x, 0.0), after[x]))
+        busiest = max(self.model.nodes, key=lambda node: (utilizations.get(node, 0.0), after[node]))
         return Imbalance(
-            emptied_nodes=tuple(x for x in self.model.nodes if before[x] and not after[x]),
+            emptied_nodes=tuple(
+                node for node in self.model.nodes if before[node] and not after[node]
+            ),
             max_tasks_before=max(before.values(), default=0),
             max_tasks_after=max(after.values(), default=0),
             busiest_node=busiest,
             utilization_before=self._cpus.load.compute_peak(first),
             utilization_after=utilizations.get(busiest, 0.0),
         )
+
+    def _count_replicated_tasks(self, placement: Placement) -> Counter[str]:
+        """Return the number of tasks on each node, without those of global services."""
+        counts = Counter[str]()
+        for name, nodes in placement.items():
+            if not self._scenario.services[name].is_global:
+                counts.update(nodes)
+        return counts
 
     def _describe(
         self,
@@ -419,6 +474,13 @@ class Screener:
             or MAX_STARTUP_SLOWDOWN * estimate_startup_ps(spec) > get_startup_limit_ps(spec)
         }
 
+    def _is_on_one_node(self, name: str) -> bool:
+        return len({task.node.name for task in self.model.services[name]}) == 1
+
+    def _is_indispensable(self, name: str) -> bool:
+        """Return whether requests need a service, and no peer of a replica set can stand in."""
+        return name in self._required and not self._has_peers(name)
+
     def _has_peers(self, name: str) -> bool:
         return find_replica_set_of(self._scenario, name) is not None
 
@@ -449,6 +511,39 @@ class Screener:
     @cached_property
     def _stuck_updates(self) -> dict[str, Message]:
         return {x.where: x.detail for x in check_room_for_start_first_updates(self.model)}
+
+
+def _find_network_peak(demand: Demand) -> PeakDemand:
+    """Return the busiest resource that is neither a CPU nor part of a task."""
+    for each in demand.resources:  # The busiest come first.
+        if each.kind not in ("cpu", "cpu_credits", *TASK_RESOURCE_KINDS):
+            return PeakDemand(each.utilization, each.name)
+    return PeakDemand()
+
+
+def _find_task_peaks(model: Model, demand: Demand) -> dict[str, PeakDemand]:
+    """Return the busiest resource of the tasks of each service."""
+    peaks: dict[str, PeakDemand] = {}
+    for each in demand.resources:  # The busiest come first.
+        task = model.tasks.get(each.name.rpartition("/")[0])
+        if task and each.kind in TASK_RESOURCE_KINDS and task.endpoint not in peaks:
+            peaks[task.endpoint] = PeakDemand(each.utilization, f"{task.endpoint}/{each.kind}")
+    return peaks
+
+
+def _explain_nothing_left(case: Case, gone: Sequence[str]) -> Cause:
+    """Return the cause for services that are gone for good, or else for losing every entry node."""
+    service = gone[0] if gone else None
+    text = message("matrix.nothing_left", service=service)
+    return Cause(code=CauseCode.UNSERVED, where=service or case.subject, message=text)
+
+
+def _estimate_election_s(case: Case) -> float:
+    """Return the longest time until there is a new Raft leader, or 0 if the leader survives."""
+    if not case.has_leader:
+        return 0.0
+    constants = load_swarm_constants()
+    return 2 * constants.election_ticks * constants.raft_tick_ps / PS_PER_S
 
 
 def _name_resource(model: Model, demand: ResourceDemand) -> str:

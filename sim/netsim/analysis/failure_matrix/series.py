@@ -102,7 +102,9 @@ class CaseSeries:
     @property
     def figure_runs(self) -> Sequence[CaseRun]:
         """The runs from which the figures are: the plain ones, or else that of the estimate."""
-        return self.runs or (self.estimate.case_runs if self.estimate else ())
+        if self.runs or not self.estimate:
+            return self.runs
+        return self.estimate.case_runs
 
     @property
     def load_rps(self) -> float:
@@ -112,11 +114,11 @@ class CaseSeries:
     @property
     def is_rough(self) -> bool:
         """Whether its estimate rests on the first batches only, or on few failures."""
-        return any(
-            run.scale.is_cut_off
-            or 0 < sum(x.counted for x in run.impact.harms.values()) < MIN_COUNTED_FAILURES
-            for run in self.figure_runs
-        )
+        for run in self.figure_runs:
+            counted = sum(harm.counted for harm in run.impact.harms.values())
+            if run.scale.is_cut_off or 0 < counted < MIN_COUNTED_FAILURES:
+                return True
+        return False
 
     @property
     def is_nearly_full(self) -> bool:
@@ -125,10 +127,13 @@ class CaseSeries:
         before = self.screener.peak_before
         if not self.case.loses_hardware:
             return utilization >= 1 and not self.runs
+        if utilization >= NEARLY_FULL:
+            return True
+        if self.runs or not self.calm.metrics:
+            return False
         # Screening assumes even balancing, and the runs without an event show how uneven it is.
-        measured = self.calm.metrics.bottleneck.utilization.value if self.calm.metrics else None
-        is_skewed = not self.runs and (measured or 0) * utilization > before > 0
-        return utilization >= NEARLY_FULL or is_skewed
+        measured = self.calm.metrics.bottleneck.utilization.value or 0
+        return before > 0 and measured * utilization > before
 
     @cached_property
     def row(self) -> FailureImpact:
@@ -146,31 +151,36 @@ class CaseSeries:
         if not runs:
             return build_screened_row(self.case, self.prediction, known).model_copy(update=update)
         names = list_request_workloads(self.screener.model.scenario)
-        update["workloads_left_out"] = tuple(x for x in names if x not in runs[0].scenario.load)
+        simulated = runs[0].scenario.load
+        update["workloads_left_out"] = tuple(name for name in names if name not in simulated)
         return build_failure_matrix_row(self.case, runs, known).model_copy(update=update)
 
     def _describe_circumstances(self, checks: Sequence[ThresholdResult]) -> Circumstances:
         scenario = self.screener.model.scenario
+        awaited: set[str] = set()
+        if checks:
+            for name in scenario.load:
+                awaited.update(list_awaited_endpoints(scenario, name))
         imbalance = self.imbalance
+        overloads_a_node = imbalance is not None and imbalance.utilization_after >= 1
         return Circumstances(
             kind=self.case.description.kind,
             target=self.case.description.target,
-            method="simulated" if self.runs else "estimated" if self.figure_runs else "screened",
+            method=self._name_method(),
             checks_after=checks,
-            awaited={
-                x
-                for name in scenario.load
-                if checks
-                for x in list_awaited_endpoints(scenario, name)
-            },
+            awaited=awaited,
             is_outage=self._is_outage(),
             overload=self.prediction.overload,
-            is_nearly_full=self.is_nearly_full
-            or bool(imbalance and imbalance.utilization_after >= 1),
+            is_nearly_full=self.is_nearly_full or overloads_a_node,
             coverage=self._find_coverage(),
             has_hot_spot=bool(self.hot_spot and not self.after),
             may_be_lucky=len(self.runs) < self.required_runs,
         )
+
+    def _name_method(self) -> Literal["simulated", "estimated", "screened"]:
+        if self.runs:
+            return "simulated"
+        return "estimated" if self.figure_runs else "screened"
 
     def _is_outage(self) -> bool:
         """Return whether something that requests need is gone, however few of them showed it."""
@@ -178,21 +188,28 @@ class CaseSeries:
         down = self.prediction.screening.services_down
         if set(self.case.nodes).issuperset(self.screener.model.nodes):
             return True  # Clients inside the swarm are gone too, so no request is left to fail.
-        if not (self.prediction.is_ongoing and runs):
-            return self.prediction.is_ongoing
+        if not self.prediction.is_ongoing:
+            return False
+        if not runs:
+            return True
         lost = [run.impact for run in runs if run.impact.outcome.state == "not_recovered"]
-        # Requests that keep succeeding without the service have a fallback.
+        if not lost:
+            return False
+        if any(harm.final_error_rate for impact in lost for harm in impact.select("workload")):
+            return True
+        # Requests that keep succeeding without the service have a fallback, unless they are too
+        # few to tell.
         rps = min((self.screener.traffic.rps.get(name, math.inf) for name in down), default=0.0)
-        is_failing = any(x.final_error_rate for each in lost for x in each.select("workload"))
-        return bool(lost) and (is_failing or rps / runs[0].scale.load < MIN_TESTING_RPS)
+        return rps / runs[0].scale.load < MIN_TESTING_RPS
 
     def _find_coverage(self) -> Literal["all", "some", "none"]:
+        """Return how many of the affected services get enough requests to show an outage."""
         row = self.case.description
         screener = self.screener
         names = [row.target] if row.kind in ("update", "external") else row.services
         if row.kind == "update" and row.target in screener.unreached:
             return "none"
-        rates = [screener.traffic.rps[x] for x in names if x in screener.traffic.rps]
+        rates = [screener.traffic.rps[name] for name in names if name in screener.traffic.rps]
         if self.case.nodes or not rates:  # Any request can pass through a node.
             rates.append(self.load_rps)
         min_rps = 0 if screener.model.scenario.sessions else MIN_TESTING_RPS / (len(self.runs) or 1)
@@ -203,9 +220,13 @@ class CaseSeries:
     @property
     def imbalance(self) -> Imbalance | None:
         """The placement that a drain leaves, in a typical run if there is one."""
-        if self.case.drained and self.runs and (services := self._typical.record.final_services):
-            return self.screener.measure_imbalance({k: v.nodes for k, v in services.items()})
-        return self.prediction.imbalance
+        if not (self.case.drained and self.runs):
+            return self.prediction.imbalance
+        services = self._typical.record.final_services
+        if not services:
+            return self.prediction.imbalance
+        placement = {name: service.nodes for name, service in services.items()}
+        return self.screener.measure_imbalance(placement)
 
     @property
     def _typical(self) -> CaseRun:
@@ -214,13 +235,19 @@ class CaseSeries:
     @property
     def checks(self) -> list[ThresholdResult]:
         """The checks after the event, except those that are not met even with no event."""
-        unmet = {
-            x.text for x in self.calm.checks if is_missed(x) or (x.value is None and not x.implicit)
-        }
         after = self.after or self.hot_spot
-        checks = [each for each in after.checks if each.text not in unmet] if after else []
+        if after is None:
+            return []
+        unmet = set()
+        for check in self.calm.checks:
+            is_unmeasured = check.value is None and not check.implicit
+            if is_missed(check) or is_unmeasured:
+                unmet.add(check.text)
+        checks = [check for check in after.checks if check.text not in unmet]
         # A derived state can show a miss, but does not rule out other harm from the update.
-        return checks if self.after or any(map(is_missed, checks)) else []
+        if self.after or any(is_missed(check) for check in checks):
+            return checks
+        return []
 
     @property
     def leaves_hot_spot(self) -> bool:
@@ -229,14 +256,14 @@ class CaseSeries:
         case = self.case.description
         if case.kind != "update" or model.scenario.start == "cold":
             return False
-        # If a node's round robin goes around during the update, it ends at a random position.
-        return any(
-            spot.service == case.target
-            and spot.may_fade
-            and spot.connects_per_s / spot.nodes * self.prediction.duration_s
-            < len(spot.flow.stops[-1])
-            for spot in list_hot_spots(model)
-        )
+        for spot in list_hot_spots(model):
+            if spot.service != case.target or not spot.may_fade:
+                continue
+            # If a node's round robin goes around during the update, it ends at a random position.
+            connects_per_node = spot.connects_per_s / spot.nodes * self.prediction.duration_s
+            if connects_per_node < len(spot.flow.stops[-1]):
+                return True
+        return False
 
     def add(self, evidence: Evidence) -> None:
         """Take an estimate, further runs of the event, or those of the state that it leaves."""
@@ -253,7 +280,7 @@ class CaseSeries:
             self.work = evidence.records[-1].events + estimate_setup_events(model)
             if evidence.runs == 1:
                 self.required_runs = count_zero_failure_runs(model, self.case)
-        vars(self).pop("row", None)
+        vars(self).pop("row", None)  # The cached row is out of date.
 
     def describe_typical_run(self) -> TypicalRun:
         """Return how to repeat the case as a plain run, or how to simulate it if it has none."""
@@ -273,12 +300,13 @@ class CaseSeries:
         if case.drained:
             specs = (model.scenario.services[name] for name in case.description.services)
             step_s = 2 * math.ceil(max(map(estimate_replacement_s, specs)))
-            steps = [
-                (((step_s + 1) * index + after_s) * PS_PER_S, verb, node)
-                for index, node in enumerate(case.drained)
-                for after_s, verb in ((0, "drain"), (step_s, "activate"))
-            ]
-            case, time_s = replace(case, steps=tuple(steps)), (step_s + 1) * len(case.drained)
+            steps = []
+            time_s = 0
+            for node in case.drained:
+                steps.append((time_s * PS_PER_S, "drain", node))
+                steps.append(((time_s + step_s) * PS_PER_S, "activate", node))
+                time_s += step_s + 1
+            case = replace(case, steps=tuple(steps))
         values = describe_case(self.peak.system, case, PLANNED_EVENT_AT_S * PS_PER_S)
         values |= override_duration(PLANNED_EVENT_AT_S + time_s + RECOVERY_CONFIRMATION_PERIOD_S)
         index = next(case.iter_run_indexes(model, self.peak.pilot.seed))
@@ -298,10 +326,9 @@ def screen_cases(
         return message("matrix.already_failing")
     worst: dict[tuple[str, bool], CaseSeries] = {}
     for peak in select_held_peaks(runner.list_peaks(base, original)):
-        calm = judge_as(peak, original) if peak.length and base.is_steady else runner.decide(peak)
-        errors = (each.error_rate.value or 0 for each in calm.workloads.values())
-        is_overloaded = any(x.status == "fail" and x.kind in BASELINE_CHECKS for x in calm.checks)
-        if not calm.metrics or is_overloaded or max(errors, default=0) > MAX_BASELINE_ERROR_RATE:
+        is_original_at_peak = peak.length and base.is_steady
+        calm = judge_as(peak, original) if is_original_at_peak else runner.decide(peak)
+        if not calm.metrics or _fails_without_event(calm):
             return message("matrix.already_failing")
         model = calm.metrics.model
         screener = Screener(model, compute_demand(model))
@@ -309,7 +336,16 @@ def screen_cases(
         cases = list_cases(model, peak.pilot) + list_zone_failures(model) + list_drains(model)
         cases += list_external_outages(model) + list_spine_failures(model)
         for case, prediction in screener.predict_all(cases, runner.effort.screened_tasks).items():
-            known = worst.get(key := (case.description.kind + case.subject, case.has_leader))
+            key = (case.description.kind + case.subject, case.has_leader)
+            known = worst.get(key)
             if not known or prediction.rank < known.prediction.rank:
                 worst[key] = CaseSeries(case, peak, calm, screener, prediction, overrides)
     return list(worst.values())
+
+
+def _fails_without_event(calm: Evidence) -> bool:
+    """Return whether overload or errors with all nodes up would hide the impact of an event."""
+    if any(check.status == "fail" and check.kind in BASELINE_CHECKS for check in calm.checks):
+        return True
+    error_rates = [workload.error_rate.value or 0 for workload in calm.workloads.values()]
+    return max(error_rates, default=0) > MAX_BASELINE_ERROR_RATE
