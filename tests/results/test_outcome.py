@@ -95,7 +95,7 @@ def test_endless_outage_is_no_recovery(kind: str, result: Outcome, *, hangs: boo
     [
         (0, {}, {}, Outcome.NO_IMPACT),
         (5, {}, {}, Outcome.RECOVERS),
-        (0, {}, {"may_be_lucky": True}, Outcome.RECOVERS),
+        (0, {}, {"has_too_few_runs": True}, Outcome.RECOVERS),
         (0, {}, {"method": "estimated"}, Outcome.RECOVERS),
         (0, {}, {"method": "screened"}, Outcome.SHOULD_RECOVER),
         (0, {}, {"coverage": "some"}, Outcome.PARTLY_TESTED),

@@ -174,7 +174,7 @@ class CaseSeries:
             is_nearly_full=self.is_nearly_full or overloads_a_node,
             coverage=self._find_coverage(),
             has_hot_spot=bool(self.hot_spot and not self.after),
-            may_be_lucky=len(self.runs) < self.required_runs,
+            has_too_few_runs=len(self.runs) < self.required_runs,
         )
 
     def _name_method(self) -> Literal["simulated", "estimated", "screened"]:

@@ -33,7 +33,7 @@ class Misses(Violations):
 
 
 def _is_unmet(evidence: Evidence) -> bool:
-    checks = [each for each in evidence.checks if not (each.relative or each.doubts_model)]
+    checks = [each for each in evidence.checks if not (each.relative or each.is_model_caveat)]
     margins = (x.margin for x in checks if x.status == "inconclusive" and x.margin is not None)
     is_close = evidence.runs > 1 and any(each < CLEAR_MARGIN for each in margins)
     return (

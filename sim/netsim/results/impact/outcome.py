@@ -118,7 +118,7 @@ class Circumstances(NamedTuple):
             rule out an overload.
         coverage: Whether enough requests reach all, some or none of the affected services.
         has_hot_spot: Whether `checks_after` are on the aligned round robins of an update alone.
-        may_be_lucky: Whether there are too few runs to rule out a rare loss.
+        has_too_few_runs: Whether there are too few runs to rule out a rare loss.
     """
 
     kind: str = "node"
@@ -131,7 +131,7 @@ class Circumstances(NamedTuple):
     is_nearly_full: bool = False
     coverage: Literal["all", "some", "none"] = "all"
     has_hot_spot: bool = False
-    may_be_lucky: bool = False
+    has_too_few_runs: bool = False
 
     @property
     def is_load_tested(self) -> bool:
@@ -343,7 +343,7 @@ def _classify_recovery(
         return Outcome.NOT_TESTED, "not_simulated"
     if known.method == "screened":
         return Outcome.SHOULD_RECOVER, "recovered"
-    if not is_harmless or known.may_be_lucky or known.method == "estimated":
+    if not is_harmless or known.has_too_few_runs or known.method == "estimated":
         return Outcome.RECOVERS, "recovered"
     if known.coverage == "all":
         return Outcome.NO_IMPACT, "unaffected"

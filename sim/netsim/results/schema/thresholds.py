@@ -90,7 +90,7 @@ class ThresholdResult(ResultModel):
         return self.kind in ("failure_matrix", "availability")
 
     @property
-    def doubts_model(self) -> bool:
+    def is_model_caveat(self) -> bool:
         """Whether it is about an input or a mechanism, so that no run can decide it."""
         return self.kind in ("calibration", "policy", "upstreams")
 

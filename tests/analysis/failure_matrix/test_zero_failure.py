@@ -43,7 +43,7 @@ def test_clean_row_with_too_few_runs_is_not_unaffected() -> None:
     run = observe("db", POLLED_DB | {"services.db.stop_grace_period": "30s"})
 
     outcomes = [
-        build_failure_matrix_row(run.case, [run], Circumstances(may_be_lucky=x)).outcome
+        build_failure_matrix_row(run.case, [run], Circumstances(has_too_few_runs=x)).outcome
         for x in (False, True)
     ]
 
