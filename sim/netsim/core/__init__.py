@@ -5,6 +5,7 @@
 - `criteria` has the limits behind words such as "saturated".
 - `stats` computes estimates and confidence intervals, and `grouping` groups values by key.
 - `jit` compiles the data plane to machine code.
+- `packing` turns data into bytes, and `digests` hashes the parts that scenarios share only once.
 - `data_files`, `cache_dir`, `atomic_write` and `process_pool` deal with files and processes.
 - `portability` has what differs on Windows, such as the quoting of suggested commands.
 - `watchdog` ends a process that is stuck in machine code, and `ticker` runs such periodic work.

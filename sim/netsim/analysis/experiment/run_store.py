@@ -24,6 +24,7 @@ from netsim.analysis.experiment.observation import (
     CaseRun,
     estimate_setup_events,
 )
+from netsim.core.digests import DigestCache
 from netsim.core.errors import Interrupted, NetsimError
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RunRecord
@@ -174,7 +175,11 @@ class RunStore:
         return run
 
 
+_DIGESTS = DigestCache(lambda model: repr(model).encode())
+
+
 def fingerprint_scenario(scenario: Scenario) -> bytes:
     """Return a hash of everything that affects a scenario's runs. Its thresholds do not."""
     fields = vars(scenario) | {"thresholds": None}
-    return hashlib.sha256(repr((fields, scenario.sessions)).encode()).digest()
+    digests = _DIGESTS.replace_models((fields, scenario.sessions))
+    return hashlib.sha256(repr(digests).encode()).digest()
