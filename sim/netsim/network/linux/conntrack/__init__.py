@@ -5,6 +5,7 @@ A TCP connection goes through these steps:
 1. `steps.begin_connection` allocates a record (`free_rows`) and a client port (`ports`, `keys`).
 2. `steps.choose_destination` runs the IPVS scheduler, or uses a persistence template (`templates`).
 3. `steps.create_conntrack_entries_for_syn` adds its entries (`namespaces`) and applies source NAT.
+   A full table first evicts another entry (`early_drop`).
 4. `steps.send_request_on_connection` checks that IPVS still knows it, and `steps.end_connection`
    starts TIME_WAIT.
 5. `timers` and `steps.expire_entries` time entries out. `scan` and `boot` remove them early.

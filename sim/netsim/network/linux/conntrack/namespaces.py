@@ -9,28 +9,18 @@ are 95% full (`gc_worker`).
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NULL_ROW_INDEX, view_ints_at
+from netsim.core.jit.records import view_ints_at
 from netsim.core.time_units import NEVER_PS
-from netsim.network.linux.conntrack.keys import draw_random
 from netsim.network.linux.conntrack.layout import (
     MAX_NAMESPACES_PER_FLOW,
     NAMESPACE_LIST_LENGTH,
-    STATE_SYN_CONNTRACK_ONLY,
-    STATE_SYN_RECV,
-    STATE_SYN_SENT,
-    STATE_UDP_ACTIVE,
     ConntrackNamespace,
     ConntrackState,
     TrackedFlow,
     conntrack_node_at,
-    flow_expiry_queue_at,
     namespace_at,
-    tracked_flow_at,
 )
 
-#: early_drop searches 8 buckets (NF_CT_EVICTION_RANGE). An entry is hashed once for each direction,
-#: and a full table of the default size has as many entries as buckets.
-EARLY_DROP_ENTRIES_SEARCHED = 16
 #: The fill level at which the garbage collector evicts entries (nf_conntrack_max95).
 GC_EVICTION_FILL_PERCENT = 95
 
@@ -75,32 +65,6 @@ def has_entry_in_namespace(tables: ConntrackState, flow: TrackedFlow, namespace_
             == get_namespace_id(tables, flow.namespaces, flow.client_namespace_id, i)
         )
     return held
-
-
-def find_early_drop_victim(tables: ConntrackState, namespace_id: int) -> int:
-    """Choose a flow to evict from a namespace's full conntrack table, and return its ID.
-
-    Only unassured entries, which have seen no reply, can be evicted, and older ones are preferred.
-    The kernel searches just 8 hash buckets, so the search fails with probability (1 - unassured
-    fraction) ** 16. It then returns -1.
-    """
-    namespace = namespace_at(tables, namespace_id)
-    if namespace.unassured_entry_count <= 0:
-        return NULL_ROW_INDEX
-    others = namespace.count - namespace.unassured_entry_count
-    none = 1.0
-    for _ in range(EARLY_DROP_ENTRIES_SEARCHED):
-        none *= others / namespace.count
-    if draw_random(tables, namespace.count) < none * (1 << 62):
-        return NULL_ROW_INDEX
-    for state in (STATE_SYN_CONNTRACK_ONLY, STATE_UDP_ACTIVE, STATE_SYN_RECV, STATE_SYN_SENT):
-        flow_id = flow_expiry_queue_at(tables, state).flows.head
-        while flow_id != NULL_ROW_INDEX:
-            flow = tracked_flow_at(tables, flow_id)
-            if has_entry_in_namespace(tables, flow, namespace_id):
-                return flow_id
-            flow_id = flow.next
-    return NULL_ROW_INDEX
 
 
 def schedule_gc_scan(tables: ConntrackState, namespace: ConntrackNamespace, now_ps: int) -> None:

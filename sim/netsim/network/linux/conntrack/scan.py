@@ -116,6 +116,8 @@ def drop_random_ipvs_entries(tables: ConntrackState) -> None:
 
 def _is_sampled_by_drop_entry_scan(tables: ConntrackState, flow: TrackedFlow) -> bool:
     """Decide at random whether the IPVS `drop_entry` overload defense examines a flow now."""
+    if flow.balancer_id == NULL_ROW_INDEX:  # It is a bookmark of `early_drop`.
+        return False
     balancer = balancer_at(tables, flow.balancer_id)
     return (
         balancer.drop_entry != 0

@@ -5,6 +5,7 @@ from __future__ import annotations
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.core.time_units import NEVER_PS
 from netsim.network.linux.conntrack.destinations import apply_due_destination_changes
+from netsim.network.linux.conntrack.early_drop import find_early_drop_victim
 from netsim.network.linux.conntrack.free_rows import allocate_record
 from netsim.network.linux.conntrack.keys import (
     hash_pair,
@@ -42,7 +43,6 @@ from netsim.network.linux.conntrack.layout import (
 )
 from netsim.network.linux.conntrack.namespaces import (
     add_conntrack_entries,
-    find_early_drop_victim,
     get_namespace_id,
     remove_conntrack_entries,
     schedule_gc_scan,
