@@ -442,3 +442,12 @@ def test_rebooting_master_hands_over_vip_after_skew_time() -> None:
     )
     assert [node for _, node in changes] == ["manager-2", "manager-1"]
     assert changes[0][0] == pytest.approx(2 + 156 / 256, abs=0.01)
+
+
+@pytest.mark.parametrize("weight", [0, -60])
+def test_first_result_of_track_script_decides_after_boot(weight: int) -> None:
+    """With keepalived 2.3.4, a script that failed from the start counted as failed after 0.1 s."""
+    settings = f"track_script: [{{script: dockerd, interval: 2s, fall: 5, weight: {weight}}}]"
+    faults = "faults: [{at: 5s, crash: manager-1, for: 10s}, {at: 6s, kill_daemon: manager-1}]"
+    moves = simulate_vip_moves(vrrp_scenario_yaml(settings, faults, "90s"), until_s=90)
+    assert [node for _, node in moves] == ["manager-2"]

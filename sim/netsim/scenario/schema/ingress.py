@@ -84,7 +84,12 @@ OptionalHealthcheck = Annotated[
 
 
 class TrackScript(SchemaModel):
-    """A script with which keepalived checks its own node (`vrrp_script` and `track_script`)."""
+    """A script with which keepalived checks its own node (`vrrp_script` and `track_script`).
+
+    After a boot, its first result decides at once, whatever `fall` and `rise` are. netsim assumes
+    that it answers promptly. If a real script hangs and its `timeout` equals `interval`, as by
+    default, it fails only after (2 x `fall` - 1) intervals, so set a shorter `timeout`.
+    """
 
     script: Annotated[str, choice("dockerd", "quorum")] = Field(
         description="What the script checks. `dockerd` passes if `docker info` responds. `quorum` "

@@ -198,8 +198,10 @@ class VrrpGroup(SwarmComponent):
             if instance.state == VrrpState.OFF:
                 instance.state = VrrpState.FAULT
                 for script in instance.track_scripts:
-                    script.is_ok, script.consecutive_opposite_results = True, 0
-                    script.next_run_ps = self._draw_first_timer_expiry_ps(script.config.interval)
+                    # keepalived runs it at once, and this result needs neither `fall` nor `rise`.
+                    script.is_ok = self._does_script_pass(instance.node, script.config)
+                    script.consecutive_opposite_results = 0
+                    script.next_run_ps = self.env.now_ps + script.config.interval
             self._update_fault_state(instance)
         if not self._wake_event.triggered:
             self._wake_event.succeed()
@@ -340,9 +342,7 @@ class VrrpGroup(SwarmComponent):
     def _run_track_script(self, instance: VrrpInstance, script: TrackScriptState) -> None:
         if instance.state == VrrpState.OFF:
             return
-        is_ok = self.underlay.is_daemon_up(instance.node) and (
-            script.config.script != "quorum" or self._can_reach_raft_leader(instance.node)
-        )
+        is_ok = self._does_script_pass(instance.node, script.config)
         script.consecutive_opposite_results = (
             0 if is_ok == script.is_ok else script.consecutive_opposite_results + 1
         )
@@ -351,6 +351,11 @@ class VrrpGroup(SwarmComponent):
         ):
             script.is_ok, script.consecutive_opposite_results = is_ok, 0
             self._update_fault_state(instance)
+
+    def _does_script_pass(self, node: int, script: TrackScript) -> bool:
+        if not self.underlay.is_daemon_up(node):
+            return False
+        return script.script != "quorum" or self._can_reach_raft_leader(node)
 
     def _can_reach_raft_leader(self, node: int) -> bool:
         """Return whether a node can reach the Raft leader, so that `docker node ls` succeeds."""
