@@ -348,8 +348,22 @@ risk:
     fix: Raise start_period, or the CPU limit.
   restart-attempts:
     title: Maintenance can use up the restart policy
-    why: Swarm counts each drain and each lost node toward max_attempts. A replica without attempts left stays down until the service is updated or the leader changes.
+    why: Swarm counts each drain and each lost node toward max_attempts. A replica without attempts left stays down until the service is updated.
     fix: Remove restart_policy.max_attempts, or allow several attempts within a window.
+  unhealthy-not-replaced:
+    title: Unhealthy task is never replaced
+    why: >-
+      Swarm stops a task that fails its health check, and then looks only at its exit code. A server that shuts down gracefully
+      usually exits with code 0. Its task is then complete, and the restart condition on-failure does not replace it. If your
+      program exits with another code on the stop signal, say so with `image.stop_exit_code`.
+    fix: Use the restart condition any, which is the default.
+  update-ignores-failures:
+    title: A broken release stops all tasks
+    why: >-
+      A start-first update leaves the old task running if the new one fails its health check, and Swarm restarts the new one
+      beside it. If failures do not stop the update, it completes and then runs again. This time it finds a task of the new
+      release in each slot, keeps that, and stops the old one.
+    fix: Set update_config.failure_action to rollback or pause, with a max_failure_ratio below 1.
   update-stuck:
     title: Start-first update can never finish
     why: >-

@@ -229,6 +229,9 @@ def compute_preset_values(scenario: Scenario, name: str, callee: str = "") -> _V
         values.setdefault("image.drain_timeout", UNLIMITED_DRAIN_TIMEOUT)
     if spec.image.model_fields_set & {"shutdown_time", "drain_timeout"} == {"shutdown_time"}:
         values.pop("image.drain_timeout", None)  # The scenario says when the process exits.
+    exit_code = program.facts.get("image.stop_exit_code", {})
+    if "shutdown_time" in spec.image.model_fields_set and "formula" in exit_code:
+        values.pop("image.stop_exit_code", None)  # It belongs to the preset's way of stopping.
     # The settings of a queue or a replica set belong to it, not to the service.
     return {k: value for k, value in values.items() if not k.startswith(("queue.", "replica_set."))}
 

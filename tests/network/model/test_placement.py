@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import itertools
-from collections import Counter
 from collections.abc import Iterator, Sequence
-from functools import partial
 
 import pytest
 
@@ -14,7 +12,6 @@ from netsim.analysis.loading import loads
 from netsim.core.stats.intervals import Estimate
 from netsim.network.build import build_model, reuse_model
 from netsim.network.model.deployments import get_deployments
-from netsim.network.model.ranking import TaskPlacementRanker
 from netsim.results.schema.summary import Capacity, Summary
 from tests.network.limits.helpers import find_limits, model_of
 
@@ -72,37 +69,6 @@ def test_samples_include_the_placements_of_four_real_deployments() -> None:
         tasks = ("".join(x for x in "abcd" if node in each.nodes[x]) for node in model.nodes)
         sampled.add(tuple(sorted(tasks)))
     assert {tuple(sorted(each.split())) for each in measured} <= sampled
-
-
-def test_heaps_choose_a_node_that_the_full_ranking_allows() -> None:
-    model = model_of(
-        """nodes:
-  m: {role: manager, count: 3, cores: 1}
-  w: {count: 7, cores: 4, labels: {zone: [a, a, b, c], rack: [x, y, z]}}
-services:
-  web:
-    replicas: 0
-    resources: {reservations: {cpus: 1}}
-    placement: {preferences: [{spread: node.labels.zone}, {spread: node.labels.rack}]}
-"""
-    )
-    nodes = list(model.nodes.values())
-    spec = model.scenario.services["web"]
-    placed = TaskPlacementRanker(nodes).place_tasks(spec, Counter(), 40)
-    assert len(placed) == 3 + 7 * 4
-    ranker = TaskPlacementRanker(nodes)
-    counts = Counter[str]()
-    for node in placed:
-        fitting = ranker.nodes_with_capacity(nodes, spec, counts)
-        allowed = [
-            best
-            for picks in itertools.product(range(4), repeat=2)
-            for best in ranker.find_best_nodes_for_next_task(
-                fitting, nodes, spec, counts, pick=partial(pick_next, iter(picks))
-            )
-        ]
-        assert node in allowed
-        ranker.add_tasks(node, spec, counts)
 
 
 @pytest.mark.parametrize(("listed", "low_rps", "share"), [("", 70, 1 / 6), (LISTED, 140, 0)])

@@ -171,7 +171,8 @@ def test_task_that_fails_just_before_new_job_iteration_is_not_restarted() -> Non
     service = cluster.store.services["job"]
     while not count_task_states(cluster)[TaskState.FAILED]:
         cluster.env.step()
-    cluster.jobs.rerun_job(service, service.spec)
+    service.revise(service.spec)
+    cluster.jobs.restart_job(service)
     cluster.env.run_until_ps(119 * PS_PER_S)
     counts = Counter((task.spec_version, task.state) for task in service.tasks)
     assert (

@@ -4,29 +4,45 @@ from __future__ import annotations
 
 from collections import Counter
 
+import pytest
+
 from netsim.core.time_units import PS_PER_S
 from netsim.simulation.controlplane.managers.store import TaskState
-from tests.simulation.controlplane.swarms import scenario_yaml, swarm_from_yaml
+from tests.simulation.controlplane.swarms import disable_gossip, scenario_yaml, swarm_from_yaml
 
 
-def test_node_with_five_recent_failures_of_service_is_ranked_last() -> None:
-    cluster = swarm_from_yaml(scenario_yaml("services: {web: {replicas: 5}}\n"))
+@pytest.mark.parametrize(
+    ("failures", "age_s", "is_avoided"), [(4, 0, False), (5, 0, True), (9, 301, False)]
+)
+def test_node_with_five_recent_failures_of_service_is_ranked_last(
+    failures: int, age_s: int, *, is_avoided: bool
+) -> None:
+    cluster = swarm_from_yaml(scenario_yaml("services: {web: {replicas: 4}}\n"))
     service = cluster.store.services["web"]
-    replicas_by_node = cluster.scheduler.replicas_by_node["web"]
-    allowed = cluster.scheduler.ranking.eligible_nodes(service.spec)
-    best = cluster.scheduler.ranking.find_best_nodes_for_next_task(
-        allowed, allowed, service.spec, replicas_by_node
-    )[0]
-    service.failure_times_ps[(best.index, 0)] = [cluster.env.now_ps] * 4
-    assert cluster.scheduler._find_nodes_with_repeated_task_failures(service, 0) == {}
-    service.failure_times_ps[(best.index, 0)].append(cluster.env.now_ps)
-    failing = cluster.scheduler._find_nodes_with_repeated_task_failures(service, 0)
-    assert failing == {best.name: 5}
-    assert best not in cluster.scheduler.ranking.find_best_nodes_for_next_task(
-        allowed, allowed, service.spec, replicas_by_node, failing
-    )
-    service.failure_times_ps[(best.index, 0)] = [cluster.env.now_ps - 301 * PS_PER_S] * 9
-    assert cluster.scheduler._find_nodes_with_repeated_task_failures(service, 0) == {}
+    (empty,) = set(range(5)) - {task.node for task in service.tasks}
+    service.failure_times_ps[empty, 0] = [cluster.env.now_ps - age_s * PS_PER_S] * failures
+    task = cluster.tasks.create_task(service, 5)
+    cluster.env.run_until_ps(PS_PER_S)
+    assert task.node is not None
+    assert (task.node != empty) == is_avoided
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_returning_node_takes_all_tasks_of_one_service(seed: int) -> None:
+    """Measured with Docker 20.10.24 in 5 of 5 trials (moby#37810)."""
+    service = """{replicas: 2, placement: {constraints: [node.role == worker]},
+    resources: {reservations: {memory: 1G}}}"""
+    scenario = f"""netsim: 1
+duration: 200s
+nodes: {{manager: {{role: manager}}, worker: {{count: 2, memory: 2200M}}}}
+services: {{one: {service}, two: {service}}}
+faults: [{{at: 5s, crash: worker-2, for: 140s}}, {{at: 45s, crash: worker-1, for: 50s}}]
+"""
+    cluster = disable_gossip(swarm_from_yaml(scenario, seed=seed))
+    cluster.env.run_until_ps(300 * PS_PER_S)
+    services = cluster.store.services.values()
+    nodes = [[task.node for task in each.running_tasks] for each in services]
+    assert sorted(nodes) == [[1, 1], [2, 2]]
 
 
 def test_scaling_up_and_down_keeps_tasks_evenly_spread() -> None:

@@ -5,6 +5,7 @@ images: [caddy]
 measured_on: caddy 2.6.2 on Debian 12
 image.startup_time: {value: 200ms, source: measured}
 image.shutdown_time: {after_last_request: 0s, source: measured}
+image.stop_exit_code: {value: 0, source: "measured as PID 1 with Caddy 2.6"}
 work.cancel_on_disconnect: {value: true, source: measured on 2.11.2}
 work.backlog: {value: 4096, source: measured}
 calls.connection:

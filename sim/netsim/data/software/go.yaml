@@ -10,6 +10,10 @@ image.shutdown_time:
   source: >-
     documented in os/signal: without a handler, the runtime exits at once; a handler is assumed to
     wait for the requests
+image.stop_exit_code:
+  formula: "none if sigterm_handler == 'true' else 2"
+  source: >-
+    measured as PID 1 with Go 1.19 and 1.26, without a handler; a handler is assumed to exit with 0
 calls.dns:
   value: {next_address: 15s}
   source: >-

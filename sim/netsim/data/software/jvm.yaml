@@ -18,6 +18,7 @@ image.shutdown_time:
   source: >-
     documented in java.lang.Runtime: the JVM runs its shutdown hooks and exits; a hook is assumed to
     wait for the requests
+image.stop_exit_code: {value: 143, source: "measured as PID 1 with Java 17, with and without a shutdown hook, and with Tomcat 10.1"}
 calls.dns:
   value: {cache: 30s}
   source: >-

@@ -12,6 +12,10 @@ image.shutdown_time:
   source: >-
     measured: without a SIGTERM handler, it keeps serving until it is killed; a handler is assumed
     to close the server and to wait for its requests
+image.stop_exit_code:
+  formula: "143 if framework == 'next' and not sigterm_handler else none"
+  source: >-
+    measured as PID 1 with Next.js 16.5.3; another handler is assumed to exit with 0
 image.keeps_connections:
   formula: "'busy' if framework == 'next' or (framework and sigterm_handler == 'true') else none"
   source: >-

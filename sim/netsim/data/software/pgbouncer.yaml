@@ -8,6 +8,9 @@ image.shutdown_time:
   source: >-
     measured: 1.18 aborts running queries. Since 1.23 (its changelog), SIGTERM closes the port and
     waits for the clients to disconnect, so with pooled clients it runs until it is killed
+image.stop_exit_code:
+  formula: "none if version >= (1, 23) else 1"
+  source: measured as PID 1 with PgBouncer 1.18
 image.keeps_connections:
   formula: "'all' if version >= (1, 23) else none"
   source: "documented: the changelog of PgBouncer 1.23"

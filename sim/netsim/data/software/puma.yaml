@@ -6,6 +6,7 @@ commands: [puma, 'rails s(erver)?']
 variables: [RAILS_MAX_THREADS, PUMA_MAX_THREADS]
 connection_per_worker: true
 image.shutdown_time: {after_last_request: 0s, source: "documented: docs/signals.md in Puma"}
+image.stop_exit_code: {value: 1, source: "measured as PID 1 with Puma 5.6.5, with and without workers"}
 options:
   workers:
     flags: [-w, --workers]

@@ -11,6 +11,7 @@ image.shutdown_time:
   after_last_request: 0s
   source: >-
     measured on 3.7.1: it refuses new connections at once
+image.stop_exit_code: {value: 0, source: "measured as PID 1 with Traefik 3.7.1"}
 image.drain_timeout: {value: 10s, source: measured on 3.7.1}
 work.workers:
   value: 100000

@@ -1,4 +1,4 @@
-"""Restart policies that maintenance can use up, although no task ever fails."""
+"""Restart policies that leave a replica down after maintenance or a failed health check."""
 
 from __future__ import annotations
 
@@ -36,4 +36,31 @@ def check_restart_attempts(model: Model) -> Iterator[Limit]:
                 ("services", name, "restart_policy", "max_attempts"),
                 message("limit.restart_attempts", service=name, attempts=attempts),
                 message("limit.fix_restart_attempts"),
+            )
+
+
+def _is_unhealthy_task_complete(spec: ServiceSpec) -> bool:
+    """Return whether a task exits with code 0 when Swarm stops it because of its health check."""
+    image = spec.image
+    if spec.enabled_healthcheck is None or image.shutdown_time is None:
+        return False
+    return image.shutdown_time <= spec.stop_grace_period and image.stop_exit_code == 0
+
+
+@limit_rule
+def check_unhealthy_tasks_are_replaced(model: Model) -> Iterator[Limit]:
+    """Report servers that `on-failure` does not restart after a failed health check."""
+    for name, spec in model.scenario.services.items():
+        is_server = not spec.is_job and spec.image.job_duration is None
+        if not (is_server and model.services[name]):
+            continue
+        if spec.restart_policy.condition == "on-failure" and _is_unhealthy_task_complete(spec):
+            yield make_limit(
+                "unhealthy-not-replaced",
+                name,
+                len(model.services[name]),
+                None,
+                ("services", name, "restart_policy", "condition"),
+                message("limit.unhealthy_not_replaced", service=name),
+                message("limit.fix_unhealthy_not_replaced"),
             )

@@ -1,4 +1,4 @@
-"""Updates that can never finish, because the new task finds no room or never becomes healthy."""
+"""Updates that can never finish, and updates that do not stop a broken release."""
 
 from __future__ import annotations
 
@@ -123,3 +123,33 @@ def check_room_for_start_first_updates(model: Model) -> Iterator[Limit]:
             is_hard=not is_assumed,
             allows_start=True,
         )
+
+
+def _lets_broken_release_through(spec: ServiceSpec) -> bool:
+    """Return whether a start-first update stops every old task although each new one fails.
+
+    Swarm repeats the completed update, and keeps the broken task that is being restarted. Only a
+    task that never passes its health check and is not restarted leaves the old one running.
+    """
+    config = spec.update_config
+    ignores_failures = config.failure_action == "continue" or config.max_failure_ratio >= 1
+    keeps_old_tasks = spec.enabled_healthcheck and spec.restart_policy.condition == "none"
+    return config.order == "start-first" and ignores_failures and not keeps_old_tasks
+
+
+@limit_rule
+def check_start_first_updates_stop_on_failure(model: Model) -> Iterator[Limit]:
+    """Report services that a broken release takes down completely, in spite of start-first."""
+    for name, spec in model.scenario.services.items():
+        if model.services[name] and not spec.is_job and _lets_broken_release_through(spec):
+            config = spec.update_config
+            key = "failure_action" if config.failure_action == "continue" else "max_failure_ratio"
+            yield make_limit(
+                "update-ignores-failures",
+                name,
+                len(model.services[name]),
+                None,
+                ("services", name, "update_config", key),
+                message("limit.update_ignores_failures", service=name),
+                message("limit.fix_update_ignores_failures", key=key),
+            )

@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import NamedTuple
 
+from netsim.network.model.batches import place_batch
 from netsim.network.model.entities import SwarmNode
 from netsim.network.model.ranking import TaskPlacementRanker, host_mode_ports, meets_constraints
 from netsim.scenario.schema.root import Scenario
@@ -120,7 +121,7 @@ class Deployments:
             else:
                 wanted = spec.initial_task_count
                 old = kept.get(name, {})
-                placed = ranker.place_tasks(spec, counts[name], wanted - len(old), draw)
+                placed = place_batch(ranker, spec, counts[name], wanted - len(old), draw=draw)
                 for slot in sorted(old):
                     placed.insert(slot - 1, old[slot])
             nodes[name] = tuple(node.name for node in placed)

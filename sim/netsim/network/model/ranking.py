@@ -1,20 +1,14 @@
-"""SwarmKit's scheduler rules, for the initial deployment and for tasks created later.
+"""What SwarmKit's scheduler knows about each node, and the filters that a node must pass.
 
-A node must pass the filters: CPU and memory reservations (limits are ignored), constraints,
-host-mode ports, and the maximum number of replicas per node. For each placement preference, the
-scheduler then keeps the label value that has the fewest tasks of the service. It ranks the
-remaining nodes by recent failures, by tasks of the service, and by total tasks.
-
-SwarmKit breaks ties by the random order of a Go map. See filter.go, nodeset.go and scheduler.go in
-swarmkit's manager/scheduler.
+The filters are CPU and memory reservations (limits are ignored), constraints, host-mode ports, and
+the maximum number of replicas per node. `batches` chooses among the nodes that pass them. See
+filter.go and nodeset.go in swarmkit's manager/scheduler.
 """
 
 from __future__ import annotations
 
-import heapq
-import itertools
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import StrEnum
 from typing import NamedTuple
 
@@ -57,24 +51,37 @@ class TaskRequirements(NamedTuple):
     host_ports: set[tuple[int, str]]
 
 
-class _PreferenceTree(NamedTuple):
-    """Some nodes, and their branches by the values of the next label to spread over."""
+class Branch(NamedTuple):
+    """A part of the tree that a service's placement preferences make of the nodes.
+
+    Attributes:
+        nodes: All nodes in it. Even those that violate the constraints form branches.
+        eligible_nodes: Those that meet the constraints.
+        children: One branch for each value of the next label. A missing label is a value too.
+    """
 
     nodes: list[SwarmNode]
-    branches: list[_PreferenceTree]
+    eligible_nodes: list[SwarmNode]
+    children: list[Branch]
 
 
-def _build_tree(nodes: list[SwarmNode], preferences: Sequence[str]) -> _PreferenceTree:
+def _build_tree(
+    nodes: list[SwarmNode], eligible: list[SwarmNode], preferences: Sequence[str]
+) -> Branch:
     if not preferences:
-        return _PreferenceTree(nodes, [])
-    by_value: dict[str, list[SwarmNode]] = {}
-    for node in nodes:
-        by_value.setdefault(get_node_label_value(node, preferences[0]), []).append(node)
-    return _PreferenceTree(nodes, [_build_tree(x, preferences[1:]) for x in by_value.values()])
+        return Branch(nodes, eligible, [])
+    label, *inner_labels = preferences
+    nodes_by_value = group_by_key((get_node_label_value(x, label), x) for x in nodes)
+    eligible_by_value = group_by_key((get_node_label_value(x, label), x) for x in eligible)
+    children = [
+        _build_tree(members, eligible_by_value.get(value, []), inner_labels)
+        for value, members in nodes_by_value.items()
+    ]
+    return Branch(nodes, eligible, children)
 
 
 class TaskPlacementRanker:
-    """Tracks the tasks and reservations on each node, and finds the best node for a new task.
+    """Tracks the tasks and reservations on each node, which decide where a new task can go.
 
     Callers keep the number of a service's tasks by node name and pass it as `tasks_by_node`.
     """
@@ -82,7 +89,6 @@ class TaskPlacementRanker:
     def __init__(self, nodes: Iterable[SwarmNode]) -> None:
         """Start with no tasks or reservations on any of `nodes`."""
         self.nodes = list(nodes)
-        self.unavailable: frozenset[str] = frozenset()  # `place_tasks` skips these nodes.
         self.task_counts: Counter[str] = Counter()
         self.reserved_nano_cpus: Counter[str] = Counter()
         self.reserved_bytes: Counter[str] = Counter()
@@ -90,7 +96,7 @@ class TaskPlacementRanker:
         # Keyed by id() of the spec. Each entry holds on to its spec, so that the id is not reused.
         self._requirements_cache: dict[int, tuple[ServiceSpec, TaskRequirements]] = {}
         self._eligible: dict[tuple[str, ...], list[SwarmNode]] = {}
-        self._trees: dict[object, _PreferenceTree] = {}
+        self._trees: dict[object, Branch] = {}
 
     def without_tasks(self) -> TaskPlacementRanker:
         """Return a ranker for the same nodes that has no tasks, and shares this one's caches."""
@@ -204,67 +210,14 @@ class TaskPlacementRanker:
         )
         return f"no suitable node ({details})" if details else "no suitable node"
 
-    def place_tasks(
-        self,
-        service: ServiceSpec,
-        tasks_by_node: Counter[str],
-        count: int,
-        draw: Callable[[], float] | None = None,
-    ) -> list[SwarmNode]:
-        """Place `count` more tasks of a replicated service and return the nodes that got one.
-
-        `draw` returns random numbers that break ties. Without it, the first node wins.
-        """
+    def get_preference_tree(self, service: ServiceSpec) -> Branch:
+        """Return the root of the tree over which a service's tasks are spread."""
         placement = service.placement
-        placed = []
         key = (placement.constraints, placement.preferences)
         if key not in self._trees:
-            self._trees[key] = _build_tree(self.eligible_nodes(service), placement.preferences)
-        draw = draw or itertools.count().__next__
-        best = self._iter_best_nodes(self._trees[key], service, tasks_by_node, draw)
-        for node in itertools.islice(best, count):
-            self.add_tasks(node, service, tasks_by_node)
-            placed.append(node)
-        return placed
-
-    def _iter_best_nodes(
-        self,
-        tree: _PreferenceTree,
-        service: ServiceSpec,
-        tasks_by_node: Mapping[str, int],
-        draw: Callable[[], float],
-    ) -> Iterator[SwarmNode]:
-        """Yield the node for each further task, which the caller must add before the next one.
-
-        Heaps suffice, because only the chosen node changes its rank and a full node stays full.
-        """
-        own = tasks_by_node.get
-        total = self.task_counts.get
-        branches = [
-            (
-                sum(own(node.name, 0) for node in branch.nodes) if tasks_by_node else 0,
-                draw(),
-                self._iter_best_nodes(branch, service, tasks_by_node, draw),
-            )
-            for branch in tree.branches
-        ]
-        heapq.heapify(branches)
-        while branches:
-            tasks, tie, nodes = heapq.heappop(branches)
-            if node := next(nodes, None):
-                yield node
-                heapq.heappush(branches, (tasks + 1, tie, nodes))
-        leaves = [] if tree.branches else tree.nodes
-        if self.unavailable:
-            leaves = [node for node in leaves if node.name not in self.unavailable]
-        heap = [(own(node.name, 0), total(node.name, 0), draw(), node) for node in leaves]
-        heapq.heapify(heap)
-        always_fits = self.needs_no_capacity_check(service)
-        while heap:
-            tasks, all_tasks, tie, node = heapq.heappop(heap)
-            if always_fits or not self.find_node_rejection_reason(node, service, tasks_by_node):
-                yield node
-                heapq.heappush(heap, (tasks + 1, all_tasks + 1, tie, node))
+            eligible = self.eligible_nodes(service)
+            self._trees[key] = _build_tree(self.nodes, eligible, placement.preferences)
+        return self._trees[key]
 
     def add_tasks(
         self, node: SwarmNode, service: ServiceSpec, tasks_by_node: Counter[str], count: int = 1
@@ -292,47 +245,6 @@ class TaskPlacementRanker:
         self.reserved_bytes[node.name] += count * memory
         for port in ports:
             self.host_ports[(node.name, *port)] += count
-
-    def find_best_nodes_for_next_task(
-        self,
-        candidates: list[SwarmNode],
-        eligible: list[SwarmNode],
-        service: ServiceSpec,
-        tasks_by_node: Mapping[str, int],
-        failures: Mapping[str, int] | None = None,
-        pick: Callable[[Sequence[int]], int] = min,
-    ) -> list[SwarmNode]:
-        """Return the nodes that rank highest for the next task of a service.
-
-        Args:
-            candidates: The nodes that pass all filters. Must not be empty.
-            eligible: The nodes that meet the constraints. Their tasks count for the preferences.
-            service: The task's service.
-            tasks_by_node: The number of its tasks on each node.
-            failures: The number of recent failures, for nodes where the service keeps failing.
-            pick: Chooses an index among label values that tie. Defaults to the first.
-        """
-        for preference in service.placement.preferences:
-            # The preferences form a tree of label values. Nodes without the label form their own
-            # branch.
-            branches = group_by_key((get_node_label_value(x, preference), x) for x in candidates)
-            counted = group_by_key((get_node_label_value(x, preference), x) for x in eligible)
-            load = {
-                value: sum(tasks_by_node[x.name] for x in counted.get(value, ()))
-                for value in branches
-            }
-            fewest = min(load.values())
-            tied = [value for value in branches if load[value] == fewest]
-            branch = tied[pick(range(len(tied)))]
-            candidates = branches[branch]
-            eligible = counted.get(branch, [])
-        failed = failures or {}
-        ranks = [
-            (failed.get(n.name, 0), tasks_by_node[n.name], self.task_counts[n.name])
-            for n in candidates
-        ]
-        best = min(ranks)
-        return [node for node, rank in zip(candidates, ranks, strict=True) if rank == best]
 
 
 def matches_constraint(node: SwarmNode, constraint: str) -> bool:

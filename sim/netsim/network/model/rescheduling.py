@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Iterator
-from contextlib import contextmanager
+from collections.abc import Collection, Iterable
 from typing import NamedTuple
 
+from netsim.network.model.batches import place_batch
 from netsim.network.model.entities import Model
 from netsim.network.model.ranking import TaskPlacementRanker
 
@@ -54,11 +54,11 @@ class Rescheduler:
 
     def lose(self, nodes: Collection[str]) -> list[Move]:
         """Return how the tasks of these nodes would be replaced. The placement stays as it is."""
-        with self._take_away(nodes) as evicted:
-            moves = self._replace(evicted)
-            for move in moves:
-                for node in move.targets:
-                    self._add(move.service, node, -1)
+        evicted = self._evict(nodes)
+        moves = self._replace(evicted, frozenset(nodes))
+        for move in moves:
+            for node in move.targets:
+                self._add(move.service, node, -1)
         for (name, node), count in evicted.items():
             self._add(name, node, count)
         return moves
@@ -79,9 +79,7 @@ class Rescheduler:
         A task that fits nowhere else returns to its node. Swarm moves no other task back.
         """
         for node in nodes:
-            with self._take_away([node]) as evicted:
-                moves = self._replace(evicted)
-            for move in moves:
+            for move in self._replace(self._evict([node]), frozenset([node])):
                 self._add(move.service, node, move.unplaced)
         return {name: tuple(self._counts[name].elements()) for name in self._model.services}
 
@@ -92,9 +90,8 @@ class Rescheduler:
         if not self.services_by_node[node][service]:
             del self.services_by_node[node][service]
 
-    @contextmanager
-    def _take_away(self, nodes: Collection[str]) -> Iterator[dict[tuple[str, str], int]]:
-        """Close nodes to new tasks, and remove and yield their replicas by service and node."""
+    def _evict(self, nodes: Collection[str]) -> dict[tuple[str, str], int]:
+        """Remove the replicas of some nodes, and return their number by service and node."""
         evicted = {
             (name, node): count
             for node in nodes
@@ -103,11 +100,9 @@ class Rescheduler:
         }
         for (name, node), count in evicted.items():
             self._add(name, node, -count)
-        self._ranker.unavailable = frozenset(nodes)
-        yield evicted
-        self._ranker.unavailable = frozenset()
+        return evicted
 
-    def _replace(self, evicted: dict[tuple[str, str], int]) -> list[Move]:
+    def _replace(self, evicted: dict[tuple[str, str], int], closed: frozenset[str]) -> list[Move]:
         ranker = self._ranker
         lost = Counter[str]()
         moves = []
@@ -117,12 +112,13 @@ class Rescheduler:
             spec = self._specs[name]
             counts = self._counts[name]
             error = ""
-            targets = tuple(node.name for node in ranker.place_tasks(spec, counts, count))
+            placed = place_batch(ranker, spec, counts, count, unavailable=closed)
+            targets = tuple(node.name for node in placed)
             for node in targets:
                 self.services_by_node[node][name] += 1
             if len(targets) < count:
                 error = ranker.explain_no_suitable_node(
-                    spec, counts, ready=lambda node: node.name not in ranker.unavailable
+                    spec, counts, ready=lambda node: node.name not in closed
                 )
             moves.append(Move(name, count, targets, error))
         return moves

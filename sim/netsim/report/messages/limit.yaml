@@ -350,6 +350,16 @@ restart_attempts: >-
   Swarm replaces each replica of {{ service }} only {{ attempts | plural("time") }}, and counts drains and
   lost nodes too. After that, the replica stays down until the next update.
 fix_restart_attempts: Remove restart_policy.max_attempts, or allow several attempts within a window.
+unhealthy_not_replaced: >-
+  A task of {{ service }} that fails its health check is never replaced. Swarm stops it, it exits with code 0,
+  and the restart condition on-failure takes that for success.
+fix_unhealthy_not_replaced: Set restart_policy.condition to any.
+update_ignores_failures: >-
+  A broken release of {{ service }} stops all old tasks, in spite of start-first, and Swarm reports the update
+  as completed.
+fix_update_ignores_failures: >-
+  {{ "Set update_config.failure_action to rollback or pause." if key == "failure_action"
+     else "Lower update_config.max_failure_ratio." }}
 update_stuck: >-
   {% if assumed_nodes %}With the {{ assumed_nodes | plural("node") }} that netsim assumes, a
   {%- else %}A{% endif %} start-first update of {{ service }} can never finish. The new task must

@@ -14,6 +14,17 @@ from netsim.scenario.findings import FINDING_NEWER_ENGINE, FINDING_REFUSED_BY_DO
 #: The one-line summary of what is not modeled names at most this many kinds of settings.
 MAX_NOT_MODELED_KINDS = 3
 
+#: Warnings about limits that are as urgent as an exceeded limit.
+_URGENT_RISKS = (
+    "undersized-zone",
+    "update-stuck",
+    "update-ignores-failures",
+    "startup-unhealthy",
+    "unhealthy-not-replaced",
+    "path-mtu",
+    "restart-attempts",
+)
+
 
 def list_findings(findings: Iterable[Finding]) -> list[FindingRow]:
     """Convert the warnings and errors of a run to rows for a report."""
@@ -63,7 +74,6 @@ def _is_prominent(finding: Finding) -> bool:
     return (
         finding.severity == "error"
         or finding.is_exceeded_limit
-        or finding.code
-        in ("undersized-zone", "update-stuck", "startup-unhealthy", "path-mtu", "restart-attempts")
+        or finding.code in _URGENT_RISKS
         or finding.kind.group in ("stack", "scenario", "known_issue")
     )

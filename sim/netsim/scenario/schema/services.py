@@ -185,7 +185,7 @@ class RestartPolicy(SchemaModel):
     max_attempts: _NonNegativeCount = Field(
         default=0,
         description="Maximum number of restarts of each replica, including moves to another "
-        "node. An update or a new leader resets the count. 0 means no limit.",
+        "node. An update resets the count. 0 means no limit.",
     )
     window: DurationPs = Field(
         default=0,
@@ -405,6 +405,12 @@ class Image(SchemaModel):
         "all requests. With `never`, the default, the process ignores the signal, as PID 1 does "
         "without a handler, and is killed after `stop_grace_period`. With `drain`, it exits after "
         "its last request.",
+    )
+    stop_exit_code: Annotated[int, make_integer_range_parser(0, 255)] = Field(
+        default=0,
+        description="Exit code of a process that exits on the stop signal, such as 143 for Java. "
+        "With 0, an unhealthy task counts as complete, so `restart_policy.condition: on-failure` "
+        "does not replace it. A process that has to be killed always counts as failed.",
     )
     drain_timeout: DurationPs = Field(
         default=0,

@@ -65,7 +65,7 @@ SUPPORTED_FIELDS_BY_SECTION: dict[type, str] = {
     ),
     services.Image: (
         "name size startup_time startup_cpu listens_after shutdown_time keeps_connections "
-        "drain_timeout drops_queued_requests"
+        "stop_exit_code drain_timeout drops_queued_requests"
     ),
     work.WorkSpec: (
         "cpu io_wait workers blocking connections keepalive_timeout backlog receive_buffer"

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import math
+import random
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import TypeVar
 
 import numpy as np
@@ -28,6 +29,7 @@ class SwarmRandomStreams:
         self.replication = replication
         self._keys: dict[tuple[str, str], int] = {}
         self._draw_counts: Counter[tuple[str, str]] = Counter()
+        self._generators: dict[tuple[str, str], random.Random] = {}
 
     def derive_stream_key(self, entity: str, purpose: str) -> int:
         """Return the integer seed of the random stream that `entity` and `purpose` identify.
@@ -87,6 +89,21 @@ class SwarmRandomStreams:
         if distribution.kind == "constant":
             return distribution.mean
         return round(distribution.get_quantile(self.uniform(entity, purpose)))
+
+    def get_fast_draw(self, entity: str, purpose: str) -> Callable[[], float]:
+        """Return a function that continues a stream of uniform numbers, such as to break many ties.
+
+        `entity` (such as a service name) and `purpose` (such as "ties") select the random stream.
+        """
+        stream = (entity, purpose)
+        if stream not in self._generators:
+            self._generators[stream] = random.Random(self.derive_stream_key(entity, purpose))
+        return self._generators[stream].random
+
+    def shuffle(self, entity: str, purpose: str, items: Iterable[ItemT]) -> list[ItemT]:
+        """Return the items in random order, from the stream of `entity` and `purpose`."""
+        draw = self.get_fast_draw(entity, purpose)
+        return sorted(items, key=lambda _: draw())
 
     def create_generator(self, entity: str) -> np.random.Generator:
         """Create a reproducible NumPy random generator, for drawing many values at once.

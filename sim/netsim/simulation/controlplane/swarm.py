@@ -89,7 +89,7 @@ class SwarmCluster(SwarmComponent):
             on_task_end=self.on_task_end,
         )
         self.orchestrator = Orchestrator(context, self.tasks)
-        self.jobs = JobOrchestrator(context, self.orchestrator, self.failovers)
+        self.jobs = JobOrchestrator(context, self.orchestrator)
         self.updater = ServiceUpdater(context, self.jobs, self.blockers, self.failovers)
         self.autoscaler = Autoscaler(context, self.updater)
 
@@ -174,8 +174,10 @@ class SwarmCluster(SwarmComponent):
 
         If the task is itself a replacement that is still waiting for its restart delay, it is
         replaced only after that delay (SwarmKit orchestrator/restart/restart.go, waitRestart).
+        The task of a global service gets no successor on a lost node, and so does not wait.
         """
-        if task.is_start_delayed:
+        is_evicted = task.spec.mode == "global" and self.store.nodes[task.slot].is_down_or_drained
+        if task.start_delay is not None and not is_evicted:
             task.needs_replacement = True
         elif task.spec.is_job:
             self.jobs.handle_task_end(task)

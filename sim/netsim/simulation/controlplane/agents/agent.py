@@ -101,7 +101,7 @@ class Agents(SwarmComponent):
                 container,
                 self._manage_container_lifecycle(container)
                 if task.is_runnable
-                else self._remove_container_and_report(container, TaskState.SHUTDOWN),
+                else self._abandon_container(container),
             )
 
     def kill_task(self, task: StoredTask, state: TaskState = TaskState.FAILED) -> None:
@@ -144,8 +144,7 @@ class Agents(SwarmComponent):
     def _shut_down_container(self, container: TaskContainer) -> SimpyProcessGenerator:
         task = container.task
         if container.is_alive:
-            is_graceful = yield from self._terminate_process(container)
-            self.final_states[task] = TaskState.COMPLETE if is_graceful else TaskState.FAILED
+            self.final_states[task] = yield from self._terminate_process(container)
             yield from self._clean_up_after_exit(container)
         self.containers[container.node].pop(task, None)
         self._remove_sandbox(task)
@@ -302,19 +301,27 @@ class Agents(SwarmComponent):
         self.env.process(self.tasks.report_status(task, TaskState.READY, container.node))
         while task.desired_state < TaskState.RUNNING:
             yield container.wait_for_change(self.env)
-        if task.desired_state == TaskState.RUNNING:
-            yield from self.cpus.start_container(container.node, self._count_overlay_networks(task))
-            if not self.allocator.allocate_node_local_addresses(task):
-                self.blockers.report_address_failure(task)
-                yield from self._remove_container_and_report(container, TaskState.FAILED)
-                return
-            container.is_alive = container.is_attached_to_networks = True
-            task.times.started_ps = self.env.now_ps
-            self.networkdb.views.add_tasks([task])
-            self.channel.record_task_start(task, self.allocator.format_addresses(task))
-            self._on_process_start(container, is_initial=False)
-            yield from self.health.wait_until_healthy(container)
+        if task.desired_state > TaskState.RUNNING:
+            yield from self._abandon_container(container)
+            return
+        yield from self.cpus.start_container(container.node, self._count_overlay_networks(task))
+        if not self.allocator.allocate_node_local_addresses(task):
+            self.blockers.report_address_failure(task)
+            yield from self._remove_container_and_report(container, TaskState.FAILED)
+            return
+        container.is_alive = container.is_attached_to_networks = True
+        task.times.started_ps = self.env.now_ps
+        self.networkdb.views.add_tasks([task])
+        self.channel.record_task_start(task, self.allocator.format_addresses(task))
+        self._on_process_start(container, is_initial=False)
+        yield from self.health.wait_until_healthy(container)
         yield from self._supervise_container(container, announce=True)
+
+    def _abandon_container(self, container: TaskContainer) -> SimpyProcessGenerator:
+        """Shut down a task that was never started. dockerd still pauses for the load balancers."""
+        if container.task.has_service_binding:
+            yield self.env.timeout_ps(self.constants.binding_drain_ps)
+        yield from self._remove_container_and_report(container, TaskState.SHUTDOWN)
 
     def _resume_lifecycle_after_live_restore(
         self, container: TaskContainer
@@ -374,7 +381,7 @@ class Agents(SwarmComponent):
             return TaskState.REJECTED
         yield from self.bindings.join_networks(task, node)
         yield from self.cpus.run_dockerd_operation(node, "create", self.constants.create_work_ps)
-        return TaskState.SHUTDOWN if task.desired_state > TaskState.RUNNING else None
+        return None
 
     def _supervise_container(
         self, container: TaskContainer, *, announce: bool = False
@@ -396,8 +403,8 @@ class Agents(SwarmComponent):
                 container, container.exit_state or TaskState.SHUTDOWN
             )
         elif container.is_unhealthy:
-            yield from self._drain_and_stop_container(container)
-            yield from self._remove_container_and_report(container, TaskState.FAILED)
+            state = yield from self._drain_and_stop_container(container)
+            yield from self._remove_container_and_report(container, state)
         else:
             yield self.env.timeout_ps(self.constants.controller_retry_ps)
             yield from self._drain_and_stop_container(container)
@@ -414,25 +421,36 @@ class Agents(SwarmComponent):
             work_ps -= unbind_ps
         yield from self.cpus.consume_dockerd_cpu(container.node, work_ps)
 
-    def _drain_and_stop_container(self, container: TaskContainer) -> SimpyProcessGenerator:
-        """Take a container out of load balancing and DNS, wait for gossip, and terminate it."""
+    def _drain_and_stop_container(
+        self, container: TaskContainer
+    ) -> Generator[simpy.Event, object, TaskState]:
+        """Take a container out of load balancing and DNS, wait for gossip, and terminate it.
+
+        Returns the state that its exit code stands for.
+        """
         self.networkdb.drain_task(container.task)
         container.task.times.lost_ps = self.env.now_ps
         if container.task.has_service_binding:
             yield self.env.timeout_ps(self.constants.binding_drain_ps)
         self.health.stop_monitoring(container)
-        yield from self._terminate_process(container)
+        state = yield from self._terminate_process(container)
         yield from self.cpus.run_dockerd_operation(
             container.node, "stop", self.constants.stop_work_ps
         )
         container.is_attached_to_networks = False
         container.task.times.stopped_ps = self.env.now_ps
+        return state
 
-    def _terminate_process(self, container: TaskContainer) -> Generator[simpy.Event, object, bool]:
+    def _terminate_process(
+        self, container: TaskContainer
+    ) -> Generator[simpy.Event, object, TaskState]:
         """Stop a container's process with SIGTERM, followed by SIGKILL after the grace period.
 
-        Returns True if the process exited within the grace period and did not need SIGKILL.
+        Returns COMPLETE if it exits with code 0, and otherwise FAILED. Swarm looks only at this
+        code, even if it stopped the process because of its health check.
         """
+        if container.exit_state is not None:  # It has exited by itself in the meantime.
+            return container.exit_state
         task = container.task
         spec = task.spec
         assert container.process is not None
@@ -444,7 +462,8 @@ class Agents(SwarmComponent):
             self.blockers.report_forced_kill(task)
         task.times.was_killed = not has_exited
         self._on_process_exit(container)
-        return has_exited
+        has_succeeded = has_exited and spec.image.stop_exit_code == 0
+        return TaskState.COMPLETE if has_succeeded else TaskState.FAILED
 
     def _remove_unused_networks(self, container: TaskContainer) -> SimpyProcessGenerator:
         """Remove a stopped container's networks from its node if no other container uses them."""

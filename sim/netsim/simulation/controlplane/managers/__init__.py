@@ -3,8 +3,9 @@
 1. `dispatcher` keeps a session with each agent and marks nodes Down when their heartbeats stop.
 2. `raft` commits the change to the `store`, using `peer_links` and `snapshots`. It waits for the
    managers' CPU `work`.
-3. `orchestrator` decides which tasks to create or stop. `updates`, `jobs` and `autoscale` do the
-   same for rolling updates, jobs and autoscaling rules. `restarts` applies the restart policy.
+3. `orchestrator` decides which tasks to create or stop. `restarts` applies the restart policy.
+   `updates` takes the changes of a service and starts a `rollout`, or hands them to `jobs`.
+   `autoscale` makes such changes by rule.
 4. `tasks` creates a task, has the `allocator` give it IP addresses and the `scheduler` a node,
    sends it to the agent, and applies the agent's status reports.
 """

@@ -11,7 +11,6 @@ from __future__ import annotations
 import heapq
 
 from netsim.core.messages import message
-from netsim.scenario.schema.services import ServiceSpec
 from netsim.simulation.controlplane.managers.orchestrator import Orchestrator
 from netsim.simulation.controlplane.managers.store import (
     JobIteration,
@@ -19,7 +18,6 @@ from netsim.simulation.controlplane.managers.store import (
     StoredTask,
     TaskState,
 )
-from netsim.simulation.controlplane.recovery.failover_timeline import FailoverTimeline
 from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.environment import SimpyProcessGenerator
 
@@ -27,14 +25,11 @@ from netsim.simulation.environment import SimpyProcessGenerator
 class JobOrchestrator(SwarmComponent):
     """Creates the tasks of replicated and global jobs until enough of them have succeeded."""
 
-    def __init__(
-        self, context: SwarmContext, orchestrator: Orchestrator, failovers: FailoverTimeline
-    ) -> None:
+    def __init__(self, context: SwarmContext, orchestrator: Orchestrator) -> None:
         super().__init__(context)
         self.orchestrator = orchestrator
         self.raft = orchestrator.raft
         self.tasks = orchestrator.tasks
-        self.failovers = failovers
 
     def handle_task_end(self, task: StoredTask) -> None:
         """Count a job's task as succeeded or failed after it has ended.
@@ -77,25 +72,12 @@ class JobOrchestrator(SwarmComponent):
         elif not service.spec.is_global:
             heapq.heappush(job.free_slots, task.slot)
 
-    def rerun_job(self, service: StoredService, spec: ServiceSpec) -> None:
-        """Run a job again with the given spec, stopping the tasks of its previous iteration."""
-        old_tasks = [task for task in service.tasks if task.is_runnable]
-        service.revise(spec)
+    def restart_job(self, service: StoredService) -> None:
+        """Start a job that has changed from zero, and stop the tasks of its previous iteration."""
         service.job = JobIteration()
-        for task in old_tasks:
+        for task in service.tasks:
             self.tasks.shut_down_task(task)
         self._reconcile_job(service)
-
-    def scale(self, name: str, replicas: int) -> SimpyProcessGenerator:
-        """Set how many tasks of the job `name` must complete successfully.
-
-        If more tasks are running than the job now needs, they are not stopped.
-        """
-        yield from self.raft.commit()
-        service = self.store.services[name]
-        service.replicas = replicas
-        self._reconcile_job(service)
-        self.failovers.update_replacement_milestones()
 
     def _reconcile_job(self, service: StoredService) -> None:
         """Create the tasks that a job still needs, up to its limit of concurrent tasks."""
@@ -122,10 +104,6 @@ class JobOrchestrator(SwarmComponent):
             if self.store.nodes[task.slot].is_down_or_drained and task.state <= TaskState.RUNNING:
                 active.discard(task)
                 self.tasks.shut_down_task(task)
-        covered = {
-            task.slot
-            for task in service.tasks
-            if task.spec_version == service.spec_version and task.desired_state <= TaskState.RUNNING
-        }
+        covered = {task.slot for task in service.tasks if task.desired_state <= TaskState.RUNNING}
         for node in sorted(self.store.find_eligible_nodes(service) - covered):
             active.add(self.tasks.create_task(service, node))

@@ -1,4 +1,8 @@
-"""SwarmKit's orchestrators for replicated and global services (manager/orchestrator)."""
+"""SwarmKit's orchestrators for replicated and global services (manager/orchestrator).
+
+A slot is a replica number, or a node for a global service. The orchestrators fill and remove slots.
+They leave the tasks that end to the restart supervisor, and outdated ones to the updater.
+"""
 
 from __future__ import annotations
 
@@ -12,8 +16,8 @@ from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
 from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.environment import SimpyProcessGenerator
 
-#: The tasks that occupy each slot. A slot is a replica number, or a node for a global service.
-Slots = dict[int, list[StoredTask]]
+#: The tasks that occupy each slot.
+_Slots = dict[int, list[StoredTask]]
 
 
 class Orchestrator(SwarmComponent):
@@ -24,95 +28,93 @@ class Orchestrator(SwarmComponent):
         self.raft = tasks.raft
         self.tasks = tasks
         self.restarts = RestartSupervisor(context, tasks)
-        self.raft.on_leader_change.append(self._on_leader_change)
 
     def replace_task(self, task: StoredTask) -> SimpyProcessGenerator:
-        """Shut down a task that has exited or lost its node, and create a successor if needed."""
+        """Shut down a task that has exited or lost its node, and create a successor if needed.
+
+        The task is restarted even if its slot has another one, as during a start-first update.
+        """
         yield from self.raft.commit()
         if task.desired_state > TaskState.RUNNING:
             return
         service = self.store.services[task.service]
-        if len(service.list_wanted_tasks(task.slot)) > 1 or not self._is_usable(service, task.slot):
+        if service.spec.is_global and not self._wants_global_task(service, task.slot):
             self.tasks.shut_down_task(task)
         else:
             self.restarts.restart(task)
 
-    def _is_usable(self, service: StoredService, slot: int) -> bool:
-        """Return False for a global service's slot on a node that is down, drained or paused."""
-        node = self.store.nodes[slot] if service.spec.is_global else None
-        return node is None or (node.state != "down" and node.availability == "active")
+    def _wants_global_task(self, service: StoredService, node: int) -> bool:
+        stored = self.store.nodes[node]
+        if stored.state == "down" or stored.availability != "active":
+            return False
+        return self.store.meets_constraints(node, service.spec)
 
-    def list_occupants(self, service: StoredService, slot: int) -> list[StoredTask]:
-        """Return the tasks that count as a slot's replica (restart.go, UpdatableTasksInSlot).
-
-        A task that may not be restarted keeps its slot until an update or a rollback.
-        """
-        if slot not in service.tasks_by_slot or not self._is_usable(service, slot):
-            return []
-        wanted = service.list_wanted_tasks(slot)
-        last = service.tasks_by_slot[slot][-1]
-        if wanted or service.update_state == "rollback_started":
-            return wanted
-        return [last] if self.restarts.find_forbidding_setting(last) else []
-
-    def reconcile_service(self, service: StoredService) -> Slots:
-        """Fill and remove slots as the service's spec demands, and return the other slots."""
-        slots = {k: x for k in service.tasks_by_slot if (x := self.list_occupants(service, k))}
+    def reconcile_service(self, service: StoredService) -> list[list[StoredTask]]:
+        """Fill and remove slots as the service's spec demands. Return the other slots' tasks."""
+        occupants = {x: self.restarts.list_occupants(service, x) for x in service.tasks_by_slot}
+        slots = {slot: tasks for slot, tasks in sorted(occupants.items()) if tasks}
         if service.spec.is_global:
-            allowed = {node.index for node in self.store.ranking.eligible_nodes(service.spec)}
-            missing = [k for k in sorted(allowed - slots.keys()) if self._is_usable(service, k)]
-            for slot in sorted(service.tasks_by_slot.keys() - allowed):
-                slots.pop(slot, None)
-                self.shut_down(service.list_wanted_tasks(slot))
-        else:
-            free = [slot for slot in range(1, service.replicas + 1) if slot not in slots]
-            missing = free[: max(0, service.replicas - len(slots))]
-            slots = {k: slots[k] for k in sorted(_rank_slots(slots)[: service.replicas])}
-            for slot in sorted(service.tasks_by_slot.keys() - {*slots, *missing}, reverse=True):
-                for task in service.tasks_by_slot.pop(slot):
-                    task.times.scaled_down_ps = self.env.now_ps
-                    self.tasks.shut_down_task(task)
-                self.channel.record_slot_removal(service.name, slot)
+            return self._reconcile_global_service(service, slots)
+        return self._reconcile_replicated_service(service, slots)
+
+    def _reconcile_global_service(
+        self, service: StoredService, slots: _Slots
+    ) -> list[list[StoredTask]]:
+        kept = []
+        for node, stored in enumerate(self.store.nodes):
+            if stored.is_down_or_drained or not self.store.meets_constraints(node, service.spec):
+                self._shut_down(slots.get(node, ()))
+            elif stored.availability == "pause":
+                continue
+            elif node in slots:
+                kept.append(slots[node])
+            else:
+                self.tasks.create_task(service, node)
+        return kept
+
+    def _reconcile_replicated_service(
+        self, service: StoredService, slots: _Slots
+    ) -> list[list[StoredTask]]:
+        free = [slot for slot in range(1, service.replicas + 1) if slot not in slots]
+        missing = free[: max(0, service.replicas - len(slots))]
+        for slot in sorted(service.tasks_by_slot.keys() - {*slots, *missing}):
+            del service.tasks_by_slot[slot]
+            self.channel.record_slot_removal(service.name, slot)
+        for slot in sorted(_rank_slots(slots)[service.replicas :], reverse=True):
+            # The slot's earlier tasks stay in the store, and one of them may occupy it again.
+            for task in slots.pop(slot):
+                self.tasks.remove_task(task)
+            self.channel.record_slot_removal(service.name, slot)
         for slot in missing:
             self.tasks.create_task(service, slot)
-        return slots
+        return list(slots.values())
 
     def reconcile_node(self, node: int) -> SimpyProcessGenerator:
-        """Start global services on a node that has become available, and retry pending tasks."""
+        """Give an available node a current task of each global service, and retry pending tasks.
+
+        This replaces an outdated task at once, even if the update of its service is paused.
+        """
         yield from self.raft.commit()
         for service in self.store.services.values():
-            if service.spec.mode != "global" or not self.store.nodes[node].accepts_tasks:
-                continue
-            tasks = self.list_occupants(service, node)
-            # A rolling update will get to the tasks that still run.
-            is_kept = service.update_state not in (None, "completed", "rollback_completed")
-            if not any(
-                (is_kept and x.is_runnable) or not self.store.is_outdated(x) for x in tasks
-            ) and node in self.store.find_eligible_nodes(service):
-                self.shut_down(tasks)
-                self.tasks.create_task(service, node)
+            if service.spec.mode == "global" and self._wants_global_task(service, node):
+                tasks = self.restarts.list_occupants(service, node)
+                current = [task for task in tasks if not self.store.is_outdated(task)]
+                self._shut_down(task for task in tasks if task not in current[:1])
+                if not current:
+                    self.tasks.create_task(service, node)
         self.tasks.scheduler.request_scheduling_pass()
 
-    def shut_down(self, tasks: Iterable[StoredTask]) -> None:
-        """Shut tasks down without successors."""
+    def _shut_down(self, tasks: Iterable[StoredTask]) -> None:
         for task in tasks:
             self.tasks.shut_down_task(task)
 
-    def _on_leader_change(self, leader: int | None) -> None:
-        """Refill the slots that were out of attempts, because a new leader counts from zero."""
-        if leader is not None:
-            names = dict.fromkeys(name for name, _ in self.restarts.history)
-            self.restarts.history.clear()
-            for name in names:
-                if not self.store.services[name].spec.is_job:
-                    self.reconcile_service(self.store.services[name])
 
-
-def _rank_slots(slots: Slots) -> list[int]:
+def _rank_slots(slots: _Slots) -> list[int]:
     """Order slots so that the first ones are spread over the nodes, and run if possible."""
+    running = {x for x in slots if any(task.state == TaskState.RUNNING for task in slots[x])}
     counts = Counter[int | None]()
     ranks = {}
-    for slot in sorted(slots, key=lambda k: (slots[k][0].state != TaskState.RUNNING, k)):
+    for slot in sorted(slots, key=lambda slot: (slot not in running, slot)):
         node = slots[slot][0].node if len(slots[slot]) == 1 else None
         counts[node] += 1
         ranks[slot] = math.inf if node is None else counts[node]

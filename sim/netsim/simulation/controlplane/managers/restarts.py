@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from netsim.core.cause import CauseCode
 from netsim.core.messages import message
-from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
+from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
 from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
 from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 
@@ -17,7 +17,7 @@ class RestartSupervisor(SwarmComponent):
 
     Attributes:
         history: By service and slot, a spec version and the times of the restarts into it. Only
-            the leader's memory holds this.
+            the leader's memory holds this, and a new leader rebuilds it.
     """
 
     def __init__(self, context: SwarmContext, tasks: TaskLifecycle) -> None:
@@ -43,16 +43,42 @@ class RestartSupervisor(SwarmComponent):
             return self.tasks.create_task(service, task.slot, predecessor=task)
         return self.tasks.create_task(service, task.slot, task.spec.restart_policy.delay)
 
+    def list_occupants(self, service: StoredService, slot: int) -> list[StoredTask]:
+        """Return the tasks that count as a slot's replica (UpdatableTasksInSlot).
+
+        If all were shut down and the last one may not be restarted, it keeps the slot until an
+        update or a rollback.
+        """
+        tasks = service.list_slot_tasks(slot)
+        wanted = [task for task in tasks if task.desired_state <= TaskState.RUNNING]
+        if wanted or not tasks or service.update_state == "rollback_started":
+            return wanted
+        last = max(reversed(tasks), key=_get_last_report_ps)
+        return [last] if self.find_forbidding_setting(last) else []
+
+    def rebuild_history(self) -> set[str]:
+        """Count the restarts as a new leader does, and return the services that had any.
+
+        In each slot, every task of the newest version but the first counts (taskinit/init.go).
+        """
+        names = {name for name, _ in self.history}
+        for name, slot in list(self.history):
+            del self.history[name, slot]
+            if tasks := self.store.services[name].list_slot_tasks(slot):
+                version = max(task.spec_version for task in tasks)
+                times_ps = [x.times.created_ps or 0 for x in tasks if x.spec_version == version]
+                self.history[name, slot] = version, times_ps[1:]
+        return names
+
     def find_forbidding_setting(self, task: StoredTask) -> str | None:
         """Return the key of a task's restart policy that denies it a successor, if any."""
         policy = task.spec.restart_policy
         if policy.condition == "none" or (policy.condition == "on-failure" and task.has_succeeded):
             return "condition"
         version, times_ps = self.history.get((task.service, task.slot), (None, []))
-        if version != task.spec_version:
+        if version != task.spec_version or not policy.max_attempts:
             return None
-        # The window ends at the task's last report. For a running task, that is its start.
-        end_ps = task.ended_at_ps or task.started_at_ps or self.env.now_ps
+        end_ps = _get_last_report_ps(task)  # The window ends there, and not now.
         attempts = sum(not policy.window or at_ps > end_ps - policy.window for at_ps in times_ps)
         return "max_attempts" if attempts >= policy.max_attempts else None
 
@@ -68,3 +94,8 @@ class RestartSupervisor(SwarmComponent):
             reason = message("cause.not_moved", is_drained=is_drained, setting=setting)
         code = CauseCode.EXIT_CODE if has_exited else CauseCode.RESTART_POLICY
         self.tasks.blockers.record_task_failure_cause(task, code, reason, is_final=True)
+
+
+def _get_last_report_ps(task: StoredTask) -> int:
+    """Return when a task's state last changed. For a running task, that is its start."""
+    return task.ended_at_ps or task.started_at_ps or task.times.created_ps or 0

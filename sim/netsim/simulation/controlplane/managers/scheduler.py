@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable, Sequence
 
-from netsim.network.model.entities import SwarmNode
+from netsim.core.grouping import group_by_key
+from netsim.network.model.batches import place_batch
 from netsim.simulation.controlplane.managers.allocator import AddressAllocator
 from netsim.simulation.controlplane.managers.raft import RaftGroup
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
@@ -18,13 +19,16 @@ class TaskScheduler(SwarmComponent):
 
     It calls `on_scheduled` with each task that it has assigned.
 
-    `netsim.network.model.ranking` has the filters and the ranking of nodes.
+    A pass first checks the tasks of global services on their nodes. It then takes the other
+    services in random order, and places all tasks of one version as a batch. The algorithm is in
+    `netsim.network.model.batches`.
 
     Attributes:
         replicas_by_node: The number of runnable tasks, by service and node name.
-        pending_tasks: The tasks that are waiting for a node.
+        pending_tasks: The tasks that are waiting for a node, even if they were shut down.
         dropped_tasks: Pending tasks that found no node after their service got a new version, as
-            by scaling. Only a new leader looks at them again (scheduler.go, noSuitableNode).
+            by scaling. Only a change of the task or a new leader has them looked at again
+            (scheduler.go, noSuitableNode).
         on_unschedulable: Callbacks that receive, after each batch, the first task of each service
             that fits on no node.
     """
@@ -65,7 +69,7 @@ class TaskScheduler(SwarmComponent):
         A task that is shutting down no longer counts as a replica, but it keeps its reserved
         resources and host ports until it has exited.
         """
-        if task.node is None:
+        if task.node is None or task.state < TaskState.ASSIGNED:
             return
         node = self.ranking.nodes[task.node]
         counts = task.is_runnable
@@ -86,6 +90,16 @@ class TaskScheduler(SwarmComponent):
         self.pending_tasks.append(task)
         self.request_scheduling_pass()
 
+    def release_addresses(self, task: StoredTask) -> None:
+        """Free the IP addresses of a task, and queue the tasks that were waiting for them."""
+        for unblocked in self.allocator.release(task):
+            self.submit(unblocked)
+
+    def reconsider(self, task: StoredTask) -> None:
+        """Look at a task without a node again, because its desired state has changed."""
+        self.dropped_tasks.discard(task)
+        self.request_scheduling_pass()
+
     def request_scheduling_pass(self) -> None:
         """Schedule the pending tasks after a short debounce delay. Each call restarts the delay."""
         if not self.pending_tasks:
@@ -95,68 +109,76 @@ class TaskScheduler(SwarmComponent):
             self._debounce_start_ps = self.env.now_ps
         deadline_ps = self._debounce_start_ps + self.constants.scheduler_max_latency_ps
         delay_ps = min(self.constants.scheduler_debounce_ps, deadline_ps - self.env.now_ps)
-        self.env.process(self._schedule_batch_after_debounce(max(1, delay_ps), self._trigger_count))
+        self.env.process(self._schedule_after_debounce(max(1, delay_ps), self._trigger_count))
 
-    def _schedule_batch_after_debounce(
-        self, delay_ps: int, trigger_count: int
-    ) -> SimpyProcessGenerator:
+    def _schedule_after_debounce(self, delay_ps: int, trigger_count: int) -> SimpyProcessGenerator:
         yield self.env.timeout_ps(delay_ps)
         if trigger_count == self._trigger_count:
             self._debounce_start_ps = None
             yield from self.raft.commit()
-            self._schedule_batch()
+            self._schedule_pending_tasks()
 
-    def _schedule_batch(self) -> None:
-        batch, self.pending_tasks = self.pending_tasks, []
-        allowed: dict[tuple[str, int], list[SwarmNode]] = {}
-        best: list[SwarmNode] = []
-        ranked_for = None
-        for task in batch:
-            if task.desired_state > TaskState.RUNNING:
-                # This releases tasks that wait for this one (scheduler.go, noSuitableNode).
-                task.state = TaskState.SHUTDOWN
-                self.context.notify_store_change()
-                continue
-            if task in self.dropped_tasks:
-                self.pending_tasks.append(task)
-                continue
-            key = (task.service, task.spec_version)
-            if key not in allowed:
-                allowed[key] = self.ranking.eligible_nodes(task.spec)
-            # Without placement preferences, a task changes only its own node's rank, so the other
-            # tied nodes remain the best for the next task.
-            if not best or ranked_for != (key, task.node) or task.spec.placement.preferences:
-                best = self._find_best_nodes(task, allowed[key])
-                ranked_for = (key, task.node)
-            if best:
-                self._assign(task, best.pop(self._pick_random_tied_node(range(len(best)))).index)
-            else:
-                self.pending_tasks.append(task)
-                is_old = task.spec_version < self.store.services[task.service].spec_version
-                if is_old and task.node is None and not task.is_start_delayed:
-                    self.dropped_tasks.add(task)
-        for task in {task.service: task for task in reversed(self.pending_tasks)}.values():
+    def _schedule_pending_tasks(self) -> None:
+        nodes = zip(self.underlay.names, self.store.nodes, strict=True)
+        unavailable = {name for name, node in nodes if not node.accepts_tasks}
+        queued = [task for task in self.pending_tasks if task not in self.dropped_tasks]
+        for task in queued:
+            if task.is_removed:  # The task reaper deletes it.
+                self._end_without_node(task)
+            elif task.node is not None and self._can_take(task.node, task):
+                self._assign(task, task.node)
+        unassigned = (x for x in queued if x.state == TaskState.PENDING and x.node is None)
+        batches = group_by_key(((x.service, x.spec_version, x.is_runnable), x) for x in unassigned)
+        for tasks in self.rng.shuffle("scheduler", "service order", batches.values()):
+            self._schedule_batch(tasks, unavailable)
+        self.pending_tasks = [x for x in self.pending_tasks if x.state == TaskState.PENDING]
+        first_tasks = {x.service: x for x in reversed(self.pending_tasks) if x.is_runnable}
+        for task in first_tasks.values():
             for callback in self.on_unschedulable:
                 callback(task)
 
-    def _find_best_nodes(self, task: StoredTask, allowed: list[SwarmNode]) -> list[SwarmNode]:
-        """Return the nodes among `allowed` that are equally the best choice for a task.
+    def _schedule_batch(self, tasks: list[StoredTask], unavailable: set[str]) -> None:
+        """Place the pending tasks of one version of a service, even if they were shut down."""
+        first = tasks[0]
+        service = self.store.services[first.service]
+        nodes = place_batch(
+            self.ranking,
+            first.spec,
+            self.replicas_by_node[service.name],
+            len(tasks),
+            draw=self.rng.get_fast_draw(service.name, "ties"),
+            unavailable=unavailable,
+            failures=self._find_nodes_with_repeated_task_failures(service, first.spec_version),
+        )
+        # Which tasks get which node, or none, decides what a later scaling down removes.
+        shuffled = self.rng.shuffle(service.name, "task order", tasks)
+        for task, node in zip(shuffled, nodes, strict=False):
+            self._counted_tasks.add(task)
+            self._reserving_tasks.add(task)
+            self._assign(task, node.index)
+        # After a rollback, the tasks of the abandoned version are the newer ones. They stay pending
+        # even if they were shut down, and their successors wait for them in vain.
+        if first.spec_version >= service.spec_version:
+            return
+        for task in shuffled[len(nodes) :]:
+            if task.is_runnable:
+                self.dropped_tasks.add(task)
+            else:
+                self._end_without_node(task)
 
-        The list is empty if no node can take the task.
-        """
-        nodes = self.store.nodes
+    def _end_without_node(self, task: StoredTask) -> None:
+        task.state = TaskState.SHUTDOWN
+        task.ended_at_ps = self.env.now_ps
+        self.release_addresses(task)
+        self.context.notify_store_change()
+
+    def _can_take(self, node: int, task: StoredTask) -> bool:
+        """Return whether a node is available and has room for the task of a global service."""
+        if not self.store.nodes[node].accepts_tasks:
+            return False
         replicas = self.replicas_by_node[task.service]
-        candidates = allowed if task.node is None else [self.ranking.nodes[task.node]]
-        available = [node for node in candidates if nodes[node.index].accepts_tasks]
-        fitting = self.ranking.nodes_with_capacity(available, task.spec, replicas)
-        if not fitting:
-            return []
-        faulty = self._find_nodes_with_repeated_task_failures(
-            self.store.services[task.service], task.spec_version
-        )
-        return self.ranking.find_best_nodes_for_next_task(
-            fitting, allowed, task.spec, replicas, faulty, self._pick_random_tied_node
-        )
+        host = self.ranking.nodes[node]
+        return not self.ranking.find_node_rejection_reason(host, task.spec, replicas)
 
     def _assign(self, task: StoredTask, node: int) -> None:
         task.node = node
@@ -168,9 +190,6 @@ class TaskScheduler(SwarmComponent):
         self.raft.charge("attach", len(self.allocator.balancer_addresses) - attachments)
         self.raft.charge("assign")
         self._on_scheduled(task)
-
-    def _pick_random_tied_node(self, tied: Sequence[int]) -> int:
-        return self.rng.choice("scheduler", "alike", tied)
 
     def _find_nodes_with_repeated_task_failures(
         self, service: StoredService, version: int

@@ -7,9 +7,14 @@ from dataclasses import dataclass, field
 from enum import IntEnum
 from typing import NamedTuple
 
+import simpy
+
 from netsim.network.model.entities import Model
-from netsim.network.model.ranking import TaskPlacementRanker
+from netsim.network.model.ranking import TaskPlacementRanker, meets_constraints
 from netsim.scenario.schema.services import ServiceSpec
+
+#: The tasks that Swarm keeps for each slot, by default (`docker swarm init --task-history-limit`).
+TASK_HISTORY_LIMIT = 5
 
 
 class TaskState(IntEnum):
@@ -73,10 +78,10 @@ class StoredTask:
         desired_state: The state that the managers want the task to reach.
         started_at_ps: When the container became ready to serve.
         ended_at_ps: When the managers learned that the task had ended.
-        is_start_delayed: Whether the task is waiting for its restart delay or its predecessor's
-            exit.
+        start_delay: The process that waits for its restart delay and its predecessor's exit.
         needs_replacement: Whether the task must itself be replaced after that wait.
         has_succeeded: Whether the task exited with code 0 while it was meant to run.
+        is_removed: Whether scaling down has removed it. It leaves the store once it has stopped.
         is_published_as_backend: Whether the task's node advertises it as a backend in NetworkDB.
         times: When it reached each step of its life.
     """
@@ -92,9 +97,10 @@ class StoredTask:
     desired_state: TaskState = TaskState.RUNNING
     started_at_ps: int | None = None
     ended_at_ps: int | None = None
-    is_start_delayed: bool = False
+    start_delay: simpy.Process | None = None
     needs_replacement: bool = False
     has_succeeded: bool = False
+    is_removed: bool = False
     is_published_as_backend: bool = False
     times: TaskTimes = field(default_factory=TaskTimes)
 
@@ -140,6 +146,13 @@ class ServiceRevision(NamedTuple):
     replicas: int
     template: int
 
+    def has_same_settings(self, other: ServiceRevision) -> bool:
+        """Return whether Docker would find the specs of two versions equal."""
+        return (self.template, self.replicas) == (other.template, other.replicas) and all(
+            getattr(self.spec, key) == getattr(other.spec, key)
+            for key in ("placement", "update_config", "rollback_config")
+        )
+
 
 @dataclass(eq=False, slots=True)
 class StoredService:
@@ -150,15 +163,13 @@ class StoredService:
         spec_version: The index of the current revision.
         previous_version: The version that a rollback would restore.
         revisions: The first version, and one for each update or scaling.
-        change_count: The number of updates, scalings and rollbacks so far.
         update_state: The `UpdateStatus.State` of the Docker API, such as "rollback_started".
         tasks: The service's tasks. Old tasks that have ended are pruned from time to time.
         running_tasks: The tasks that are reported as running and should keep running.
         restart_count: How many tasks were restarted after exiting, since the warm-up.
-        exit_count: How many tasks have ended without being shut down.
         failure_times_ps: When tasks failed, by node and version.
         task_count_by_slot: The number of tasks that each slot has had.
-        tasks_by_slot: Each slot's newest task, after the older ones that may still be wanted.
+        tasks_by_slot: The tasks of each slot that Swarm still keeps, oldest first.
         job: The current iteration, if the service is a job.
     """
 
@@ -168,12 +179,10 @@ class StoredService:
     spec_version: int = 0
     previous_version: int | None = None
     revisions: list[ServiceRevision] = field(init=False)
-    change_count: int = 0
     update_state: str | None = None
     tasks: list[StoredTask] = field(default_factory=list)
     running_tasks: set[StoredTask] = field(default_factory=set)
     restart_count: int = 0
-    exit_count: int = 0
     failure_times_ps: dict[tuple[int, int], list[int]] = field(default_factory=dict)
     task_count_by_slot: Counter[int] = field(default_factory=Counter)
     tasks_by_slot: dict[int, list[StoredTask]] = field(default_factory=dict)
@@ -202,11 +211,22 @@ class StoredService:
         """Make a version the current one, and the current one the previous one."""
         self.previous_version, self.spec_version = self.spec_version, version
         self.spec, self.replicas, _ = self.revisions[version]
-        self.change_count += 1
 
-    def list_wanted_tasks(self, slot: int) -> list[StoredTask]:
-        """Return the tasks of a slot that the managers have not shut down."""
-        return [x for x in self.tasks_by_slot.get(slot, ()) if x.desired_state <= TaskState.RUNNING]
+    def list_slot_tasks(self, slot: int) -> list[StoredTask]:
+        """Return the tasks of a slot, without those that were removed and have no container."""
+        return [
+            task
+            for task in self.tasks_by_slot.get(slot, ())
+            if not task.is_removed or TaskState.ASSIGNED <= task.state <= TaskState.RUNNING
+        ]
+
+    def add_to_slot(self, task: StoredTask) -> None:
+        """Add a task to its slot, and delete the oldest ones that were shut down."""
+        attempts = self.spec.restart_policy.max_attempts
+        limit = attempts + 1 if attempts else TASK_HISTORY_LIMIT
+        tasks = [*self.list_slot_tasks(task.slot), task]
+        still_wanted = [x for x in tasks[:-limit] if x.desired_state <= TaskState.RUNNING]
+        self.tasks_by_slot[task.slot] = still_wanted + tasks[-limit:]
 
 
 @dataclass(eq=False, slots=True)
@@ -264,7 +284,7 @@ class SwarmStore:
         service.tasks.append(task)
         self.task_history.append(task)
         service.task_count_by_slot[slot] += 1
-        service.tasks_by_slot[slot] = [*service.list_wanted_tasks(slot), task]
+        service.add_to_slot(task)
         return task
 
     def is_outdated(self, task: StoredTask) -> bool:
@@ -272,10 +292,15 @@ class SwarmStore:
         service = self.services[task.service]
         old = service.revisions[task.spec_version]
         new = service.revisions[service.spec_version]
-        return old.template != new.template or (
-            old.spec.placement != new.spec.placement
-            and all(node.index != task.node for node in self.ranking.eligible_nodes(new.spec))
-        )
+        if old.template != new.template:
+            return True
+        if old.spec.placement == new.spec.placement:
+            return False
+        return task.node is None or not self.meets_constraints(task.node, new.spec)
+
+    def meets_constraints(self, node: int, spec: ServiceSpec) -> bool:
+        """Return whether the node with this index meets the placement constraints of a spec."""
+        return meets_constraints(self.ranking.nodes[node], spec)
 
     def find_eligible_nodes(self, service: StoredService) -> set[int]:
         """Return the nodes that accept tasks and meet a service's placement constraints."""

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+import simpy
+
 from netsim.core.messages import message
 from netsim.simulation.controlplane.managers.dispatcher import SessionTracker
 from netsim.simulation.controlplane.managers.scheduler import TaskScheduler
@@ -67,16 +69,22 @@ class TaskLifecycle(SwarmComponent):
         self.raft.charge("create")
         task.node = slot if service.spec.is_global else None
         task.times.created_ps = self.env.now_ps
-        task.times.delayed_until_ps = self.env.now_ps + delay_ps if delay_ps else None
         if delay_ps or predecessor is not None:
             task.desired_state = TaskState.READY
-            task.is_start_delayed = True
-            self.env.process(self._start_after_delay(task, delay_ps, predecessor))
+            self.delay_start(task, delay_ps, predecessor)
         if self.allocator.allocate(task):
             self.scheduler.submit(task)
         else:
             self.blockers.report_waiting_for_address(task)
         return task
+
+    def delay_start(
+        self, task: StoredTask, delay_ps: int, predecessor: StoredTask | None
+    ) -> simpy.Process:
+        """Let a task start after a delay and its predecessor's exit, ending any earlier wait."""
+        task.times.delayed_until_ps = self.env.now_ps + delay_ps if delay_ps else None
+        task.start_delay = self.env.process(self._start_after_delay(task, delay_ps, predecessor))
+        return task.start_delay
 
     def _start_after_delay(
         self, task: StoredTask, delay_ps: int, predecessor: StoredTask | None
@@ -95,11 +103,15 @@ class TaskLifecycle(SwarmComponent):
         if self.env.now_ps < start_at_ps:
             yield self.env.timeout_ps(start_at_ps - self.env.now_ps)
         yield from self.raft.commit()
+        if task.start_delay is not self.env.active_process:
+            return
+        task.start_delay = None
         if task.desired_state == TaskState.READY:
             task.desired_state = TaskState.RUNNING
-            if task.node is not None and task.state >= TaskState.ASSIGNED:
+            if task.state >= TaskState.ASSIGNED:
                 self.send_assignment(task)
-        task.is_start_delayed = False
+            else:
+                self.scheduler.reconsider(task)
         if task.needs_replacement:
             self._on_task_end(task)
 
@@ -111,12 +123,19 @@ class TaskLifecycle(SwarmComponent):
         self.context.notify_store_change()
         self._remove_from_running_tasks(task)
         self.scheduler.update_node_reservations(task)
-        if task.state < TaskState.ASSIGNED:
-            self._release_addresses(task)
-            self.scheduler.request_scheduling_pass()
+        if task.state == TaskState.NEW:
+            self.scheduler.release_addresses(task)
+        elif task.state == TaskState.PENDING:
+            self.scheduler.reconsider(task)
         elif task.node is not None and task.state <= TaskState.RUNNING:
             self.send_assignment(task)
         self.failovers.update_replacement_milestones()
+
+    def remove_task(self, task: StoredTask) -> None:
+        """Shut down a task whose slot is no longer needed."""
+        task.is_removed = True
+        task.times.scaled_down_ps = self.env.now_ps
+        self.shut_down_task(task)
 
     def send_assignment(self, task: StoredTask) -> None:
         """Send a new or changed task to its agent, after the dispatcher's batching delay."""
@@ -181,8 +200,7 @@ class TaskLifecycle(SwarmComponent):
         service = self.store.services[task.service]
         self._remove_from_running_tasks(task)
         task.ended_at_ps = self.env.now_ps
-        self.store.services[task.service].exit_count += task.state != TaskState.SHUTDOWN
-        self._release_addresses(task)
+        self.scheduler.release_addresses(task)
         if task.node is not None:
             self.store.nodes[task.node].tasks.discard(task)
             has_failed = task.state in (TaskState.FAILED, TaskState.REJECTED)
@@ -195,17 +213,19 @@ class TaskLifecycle(SwarmComponent):
         self._on_task_end(task)
         self.scheduler.request_scheduling_pass()
         if len(service.tasks) > 2 * service.replicas + EXTRA_TASKS_KEPT_BEFORE_PRUNING:
-            service.tasks = [t for t in service.tasks if t.desired_state <= TaskState.RUNNING]
+            service.tasks = [x for x in service.tasks if not _is_gone(x)]
 
     def _remove_from_running_tasks(self, task: StoredTask) -> None:
         self.store.services[task.service].running_tasks.discard(task)
         self.channel.record_api_task_listing(task, is_running=False)
 
-    def _release_addresses(self, task: StoredTask) -> None:
-        for unblocked in self.allocator.release(task):
-            self.scheduler.submit(unblocked)
-
     def _log_state(self, task: StoredTask) -> None:
         names = self.underlay.names
         detail = None if task.node is None else message("swarm.on_node", node=names[task.node])
         self.log(task.state.name.lower(), task.name, detail)
+
+
+def _is_gone(task: StoredTask) -> bool:
+    """Return whether a task was shut down and has no container that could still be running."""
+    has_container = TaskState.ASSIGNED <= task.state <= TaskState.RUNNING
+    return task.desired_state > TaskState.RUNNING and not has_container
