@@ -1,39 +1,31 @@
-"""Replays the random commands that `validation.swarm_lab.orchestration` sent to Docker 28.5.2."""
+"""Replays the commands that were sent to Docker 28.5.2. See `validation.swarm_lab.sequences`."""
 
-import json
+from functools import cache
+from itertools import chain
 from pathlib import Path
-from typing import Any
 
 import pytest
 
-from netsim.core.time_units import PS_PER_S
-from netsim.simulation.controlplane.managers.store import TaskState
-from tests.simulation.controlplane.swarms import disable_gossip, scenario_yaml, swarm_from_yaml
+from validation.swarm_lab.sequences.generate import Json
+from validation.swarm_lab.sequences.replay import Replay, read_groups
 
-RECORDING = Path(__file__).parents[2] / "data/orchestration/sequences.jsonl"
-SEQUENCES = [json.loads(line) for line in RECORDING.read_text().splitlines()]
-
-
-def replay(sequence: dict[str, Any]) -> list[list[object]]:
-    """Return the number of running tasks and the update state after each step."""
-    steps = sequence["steps"]
-    operations = [x | {"at": f"{at_s}s"} for at_s, x, *_ in steps if "exit" not in x]
-    body = f"services: {json.dumps({'app': sequence['service'] | {'networks': []}})}\n"
-    body += f"operations: {json.dumps(operations)}"
-    swarm = disable_gossip(swarm_from_yaml(scenario_yaml(body, 1, 1, "1h", "0s")))
-    service = swarm.store.services["app"]
-    observed = []
-    ends_s = [*(step[0] for step in steps[1:]), steps[-1][0] + 10]
-    for (_, command, *_), end_s in zip(steps, ends_s, strict=True):
-        if "exit" in command and service.running_tasks:
-            first = min(service.running_tasks, key=lambda task: task.slot)
-            swarm.agents.kill_task(first, (TaskState.COMPLETE, TaskState.FAILED)[command["exit"]])
-        swarm.env.run_until_ps(round((end_s - 0.01) * PS_PER_S))
-        running = sum(task.state == TaskState.RUNNING for task in service.tasks)
-        observed.append([running, service.update_state])
-    return observed
+FOLDER = Path(__file__).parents[2] / "data/orchestration"
+GROUPS = read_groups(FOLDER / "two-nodes.jsonl") | read_groups(FOLDER / "cases.jsonl")
+#: The step of a sequence that a race decided. docs/validation/orchestration.md describes the races.
+RACES = {
+    "stop-sick": 1,  # A worker took another slot before the failure was counted.
+    "r2-8": 7,  # The same.
+    "zones": 6,  # Two drains were scheduled in separate batches.
+    "two-s1-09": 2,  # The old and the broken task ended at about the same time.
+}
 
 
-@pytest.mark.parametrize("sequence", SEQUENCES, ids=lambda each: each["name"])
-def test_running_tasks_and_update_state_match_real_swarm(sequence: dict[str, Any]) -> None:
-    assert replay(sequence) == [step[2:] for step in sequence["steps"]]
+@cache
+def get_replay(group: str) -> Replay:
+    return Replay(GROUPS[group])
+
+
+@pytest.mark.parametrize("row", list(chain(*GROUPS.values())), ids=lambda row: row["name"])
+def test_one_seed_reproduces_every_step_up_to_a_race(row: Json) -> None:
+    steps = row["steps"][: RACES.get(row["name"])]
+    assert get_replay(row["group"]).find_difference(row | {"steps": steps}) is None
