@@ -40,7 +40,7 @@ def measure_process(scenario: Path | str, runs: int = 1) -> ProcessUsage:
             path.write_text(scenario, encoding="utf-8")
         command = [sys.executable, "-m", "benchmarks.measure_process", str(path), str(runs)]
         # An installed package has bytecode, so the time to compile the sources must not count.
-        env = os.environ | {"PYTHONDONTWRITEBYTECODE": "", "NETSIM_ADVICE": "none"}
+        env = os.environ | {"PYTHONDONTWRITEBYTECODE": "", "NETSIM_EFFORT": "verdict"}
         start_s = _get_children_cpu_s()
         output = subprocess.check_output(command, text=True, env=env, cwd=REPOSITORY_ROOT)
     return ProcessUsage(_get_children_cpu_s() - start_s, *json.loads(output.splitlines()[-1]))

@@ -44,10 +44,8 @@ class Recorder:
         self._since_s = 0.0
 
     def install(self) -> None:
-        """Wrap the executor, and the methods at which a section begins."""
-        from netsim.analysis import run
-        from netsim.analysis.failure_matrix.build import FailureMatrix
-        from netsim.analysis.search.summary import Summarizer
+        """Wrap the executor, and the steps of the plan."""
+        from netsim.analysis.answer.plan import STEPS
         from netsim.simulation.runner.executor import Executor
 
         def wrap(owner: type, name: str, wrapper: Callable[..., Any]) -> None:
@@ -55,14 +53,8 @@ class Recorder:
 
         wrap(Executor, "map", self._map)
         wrap(Executor, "call", self._call)
-        run._answer = partial(self._enter, "verdict", run._answer)
-        for section, owner, names in (
-            ("max load", Summarizer, ["add_max_load"]),
-            ("advice", Summarizer, ["add_recommendations", "add_failure_matrix"]),
-            ("matrix", FailureMatrix, ["__init__", "start", "refine", "add_to"]),
-        ):
-            for name in names:
-                wrap(owner, name, partial(self._enter, section))
+        for step in STEPS:  # A step is frozen, and others know it by its identity.
+            object.__setattr__(step, "run", partial(self._enter, step.name, step.run))
 
     def book(self, place: Literal["main", "worker"] = "main") -> None:
         """Add the CPU time of this process since the last call to the current branch."""
@@ -83,8 +75,6 @@ class Recorder:
         executor: object,
         function: Any,
         items: Iterable[Any],
-        *,
-        prefers_last: bool = False,
     ) -> Any:
         def follow(item: object) -> object:
             branches.append([])
@@ -98,10 +88,7 @@ class Recorder:
         self.book()
         branches: list[Branch] = []
         self._branch.get().append(branches)
-        values = original(executor, follow, items, prefers_last=prefers_last)
-        if prefers_last:
-            branches.reverse()
-        return values
+        return original(executor, follow, items)
 
     def _call(
         self, original: Callable[..., Any], executor: object, *args: Any, **options: Any

@@ -1,4 +1,4 @@
-"""Settings for all tests: deterministic Hypothesis examples, no advice, one compilation."""
+"""Settings for all tests: deterministic Hypothesis examples, only verdicts, one compilation."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from hypothesis import settings
 
 from tests.suites import mark_suites
 
-# The advice search is slow, so tests that need it request it explicitly.
-os.environ.setdefault("NETSIM_ADVICE", "none")
+# The searches are slow, so tests that need them request an effort explicitly.
+os.environ.setdefault("NETSIM_EFFORT", "verdict")
 # The test workers already use all cores.
 os.environ.setdefault("NETSIM_JOBS", "1")
 # Tests of the simulator must simulate.

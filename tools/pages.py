@@ -63,7 +63,7 @@ def find_inline_code(page: str) -> set[str]:
 def run_block(block: CodeBlock, directory: Path) -> subprocess.CompletedProcess[str]:
     """Run a shell or Python block with netsim's default settings."""
     env = {name: value for name, value in os.environ.items() if not name.startswith("GITHUB_")}
-    env.pop("NETSIM_ADVICE", None)
+    env.pop("NETSIM_EFFORT", None)
     env["COLUMNS"] = "100"
     env["PYTHONPATH"] = os.pathsep.join(
         [str(directory / "sim"), str(Path(netsim.__file__).parents[1])]

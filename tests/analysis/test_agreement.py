@@ -23,7 +23,7 @@ pytestmark = pytest.mark.slow
 @pytest.fixture(autouse=True)
 def _use_default_options(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(shutil.copytree(REPO_ROOT / "tests/data/agreement", tmp_path / "cases"))
-    monkeypatch.delenv("NETSIM_ADVICE")
+    monkeypatch.delenv("NETSIM_EFFORT")
 
 
 def search(file: str) -> ResultData:

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.failure_matrix.build import FailureMatrix
+from netsim.analysis.failure_matrix import follow_up
 from tests.helpers import load_scenario_text
 
 POOLS = """netsim: 1
@@ -72,7 +72,7 @@ def test_row_of_an_update_misses_the_threshold_that_its_derived_state_does(
     text = text.replace("users.latency.p99 < 110ms", "bottleneck.utilization < 36%")
     update = {"just_updated": "[api]"}
     plain = netsim.run(load_scenario_text(text, tmp_path, update), advice="none")
-    monkeypatch.setattr(FailureMatrix, "_judge_aftermaths", lambda *_: None)  # As in a large swarm.
+    monkeypatch.setattr(follow_up, "plan_aftermath", lambda *_: None)  # As in a large swarm.
 
     result = netsim.run(load_scenario_text(text, tmp_path), advice="quick")
 

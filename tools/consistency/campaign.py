@@ -81,7 +81,7 @@ def check_seed(seed: int, claims: Sequence[str], folder: Path) -> SeedReport:
 
 def _check_with_limit(seed: int, claims: Sequence[str], root: str, limit_s: float) -> SeedReport:
     os.environ["NETSIM_JOBS"] = "1"
-    os.environ.pop("NETSIM_ADVICE", None)  # The claims are about the default options.
+    os.environ.pop("NETSIM_EFFORT", None)  # The claims are about the default options.
     # These signals print the stack and end the process, even while it is in compiled code.
     for number in (signal.SIGPROF, signal.SIGALRM):
         faulthandler.register(number, chain=True)

@@ -11,16 +11,18 @@ from dataclasses import replace
 from pathlib import Path
 
 import netsim
+from netsim.analysis.answer.plan import MATRIX_STEPS, run_steps
+from netsim.analysis.answer.state import Answer
 from netsim.analysis.experiment.effort import EFFORTS
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import Stopping
-from netsim.analysis.failure_matrix.build import FailureMatrix
 from netsim.analysis.failure_matrix.series import CaseSeries
 from netsim.core.grouping import group_by_key
 from netsim.report.presentation.failure_matrix import label_class
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.scenario.schema.root import Scenario
+from netsim.simulation.runner.work import RunSize
 from tools.consistency.claims import Figure, Observation
 
 MAX_RATIO, MAX_DIFFERENCE, MIN_SHARE_OF_WORST = 1.5, 25, 0.7
@@ -43,7 +45,10 @@ def check_scenario(scenario: Scenario) -> Iterator[Observation]:
     runner = Runner(effort=EFFORTS["quick"], seed=scenario.seed)
     base = Experiment(scenario)
     original = runner.decide(base, runner.choose_rule(base, None, Stopping()))
-    rows = FailureMatrix(runner, base, original).simulate().list_rows()
+    size = RunSize.of_setup(runner.models.get(base.build()))
+    answer = Answer(runner, base, size, wants_all_figures=True, verdict=[original])
+    run_steps(answer, MATRIX_STEPS)
+    rows = answer.screen_matrix().list_rows()
     pairs = [(row, simulate_in_full(runner, series)) for row, series in rows]
     for row, full in pairs:
         value = row.failed.value or 0.0

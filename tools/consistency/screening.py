@@ -98,7 +98,7 @@ def check_screening(case: Case) -> Iterator[Observation]:
     """Check the screened matrix of a scenario without its own events and thresholds."""
     omitted = ("faults", "operations", "thresholds")
     scenario = loads(json.dumps({k: v for k, v in case.document.items() if k not in omitted}))
-    with patch.dict(EFFORTS, {k: replace(x, matrix_events=0) for k, x in EFFORTS.items()}):
+    with patch.dict(EFFORTS, {k: replace(x, max_classes=1) for k, x in EFFORTS.items()}):
         yield from check_scenario(scenario)
 
 

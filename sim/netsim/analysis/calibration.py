@@ -40,7 +40,7 @@ def simulate_imported_scenario(text: str, rps: float) -> CalibrationRunResult | 
         scenario = remove_client_latency(loads(text))
         experiment = Experiment(scenario, load_factor=compute_load_factor_for_rate(scenario, rps))
         result = run(
-            experiment.with_duration(choose_duration_ps(rps)).build(), runs=1, advice="none"
+            experiment.with_duration(choose_duration_ps(rps)).build(), runs=1, effort="verdict"
         )
     except NetsimError:
         return None

@@ -1,25 +1,20 @@
-"""Combines the progress of the runs, the searches and the failure matrix into one fraction."""
+"""Turns the work that is done, and that which the remaining steps expect, into one fraction."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.answer.state import Answer
+from netsim.analysis.answer.step import Step
 from netsim.analysis.first_estimate import FirstEstimate
-from netsim.core.time_units import PS_PER_S
 from netsim.results.result import ResultData
-from netsim.simulation.runner.cost_model import RunTimeAndMemoryEstimate
+from netsim.simulation.runner.work import load_unit_costs
 
-#: The trials take about this many times as long as the runs, and the matrix at least as long.
-TRIALS_TO_RUNS_TIME_RATIO = 1.5
-#: Each takes at least this long, even for the smallest scenario.
-MIN_ANALYSIS_TIME_S = 1.5
-#: The number of further runs is not known in advance, so each one shrinks the part of its step that
-#: is left by this factor.
-REMAINING_PROGRESS_DECAY_PER_RUN = 0.92
-#: The matrix simulates at least two cases of about 35 s. Detecting a dead node takes 15 to 20 s.
-MIN_MATRIX_PS = 70 * PS_PER_S
+#: A step that exceeds its estimate is taken to have at least this part of its work left.
+MIN_FRACTION_LEFT = 0.2
+#: The steps keep about this many workers busy, because most of their runs depend on earlier ones.
+MAX_BUSY_WORKERS = 2
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -44,51 +39,67 @@ class ProgressCallbacks:
 
 
 class ProgressTracker:
-    """Weights each step of `netsim run` by its expected CPU time.
+    """Reports the fraction of an answer's work that is done. The fraction never falls.
 
     Args:
-        on_progress: Receives the fraction of all work that is done. The fraction never falls.
-        cost: The estimated cost of one run of the scenario as it is written.
-        first: The experiment that is simulated first, which may be shorter.
-        runs: Its number of runs.
-        steps: Those of "advice" and "matrix" that follow.
+        callbacks: Receive the fraction and the forecast.
+        answer: The answer, whose runner counts the work.
+        steps: All of its steps.
     """
 
-    def __init__(
-        self,
-        on_progress: Callable[[float], None] | None,
-        cost: RunTimeAndMemoryEstimate,
-        first: Experiment,
-        runs: int,
-        steps: Sequence[str],
-    ) -> None:
-        original_ps = first.scenario.warmup_ps + first.scenario.duration
-        per_ps = cost.simulation_time_s / original_ps
-        self.run_time_s = cost.setup_time_s + per_ps * sum(first.period or [original_ps])
-        runs_s = runs * self.run_time_s or 1.0
-        advice_s = max(MIN_ANALYSIS_TIME_S, TRIALS_TO_RUNS_TIME_RATIO * runs_s)
-        later = {"advice": advice_s, "matrix": max(advice_s, MIN_MATRIX_PS * per_ps)}
-        self._expected_s = [runs_s, *(later[each] for each in steps)]
-        self._on_progress = on_progress or (lambda fraction: None)
-        self._cost = cost
-        self._planned_runs, self._step, self._runs_done = runs, 0, 0.0
+    def __init__(self, callbacks: ProgressCallbacks, answer: Answer, steps: Sequence[Step]) -> None:
+        self._callbacks = callbacks
+        self._answer = answer
+        self._steps_left = list(steps)
+        self._reported = 0.0
+        self._runs_done = 0.0
+        self._step_started_s = 0.0
+        self._expected_s = self._estimate_steps_s()
 
-    def estimate_total_s(self, workers: int) -> float:
-        """Return the expected wall-clock time of all steps, with at most two workers busy."""
-        return self._cost.process_startup_time_s + sum(self._expected_s) / min(workers, 2)
+    def report_forecast(self) -> None:
+        """Report the expected wall-clock time of the whole answer."""
+        if self._callbacks.on_forecast:
+            workers = min(self._answer.runner.executor.jobs, MAX_BUSY_WORKERS)
+            startup_s = load_unit_costs()["startup_s"]
+            self._callbacks.on_forecast(startup_s + sum(self._expected_s) / workers)
 
     def add_runs(self, runs: float) -> None:
         """Record that a further fraction of a run is done."""
+        runner = self._answer.runner
         self._runs_done += runs
-        done = 1 - REMAINING_PROGRESS_DECAY_PER_RUN**self._runs_done
-        done = done if self._step else min(1.0, self._runs_done / self._planned_runs)
-        done_s = sum(self._expected_s[: self._step]) + done * sum(
-            self._expected_s[self._step :][:1]
-        )
-        self._on_progress(done_s / sum(self._expected_s))
+        # A run counts when it ends. Until then, it is taken to be like the earlier ones.
+        run_s = runner.work_s / runner.runs if runner.runs else self._answer.run_size.work_s
+        open_runs = min(max(0.0, self._runs_done - runner.runs), runner.executor.jobs)
+        self._report(runner.work_s + open_runs * run_s)
 
     def finish_step(self) -> None:
-        """Go on to the next step."""
-        self._step = self._step + 1
-        self._runs_done = 0.0
-        self.add_runs(0)
+        """Go on to the next step, and estimate the remaining ones from what is now known."""
+        runner = self._answer.runner
+        del self._steps_left[0]
+        self._runs_done = runner.runs
+        self._step_started_s = runner.work_s
+        self._expected_s = self._estimate_steps_s()
+        self._report(runner.work_s)
+
+    def _estimate_steps_s(self) -> list[float]:
+        """Return the work of each remaining step, as far as the budget has room for it."""
+        left_s = self._answer.runner.left_s
+        expected_s = []
+        for step in self._steps_left:
+            work_s = step.estimate_work_s(self._answer)
+            if step.name != "thresholds":
+                work_s = min(work_s, max(0.0, left_s))
+            left_s -= work_s
+            expected_s.append(work_s)
+        return expected_s
+
+    def _report(self, done_s: float) -> None:
+        if not self._callbacks.on_progress:
+            return
+        left_s = 0.0
+        if self._steps_left:
+            current_s, *later_s = self._expected_s
+            spent_s = done_s - self._step_started_s
+            left_s = max(current_s - spent_s, MIN_FRACTION_LEFT * spent_s) + sum(later_s)
+        self._reported = max(self._reported, done_s / (done_s + left_s) if left_s else 1.0)
+        self._callbacks.on_progress(self._reported)

@@ -4,22 +4,25 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Callable
-from dataclasses import dataclass, field, replace
-from functools import cached_property
+from collections.abc import Callable, Sequence
+from dataclasses import replace
 
 from netsim.analysis.advice.placement_range import list_placement_warnings
+from netsim.analysis.answer.capacity_range import CAPACITY_RANGE
+from netsim.analysis.answer.plan import run_steps, select_steps
+from netsim.analysis.answer.state import Answer
+from netsim.analysis.answer.step import Step
+from netsim.analysis.answer.thresholds import THRESHOLDS
+from netsim.analysis.answer.verdict_summary import summarize_verdict
 from netsim.analysis.experiment.effort import get_effort
-from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.judging import judge_runs, list_reported_checks
 from netsim.analysis.experiment.replay import describe_command
-from netsim.analysis.experiment.runner import Execution, Runner, open_runner
-from netsim.analysis.experiment.stopping import Stopping, StoppingRule, read_stopping_rule
-from netsim.analysis.first_estimate import estimate_capacity
+from netsim.analysis.experiment.runner import Execution, open_runner
+from netsim.analysis.experiment.stopping import Stopping, read_stopping_rule
+from netsim.analysis.first_estimate import FirstEstimate, estimate_capacity
 from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.progress import ProgressCallbacks, ProgressTracker
-from netsim.analysis.search.summary import Summarizer, summarize_verdict
 from netsim.core.errors import EngineError, Interrupted
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
@@ -30,10 +33,11 @@ from netsim.results.findings import collect_findings
 from netsim.results.io import load_result
 from netsim.results.records.run_record import RunRecord
 from netsim.results.result import ResultData
-from netsim.results.schema.manifest import RunCommand
+from netsim.results.schema.manifest import RunCommand, Totals
 from netsim.results.thresholds.evaluate import check_threshold_resources
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.engines import select_and_compile_engine
+from netsim.simulation.runner.work import RunSize, load_unit_costs
 
 
 def run(
@@ -43,7 +47,7 @@ def run(
     runs: int | None = None,
     first_run: int = 1,
     engine: str = "auto",
-    advice: str | None = None,
+    effort: str | None = None,
     failure_matrix: bool | None = None,
     baseline: ResultData | str | os.PathLike[str] | None = None,
     stopping: Stopping | None = None,
@@ -57,7 +61,7 @@ def run(
     execution = execution or Execution()
     progress = progress or ProgressCallbacks()
     stopping = stopping or Stopping()
-    effort = get_effort(advice)
+    limits = get_effort(effort)
     model = _load_model(scenario)
     if first_run < 1:
         raise EngineError(f"runs are numbered from 1, so the first run cannot be {first_run}")
@@ -65,8 +69,8 @@ def run(
         baseline = load_result(baseline)
     base = Experiment(model.scenario, first_run=first_run - 1, baseline=baseline)
     planned = read_stopping_rule(model.scenario, runs, stopping).runs
-    if progress.on_estimate and effort.level != "none" and (estimate := estimate_capacity(model)):
-        progress.on_estimate(estimate)
+    if progress.on_estimate and limits.level != "verdict":
+        _show_first_estimate(model, progress.on_estimate)
     jobs = None if execution.dask_address else execution.jobs
     chosen, workers, cost = select_and_compile_engine(
         model, engine, planned, jobs, progress.on_compile
@@ -77,50 +81,50 @@ def run(
         runs=planned,
         first_run=first_run,
         engine=chosen if engine == "auto" and model.scenario.workloads else engine,
-        advice=effort.level,
+        effort=limits.level,
         failure_matrix=failure_matrix,
     )
-    with open_runner(replace(execution, jobs=workers), effort, command.seed, chosen) as runner:
+    limits = limits.for_tasks(len(model.tasks))
+    with open_runner(replace(execution, jobs=workers), limits, command.seed, chosen) as runner:
         runner.models.add(model)
         rule = runner.choose_rule(base, runs, stopping)
-        first = runner.shorten(base, rule) or base
-        steps = ["advice"] * (effort.level != "none") + ["matrix"] * command.has_failure_matrix
-        tracker = ProgressTracker(progress.on_progress, cost, first, rule.min_runs, steps)
-        runner.on_progress = tracker.add_runs
+        run_size = _shorten(cost.run_size, runner.shorten(base, rule))
         runner.setup_fraction = cost.setup_time_fraction
-        runner.executor.call_time_s = tracker.run_time_s
-        if progress.on_forecast:
-            progress.on_forecast(tracker.estimate_total_s(workers))
-        return _answer(_Report(runner, rule, command), base, tracker, progress.on_partial_result)
+        runner.executor.call_time_s = run_size.work_s
+        answer = Answer(runner, base, run_size, rule, wants_all_figures=bool(failure_matrix))
+        steps = select_steps(limits, failure_matrix=failure_matrix)
+        return _answer(_Report(answer, command), steps, progress)
 
 
-def _answer(
-    report: _Report,
-    base: Experiment,
-    tracker: ProgressTracker,
-    show: Callable[[ResultData], None] | None,
-) -> ResultData:
-    """Fill in each section of the result. Ctrl-C keeps those that are finished."""
+def _show_first_estimate(model: Model, show: Callable[[FirstEstimate], None]) -> None:
+    if estimate := estimate_capacity(model):
+        show(estimate)
 
-    def advise() -> None:
-        if report.command.advice != "none":
-            report.sections.add_max_load()
-            if show:
-                show(report.build())
-            report.sections.add_recommendations()
-            tracker.finish_step()
+
+def _shorten(size: RunSize, short: Experiment | None) -> RunSize:
+    """Return the size of the first run, which is shorter than the scenario's if that is large."""
+    if short is None or short.period is None:
+        return size
+    length_s = sum(short.period) / PS_PER_S
+    return size._replace(events=size.events_per_s * length_s, length_s=length_s)
+
+
+def _answer(report: _Report, steps: Sequence[Step], progress: ProgressCallbacks) -> ResultData:
+    """Run the steps, and show each early part of the result. Ctrl-C keeps what is finished."""
+    tracker = ProgressTracker(progress, report.answer, steps)
+    report.answer.runner.on_progress = tracker.add_runs
+    tracker.report_forecast()
+
+    def finish(step: Step) -> None:
+        tracker.finish_step()
+        if step is THRESHOLDS:
+            report.finish_own_runs()
+        is_section_complete = step in (THRESHOLDS, CAPACITY_RANGE)
+        if progress.on_partial_result and is_section_complete and CAPACITY_RANGE in steps:
+            progress.on_partial_result(report.build())
 
     try:
-        for evidence in report.runner.iter_verdict(base, report.rule):
-            report.add(evidence)
-        tracker.finish_step()
-        if show and report.command.advice != "none":
-            show(report.build())
-        if report.command.has_failure_matrix:
-            report.sections.add_failure_matrix(meanwhile=advise)
-            tracker.finish_step()
-        else:
-            advise()
+        run_steps(report.answer, steps, finish)
     except Interrupted:
         return report.build_incomplete()
     return report.build()
@@ -133,66 +137,79 @@ def _load_model(source: Scenario | Model | InputFiles) -> Model:
     return source
 
 
-@dataclass
 class _Report:
-    """The evidence and the summary so far, and the result that they give."""
+    """Builds the result from an answer, at any time after the scenario's own runs."""
 
-    runner: Runner
-    rule: StoppingRule
-    command: RunCommand
-    verdict: list[Evidence] = field(default_factory=list)
-    started_at_s: float = field(default_factory=time.perf_counter)
+    def __init__(self, answer: Answer, command: RunCommand) -> None:
+        self.answer = answer
+        self._command = command
+        self._started_at_s = time.perf_counter()
+        self._own_result: ResultData | None = None
 
-    def add(self, evidence: Evidence) -> None:
-        if not self.verdict:
-            assert evidence.metrics is not None
-            wall_s = time.perf_counter() - self.started_at_s
-            self._own_runs = self.runner.runs
-            self._result = build_result(evidence.metrics, [], self.runner.engine, wall_s)
-        self.verdict.append(evidence)
-
-    @cached_property
-    def sections(self) -> Summarizer:
-        return Summarizer(self.runner, self.verdict, summarize_verdict(self.verdict))
+    def finish_own_runs(self) -> ResultData:
+        """Return the part of the result that the scenario's own runs give. It is built once."""
+        if self._own_result is None:
+            metrics = self.answer.original.metrics
+            assert metrics is not None
+            wall_s = time.perf_counter() - self._started_at_s
+            self._own_result = build_result(metrics, [], self.answer.runner.engine, wall_s)
+        return self._own_result
 
     def build_incomplete(self) -> ResultData:
-        if self.verdict:
-            has_capacity = self.sections.summary.capacity is not None
+        """Return the result after Ctrl-C.
+
+        Raises:
+            Interrupted: No run has finished.
+        """
+        answer = self.answer
+        if answer.verdict:
+            has_capacity = answer.summary.capacity is not None
             return self.build(message("run_warning.advice_interrupted", has_capacity=has_capacity))
-        self.add(finished := self.runner.recall())
-        planned = max(self.rule.runs, finished.runs + 1)
+        finished = answer.runner.recall()
+        answer.verdict.append(finished)
+        answer.summary = summarize_verdict(answer.verdict)
+        planned = max(answer.rule.runs, finished.runs + 1)
         return self.build(
             message("run_warning.interrupted", completed=finished.runs, planned=planned)
         )
 
     def build(self, interruption: Message | None = None) -> ResultData:
-        original = self.verdict[0]
-        summary = self.sections.summary
-        result = self._result
+        """Return the result so far."""
+        answer = self.answer
+        original = answer.original
         assert original.metrics is not None
-        warnings = [
-            *filter(None, [interruption]),
-            *list_placement_warnings(summary),
-            *result.warnings,
-        ]
+        result = self.finish_own_runs()
+        summary = answer.build_summary()
+        warnings = [interruption] if interruption else []
+        warnings += list_placement_warnings(summary)
+        warnings += result.warnings
         if original.longer:
             duration_s = original.longer.scenario.duration / PS_PER_S
             warnings.append(message("run_warning.followed_up", duration_s=duration_s))
-        precision = self.rule.describe_precision(original) if original.batches else None
-        is_cut_short = self.rule.early_precision and (precision or not original.batches)
-        runs = None if is_cut_short else max(original.runs, self.rule.runs)
-        manifest = {
-            "interrupted": interruption is not None,
-            "command": self.command.model_copy(update={"runs": runs}),
-            "precision": precision,
-        }
+        trials = max(0, answer.runner.runs - original.runs)
+        manifest = self._describe_runs() | {"interrupted": interruption is not None}
         update = {
             "findings": collect_findings(original.metrics.measured_model, warnings),
-            "summary": summary.model_copy(update={"trials": self.runner.runs - self._own_runs}),
-            "thresholds": list_reported_checks(self.verdict, summary),
+            "summary": summary.model_copy(update={"trials": trials}),
+            "thresholds": list_reported_checks(answer.verdict, summary),
             "manifest": result.manifest.model_copy(update=manifest),
         }
         return result.model_copy(update=update).with_verdict()
+
+    def _describe_runs(self) -> dict[str, object]:
+        """Return the fields of the manifest that say what was simulated, and how to repeat it."""
+        runner = self.answer.runner
+        rule = self.answer.rule
+        original = self.answer.original
+        precision = rule.describe_precision(original) if original.batches else None
+        is_cut_short = rule.early_precision and (precision or not original.batches)
+        runs = None if is_cut_short else max(original.runs, rule.runs)
+        return {
+            "command": self._command.model_copy(update={"runs": runs}),
+            "precision": precision,
+            "totals": Totals(runs=runner.runs, events=runner.events),
+            "work_s": load_unit_costs()["startup_s"] + runner.work_s,
+        }
 
 
 def summarize_single_run(model: Model, record: RunRecord, engine: str, wall_s: float) -> ResultData:

@@ -51,14 +51,15 @@ def compare(
     seed: int | None = None,
     runs: int | None = None,
     engine: str = "auto",
-    advice: str | None = None,
+    effort: str | None = None,
     execution: Execution | None = None,
     progress: ProgressCallbacks | None = None,
+    advice: str | None = None,
 ) -> Comparison:
     """Test every metric for a significant change from `a` to `b`.
 
     Scenarios are simulated with common random numbers. By default, a scenario that is compared
-    with a result uses that result's seed, run count, engine and advice level, and two scenarios
+    with a result uses that result's seed, run count, engine and effort, and two scenarios
     use those of `a`.
 
     Args:
@@ -69,10 +70,11 @@ def compare(
         seed: The random seed for the sides that are simulated.
         runs: The number of runs for the sides that are simulated.
         engine: The simulation engine, as for `netsim.run`.
-        advice: The effort spent on the maximum load and the failure matrix, as for `netsim.run`.
-            With "none", they are not compared.
+        effort: As for `netsim.run`. With "verdict", the maximum load and the failure matrix are
+            not compared.
         execution: The number of threads or a Dask address. This does not affect the results.
         progress: Functions that receive progress updates.
+        advice: The older name of `effort`, in which "none" stands for "verdict".
 
     Returns:
         The comparison.
@@ -96,7 +98,7 @@ def compare(
             seed=seed,
             runs=runs,
             engine=engine,
-            advice=advice,
+            effort=effort or advice,
             execution=execution,
             progress=progress,
         )

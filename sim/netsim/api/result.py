@@ -25,7 +25,7 @@ class Result(ResultData):
 
     Example:
         >>> import netsim
-        >>> result = netsim.run("scenarios/quickstart.yaml", runs=2, advice="none")
+        >>> result = netsim.run("scenarios/quickstart.yaml", runs=2, effort="verdict")
         >>> p99 = result.workload_metrics["users"].latency_s["p99"]
         >>> p99.low <= p99.value <= p99.high
         True
@@ -120,7 +120,7 @@ def load_result(path: str | os.PathLike[str]) -> Result:
 
     Example:
         >>> import netsim, tempfile
-        >>> result = netsim.run("scenarios/quickstart.yaml", runs=2, advice="none")
+        >>> result = netsim.run("scenarios/quickstart.yaml", runs=2, effort="verdict")
         >>> with tempfile.TemporaryDirectory() as directory:
         ...     paths = result.save(directory)
         ...     netsim.load_result(directory).to_dict() == result.to_dict()

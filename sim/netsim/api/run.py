@@ -22,12 +22,13 @@ def run(
     runs: int | None = None,
     first_run: int = 1,
     engine: str = "auto",
-    advice: str | None = None,
+    effort: str | None = None,
     failure_matrix: bool | None = None,
     baseline: ResultData | str | os.PathLike[str] | None = None,
     stopping: Stopping | None = None,
     execution: Execution | None = None,
     progress: ProgressCallbacks | None = None,
+    advice: str | None = None,
 ) -> Result:
     """Simulate a scenario and return its metrics with 95% confidence intervals.
 
@@ -38,15 +39,18 @@ def run(
         first_run: The number of the first run. With the seed, it selects the random numbers.
         engine: "fast" (compiled), "reference" (the same code, interpreted), "flow" (a fluid model
             for bulk transfers only) or "auto".
-        advice: The effort spent on the capacity search and recommendations: "none", "quick" or
-            "full". As on the command line, defaults to `$NETSIM_ADVICE` and then to "quick".
+        effort: "verdict" only decides the thresholds. "quick" adds the max load, the failure matrix
+            and a recommendation, within a budget of work. "full" confirms more with plain runs. As
+            on the command line, the default is `$NETSIM_EFFORT`, or else "quick".
         failure_matrix: Whether to test the loss of each node and zone, a rolling update of each
-            service, and a drain of all nodes. By default, only the advice level "none" does not.
+            service, and a drain of all nodes. With True, every row gets a figure. By default, only
+            the effort "verdict" leaves the matrix out.
         baseline: An earlier result, or its path, for thresholds that are relative to a baseline.
         stopping: A rule that adds runs until a target precision is reached.
         execution: The number of threads or a Dask address. By default, all cores are used.
             This does not affect the results.
         progress: Functions that receive progress updates.
+        advice: The older name of `effort`, in which "none" stands for "verdict".
 
     Returns:
         The result. After Ctrl-C it holds the completed runs, and `Result.interrupted` is true.
@@ -60,7 +64,7 @@ def run(
 
     Example:
         >>> import netsim
-        >>> result = netsim.run("scenarios/quickstart.yaml", runs=2, advice="none")
+        >>> result = netsim.run("scenarios/quickstart.yaml", runs=2, effort="verdict")
         >>> result.thresholds[1].text, result.thresholds[1].status
         ('users.errors < 0.1%', 'pass')
         >>> result.workloads.index.tolist()
@@ -72,7 +76,7 @@ def run(
         runs=runs,
         first_run=first_run,
         engine=engine,
-        advice=advice,
+        effort=effort or advice,
         failure_matrix=failure_matrix,
         baseline=baseline,
         stopping=stopping,

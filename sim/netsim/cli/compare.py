@@ -45,15 +45,8 @@ def compare_scenarios(
             "Comparison options",
         ),
     ] = FailCondition.NOTHING,
-    advice: Annotated[
-        str | None,
-        declare_option(
-            "--advice LEVEL",
-            "How thoroughly to analyze the maximum load and the failure matrix: none, quick or "
-            "full. Default: quick.",
-            "Comparison options",
-        ),
-    ] = None,
+    effort: options.EffortOption = None,
+    advice: options.AdviceOption = None,
     set_values: options.SetOverrideOption = None,
     add_values: options.AddOverrideOption = None,
     runs: options.RunsOption = None,
@@ -76,7 +69,7 @@ def compare_scenarios(
     or warning are also regressions.
 
     --set and --add change only AFTER. Both are simulated with the same seed. If one of them is a
-    saved result, its seed, run count, engine and advice level are reused.
+    saved result, its seed, run count, engine and effort are reused.
 
     Examples:
         netsim compare before.yaml after.yaml --fail-on regression
@@ -99,7 +92,7 @@ def compare_scenarios(
             seed=seed,
             runs=runs,
             engine=engine,
-            advice=advice,
+            effort=effort or advice,
             execution=options.choose_execution(jobs, None, no_cache=no_cache, quiet=quiet),
             progress=progress,
         )

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 # Titles of the option groups in the help.
 SCENARIO_HELP_HEADING = "Scenario options"
 SIMULATION_HELP_HEADING = "Simulation options"
+ANALYSIS_HELP_HEADING = "Analysis options"
 OUTPUT_HELP_HEADING = "Output options"
 
 MAX_RUNS = 10_000
@@ -132,6 +133,19 @@ SeedOption = Annotated[
         min=0,
         max=2**63 - 1,
     ),
+]
+EffortOption = Annotated[
+    str | None,
+    declare_option(
+        "--effort LEVEL",
+        "How much to simulate. verdict only decides the thresholds. quick (default) adds the max "
+        "load, the failure matrix and a recommendation, in bounded time. full confirms more, and "
+        "can take many minutes.",
+        ANALYSIS_HELP_HEADING,
+    ),
+]
+AdviceOption = Annotated[
+    str | None, declare_option("--advice LEVEL", "The older name of --effort.", hidden=True)
 ]
 RunsOption = Annotated[
     int | None,

@@ -28,7 +28,6 @@ if TYPE_CHECKING:
     from netsim.results.result import ResultData
     from netsim.scenario.schema.root import Scenario
 
-ANALYSIS_HELP_HEADING = "Analysis options"
 PRECISION_HELP_HEADING = "Precision options"
 
 
@@ -48,22 +47,16 @@ def run_scenario(
             options.SCENARIO_HELP_HEADING,
         ),
     ] = False,
-    advice: Annotated[
-        str | None,
-        declare_option(
-            "--advice LEVEL",
-            "How much analysis follows the simulation: none, quick (default) or full. The analysis "
-            "finds the maximum load, the bottleneck, the failure matrix and recommendations.",
-            ANALYSIS_HELP_HEADING,
-        ),
-    ] = None,
+    effort: options.EffortOption = None,
+    advice: options.AdviceOption = None,
     failure_matrix: Annotated[
         bool | None,
         declare_option(
             "--failure-matrix/--no-failure-matrix",
             "Test the loss of each node and zone, a rolling update of each service, and a drain of "
-            "all nodes. Default: on, except with --advice none.",
-            ANALYSIS_HELP_HEADING,
+            "all nodes. The option gives every row a figure. By default, only the likely worst "
+            "get one.",
+            options.ANALYSIS_HELP_HEADING,
         ),
     ] = None,
     baseline: Annotated[
@@ -72,7 +65,7 @@ def run_scenario(
             "--baseline PATH",
             "An earlier result (result.json or its directory) for thresholds that refer to a "
             "baseline.",
-            ANALYSIS_HELP_HEADING,
+            options.ANALYSIS_HELP_HEADING,
         ),
     ] = None,
     runs: options.RunsOption = None,
@@ -187,7 +180,7 @@ def run_scenario(
             runs=runs,
             first_run=first_run,
             engine=engine,
-            advice=advice,
+            effort=effort or advice,
             failure_matrix=failure_matrix,
             baseline=baseline,
             stopping=stopping,

@@ -70,7 +70,9 @@ def verify_scenario(
     recording = read_recording(against)
     scenario = load(files, options.parse_overrides(set_values))
     execution = options.choose_execution(jobs, None, no_cache=no_cache, quiet=quiet)
-    simulate = partial(run, seed=seed, runs=runs, engine=engine, advice="none", execution=execution)
+    simulate = partial(
+        run, seed=seed, runs=runs, engine=engine, effort="verdict", execution=execution
+    )
     result = Verification.wrap(
         verify(scenario, recording, against.name or str(against), max_error, simulate)
     )

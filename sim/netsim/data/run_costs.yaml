@@ -1,24 +1,20 @@
-# Unit costs for estimating the run time and memory of a simulation (simulation/runner/cost_model.py).
-# ITEM_s and ITEM_bytes are the cost of one ITEM, as counted in simulation/runner/workload_size.py.
-# "fitted" values come from whole processes of benchmarks/cost_estimates.py on one core of a virtual
-# machine. A faster or slower machine scales all times alike.
-startup_s: {value: 1.5, unit: s, source: "fitted: a nearly empty run with the engine already compiled", confidence: medium}
-task_s: {value: 6.5e-5, unit: s, source: "fitted: placing a task and assigning its addresses", confidence: medium}
-dataplane_s: {value: 0.04, unit: s, source: "fitted: fixed cost of setting up a data plane", confidence: low}
-resource_s: {value: 9.0e-6, unit: s, source: "fitted: setting up and reporting a core, RX ring, link or worker pool", confidence: medium}
-client_s: {value: 2.0e-4, unit: s, source: "fitted: a calling task or an ingress node, with its backend list", confidence: low}
-backend_change_s: {value: 5.6e-6, unit: s, source: "fitted: replacing a task in one node's backend list", confidence: low}
-simulated_second_s: {value: 1.5e-5, unit: s, source: "fitted: sampling idle links (scenarios/limits/idle-900s.yaml)", confidence: low}
-request_s: {value: 7.0e-7, unit: s, source: "fitted: overhead of a request apart from its events", confidence: low}
+# Unit costs of a simulation: ITEM_s is the CPU time of one ITEM, and ITEM_bytes its memory.
+# The times define the measure of work (simulation/runner/work.py). benchmarks/fit_work.py fits them
+# to single runs on one core of a virtual machine. A faster or slower machine scales all alike.
+# The memory is fitted to whole processes of benchmarks/cost_estimates.py.
+run_s: {value: 0.03, unit: s, source: "fitted: the fixed cost of setting up, collecting and judging a run", confidence: medium}
+node_s: {value: 2.0e-3, unit: s, source: "fitted: a node's cores, links and backend lists in one run", confidence: low}
+task_s: {value: 4.0e-4, unit: s, source: "fitted: a task's address, workers, clients and first connections in one run", confidence: low}
+service_s: {value: 6.0e-3, unit: s, source: "fitted: a service's routes, metrics and checks in one run", confidence: low}
 event_s: {value: 4.7e-7, unit: s, source: "fitted: an event whose data is in the CPU cache", confidence: medium}
-cache_miss_event_s: {value: 5.8e-7, unit: s, source: "fitted: extra time of an event in a large model, for cache misses and new routes", confidence: low}
-port_search_s: {value: 4.0e-5, unit: s, source: "fitted: a NAT port search in a nearly full range (scenarios/limits/time-wait-ceiling.yaml)", confidence: low}
-control_plane_s: {value: 0.005, unit: s, source: "fitted: fixed cost of setting up a control plane", confidence: low}
-managed_task_s: {value: 1.0e-5, unit: s, source: "fitted: registering a task that already runs at the start", confidence: low}
-node_second_s: {value: 1.3e-5, unit: s, source: "fitted: one simulated second of a node's heartbeats", confidence: medium}
-gossip_update_s: {value: 2.2e-4, unit: s, source: "fitted: one node's gossip about one fault or operation", confidence: low}
-started_task_s: {value: 2.7e-3, unit: s, source: "fitted: a task that starts during the run", confidence: low}
-task_notification_s: {value: 3.5e-6, unit: s, source: "fitted: one node learns of a new task", confidence: low}
+cache_miss_event_s: {value: 4.0e-7, unit: s, source: "fitted: extra time of an event in a large model, for cache misses and new routes", confidence: low}
+node_second_s: {value: 5.0e-5, unit: s, source: "fitted: one simulated second of a node's heartbeats and gossip", confidence: low}
+started_task_s: {value: 5.0e-3, unit: s, source: "fitted: a task that starts during the run", confidence: low}
+task_notification_s: {value: 4.0e-5, unit: s, source: "fitted: one node learns of a new task", confidence: low}
+connected_task_s: {value: 8.0e-3, unit: s, source: "fitted: the data plane removes a task's connections and routes, and adds those of its successor", confidence: low}
+calculation_per_setup: {value: 0.5, unit: ratio, source: "measured: building a model and computing its demand, over the fixed cost of its run", confidence: low}
+startup_s: {value: 1.5, unit: s, source: "measured: a nearly empty run with the engine already compiled", confidence: medium}
+port_search_s: {value: 4.0e-5, unit: s, source: "measured: a NAT port search in a nearly full range (scenarios/limits/time-wait-ceiling.yaml)", confidence: low}
 interpreted_event_s: {value: 3.0e-5, unit: s, source: "estimated: an event on the reference engine", confidence: low}
 startup_bytes: {value: 1.4e+8, unit: B, source: "fitted: Python and the libraries", confidence: high}
 resource_bytes: {value: 2900, unit: B, source: "fitted: the state and description of a resource", confidence: medium}
@@ -32,7 +28,7 @@ passed_backend_bytes: {value: 300, unit: B, source: "fitted: the IPVS record of 
 route_bytes: {value: 1800, unit: B, source: "fitted: both directions between two tasks, at the peak of table growth", confidence: low}
 
 # Parameters of the counting itself.
-max_cached_resources: {value: 1000, unit: count, source: "measured: a model up to this size fits in the CPU cache (benchmarks/event_cost.py)", confidence: low}
-min_uncached_resources: {value: 40000, unit: count, source: "measured: from this size on nearly every event misses the cache (benchmarks/event_cost.py)", confidence: low}
+max_cached_tasks: {value: 100, unit: count, source: "measured: a model up to this size fits in the CPU cache (benchmarks/event_cost.py)", confidence: low}
+min_uncached_tasks: {value: 10000, unit: count, source: "measured: from this size on nearly every event misses the cache (benchmarks/event_cost.py)", confidence: low}
 task_update_s: {value: 5, unit: s, source: "assumed: simulated time to replace one task in a rolling update", confidence: low}
 skbs_per_full_skb: {value: 1.9, unit: ratio, source: "counted: TSO autosizing sends 2.6 times the minimum number of skbs in scenarios/networks/encrypted-overlay.yaml and 1.4 times in leaf-spine.yaml", confidence: low}

@@ -9,9 +9,9 @@ import pytest
 
 import netsim
 from netsim.analysis.advice.trial import get_trial
+from netsim.analysis.answer import max_load
 from netsim.analysis.experiment import run_length
 from netsim.analysis.loading import loads
-from netsim.analysis.search.summary import Summarizer
 from netsim.results.schema.summary import Summary
 from tests.analysis.advice.remedies import relieve
 from tests.analysis.experiments import decide, set_effort
@@ -65,7 +65,7 @@ def summarize_at(rps: int, text: str = SMALL) -> Summary:
 @pytest.fixture
 def crash_in_shop(monkeypatch: pytest.MonkeyPatch):
     """Return a function that summarizes a node crash in the shop, without the capacity search."""
-    monkeypatch.setattr(Summarizer, "add_max_load", lambda *_: None)
+    monkeypatch.setattr(max_load, "_search", lambda *_: None)
     return lambda node: run(SHOP, {"runs": 1, "faults": f"[{{at: 5s, crash: {node}}}]"})
 
 
@@ -159,7 +159,7 @@ class TestRecommendationFigures:
         )
 
     def test_latency_is_left_out_if_repeating_all_runs_is_expensive(self, monkeypatch) -> None:
-        set_effort(monkeypatch, cheap_events=0)
+        set_effort(monkeypatch, cheap_runs_s=0)
 
         (recommendation,) = summarize_at(650).recommendations
 

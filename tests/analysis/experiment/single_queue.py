@@ -46,7 +46,7 @@ def count_covering_intervals(folder: Path, seeds: Iterable[int]) -> tuple[int, i
     covering = 0
     stopped_early = 0
     with (
-        mock.patch.dict(EFFORTS, none=Effort(level="none", large_scenario_events=0)),
+        mock.patch.dict(EFFORTS, verdict=Effort(level="verdict", large_scenario_events=0)),
         mock.patch.object(short_runs, "MIN_EVENTS", 0),
     ):
         for seed in seeds:

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.experiment import short_runs
+from netsim.analysis.experiment import runner, short_runs
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.loading import loads
@@ -66,7 +66,6 @@ def test_small_workload_gets_only_the_requests_that_its_threshold_needs() -> Non
         {"runs": "5"},
         {"precision": "5%"},
         {"load.users.rate": "100/s"},
-        {"faults": "[{at: 1s, crash: node-2}]"},
     ],
     ids=str,
 )
@@ -77,6 +76,7 @@ def test_scenario_is_never_cut_short(overrides: dict[str, str]) -> None:
 @pytest.mark.parametrize(
     "overrides",
     [
+        {"faults": "[{at: 1s, crash: node-2}]"},
         {"load.users.start": "1s"},
         {"start": "cold"},
         {"services.web.healthcheck": "{timeout: 10ms}"},
@@ -105,7 +105,8 @@ QueueRunner = Callable[[dict[str, str]], netsim.Result]
 
 @pytest.fixture
 def run_queue(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> QueueRunner:
-    set_effort(monkeypatch, large_scenario_events=0, early_precision=0.9, undecided_events=3e5)
+    set_effort(monkeypatch, large_scenario_events=3e5)
+    monkeypatch.setattr(runner, "EARLY_PRECISION", 0.9)
     monkeypatch.setattr(short_runs, "MIN_EVENTS", 0)
     return lambda values: netsim.run(load_single_queue(tmp_path, values))
 

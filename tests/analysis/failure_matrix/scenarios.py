@@ -7,15 +7,18 @@ from contextlib import suppress
 from typing import Any
 
 from netsim.analysis.advice.trial import Trial
+from netsim.analysis.answer.failure_fix import FAILURE_FIX
+from netsim.analysis.answer.plan import MATRIX_STEPS, run_steps
+from netsim.analysis.answer.state import Answer
 from netsim.analysis.experiment.effort import EFFORTS
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.loading import loads
-from netsim.analysis.search.summary import Summarizer
 from netsim.core.errors import Interrupted
 from netsim.network.build import build_model
 from netsim.results.schema.summary import Summary
 from netsim.simulation.run import simulate
+from netsim.simulation.runner.work import RunSize
 
 RPS = 20
 # web runs on all three workers, and db on the first of them.
@@ -57,8 +60,9 @@ def simulate_matrix(
 ) -> Summary:
     runner = Runner(effort=EFFORTS["quick"])
     base = Experiment(loads(SHOP, overrides=overrides or {}))
-    sections = Summarizer(runner, [runner.decide(base)], Summary())
+    size = RunSize.of_setup(runner.models.get(base.build()))
+    answer = Answer(runner, base, size, verdict=[runner.decide(base)])
     runner.stop = stop
     with suppress(Interrupted):
-        sections.add_failure_matrix()
-    return sections.summary.model_copy(update={"trials": runner.runs})
+        run_steps(answer, [*MATRIX_STEPS, FAILURE_FIX])
+    return answer.build_summary().model_copy(update={"trials": runner.runs})

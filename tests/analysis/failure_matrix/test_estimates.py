@@ -2,19 +2,15 @@
 
 from __future__ import annotations
 
-from unittest import mock
-
 import numpy as np
 import pytest
 
-from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.failure_matrix.build import FailureMatrix
 from netsim.analysis.failure_matrix.estimates import plan_estimate
+from netsim.analysis.failure_matrix.matrix import FailureMatrix
 from netsim.analysis.failure_matrix.series import CaseSeries
 from netsim.analysis.loading import loads
-from netsim.analysis.search.matrix_fixes import simulate_and_fix
 from netsim.results.schema.failure_matrix import Outcome
 from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
@@ -58,7 +54,7 @@ def screen(text: str = SWARM, **values: str) -> FailureMatrix:
 
 def estimate(matrix: FailureMatrix, label: str) -> CaseSeries:
     series = next(each for each in matrix.series if each.case.label.startswith(label))
-    sample = plan_estimate(series, series.work / 5).sample
+    sample = plan_estimate(series, series.work_s / 5).sample
     series.add(matrix.runner.decide(series.peak.during(series.case, sample)))
     return series
 
@@ -126,22 +122,4 @@ def test_sample_of_an_update_spans_the_beat_of_its_batches_and_a_polling_proxy()
     matrix = screen(**values, **{"services.web.calls": "[{to: tasks.api, discovery: 15s}]"})
     series = next(each for each in matrix.series if each.case.label == "update api")
 
-    assert plan_estimate(series, 1e5).sample.recovery_s >= 15 * 30
-
-
-@pytest.mark.slow
-def test_fix_is_the_same_whether_or_not_it_waits_for_the_other_rows() -> None:
-    def list_fixes(*, is_early: bool) -> list[object]:
-        effort = Effort(matrix_events=1e6, required_case_events=0, partial_matrix_events=0)
-        runner = Runner(effort=effort)
-        base = Experiment(loads(SWARM))
-        matrix = FailureMatrix(runner, base, runner.decide(base))
-        with mock.patch.object(matrix, "stays_estimated", return_value=is_early) as asked:
-            fixes = list(simulate_and_fix(matrix))
-        assert matrix.stays_estimated(*asked.call_args.args)
-        return fixes
-
-    early = list_fixes(is_early=True)
-
-    assert early[0].after.failed_requests < early[0].before.failed_requests / 2
-    assert early == list_fixes(is_early=False)
+    assert plan_estimate(series, 0.1).sample.recovery_s >= 15 * 30

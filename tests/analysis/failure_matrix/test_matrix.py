@@ -9,6 +9,7 @@ from itertools import count
 import pytest
 
 import netsim
+from netsim.analysis.failure_matrix import follow_up
 from netsim.analysis.loading import loads
 from netsim.report.presentation.failure_matrix import list_senders_on_lost_nodes
 from netsim.results.schema.base import SampledEstimate
@@ -27,7 +28,7 @@ from tools.examples import EXAMPLE_FILES
 
 @pytest.fixture(autouse=True)
 def skip_further_runs(monkeypatch: pytest.MonkeyPatch) -> None:
-    set_effort(monkeypatch, matrix_repeat_events=0)
+    monkeypatch.setattr(follow_up, "refine", lambda *_: None)
 
 
 @cache
@@ -107,20 +108,20 @@ def test_threshold_on_an_unknown_case_or_metric_is_rejected(metric: str) -> None
         netsim.run(loads(SHOP, overrides={"thresholds": f"['failure_matrix.{metric} < 1s']"}))
 
 
-def test_cases_beyond_the_budget_are_only_screened(
+def test_large_matrix_simulates_only_the_likely_worst(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    set_effort(monkeypatch, matrix_events=50_000)
+    set_effort(monkeypatch, max_classes=1)
 
     summary = simulate_matrix()
 
-    # The riskiest node failure and update are simulated beyond the budget.
+    # db is the only service that can go down, and it runs on worker-1.
     simulated = {row.target for row in summary.failure_matrix if row.method == "simulated"}
-    assert simulated == {"worker-1", "db"}
+    assert simulated == {"worker-1", "db", "all"}
     skipped = {case.target for case in summary.failure_matrix_skipped}
-    assert skipped == {"worker-2", "manager-1", "leader", "web", "all"}
-    assert summary.failure_matrix_note.code == "matrix.over_budget"
-    assert judge("failure_matrix.drain.errors_for < 1h", summary) == "inconclusive"
+    assert skipped == {"worker-2", "manager-1", "leader", "web"}
+    assert summary.failure_matrix_note.code == "matrix.some_screened"
+    assert summary.skipped_steps == ()
 
 
 def test_interrupted_matrix_says_so() -> None:

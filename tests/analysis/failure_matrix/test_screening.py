@@ -73,10 +73,10 @@ def predict(overrides: dict[str, Any] | None = None) -> dict[str, Prediction]:
 
 
 @cache
-def run_without_budget() -> netsim.Result:
+def run_as_large_matrix() -> netsim.Result:
     with pytest.MonkeyPatch.context() as patch:
-        set_effort(patch, matrix_events=0)
-        return netsim.run(loads(ZONES), advice="none", failure_matrix=True)
+        set_effort(patch, max_classes=1)
+        return netsim.run(loads(ZONES), effort="quick")
 
 
 def test_pinned_service_is_lost_with_its_node_and_its_zone() -> None:
@@ -146,8 +146,8 @@ def test_check_finds_a_pinned_task_among_many_distinct_nodes() -> None:
     assert [each.where for each in limits if each.id == "single-point.placement"] == ["manager-2"]
 
 
-def test_every_node_zone_and_service_has_a_row_without_any_budget() -> None:
-    result = run_without_budget()
+def test_every_node_zone_and_service_has_a_row_in_a_large_matrix() -> None:
+    result = run_as_large_matrix()
     rows = result.summary.failure_matrix
 
     nodes = {f"manager-{k}" for k in (1, 2, 3)} | {f"app-{k}" for k in range(1, 6)}
@@ -158,6 +158,7 @@ def test_every_node_zone_and_service_has_a_row_without_any_budget() -> None:
         "zone=b",  # Its capacity is in doubt.
         "app-1",
         "ledger",
+        "all",
     }
     for shown in describe_failure_matrix(result).rows:
         if (row := shown.impact).method == "screened":
@@ -166,22 +167,22 @@ def test_every_node_zone_and_service_has_a_row_without_any_budget() -> None:
             assert shown.result.endswith("(screened)")
 
 
-@pytest.mark.parametrize("target", ["zone=c", "leader", "web", "all"])
+@pytest.mark.parametrize("target", ["zone=c", "leader", "web"])
 def test_screened_row_has_a_plain_run_that_simulates_it(target: str) -> None:
-    row = next(x for x in run_without_budget().summary.failure_matrix if x.target == target)
+    row = next(x for x in run_as_large_matrix().summary.failure_matrix if x.target == target)
     run = row.typical_run
 
     result = netsim.run(loads(ZONES, overrides=run.set), first_run=run.run)
 
     assert row.method == "screened"
     assert result.failovers[-1].outcome == "recovered"
-    assert result.failovers[0].kind == {"web": "update", "all": "drain"}.get(target, "crash")
+    assert result.failovers[0].kind == {"web": "update"}.get(target, "crash")
     assert target != "leader" or result.failovers[0].leader_elected_s.value
 
 
 @pytest.mark.slow
 def test_screening_agrees_with_simulating_every_case() -> None:
-    rows = run_without_budget().summary.failure_matrix
+    rows = run_as_large_matrix().summary.failure_matrix
 
     observations = list(compare_rows(rows, simulate_every_case(loads(ZONES))))
 

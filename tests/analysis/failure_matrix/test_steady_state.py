@@ -96,7 +96,7 @@ def test_stack_lists_its_assumed_client_and_load_balancer(tmp_path: Path) -> Non
     assert client.params["pool"] == scenario.load["users"].connection.max_kept_connections == 40
     assert len(build_run_view(result).assumption_notes) == 2 + len(result.summary.guesses)
     assert result.summary.failure_matrix
-    assert result.manifest.command.format_for_shell().endswith("--advice none --failure-matrix")
+    assert result.manifest.command.format_for_shell().endswith("--effort verdict --failure-matrix")
 
 
 def test_start_first_update_is_observed_until_the_last_old_task_is_killed() -> None:

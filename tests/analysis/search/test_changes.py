@@ -9,10 +9,9 @@ from unittest.mock import Mock
 import pytest
 
 from netsim.analysis.advice.change import ScenarioChange, change_replicas, join_changes
-from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
-from netsim.analysis.experiment.stopping import StoppingRule
+from netsim.analysis.experiment.stopping import EVENT, PROBE, StoppingRule
 from netsim.analysis.loading import loads
 from netsim.analysis.search.changes import Assessment, Changes, ChangeSearch, Goal
 from netsim.scenario.schema.root import Scenario
@@ -51,7 +50,7 @@ class Row(Assessment):
 
 
 def create_goal(assess: Callable[[Scenario], Row]) -> Goal[Row]:
-    return Goal(lambda base, _: [Evidence(base, [])], lambda x: assess(x[0].scenario), Effort.probe)
+    return Goal(lambda base, _: [Evidence(base, [])], lambda x: assess(x[0].scenario), PROBE)
 
 
 def look_up(table: Table) -> Goal[Row]:
@@ -64,7 +63,7 @@ def look_up(table: Table) -> Goal[Row]:
 
 
 def solve(table: Table, *guards: Table) -> list[str]:
-    search = ChangeSearch(Experiment(SCENARIO).with_changes, 4)
+    search = ChangeSearch(Experiment(SCENARIO).with_changes)
     goal = look_up(table)
     changes: Changes = search.improve(goal, (), 4, list(map(look_up, guards)))
     return [str(path[1]) for c in search.prune([goal], changes) for path in c.values_by_key_path]
@@ -110,7 +109,7 @@ def test_nodes_that_are_added_twice_are_counted_from_the_original_size() -> None
 
 
 def test_change_that_helped_by_luck_is_removed_by_a_better_experiment() -> None:
-    search = ChangeSearch(Experiment(SCENARIO).with_changes, 4)
+    search = ChangeSearch(Experiment(SCENARIO).with_changes)
     lucky = look_up({"": (1, "a"), "a": (0, "")})
     changes = search.improve(lucky, (), 4)
 
@@ -136,12 +135,12 @@ load: {users: {from: outside, to: "a:80", rate: 1/s}}
         gain = scenario.services["a"].replicas + scenario.load["users"].retries.max
         return EitherHelps(9 - gain, "a")
 
-    assert ChangeSearch(Experiment(scenario).with_changes, 4).improve(
-        create_goal(assess), (), 4
-    ) == (replicas,)
+    assert ChangeSearch(Experiment(scenario).with_changes).improve(create_goal(assess), (), 4) == (
+        replicas,
+    )
 
 
-@pytest.mark.parametrize(("rule", "simulations"), [(Effort.probe, 1), (Effort.event, 2)])
+@pytest.mark.parametrize(("rule", "simulations"), [(PROBE, 1), (EVENT, 2)])
 def test_only_a_probe_ignores_the_settings_for_another_update(
     rule: StoppingRule, simulations: int
 ) -> None:
@@ -149,7 +148,7 @@ def test_only_a_probe_ignores_the_settings_for_another_update(
         def propose_changes(self) -> Iterator[ScenarioChange]:
             yield from propose("healthcheck", SCENARIO, "a")
 
-    search = ChangeSearch(Experiment(SCENARIO).with_changes, 4)
+    search = ChangeSearch(Experiment(SCENARIO).with_changes)
     read = Mock()
     own = create_goal(lambda x: NeedsCheck(int(not x.services["a"].healthcheck), ""))
     other = replace(create_goal(read), stopped=("b",), rule=rule)
@@ -168,7 +167,7 @@ def test_futile_change_is_tried_again_only_for_another_problem(harm: int, tries:
             return self == other
 
     tried = list[ScenarioChange]()
-    search = ChangeSearch(Experiment(SCENARIO).with_changes, 4, on_try=tried.append)
+    search = ChangeSearch(Experiment(SCENARIO).with_changes, on_try=tried.append)
     goal = create_goal(lambda x: Comparable(harm if x.services["b"].replicas > 1 else 9, "a"))
 
     for premises in ((), (change_replicas("b", 1, 2),)):

@@ -18,14 +18,14 @@ pytestmark = pytest.mark.slow
 @pytest.fixture(autouse=True)
 def _count_every_run_as_very_expensive(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(run_length, "VERY_EXPENSIVE_EVENTS", 0)
-    monkeypatch.setenv("NETSIM_ADVICE", "quick")
+    monkeypatch.setenv("NETSIM_EFFORT", "quick")
 
 
 def search(document: dict[str, Any], folder: Path) -> Capacity:
     case = Case(1, folder)
     case.write("zero.yaml", {"name": "free", "base": "zero"})
     summary = run_until_max_load(case.write("scenario.yaml", document), case.seed).summary
-    assert "summary.coarse_search" in [note.code for note in summary.notes]
+    assert "summary.low_precision" in [note.code for note in summary.notes]
     return summary.capacity
 
 

@@ -13,7 +13,7 @@ import pytest
 
 import netsim
 from netsim.analysis.advice.patch import Patcher
-from netsim.analysis.experiment.stopping import StoppingRule
+from netsim.analysis.experiment.stopping import LOAD, StoppingRule
 from netsim.analysis.fix.fixer import Fixer
 from netsim.analysis.fix.goals import FixGoals
 from netsim.analysis.plan.planner import CapacityPlanner
@@ -26,7 +26,7 @@ from tests.analysis.search.fake_runner import BASE, TEXT, FakeRunner, make_evide
 
 
 def find_max_load(runner: FakeRunner) -> MaxLoad:
-    return LoadSearch(runner, runner.list_peaks(BASE), runner.effort.load, 0.1).run()
+    return LoadSearch(runner, runner.list_peaks(BASE), LOAD, 0.1).run()
 
 
 @pytest.mark.parametrize("capacity", [0.2, 1.3, 40])

@@ -28,7 +28,7 @@ def advice() -> str:
 
 @pytest.fixture
 def page(scenario_file: Path, advice: str, monkeypatch: pytest.MonkeyPatch) -> Iterator[Page]:
-    monkeypatch.setenv("NETSIM_ADVICE", advice)
+    monkeypatch.setenv("NETSIM_EFFORT", advice)
     errors: list[object] = []
     with open_what_if_page(scenario_file) as (page, _):
         page.on("pageerror", lambda error: errors.append(error))

@@ -23,10 +23,10 @@ from netsim.simulation.runner.cost_model import (
     estimate_run_time_and_memory,
 )
 from netsim.simulation.runner.engines import select_and_compile_engine
+from netsim.simulation.runner.work import load_unit_costs
 from netsim.simulation.runner.workload_size import (
     CountsByWorkUnit,
     estimate_workload_size,
-    load_time_and_memory_per_work_unit,
 )
 from tests.helpers import REPO_ROOT
 from tools.examples import EXAMPLE_FILES
@@ -132,7 +132,7 @@ def test_calls_to_task_names_add_events() -> None:
 def test_fault_adds_cost_of_heartbeats() -> None:
     healthy = estimate_fast_cost(write_busy_scenario())
     faulty = estimate_fast_cost(write_busy_scenario() + "faults: [{at: 10s, crash: worker-2}]")
-    heartbeats_s = 10 * 3605 * load_time_and_memory_per_work_unit()["node_second_s"]
+    heartbeats_s = 10 * 3605 * load_unit_costs()["node_second_s"]
     assert faulty.total_time_s(1) - healthy.total_time_s(1) == pytest.approx(heartbeats_s, rel=0.2)
 
 
@@ -254,6 +254,6 @@ def test_progress_accounts_for_setup_time_of_large_swarm() -> None:
     )
     netsim.run(loads(write_large_scenario(300)), progress=progress)
     [forecast_s] = forecasts_s
-    assert forecast_s > load_time_and_memory_per_work_unit()["startup_s"]
+    assert forecast_s > load_unit_costs()["startup_s"]
     assert fractions == sorted(fractions)
     assert next(fraction for fraction in fractions if fraction) > 0.5

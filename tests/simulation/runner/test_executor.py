@@ -197,8 +197,7 @@ def is_group_alive(group: int) -> bool:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("prefers_last", "last"), [(False, "second"), (True, "first")])
-def test_preferred_item_gets_the_free_workers(last: str, *, prefers_last: bool) -> None:
+def test_earlier_item_gets_the_free_workers() -> None:
     finished = []
 
     def search(name: str) -> None:
@@ -207,6 +206,6 @@ def test_preferred_item_gets_the_free_workers(last: str, *, prefers_last: bool) 
 
     with Executor(2) as executor:
         executor.map(lambda _: executor.call(time.sleep, 0), range(2))  # Starts both workers.
-        executor.map(search, ["first", "second"], prefers_last=prefers_last)
+        executor.map(search, ["first", "second"])
 
-    assert finished[-1] == last
+    assert finished[-1] == "second"

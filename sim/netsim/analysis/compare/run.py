@@ -32,7 +32,7 @@ def compare(
     seed: int | None,
     runs: int | None,
     engine: str,
-    advice: str | None,
+    effort: str | None,
     execution: Execution | None,
     progress: ProgressCallbacks | None,
 ) -> ComparisonData:
@@ -53,7 +53,7 @@ def compare(
     def simulate(scenario: Scenario, other: ResultData | Scenario, position: int) -> ResultData:
         """Simulate one side of the comparison.
 
-        If the other side, `other`, is a result, its seed, run count, engine and advice level are
+        If the other side, `other`, is a result, its seed, run count, engine and effort are
         the defaults. `position` counts the scenarios simulated before, for the progress report.
         """
         template = other.manifest if isinstance(other, ResultData) else None
@@ -68,7 +68,7 @@ def compare(
             engine=template.engine
             if template and engine == "auto" and scenario.workloads
             else engine,
-            advice=command.advice if command and advice is None else advice,
+            effort=command.effort if command and effort is None else effort,
             failure_matrix=command.failure_matrix if command else None,
             execution=execution,
             progress=replace(

@@ -7,8 +7,8 @@ experiment comes next, but changes neither the system nor the checks. Read these
    `run_length`, `short_runs` and `autoscaling`, and for events `cases`, `observation`,
    `maintenance` and `sampling`.
 2. `runner` chooses the runs, and `peak_rules` the peaks of a verdict. `batches` and `event_runs`
-   get runs from `run_store` until `stopping` and `zero_failure` are satisfied. `judging` checks
-   them.
-3. `effort` has the numbers that trade time for precision.
+   get runs from `run_store` until `stopping`, with `one_run` and `zero_failure`, is satisfied.
+   `judging` checks them.
+3. `effort` has the budget, to which `run_store` charges each run.
 4. `evidence` holds the checks and measurements, and `replay` writes them as `netsim run` commands.
 """

@@ -23,7 +23,7 @@ from netsim.analysis.experiment.observation import (
     CaseRun,
     EndOfRunTest,
     Observation,
-    estimate_run_events,
+    estimate_run_work_s,
 )
 from netsim.analysis.experiment.run_length import (
     RunPeriod,
@@ -107,7 +107,7 @@ class EventSampler:
         job = self._job._replace(end_key=end_key)
 
         def is_affordable(simulated_s: float) -> bool:
-            return estimate_run_events(self._model, pilot, simulated_s) <= self._rule.max_events
+            return estimate_run_work_s(self._model, pilot, simulated_s) <= self._rule.max_work_s
 
         observation = Observation(
             scenario=self._model.scenario,

@@ -1,7 +1,7 @@
 """Supplies single runs, and counts what they cost.
 
 A run comes from memory if it is still there, or else from the cache on disk, or else from the
-simulator. Each distinct run is charged to the budgets once, wherever it came from, so that no
+simulator. Each distinct run is charged to the budget once, wherever it came from, so that no
 decision depends on what happens to be cached.
 """
 
@@ -10,19 +10,19 @@ from __future__ import annotations
 import hashlib
 import math
 from collections import deque
-from collections.abc import Callable, Hashable
-from dataclasses import dataclass, field, replace
+from collections.abc import Callable, Hashable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, Self, TypeVar
+from typing import Any, TypeVar
 from weakref import WeakValueDictionary
 
-from netsim.analysis.experiment.effort import Effort
+from netsim.analysis.experiment.effort import EFFORTS, Effort
 from netsim.analysis.experiment.experiment import (
     Experiment,
 )
 from netsim.analysis.experiment.observation import (
     CaseRun,
-    estimate_setup_events,
 )
 from netsim.core.digests import DigestCache
 from netsim.core.errors import Interrupted, NetsimError
@@ -34,11 +34,13 @@ from netsim.simulation.runner.engines import check_engine, fit_executor
 from netsim.simulation.runner.executor import Executor
 from netsim.simulation.runner.models import ModelCache
 from netsim.simulation.runner.run import SimulationJob, simulate_replication
+from netsim.simulation.runner.work import RunSize, measure_run
 
 #: The latest runs are kept even if no evidence refers to them, up to this many tasks in total.
 MAX_KEPT_TASKS = 20_000
 #: A run of a smaller swarm counts as this many tasks.
 MIN_TASKS_PER_RUN = 200
+US_PER_S = 1_000_000
 
 _Run = TypeVar("_Run", RunRecord, CaseRun)
 
@@ -56,7 +58,7 @@ class RunStore:
 
     Attributes:
         executor: Where the runs are simulated.
-        effort: The budgets and the usual stopping rules.
+        effort: The budget, and the other limits on the work.
         seed: The seed that all experiments share, so that they differ only by their changes.
         engine: The simulation engine.
         stop: Returns True to interrupt.
@@ -66,7 +68,7 @@ class RunStore:
         fitted_size: The number of jobs is fitted again to a swarm with more nodes and tasks.
         runs: The distinct runs so far.
         events: Their events.
-        work: Their events, and the cost of setting them up in events.
+        work_s: Their work, and that of the calculations between them.
     """
 
     executor: Executor = field(default_factory=Executor)
@@ -80,7 +82,7 @@ class RunStore:
     fitted_size: float = math.inf
     runs: int = 0
     events: int = 0
-    work: float = 0.0
+    work_s: float = 0.0
 
     def __post_init__(self) -> None:
         """Start without models and runs."""
@@ -88,24 +90,40 @@ class RunStore:
         self._kept = WeakValueDictionary[Hashable, Any]()
         self._latest = deque[object]()
         self._counted = set[Hashable]()
+        self._work_us = 0
+        self._extra_budget_s = 0.0
 
-    def fork(self) -> Self:
-        """Return a copy with budgets of its own, to work on another question meanwhile."""
-        other = replace(self)
-        other.models = self.models
-        other._counted = self._counted.copy()
-        other._kept.update(self._kept)
-        return other
+    @property
+    def left_s(self) -> float:
+        """The work that is left of the budget. It is negative once the budget is exceeded."""
+        return self.effort.budget_s + self._extra_budget_s - self.work_s
 
-    def join(self, other: RunStore) -> None:
-        """Count the runs of a copy from `fork`, once it has finished."""
-        self.runs += len(other._counted - self._counted)
-        self._counted |= other._counted
+    def can_afford(self, work_s: float) -> bool:
+        """Return whether the budget has room for this much work."""
+        return work_s <= max(0.0, self.left_s)
 
-    def allow(self, events: float) -> Callable[[], bool]:
-        """Return a test of whether this many further events, or the total, are spent."""
-        limit = min(self.events + events, self.effort.total_events)
-        return lambda: self.events > limit
+    def is_over_budget(self) -> bool:
+        """Return whether the budget is spent."""
+        return self.left_s <= 0
+
+    def share_budget(self) -> Callable[[], bool]:
+        """Return a test of whether half of what is now left of the budget is spent.
+
+        It ends a search that may find nothing while the later steps still have room.
+        """
+        limit_s = self.work_s + self.left_s / 2
+        return lambda: self.work_s >= limit_s
+
+    @contextmanager
+    def outside_budget(self) -> Iterator[None]:
+        """Do work that the user has asked for. Only the largest budget limits it."""
+        started_s = self.work_s
+        usual_s = self._extra_budget_s
+        self._extra_budget_s += EFFORTS["full"].budget_s
+        try:
+            yield
+        finally:
+            self._extra_budget_s = usual_s + self.work_s - started_s
 
     def create_job(self, experiment: Experiment, model: Model) -> SimulationJob:
         """Return the job for an experiment's runs, and fit the executor to its swarm."""
@@ -154,14 +172,23 @@ class RunStore:
         return record
 
     def count_run(self, job: SimulationJob, scenario_key: Hashable, record: RunRecord) -> None:
-        """Charge a run to the budgets, unless it has been charged before."""
+        """Charge a run to the budget, unless it has been charged before."""
         run_key = (scenario_key, job.seed, record.replication, record.events)
         if run_key in self._counted:  # It was dropped from memory, and has been fetched again.
             return
         self._counted.add(run_key)
         self.runs += 1
         self.events += record.events
-        self.work += record.events + estimate_setup_events(job.model) / 2
+        self._charge(measure_run(job.model, record).work_s)
+
+    def count_calculations(self, model: Model, count: int) -> None:
+        """Charge the budget for variants of a swarm that were built and calculated, but not run."""
+        self._charge(count * RunSize.of_setup(model).calculation_work_s)
+
+    def _charge(self, work_s: float) -> None:
+        # Whole microseconds add up to the same sum in any order, so with any number of jobs.
+        self._work_us += round(work_s * US_PER_S)
+        self.work_s = self._work_us / US_PER_S
 
     def get_or_create_run(self, key: Hashable, model: Model, create: Callable[[], _Run]) -> _Run:
         """Return the run that is in memory under a key, or else create it and keep it there."""

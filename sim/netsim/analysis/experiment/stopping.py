@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.one_run import is_certain_failure, is_typical
 from netsim.analysis.experiment.zero_failure import may_differ_in_other_runs
 from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
 from netsim.core.errors import EngineError
@@ -28,6 +29,8 @@ MIN_RUNS_FOR_VERDICT = 4
 INTERIM_CONFIDENCE_LEVEL = 0.99
 #: One run that is this far from the limits needs no repetition.
 CLEAR_MARGIN = 0.25
+#: The time to detect a failure is random, so its figures are averaged over this many runs.
+RUNS_TO_AVERAGE = 3
 #: An undecided verdict gets this multiple of the runs that it seems to need, as the value may move.
 SPARE_RUNS_FACTOR = 2
 #: The metrics of each workload to which a target precision applies.
@@ -51,7 +54,7 @@ class Stopping:
         allow_early_stop: Whether a scenario may get fewer, shorter or more runs to decide its
             thresholds. This never happens if the number of runs, a precision or a baseline is set.
         until_decided: Whether the number of runs is only a minimum. An inconclusive verdict then
-            gets more or longer runs, as far as these are cheap, at any advice level.
+            gets more or longer runs, as far as these are cheap, at any effort.
     """
 
     precision: float | None = None
@@ -72,7 +75,7 @@ class StoppingRule(NamedTuple):
         precision: The target for the relative half-width of each workload's main metrics.
         max_time_s: The wall-clock time after which only the first batch goes on.
         early_precision: The same half-width of the busiest workload, without which the experiment
-            does not end before `runs`.
+            does not end before `runs`, unless it fails.
         may_shorten: Whether shorter runs may decide a large scenario.
         may_extend: Whether longer runs follow if these were too short to decide.
         trusts_one_pass: Whether one run that clearly passes is enough. One that clearly fails is.
@@ -80,7 +83,7 @@ class StoppingRule(NamedTuple):
             out a pass. As few other runs would hardly get their whole interval below that.
         is_zero_failure_test: Whether an event that must lose nothing gets as many runs as that
             needs.
-        max_events: The work that one run of a crash or update may be expected to take.
+        max_work_s: The work that one run of a crash or update may be expected to take.
     """
 
     min_runs: int
@@ -95,7 +98,7 @@ class StoppingRule(NamedTuple):
     trusts_one_pass: bool = False
     trusts_mean_saturation: bool = False
     is_zero_failure_test: bool = False
-    max_events: float = math.inf
+    max_work_s: float = math.inf
 
     @classmethod
     def exactly(cls, runs: int) -> StoppingRule:
@@ -172,7 +175,10 @@ class StoppingRule(NamedTuple):
         done = evidence.runs
         if evidence.case_runs:  # Only further runs can show a harm that is rare.
             return status == "fail"
-        if self.early_precision and (done == 1 or not self.is_decided_early(evidence)):
+        if self.early_precision and done == 1:
+            return self._is_one_run_decisive(evidence)
+        # A failure needs no precise figures, because the swarm has to change anyway.
+        if self.early_precision and status != "fail" and not self.is_decided_early(evidence):
             return False
         if done == 1:
             margin = evidence.margin
@@ -186,6 +192,13 @@ class StoppingRule(NamedTuple):
         final = (self._is_final(each, done) for each in evidence.checks if each.status == status)
         return any(final) if status == "fail" else all(final)
 
+    def _is_one_run_decisive(self, evidence: Evidence) -> bool:
+        """Return whether the first run of a large scenario decides its verdict."""
+        is_clear_pass = evidence.status == "pass" and evidence.margin > CLEAR_MARGIN
+        if is_clear_pass:
+            return self.trusts_one_pass and is_typical(evidence)
+        return is_certain_failure(evidence)
+
     def _is_final(self, check: ThresholdResult, done: int) -> bool:
         if check.status == "inconclusive":
             needs_too_many = (check.more_runs or 0) > max(self.runs, self.max_runs)
@@ -197,6 +210,23 @@ class StoppingRule(NamedTuple):
         narrow = t_quantile((1 + CONFIDENCE_LEVEL) / 2, done - 1)
         half_width = max(check.high - check.value, check.value - check.low)
         return abs(check.value - check.limit) >= half_width * wide / narrow
+
+
+#: One run, which guides a search and proves nothing.
+PROBE = StoppingRule.exactly(1)
+#: The peak of a load, and each load of the search for the max load.
+PEAK = StoppingRule(4, 8, 20, may_extend=True)
+LOAD = StoppingRule(4, 8, may_extend=True)
+#: The short runs of a large scenario, and a load in the search for its max load.
+SHORT = StoppingRule(1, 5, 16, batch_runs=2)
+LOW_PRECISION_LOAD = StoppingRule(2, 3, 5, may_extend=True, trusts_mean_saturation=True)
+#: A change that `run` may recommend, and one that `fix` may put into a patch.
+CHANGE = StoppingRule(1, 4, may_extend=True, trusts_one_pass=True)
+PATCH = StoppingRule(1, 24, may_extend=True, may_shorten=True)
+#: A crash or update that must do no harm. Harm in a third of all runs is seen 96% of the time.
+EVENT = StoppingRule(1, 8, is_zero_failure_test=True)
+#: The hot spot that an update leaves.
+HOT_SPOT = StoppingRule(1, 3, trusts_one_pass=True)
 
 
 def measure_precision(

@@ -1,11 +1,14 @@
 """Finds what each class of failures, updates and maintenance costs clients.
 
 Each case is an experiment at the peak load with an ordinary fault or operations, so it is measured
-and explained by the same code as the scenario's own events. Start with `build`, which calls:
+and explained by the same code as the scenario's own events. The steps in `answer` decide
+which cases are simulated. A case passes through these modules:
 
-1. `screening` to predict the outcome of each case without simulating, with figures from `exposure`.
-2. `classes` to merge the cases that are alike, and `selection` to order them.
-3. `estimates` to fit a sample of each case into the budget, if a full run is too long.
-4. The runner, for the evidence during and after each case. `series` keeps it.
-5. `rows` to turn that into a row, and `availability` to weigh the rows by how often they happen.
+1. `matrix` lists the cases. `screening` predicts the outcome of each without simulating, with
+   figures from `exposure`, and `classes` merges those that are alike.
+2. `selection` finds those that can be among the worst.
+3. `runs` gives a case a plain run or, from `estimates`, a sample. `series` keeps the evidence.
+4. `follow_up` repeats plain runs and judges the states that they leave. `thresholds` does all of
+   that for the cases on which a threshold depends.
+5. `rows` turns the evidence into a row, and `availability` weighs the rows by their frequency.
 """

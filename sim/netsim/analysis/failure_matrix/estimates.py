@@ -1,4 +1,4 @@
-"""Chooses the sample of a case that fits a given amount of work. Work is counted in events."""
+"""Chooses the sample of a case that fits a given amount of work."""
 
 from __future__ import annotations
 
@@ -13,7 +13,6 @@ from netsim.analysis.experiment.maintenance import estimate_replacement_s, estim
 from netsim.analysis.experiment.observation import (
     MIN_TIME_BEFORE_FAULT_S,
     RECOVERY_CONFIRMATION_PERIOD_S,
-    estimate_setup_events,
 )
 from netsim.analysis.experiment.rates import measure_rps
 from netsim.analysis.experiment.run_length import (
@@ -28,9 +27,8 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.scenario.load_factor import list_request_workloads
 from netsim.scenario.schema.services import ServiceSpec, estimate_startup_ps
+from netsim.simulation.runner.work import RunSize, measure_run
 
-#: What it costs the control plane to replace a task, and to tell one node about it.
-REPLACEMENT_COST_IN_EVENTS, GOSSIP_COST_IN_EVENTS = 4_000, 60
 #: A sample of an update has at least this many batches, once their harm has built up.
 MIN_BATCHES = 3
 #: The time from one batch to the next is known only this well.
@@ -50,64 +48,76 @@ MAX_WHOLE_UPDATE_FACTOR, MAX_WHOLE_UPDATE_BATCHES = 6, 40
 FULL_LOAD_S = 4
 
 
-class RunPlan(NamedTuple):
-    """A run of a case and its expected work. Without a sample, it is a plain run."""
+class PlannedEstimate(NamedTuple):
+    """A sample of a case, and its expected work."""
 
-    series: CaseSeries
-    work: float
-    sample: Sample | None = None
-    #: The part of the work of a sample that does not shrink with the load.
-    overhead: float = 0.0
+    sample: Sample
+    work_s: float
 
 
-def estimate_full_work(series: CaseSeries) -> float:
+def estimate_plain_work_s(series: CaseSeries) -> float:
     """Return the expected work of a plain run of a case."""
     tasks = _count_tasks(series.screener.model, series.case)
-    return _estimate_fixed_work(series, tasks) + _estimate_events(
-        series, series.prediction.duration_s
-    )
+    length_s = _estimate_length_s(series, series.prediction.duration_s)
+    return _estimate_fixed_work_s(series, tasks, length_s) + length_s * _measure_load_work(series)
 
 
-def plan_estimate(series: CaseSeries, work: float) -> RunPlan:
+def plan_estimate(series: CaseSeries, work_s: float) -> PlannedEstimate:
     """Return a sample with about this much work, or the smallest one that is of any use."""
-    model = series.screener.model
-    case = series.case
+    size = RunSize.of_setup(series.screener.model)
+    workloads = _list_workloads(series)
+    load_work = _measure_load_work(series) * _find_share_of_requests(series, workloads)
+    # The failures that a sample sees are the product of its tasks and its load, so each gets half.
+    half_s = max(work_s - size.setup_work_s, size.setup_work_s) / 2
+    max_tasks = half_s / size.task_start_work_s
+    max_length_s = half_s / (AMPLE_LOAD_FRACTION * load_work or size.event_work_s)
+    sample, tasks = _sample_event(series, work_s, max_tasks, max_length_s)
+
+    length_s = _estimate_length_s(series, sample.recovery_s or 0.0)
+    fixed_s = _estimate_fixed_work_s(series, tasks, length_s)
+    full_load_s = FULL_LOAD_S if _needs_full_start(series, workloads) else 0
+    if full_load_s:
+        fixed_s += load_work * (full_load_s + 2 * MIN_TIME_BEFORE_FAULT_S)
+    traffic_s = max(work_s - fixed_s, half_s)
+    if tasks and not series.case.nodes:
+        traffic_s = max(traffic_s, min(MIN_SAMPLED_S * load_work, 2 * work_s))
+    full_traffic_s = load_work * length_s
+    fraction = traffic_s / full_traffic_s if full_traffic_s else 1.0
+    fraction = min(1.0, max(fraction, _find_min_fraction(series, workloads)))
+
     prediction = series.prediction
-    setup = estimate_setup_events(model)
-    # The failures that a sample sees are the product of its tasks and its load.
-    half = max(work - setup, setup) / 2
-    sample = Sample(recovery_s=prediction.duration_s)
-    tasks = _count_tasks(model, case)
-    kept = _list_workloads(series)
-    requests = series.screener.traffic.requests_by_workload
-    share = sum(requests.get(name, 0.0) for name in kept) / (sum(requests.values()) or 1) or 1.0
-    events_per_s = share * series.peak.pilot.events * PS_PER_S / series.peak.pilot.simulated_ps
-    limits = half / _estimate_task_work(model), half / (AMPLE_LOAD_FRACTION * events_per_s or 1)
-    if case.drained:
-        sample, tasks = _sample_drain(series, *limits)
-    elif case.description.kind == "update" and prediction.outcome == "recovered":
-        sample, tasks = _sample_update(series, work, *limits)
-    events = share * _estimate_events(series, sample.recovery_s or 0.0)
-    full_s = FULL_LOAD_S if _needs_full_start(series, kept) else 0
-    fixed = _estimate_fixed_work(series, tasks)
-    if full_s:
-        fixed += events_per_s * (full_s + 2 * MIN_TIME_BEFORE_FAULT_S)
-    least = half
-    if tasks and not case.nodes:
-        least = max(half, min(MIN_SAMPLED_S * events_per_s, 2 * work))
-    affordable_fraction = max(work - fixed, least) / (events or 1)
-    fraction = min(1.0, max(affordable_fraction, _find_min_fraction(series, kept)))
     will_recover = (
         prediction.outcome == "recovered" and "replacement" not in prediction.screening.doubts
     )
+    load = series.screener.model.scenario.load
     sample = sample._replace(
         load_fraction=float(f"{fraction:.2g}"),
-        full_load_s=full_s,
-        pool_ratio=1.0 if full_s else _estimate_pool_ratio(series, fraction),
-        left_out=tuple(name for name in model.scenario.load if name not in kept),
+        full_load_s=full_load_s,
+        pool_ratio=1.0 if full_load_s else _estimate_pool_ratio(series, fraction),
+        left_out=tuple(name for name in load if name not in workloads),
         recovery_s=sample.recovery_s if will_recover else None,
     )
-    return RunPlan(series, fixed + fraction * events, sample, _estimate_fixed_work(series, tasks))
+    return PlannedEstimate(sample, fixed_s + fraction * full_traffic_s)
+
+
+def _sample_event(
+    series: CaseSeries, work_s: float, max_tasks: float, max_s: float
+) -> tuple[Sample, int]:
+    """Return the part of an event to simulate, and the number of tasks that it replaces."""
+    case = series.case
+    if case.drained:
+        return _sample_drain(series, max_tasks, max_s)
+    if case.description.kind == "update" and series.prediction.outcome == "recovered":
+        return _sample_update(series, work_s, max_tasks, max_s)
+    whole = Sample(recovery_s=series.prediction.duration_s)
+    return whole, _count_tasks(series.screener.model, case)
+
+
+def _find_share_of_requests(series: CaseSeries, workloads: Sequence[str]) -> float:
+    """Return the part of all requests and calls that some workloads cause."""
+    requests = series.screener.traffic.requests_by_workload
+    own = sum(requests.get(name, 0.0) for name in workloads)
+    return own / sum(requests.values()) if own else 1.0
 
 
 def _needs_full_start(series: CaseSeries, workloads: Sequence[str]) -> bool:
@@ -147,20 +157,21 @@ def _count_tasks(model: Model, case: Case) -> int:
     return sum(task.node.name in nodes for task in model.tasks.values())
 
 
-def _estimate_fixed_work(series: CaseSeries, tasks: int) -> float:
-    model = series.screener.model
-    return estimate_setup_events(model) + _estimate_task_work(model) * tasks
+def _estimate_fixed_work_s(series: CaseSeries, tasks: int, length_s: float) -> float:
+    """Return the work of a run that does not depend on its load."""
+    size = RunSize.of_setup(series.screener.model)
+    return size._replace(length_s=length_s, has_control_plane=True, started_tasks=tasks).work_s
 
 
-def _estimate_task_work(model: Model) -> float:
-    return REPLACEMENT_COST_IN_EVENTS + GOSSIP_COST_IN_EVENTS * len(model.nodes)
+def _measure_load_work(series: CaseSeries) -> float:
+    """Return the work that the full load causes in each simulated second."""
+    size = measure_run(series.screener.model, series.peak.pilot)
+    return size.events_per_s * size.event_work_s
 
 
-def _estimate_events(series: CaseSeries, recovery_s: float) -> float:
-    pilot = series.peak.pilot
-    time_s = recovery_s + series.screener.settling_s + RECOVERY_CONFIRMATION_PERIOD_S
-    time_s += estimate_longest_pool_cycle_s(series.screener.model.scenario, pilot)
-    return pilot.events * time_s * PS_PER_S / pilot.simulated_ps
+def _estimate_length_s(series: CaseSeries, recovery_s: float) -> float:
+    cycle_s = estimate_longest_pool_cycle_s(series.screener.model.scenario, series.peak.pilot)
+    return recovery_s + series.screener.settling_s + RECOVERY_CONFIRMATION_PERIOD_S + cycle_s
 
 
 def _list_workloads(series: CaseSeries) -> list[str]:
@@ -179,7 +190,7 @@ def _find_min_fraction(series: CaseSeries, workloads: Sequence[str]) -> float:
 
 
 def _sample_update(
-    series: CaseSeries, work: float, max_tasks: float, max_s: float
+    series: CaseSeries, work_s: float, max_tasks: float, max_s: float
 ) -> tuple[Sample, int]:
     """Return the batches of an update to simulate, and their number of tasks."""
     model = series.screener.model
@@ -198,8 +209,8 @@ def _sample_update(
     )
     widest = max(size, int(MAX_BATCH_SHARE * tasks / lag)) if may_widen else size
     is_exposed = count_zero_failure_runs(model, series.case) > 1
-    max_work = work * MAX_WHOLE_UPDATE_FACTOR if is_exposed else work
-    is_affordable = tasks * _estimate_task_work(model) <= max_work
+    max_work_s = work_s * MAX_WHOLE_UPDATE_FACTOR if is_exposed else work_s
+    is_affordable = tasks * RunSize.of_setup(model).task_start_work_s <= max_work_s
     is_short = is_affordable and tasks <= widest * MAX_WHOLE_UPDATE_BATCHES
     # Only the whole update shows harm that adds up, such as that of addresses which are kept.
     is_whole = is_short or name in traffic.sticky

@@ -121,6 +121,11 @@ class Screener:
         self._task_peaks = _find_task_peaks(model, demand)
         self._peaks_after: dict[tuple[str, ...], PeakDemand] = {}
 
+    @property
+    def calculated_swarms(self) -> int:
+        """The number of whole swarms whose demand has been calculated."""
+        return 1 + len(self._peaks_after)
+
     def predict_all(self, cases: Sequence[Case], max_tasks: int) -> dict[Case, Prediction]:
         """Predict all cases, as many as possible from the whole swarm that survives them.
 

@@ -1,45 +1,52 @@
-"""Orders the cases, for a budget that cannot even estimate them all."""
+"""Chooses the cases that deserve a simulation, from what screening and estimates expect."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from itertools import zip_longest
-from typing import TypeVar
+from collections.abc import Sequence
 
-from netsim.analysis.experiment.cases import Case
-from netsim.analysis.failure_matrix.screening import Prediction
-from netsim.results.thresholds.failure_matrix import does_threshold_cover_case
-from netsim.scenario.thresholds import Threshold
+from netsim.analysis.failure_matrix.series import CaseSeries
+from netsim.core.grouping import group_by_key
 
-_Item = TypeVar("_Item")
+#: The terminal shows this many rows.
+SHOWN_ROWS = 3
 
 
-def rank_cases(predictions: Mapping[Case, Prediction], wanted: Sequence[Threshold]) -> list[Case]:
-    """Return the cases in the order in which they deserve a simulation.
+def rank_cases(cases: Sequence[CaseSeries]) -> list[CaseSeries]:
+    """Return the cases in the order in which screening expects them, the worst first."""
+    return sorted(cases, key=lambda series: series.prediction.rank)
 
-    The kinds take turns, except for the long drain, which is last. Within a kind, the worst cases
-    alternate with the most doubtful. Cases that one of the `wanted` thresholds covers come first.
+
+def select_likely_worst(ranked: Sequence[CaseSeries]) -> list[CaseSeries]:
+    """Return the cases that can be among the first rows, the most important first.
+
+    These are the worst by screening, the worst of each kind, and those whose capacity screening
+    cannot vouch for: the fullest of each kind if it is nearly full, and updates that leave a hot
+    spot.
     """
-
-    def rank_kind(kind: str) -> list[Case]:
-        worst = sorted(
-            (x for x in predictions if x.description.kind == kind),
-            key=lambda case: predictions[case].rank,
-        )
-        busy = [x for x in worst if "utilization" in predictions[x].screening.doubts]
-        busy.sort(key=lambda case: -predictions[case].screening.utilization)
-        doubtful = busy + [x for x in worst if predictions[x].screening.doubts]
-        return _interleave([worst, list(dict.fromkeys(doubtful))])
-
-    def rank_demand(case: Case) -> tuple[bool, bool]:
-        covering = [each for each in wanted if does_threshold_cover_case(each, case.description)]
-        return not any("." in each.name for each in covering), not covering
-
-    cases = _interleave(
-        map(rank_kind, ("node", "update", "zone", "spine", "external"))
-    ) + rank_kind("drain")
-    return sorted(cases, key=rank_demand)
+    # A crash that also takes the Raft leader mostly repeats the row of the same nodes without it.
+    distinct = [series for series in ranked if not series.case.has_leader]
+    wanted = distinct[:SHOWN_ROWS]
+    by_kind = group_by_key((series.case.description.kind, series) for series in ranked)
+    for same_kind in by_kind.values():
+        wanted.append(same_kind[0])
+        # An event that ends badly for the swarm may fail fewer requests than one that recovers.
+        wanted.append(max(same_kind, key=lambda x: x.prediction.screening.requests_at_risk))
+    for same_kind in by_kind.values():
+        fullest = max(same_kind, key=lambda series: series.prediction.screening.utilization)
+        if fullest.is_nearly_full:
+            wanted.append(fullest)
+    wanted += [series for series in ranked if series.leaves_hot_spot]
+    return list(dict.fromkeys(wanted))
 
 
-def _interleave(lists: Iterable[Sequence[_Item]]) -> list[_Item]:
-    return list(dict.fromkeys(x for each in zip_longest(*lists) for x in each if x is not None))
+def select_worst_and_uncertain(cases: Sequence[CaseSeries]) -> list[CaseSeries]:
+    """Return the worst row of each kind, and then all whose outcome or figure is uncertain."""
+    ranked = sorted(cases, key=lambda series: series.row.severity, reverse=True)
+    by_harm = sorted(cases, key=lambda series: series.row.harm_to_clients, reverse=True)
+    wanted = []
+    for order in (ranked, by_harm):
+        by_kind = group_by_key((series.row.kind, series) for series in order)
+        wanted += [same_kind[0] for same_kind in by_kind.values()]
+    wanted += [series for series in by_harm if series.row.may_be_overloaded]
+    wanted += [series for series in by_harm if series.is_rough]
+    return list(dict.fromkeys(wanted))

@@ -29,7 +29,6 @@ from netsim.analysis.experiment.maintenance import estimate_replacement_s
 from netsim.analysis.experiment.observation import (
     RECOVERY_CONFIRMATION_PERIOD_S,
     CaseRun,
-    estimate_setup_events,
 )
 from netsim.analysis.experiment.rates import count_requests
 from netsim.analysis.experiment.replay import describe_case, list_overrides
@@ -49,6 +48,7 @@ from netsim.results.schema.failure_matrix import FailureImpact, Imbalance, Typic
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.scenario.load_factor import list_request_workloads
 from netsim.scenario.open_load import list_awaited_endpoints
+from netsim.simulation.runner.work import measure_run
 
 #: The impact of an event cannot be measured if, with all nodes up, these default checks fail.
 BASELINE_CHECKS = ("backlog", "sessions", "capacity")
@@ -72,7 +72,7 @@ class CaseSeries:
         prediction: What that expects.
         peak_overrides: Returns the `--set` options that hold the load at that peak.
         occurrences: The nodes, zones or services in its class; see `count_occurrences`.
-        work: The cost of one run, in events. At first it is an estimate.
+        work_s: The work of one plain run. At first it is an estimate.
         estimate: The run of a sample of the event.
         during: The plain runs of the event.
         after: The runs of the state that it leaves.
@@ -87,7 +87,7 @@ class CaseSeries:
     prediction: Prediction
     peak_overrides: Callable[[], dict[str, str]]
     occurrences: float = 1.0
-    work: float = 0.0
+    work_s: float = 0.0
     estimate: Evidence | None = None
     during: Evidence | None = None
     after: Evidence | None = None
@@ -277,7 +277,8 @@ class CaseSeries:
             self.estimate = evidence
         else:
             self.during = evidence
-            self.work = evidence.records[-1].events + estimate_setup_events(model)
+            run = evidence.case_runs[-1]
+            self.work_s = measure_run(replace(model, scenario=run.scenario), run.record).work_s
             if evidence.runs == 1:
                 self.required_runs = count_zero_failure_runs(model, self.case)
         vars(self).pop("row", None)  # The cached row is out of date.
@@ -340,6 +341,7 @@ def screen_cases(
             known = worst.get(key)
             if not known or prediction.rank < known.prediction.rank:
                 worst[key] = CaseSeries(case, peak, calm, screener, prediction, overrides)
+        runner.count_calculations(model, screener.calculated_swarms)
     return list(worst.values())
 
 

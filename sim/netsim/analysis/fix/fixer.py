@@ -19,7 +19,16 @@ from netsim.analysis.advice.placement_range import find_worst_likely_placement
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.experiment.stopping import StoppingRule
+from netsim.analysis.experiment.stopping import (
+    CHANGE,
+    EVENT,
+    LOAD,
+    PATCH,
+    PEAK,
+    PROBE,
+    RUNS_TO_AVERAGE,
+    StoppingRule,
+)
 from netsim.analysis.fix.goals import (
     FixGoals,
     describe_assessment,
@@ -27,7 +36,7 @@ from netsim.analysis.fix.goals import (
     iter_event_goals,
 )
 from netsim.analysis.fix.result import FixChange, GoalFigures, GoalName, ManualStep
-from netsim.analysis.search.changes import Changes, ChangeSearch, Goal
+from netsim.analysis.search.changes import MAX_STEPS, Changes, ChangeSearch, Goal
 from netsim.analysis.search.goals import iter_thresholds
 from netsim.analysis.search.harm import EventImpact
 from netsim.analysis.search.violations import Violations
@@ -99,15 +108,13 @@ class Fixer:
         """Prepare the search."""
         runner = self.runner
         original = self.patcher.apply(())
-        self._search = ChangeSearch(self._load, runner.effort.max_tries)
+        self._search = ChangeSearch(self._load)
         self._search.on_try = lambda change: self.on_step(
             message("fix.trying", change=change.title)
         )
         self._texts = tuple(each.text for each in parse_thresholds(original) if not each.relative)
         stopped = None if original.has_task_changes else ()
-        self._thresholds = Goal(
-            partial(iter_thresholds, runner), Violations, runner.effort.patch, stopped
-        )
+        self._thresholds = Goal(partial(iter_thresholds, runner), Violations, PATCH, stopped)
         self._changes_for_thresholds: Changes = ()
         self._stricter: dict[tuple[object, ...], Goal[Any]] = {}
 
@@ -189,7 +196,7 @@ class Fixer:
             return found
         # That evidence may lack the changes that cannot affect it.
         patched = replace(found.experiment, scenario=self.patcher.apply(self.changes))
-        rule = StoppingRule.exactly(self.runner.effort.min_runs_to_average)
+        rule = StoppingRule.exactly(RUNS_TO_AVERAGE)
         return self.runner.decide(patched, rule)
 
     def check_worst_likely_placement(self) -> Message | None:
@@ -207,7 +214,7 @@ class Fixer:
             for slot, node in enumerate(nodes, 1):
                 tasks[node] += (f"{name}.{slot}",)
         experiment = self.original.experiment.with_values({("swarm", "tasks"): tasks})
-        evidence = self.runner.iter_verdict(experiment, self.runner.effort.change)
+        evidence = self.runner.iter_verdict(experiment, CHANGE)
         worst = find_worst(evidence).worst_check
         if not (worst and is_missed(worst)):
             return None
@@ -339,9 +346,7 @@ class Fixer:
         search = self._search
         earlier = self.changes
         search.admits = admits
-        self.changes = search.improve(
-            goal, earlier, self.runner.effort.max_steps, [self._thresholds]
-        )
+        self.changes = search.improve(goal, earlier, MAX_STEPS, [self._thresholds])
         assessment = search.assess(goal, self.changes)
         aim.was_met = bool(assessment and assessment.is_met)
         if not aim.was_met and self.changes == earlier and aim.before.status == "fail":
@@ -376,7 +381,7 @@ class Fixer:
             return False
         if aim.name.kind == "update":
             # Any change shuffles the runs, so a few would lose a rare loss by chance.
-            repeated = replace(repeated, rule=StoppingRule.exactly(self.runner.effort.patch.runs))
+            repeated = replace(repeated, rule=StoppingRule.exactly(PATCH.runs))
         self._search.replace_goal(aim.goal, repeated)
         aim.goal = repeated
         if aim.before.status == "pass":
@@ -386,13 +391,12 @@ class Fixer:
     def _make_strict(self, aim: Aim, seed_offset: int) -> Goal[Any]:
         """Return an aim's goal with as many runs as a promise needs."""
         assert aim.goal is not None
-        effort = self.runner.effort
         rules = {
-            "thresholds": effort.patch._replace(min_runs=effort.load.min_runs),
-            "n_plus": effort.peak,
-            "spine": effort.peak,
+            "thresholds": PATCH._replace(min_runs=LOAD.min_runs),
+            "n_plus": PEAK,
+            "spine": PEAK,
         }
-        rule = rules.get(aim.name.kind, effort.event if aim.is_required else effort.probe)
+        rule = rules.get(aim.name.kind, EVENT if aim.is_required else PROBE)
         strict = replace(aim.goal, rule=rule, seed_offset=seed_offset)
         return self._stricter.setdefault((aim.name, aim.alternative, seed_offset), strict)
 

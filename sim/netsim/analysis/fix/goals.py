@@ -15,10 +15,10 @@ from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.judging import reject
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.experiment.stopping import StoppingRule
+from netsim.analysis.experiment.stopping import PROBE, StoppingRule
 from netsim.analysis.experiment.zero_failure import count_lossless_runs
-from netsim.analysis.failure_matrix.build import has_matrix_thresholds
 from netsim.analysis.failure_matrix.series import CaseSeries, screen_cases
+from netsim.analysis.failure_matrix.thresholds import has_matrix_thresholds
 from netsim.analysis.fix.result import GoalFigures, GoalName
 from netsim.analysis.search.changes import Assessment, Goal
 from netsim.analysis.search.goals import (
@@ -61,7 +61,7 @@ def iter_event_goals(
     base = original.experiment
     for name, spec in base.system.services.items():
         if can_drains_use_up_restarts(spec) and name not in options.accept:
-            check = Goal(partial(_check_restarts, runner, name), Violations, runner.effort.probe)
+            check = Goal(partial(_check_restarts, runner, name), Violations, PROBE)
             yield GoalName(kind="restarts", target=name), check, False
     cases = screen_cases(runner, base, original)
     spine_down = must_survive_spine(base.system, is_requested=options.spine_down)
@@ -72,7 +72,7 @@ def iter_event_goals(
     ]
     for goal_name, spares in redundancies:
         if spares.has_events:
-            goal = Goal(partial(iter_n_plus, runner, spares), Violations, runner.effort.probe, ())
+            goal = Goal(partial(iter_n_plus, runner, spares), Violations, PROBE, ())
             yield goal_name, goal if isinstance(cases, list) else None, True
     if not isinstance(cases, list):
         if options.zero_downtime:
@@ -141,7 +141,7 @@ def _create_lossless_goal(runner: Runner, peak: Experiment, case: Case) -> Goal[
     def read(found: Sequence[Evidence]) -> EventImpact | None:
         return EventImpact(runner, found[0]) if found[0].runs else None
 
-    return Goal(gather, read, runner.effort.probe, () if case.nodes else (case.subject,))
+    return Goal(gather, read, PROBE, () if case.nodes else (case.subject,))
 
 
 def _limit_runs(runner: Runner, first: Evidence, case: Case, rule: StoppingRule) -> StoppingRule:

@@ -9,11 +9,12 @@ from contextlib import suppress
 
 from netsim.analysis.advice.bottlenecks.base import TARGET_UTILIZATION
 from netsim.analysis.advice.patch import Patcher
-from netsim.analysis.experiment.effort import Effort
+from netsim.analysis.answer.plan import simulate_matrix
+from netsim.analysis.experiment.effort import SEARCH_EFFORT
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.judging import judge_matrix
 from netsim.analysis.experiment.runner import Execution, open_runner
-from netsim.analysis.failure_matrix.build import FailureMatrix
+from netsim.analysis.experiment.stopping import EVENT
 from netsim.analysis.first_estimate import estimate_capacity
 from netsim.analysis.fix.fixer import Aim, Fixer
 from netsim.analysis.fix.goals import FixGoals
@@ -76,7 +77,7 @@ def fix(
     notes += list_newer_release_notes(map(scenario.release, scenario.nodes))
     matrix = Summary()
     is_interrupted = True
-    with open_runner(execution, Effort(), first_seed, "fast") as runner, suppress(Interrupted):
+    with open_runner(execution, SEARCH_EFFORT, first_seed, "fast") as runner, suppress(Interrupted):
         fixer = Fixer(patcher, goals, runner, on_step)
         fixer.find_patch()
         changed = [fixer.describe_change(each).goal for each in fixer.changes]
@@ -84,10 +85,10 @@ def fix(
             _describe_goal(fixer, x) for x in fixer.aims if x.is_required or x.name in changed
         )
         base = fixer.original.experiment
-        matrix = FailureMatrix(runner, base, fixer.original).simulate().add_to(matrix)
+        matrix = simulate_matrix(runner, fixer.original)
         results[0] = _add_checks(results[0], judge_matrix(base, matrix))
         results = [check_against_matrix(each, matrix.failure_matrix) for each in results]
-        notes.append(_warn_of_few_runs(results, runner.effort.event.runs))
+        notes.append(_warn_of_few_runs(results, EVENT.runs))
         notes += [
             warn_of_unchecked_starts(results, base.scenario),
             fixer.check_worst_likely_placement(),

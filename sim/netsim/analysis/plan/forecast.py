@@ -30,11 +30,12 @@ from netsim.analysis.experiment.judging import check_deployment
 from netsim.analysis.experiment.observation import CaseRun
 from netsim.analysis.experiment.rates import compute_load_rps
 from netsim.analysis.experiment.replay import describe_command
-from netsim.analysis.experiment.stopping import Stopping, StoppingRule
+from netsim.analysis.experiment.stopping import CHANGE, LOAD, PROBE, Stopping, StoppingRule
 from netsim.analysis.plan.planner import CapacityPlanner
 from netsim.analysis.plan.result import Forecast, ForecastStep, Growth, Runway
-from netsim.analysis.search.capacity import LoadSearch, MaxLoad
-from netsim.analysis.search.changes import Changes, ChangeSearch, Goal
+from netsim.analysis.search.capacity import TOLERANCE, LoadSearch, MaxLoad
+from netsim.analysis.search.changes import MAX_STEPS, Changes, ChangeSearch, Goal
+from netsim.analysis.search.gain import CHANGE_TOLERANCE
 from netsim.analysis.search.goals import iter_n_plus, iter_thresholds, verify
 from netsim.analysis.search.limits import Crash, iter_calculated_crashes, rank_limits
 from netsim.analysis.search.recommendations import MIN_CAPACITY_GAIN_FACTOR
@@ -183,7 +184,7 @@ class Forecaster:
         step = today
         first_month = today.end_month + 1
         pending: Changes = ()
-        for _ in range(self.planner.runner.effort.max_steps):
+        for _ in range(MAX_STEPS):
             if first_month > months:
                 return
             old_capacity = step.capacity.factor.value or 0
@@ -220,15 +221,14 @@ class Forecaster:
 
     def _choose_precision(self, base: Experiment) -> tuple[StoppingRule, float]:
         """Return the stopping rule and the relative tolerance for a load search."""
-        effort = self.planner.runner.effort
         options = self.planner.options
         # Plain runs decide each step's last month, so only today's limit needs more precision.
         if base.changes:
-            rule = effort.load.at_most(effort.change.runs)
-            tolerance = effort.tolerance
+            rule = LOAD.at_most(CHANGE.runs)
+            tolerance = TOLERANCE
         else:
-            rule = effort.load
-            tolerance = min(self.growth.per_month, effort.tolerance)
+            rule = LOAD
+            tolerance = min(self.growth.per_month, TOLERANCE)
         return rule.at_most(options.max_runs), max(tolerance, options.tolerance)
 
     def _find_changes(
@@ -236,15 +236,12 @@ class Forecaster:
     ) -> Changes:
         """Return the changes for a load clearly above `capacity`, at least for `first_month`."""
         runner = self.planner.runner
-        effort = runner.effort
         load, goal = self._choose_target(max_load, capacity, first_month, months)
-        search = ChangeSearch(
-            base.at_load(load).with_changes, effort.max_tries, runner.allow(math.inf)
-        )
+        search = ChangeSearch(base.at_load(load).with_changes, runner.is_over_budget)
         first_changes = next(search.iter_steps(goal), ())
         if not first_changes:
             return ()
-        changes = search.improve(goal, first_changes, effort.max_steps)
+        changes = search.improve(goal, first_changes, MAX_STEPS)
         # Only the free changes are dropped if they are not needed. Pruning would also drop the
         # replicas for new nodes, which only a later month needs.
         purchases = tuple(each for each in changes if each.cost != "free")
@@ -257,7 +254,7 @@ class Forecaster:
         self, max_load: MaxLoad, capacity: float, first_month: int, months: int
     ) -> tuple[float, Goal[_CapacityDeficit]]:
         """Return the load at which to search for changes, and the goal that they must meet."""
-        rule = self.planner.runner.effort.change._replace(trusts_one_pass=False)
+        rule = CHANGE._replace(trusts_one_pass=False)
         final_load = self.growth.compute_factor(months)
 
         def run_final_month(changed: Experiment, _: StoppingRule) -> list[Evidence]:
@@ -289,7 +286,7 @@ class Forecaster:
             yield runner.decide(peak.on(changed).at_load(load), rule)
         if changed.system.has_planned_events:
             yield runner.decide(changed, rule)
-        yield from iter_n_plus(runner, self.planner.goal, changed, runner.effort.probe)
+        yield from iter_n_plus(runner, self.planner.goal, changed, PROBE)
 
     def _run_month(self, base: Experiment, month: int) -> Evidence:
         """Return the worst evidence of a plain run with the load of a month."""
@@ -411,7 +408,7 @@ class Forecaster:
         if thresholds != grown.scenario.thresholds:
             overrides = overrides | {"thresholds": json.dumps(thresholds)}
         command = describe_command(
-            grown.loaded, seed=runner.seed, runs=None, engine="auto", advice=runner.effort.level
+            grown.loaded, seed=runner.seed, runs=None, engine="auto", effort=runner.effort.level
         )
         return command.model_copy(update={"set": command.set | overrides}).format_for_shell()
 
@@ -484,9 +481,8 @@ class Forecaster:
     ) -> Runway | None:
         """Return the max load after a crash, or None if it is unknown or above `lowest_so_far`."""
         runner = self.planner.runner
-        effort = runner.effort
-        rule = effort.load.at_most(effort.change.runs)
-        tolerance = effort.change_tolerance if peak.changes else effort.tolerance
+        rule = LOAD.at_most(CHANGE.runs)
+        tolerance = CHANGE_TOLERANCE if peak.changes else TOLERANCE
 
         def simulate_crash(load: float) -> Evidence:
             return runner.decide(peak.at_load(load).during(crash.case))
@@ -497,7 +493,7 @@ class Forecaster:
 
         def passes_after(recovery: CaseRun, load: float) -> bool:
             return all(
-                runner.decide(each.at_load(load), effort.change).margin > 0
+                runner.decide(each.at_load(load), CHANGE).margin > 0
                 for each in list_peaks_after(recovery)
             )
 

@@ -13,7 +13,7 @@ from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.experiment import SATURATION_THRESHOLD, Experiment
 from netsim.analysis.experiment.judging import reject
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.experiment.stopping import StoppingRule
+from netsim.analysis.experiment.stopping import LOAD, StoppingRule
 from netsim.analysis.plan.result import (
     PlanPoint,
     PlanStatus,
@@ -103,7 +103,7 @@ class CapacityPlanner:
     def rule(self) -> StoppingRule:
         """The stopping rule for each point."""
         runs = self.options.max_runs
-        return self.runner.effort.load._replace(runs=runs, may_shorten=True).at_most(runs)
+        return LOAD._replace(runs=runs, may_shorten=True).at_most(runs)
 
     def find_max_load(self, base: Experiment, name: str) -> PlanSummary:
         """Find the highest rate or user count of workload `name` that meets all thresholds."""

@@ -11,10 +11,11 @@ from dataclasses import dataclass, field, replace
 
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.patch import describe_edits
-from netsim.analysis.experiment.effort import Effort
+from netsim.analysis.experiment.effort import SEARCH_EFFORT
 from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
 from netsim.analysis.experiment.rates import has_only_users_without_think_time
 from netsim.analysis.experiment.runner import Execution, open_runner
+from netsim.analysis.experiment.stopping import LOAD, PROBE
 from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.plan.catalog import MachineType, load_machine_types
 from netsim.analysis.plan.cheapest import CheapestMachineSearch, compute_cpu_demand
@@ -39,6 +40,7 @@ from netsim.analysis.plan.variants import (
 )
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.analysis.result_base import get_hostnames, require_known_name
+from netsim.analysis.search.capacity import TOLERANCE
 from netsim.analysis.search.goals import NPlus, list_redundancy_caveats, must_survive_spine
 from netsim.core.errors import EngineError, Interrupted
 from netsim.core.messages import Message, message
@@ -104,7 +106,7 @@ def plan(
     started_at_s = time.perf_counter()
     answer = _Answer(PlanSummary(unit="/s" if question.max_load else "nodes"))
     is_interrupted = True
-    with open_runner(execution, Effort(), seed, engine) as runner, suppress(Interrupted):
+    with open_runner(execution, SEARCH_EFFORT, seed, engine) as runner, suppress(Interrupted):
         goal = NPlus(question.n_plus, question.accept, spine_down)
         planner = CapacityPlanner(runner, goal, search)
         _run_search(planner, base, question, types, answer)
@@ -317,10 +319,9 @@ def _add_headroom(
     planner: CapacityPlanner, candidate: PlanCandidate, experiment: Experiment, margin: float
 ) -> PlanCandidate:
     """Search for the max load of a candidate that passed, and return it with its headroom."""
-    effort = planner.runner.effort
     # The headroom is only an estimate, and crashes take long to simulate.
-    rule = effort.probe if planner.goal.size else effort.load
-    max_load = planner.search_loads(experiment.at_load(1), rule, effort.tolerance)
+    rule = PROBE if planner.goal.size else LOAD
+    max_load = planner.search_loads(experiment.at_load(1), rule, TOLERANCE)
     if not max_load:
         return candidate
     return candidate.model_copy(update={"headroom": max(margin, max_load.sustained - 1)})

@@ -9,9 +9,10 @@ from functools import partial
 from netsim.analysis.advice.change import ScenarioChange, join_changes
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.experiment.stopping import PATCH
 from netsim.analysis.plan.catalog import MachineType
 from netsim.analysis.plan.variants import add_nodes
-from netsim.analysis.search.changes import Changes, ChangeSearch, Goal
+from netsim.analysis.search.changes import MAX_STEPS, Changes, ChangeSearch, Goal
 from netsim.analysis.search.goals import iter_thresholds
 from netsim.analysis.search.violations import Violations
 
@@ -39,7 +40,6 @@ def size_services(
         The changes, or None if none is needed or none helps.
     """
     scenario = base.system
-    effort = runner.effort
     machine = max(types, key=lambda each: (_count_cpus(each), each.spec.memory or math.inf))
     count = math.ceil(AMPLE_CPU_FACTOR * math.fsum(demand.values()) / _count_cpus(machine))
     ample = add_nodes(
@@ -52,9 +52,9 @@ def size_services(
         can_grow = all(each and not each.is_global for each in services)
         return new.cost == "resources" and not new.is_manual and can_grow
 
-    goal = Goal(partial(iter_thresholds, runner), Violations, effort.patch)
-    search = ChangeSearch(base.with_system(ample).with_changes, effort.max_tries, admits=admits)
-    changes = search.prune([], search.improve(goal, (), effort.max_steps))
+    goal = Goal(partial(iter_thresholds, runner), Violations, PATCH)
+    search = ChangeSearch(base.with_system(ample).with_changes, admits=admits)
+    changes = search.prune([], search.improve(goal, (), MAX_STEPS))
     return join_changes(changes) if changes else None
 
 

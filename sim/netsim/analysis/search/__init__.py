@@ -5,5 +5,5 @@
   finds the bottleneck at that load, and `assumption_ranges` varies the inputs that were assumed.
 - `changes` searches for changes that meet a goal. It reads evidence as `violations` of the
   checks, or as the impact of an event (`harm`).
-- `summary` calls these for `netsim run`, with `recommendations`, `retry_storm` and `matrix_fixes`.
+- `recommendations`, `retry_storm` and `matrix_fixes` use these for the advice of `netsim run`.
 """

@@ -53,6 +53,11 @@ _INPUT_KIND_BY_SCENARIO_SECTION: dict[object, Literal["cpu_time", "cores", "load
 MaxRpsRangeByAssumption = dict[Assumption, tuple[float, float]]
 
 
+def count_range_calculations(scenario: Scenario) -> int:
+    """Return how many variants `estimate_capacity_range` calculates: two for each assumed range."""
+    return 2 * sum(each.low != each.high for each in scenario.assumptions)
+
+
 def estimate_capacity_range(
     runner: Runner, search: MaxLoad, load_rps: float
 ) -> tuple[CapacityRange | None, MaxRpsRangeByAssumption]:

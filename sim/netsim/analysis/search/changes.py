@@ -29,6 +29,13 @@ from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 
 Changes = tuple[ScenarioChange, ...]
+#: The most settings, and the most purchases, that are simulated for one step.
+MAX_TRIES = 10
+#: The most steps toward a goal of `fix` or `plan`, and those that complete a recommendation.
+MAX_STEPS = 12
+MAX_FURTHER_STEPS = 3
+#: A change is validated, its tasks are placed, and its limits are checked before it is simulated.
+CALCULATIONS_PER_CHANGE = 3
 #: This many changes are simulated at once. It is fixed, so that no result depends on the cores.
 BATCH_SIZE = 2
 #: The keys of a service that matter only while its tasks are replaced.
@@ -137,7 +144,6 @@ class ChangeSearch:
 
     Attributes:
         apply: Returns the experiment with some changes, or raises `ScenarioError`.
-        max_tries: The most changes that are simulated for one step.
         stop: Returns True if no further change should be tried.
         admits: Decides whether a change may be added to the earlier ones.
         on_try: Receives each change before it is simulated.
@@ -145,7 +151,6 @@ class ChangeSearch:
     """
 
     apply: Callable[[Changes], Experiment]
-    max_tries: int
     stop: Callable[[], bool] = lambda: False
     admits: Callable[[Changes, ScenarioChange], bool] = _is_first_or_in_swarm
     on_try: Callable[[ScenarioChange], None] = lambda change: None
@@ -239,7 +244,7 @@ class ChangeSearch:
         for (is_hardware, *_), equally_cheap in groupby(sorted(proposals, key=rank), rank):
             # The filter is lazy, because the result of one batch can rule out later changes.
             remaining = filter(is_worth_trying, equally_cheap)
-            while tries[is_hardware] < self.max_tries and not self.stop():
+            while tries[is_hardware] < MAX_TRIES and not self.stop():
                 batch = list(islice(remaining, batch_size))
                 if not batch:
                     break
@@ -255,6 +260,8 @@ class ChangeSearch:
         if self.runner:
             # This fills the cache of assessments in parallel. The comparisons below only read it.
             self.runner.executor.map(partial(self.assess, goal), variants)
+            model = self.runner.models.get(self.apply(()).loaded)
+            self.runner.count_calculations(model, CALCULATIONS_PER_CHANGE * len(batch))
         for change, variant in zip(batch, variants, strict=True):
             has_helped = self._helps(goal, changes, variant, ())
             self._priors[goal, _identify(change)] = -1 if has_helped else 1

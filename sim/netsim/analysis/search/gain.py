@@ -7,11 +7,16 @@ from collections.abc import Sequence
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.experiment.stopping import CHANGE, LOAD
 from netsim.analysis.search.capacity import MIN_FRACTION_OF_GUESS, LoadSearch, MaxLoad
 from netsim.analysis.search.root_cause import (
     BOTTLENECK_TEST_OVERLOAD_FACTOR,
     MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR,
 )
+
+#: The relative width of the interval after a change, and that of a bracket from single runs.
+CHANGE_TOLERANCE = 0.2
+SINGLE_RUN_TOLERANCE = 0.3
 
 
 def choose_higher_load(before: MaxLoad) -> float:
@@ -37,10 +42,9 @@ def find_higher_max_load(
     `peaks` are those of `before` with the change, and `known` is as for `LoadSearch.run`. A large
     swarm gets single runs, which start with the one that has tested the change.
     """
-    effort = runner.effort
     needed = min_gain * before.sustained
-    tolerance = effort.single_run_tolerance if before.is_low_precision else effort.change_tolerance
-    rule = effort.load.at_most(effort.change.runs)
+    tolerance = SINGLE_RUN_TOLERANCE if before.is_low_precision else CHANGE_TOLERANCE
+    rule = LOAD.at_most(CHANGE.runs)
     search = LoadSearch(runner, peaks, rule, tolerance, allows_low_precision=True)
     if before.is_low_precision:
         # Within the old interval, one run can pass by sampling error.

@@ -18,8 +18,9 @@ from netsim.analysis.experiment.experiment import Event, Experiment, select_held
 from netsim.analysis.experiment.judging import check_deployment, judge_matrix, reject
 from netsim.analysis.experiment.observation import CaseRun, find_worst_run
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.experiment.stopping import StoppingRule
-from netsim.analysis.failure_matrix.build import FailureMatrix, has_matrix_thresholds
+from netsim.analysis.experiment.stopping import EVENT, StoppingRule
+from netsim.analysis.failure_matrix.matrix import FailureMatrix
+from netsim.analysis.failure_matrix.thresholds import decide_thresholds, has_matrix_thresholds
 from netsim.core.cause import Cause
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
@@ -90,8 +91,10 @@ def verify(runner: Runner, base: Experiment, rule: StoppingRule, goal: NPlus) ->
     """Return the evidence on a scenario and a goal, up to the first that fails."""
     found = take_until_failure(iter_thresholds(runner, base, rule))
     if found[-1].point_status != "fail" and has_matrix_thresholds(base.system):
-        matrix = FailureMatrix(runner, base, found[0], only_thresholds=True)
-        found.append(judge_matrix(base, matrix.simulate().add_to(Summary())))
+        matrix = FailureMatrix(runner, base, found[0])
+        with runner.outside_budget():
+            decide_thresholds(matrix)
+        found.append(judge_matrix(base, matrix.add_to(Summary())))
     if found[-1].point_status != "fail":
         found += take_until_failure(iter_n_plus(runner, goal, base, rule))
     return found
@@ -139,7 +142,7 @@ def iter_crashes(
             continue
         # Swarm can choose other nodes for the tasks in each run.
         runs = rule.runs if case.description.services else 1
-        during = runner.decide(peak.during(case), runner.effort.event.at_most(runs))
+        during = runner.decide(peak.during(case), EVENT.at_most(runs))
         damage = find_damage(during)
         # A service that comes back elsewhere does not excuse the other effects of the crash.
         if (

@@ -28,8 +28,14 @@ from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Event, Experiment
 from netsim.analysis.experiment.rates import count_requests
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.experiment.stopping import StoppingRule
-from netsim.analysis.search.changes import Assessment, Changes, ChangeSearch, Goal
+from netsim.analysis.experiment.stopping import RUNS_TO_AVERAGE, StoppingRule
+from netsim.analysis.search.changes import (
+    MAX_FURTHER_STEPS,
+    Assessment,
+    Changes,
+    ChangeSearch,
+    Goal,
+)
 from netsim.core.cause import Cause
 from netsim.core.time_units import PS_PER_S
 from netsim.results.cost import estimate_price
@@ -239,28 +245,27 @@ def find_remedy(
     known: Evidence,
     cause: Cause,
     event_index: int,
-    budget: float,
+    stop: Callable[[], bool],
     workload: str | None = None,
     *,
     guide: Evidence | None = None,
     guards: Sequence[Goal[Any]] = (),
 ) -> Recommendation | None:
-    """Search for changes that remove most of the harm of an event, and confirm them in plain runs.
+    """Search for changes that remove most of the harm of an event.
 
     Args:
         runner: Decides the experiments.
-        known: The runs with the event.
+        known: The runs with the event. If these are plain runs, a plain run confirms the change.
         cause: Decides which harm is measured.
         event_index: The position of the event in time order.
-        budget: The events after which no further change is tried.
+        stop: Returns True if no further change should be tried.
         workload: The one whose latency and errors are reported.
         guide: A cheaper experiment with the same event, on which the changes are chosen.
         guards: What a change must not make worse.
     """
     guide = guide or known
-    effort = runner.effort
     # The age of a polled task list at the time of the event is random, so one run is too few.
-    runs = min(effort.min_runs_to_average, guide.runs) if cause.code == "stale_backends" else 1
+    runs = min(RUNS_TO_AVERAGE, guide.runs) if cause.code == "stale_backends" else 1
     before = EventImpact(runner, repeat(runner, guide, runs), event_index, cause)
     max_harm = MAX_FAILURES_LEFT_BY_REMEDY_FRACTION * before.harm
     is_down = any(each.code == "single_replica" for each in before.list_causes())
@@ -282,19 +287,20 @@ def find_remedy(
     goal = Goal(gather, read, StoppingRule.exactly(runs))
     search = ChangeSearch(
         guide.experiment.with_changes,
-        effort.max_tries,
-        runner.allow(budget),
+        stop,
         admits,
         runner=runner,
     )
     search.remember(goal, (), before)
     for first_step in search.iter_steps(goal, (), guards):
-        changes = search.improve(goal, first_step, effort.max_further_steps - 1, guards)
+        changes = search.improve(goal, first_step, MAX_FURTHER_STEPS - 1, guards)
         search_without_budget = replace(search, stop=lambda: False)
         changes = search_without_budget.prune([], changes) or changes
         found = search.assess(goal, changes)
         assert found is not None
-        after = _replace_sample_with_full_run(runner, found.evidence)
+        after = found.evidence
+        if not _is_estimate(known):
+            after = _replace_sample_with_full_run(runner, after)
         if not after.runs:
             continue
         fix = recommend(runner, known, join_changes(changes), after, workload, event_index)
@@ -322,6 +328,11 @@ def _is_worth_adding(
     return not (is_halved and is_costly)
 
 
+def _is_estimate(evidence: Evidence) -> bool:
+    event = evidence.experiment.event
+    return isinstance(event, Event) and event.sample is not None
+
+
 def _replace_sample_with_full_run(runner: Runner, evidence: Evidence) -> Evidence:
     event = evidence.experiment.event
     if isinstance(event, Event) and event.sample:
@@ -339,12 +350,12 @@ def recommend(
 ) -> Recommendation:
     """Describe a fix, after adding runs to `after` so that the comparison rests on averages."""
     is_extended = after.experiment.period != known.experiment.period
-    if not is_extended and runner.effort.is_cheap_to_repeat(known.records):
+    if not is_extended and runner.is_cheap_to_repeat(known):
         runs = known.runs
-    elif known.records[0].events > runner.effort.cheap_events:
+    elif not runner.is_cheap_to_repeat(known, runs=1):
         runs = after.runs
     else:
-        runs = min(runner.effort.min_runs_to_average, known.runs)
+        runs = min(RUNS_TO_AVERAGE, known.runs)
     after = repeat(runner, after, runs)
     before = match_length(runner, known, after)
     old, new = compare_performance(before, after, workload, event_index)
@@ -352,6 +363,7 @@ def recommend(
     return recommendation.model_copy(
         update={
             "failover_index": event_index,
+            "is_estimate": _is_estimate(after),
             "runs": runs if runs < known.runs else None,
             "duration_s": after.scenario.duration / PS_PER_S if is_extended else None,
         }

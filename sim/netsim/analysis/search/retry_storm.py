@@ -23,19 +23,23 @@ MIN_RETRY_STORM_ERROR_RATE = 0.05
 MAX_ERRORS_LEFT_BY_FIX_FRACTION = 0.25
 
 
+def may_have_retry_storm(known: Evidence) -> bool:
+    """Return whether clients retry, and requests still fail long after a possible trigger."""
+    scenario = known.scenario
+    if _measure_final_error_rate(known.records[0]) < MIN_RETRY_STORM_ERROR_RATE:
+        return False
+    has_retries = next(propose_no_retries(scenario), None) is not None
+    return has_retries and _has_retry_storm_trigger(scenario)
+
+
 def find_retry_storm(
     runner: Runner, known: Evidence, workload: str | None
 ) -> tuple[Cause, Recommendation] | None:
     """Return the cause and the simulated fix of a retry storm, or None if there is none."""
-    scenario = known.scenario
-    change = next(propose_no_retries(scenario), None)
-    error_rate = _measure_final_error_rate(known.records[0])
-    if (
-        change is None
-        or error_rate < MIN_RETRY_STORM_ERROR_RATE
-        or not _has_retry_storm_trigger(scenario)
-    ):
+    if not may_have_retry_storm(known):
         return None
+    change = next(propose_no_retries(known.scenario))
+    error_rate = _measure_final_error_rate(known.records[0])
     after = runner.decide(known.experiment.with_changes([change]))
     limit = MAX_ERRORS_LEFT_BY_FIX_FRACTION * error_rate
     if not after.runs or _measure_final_error_rate(after.records[0]) > limit:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import NamedTuple
@@ -13,12 +13,9 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.judging import check_deployment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import CLEAR_MARGIN, StoppingRule
-from netsim.analysis.search.changes import Changes, ChangeSearch, Goal
+from netsim.analysis.search.changes import MAX_FURTHER_STEPS, Changes, ChangeSearch, Goal
 from netsim.analysis.search.violations import Violations, list_exhausted
 from netsim.results.impact.outcome import is_missed
-
-#: Half a cure is of little use, so completing one may take this multiple of the budget.
-COMPLETION_BUDGET_FACTOR = 2
 
 
 class Misses(Violations):
@@ -66,7 +63,10 @@ def create_goal(
 
 
 def iter_cures(
-    runner: Runner, base: Experiment, goals: Mapping[Goal[Misses], Misses | None], budget: float
+    runner: Runner,
+    base: Experiment,
+    goals: Mapping[Goal[Misses], Misses | None],
+    stop: Callable[[], bool],
 ) -> Iterator[Cure]:
     """Yield alternative changes that meet some goals, or else one that comes closer.
 
@@ -75,11 +75,9 @@ def iter_cures(
         base: The scenario.
         goals: Each with its assessment, if that is known. Cheap ones come first and choose the
             changes. The later ones confirm them, and go on with whatever is left.
-        budget: The events after which no further search starts.
+        stop: Returns True if no further change should be tried.
     """
-    effort = runner.effort
     found = list[ScenarioChange]()
-    is_spent = runner.allow(budget)
 
     def admits(_: Changes, new: ScenarioChange) -> bool:
         if new.cli_additions:
@@ -92,20 +90,18 @@ def iter_cures(
         is_worse = any(kind.is_workaround or kind.manual == "clients" for kind in new.kinds)
         return not (is_known or adds_hardware or is_worse)
 
-    stop = runner.allow(COMPLETION_BUDGET_FACTOR * budget)
-    search = ChangeSearch(base.with_changes, effort.max_tries, stop, admits, runner=runner)
+    search = ChangeSearch(base.with_changes, stop, admits, runner=runner)
     for goal, known in goals.items():
         if known:
             search.remember(goal, (), known)
     ordered_goals = list(goals)
-    changes = _pursue(search, ordered_goals, 1 + effort.max_further_steps)
+    changes = _pursue(search, ordered_goals, 1 + MAX_FURTHER_STEPS)
     after = _assess_if_helpful(search, ordered_goals[-1], changes)
     if after is None:
         return
     found.append(join_changes(changes))
     yield Cure(found[0], after)
 
-    search.stop = is_spent
     for cure in _iter_alternatives(search, ordered_goals):
         found.append(cure.change)
         yield cure

@@ -45,7 +45,7 @@ def simulate_preview(scenario: Scenario) -> ResultData:
     result = run(
         replace(peak, period=period).build().model_copy(update={"thresholds": ()}),
         runs=1,
-        advice="none",
+        effort="verdict",
     )
     # In so short a run, the busiest of many nodes is far above its long-run utilization by chance.
     demand = {each.name: min(1.0, each.utilization) for each in compute_demand(model).resources}
@@ -81,7 +81,7 @@ def add_what_if_fault_or_operation(
     values = build_event_overrides(scenario, verb, action.target, WHAT_IF_FAULT_START_S * PS_PER_S)
     longest = load(file, overrides.with_values(values | override_duration(MAX_WHAT_IF_FAULT_RUN_S)))
     idle = longest.model_copy(update={"load": {}, "thresholds": (), "precision": None})
-    settled_s = run(idle, runs=1, advice="none").timeline[-1].t_s
+    settled_s = run(idle, runs=1, effort="verdict").timeline[-1].t_s
     duration_s = min(
         MAX_WHAT_IF_FAULT_RUN_S, 10 * math.ceil((settled_s + OBSERVATION_AFTER_SETTLING_S) / 10)
     )

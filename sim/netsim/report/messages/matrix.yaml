@@ -3,17 +3,17 @@ not_simulated: the failure matrix {{ "has no such case" if has_rows else "was no
 no_requests: the scenario has no requests that a failure could affect
 already_failing: the swarm already fails under this load with all nodes up
 unsupported: netsim cannot simulate failures together with {{ key }}
-over_budget: >-
-  {{ "{:,}".format(skipped) }} of {{ total | plural("case") }} would have taken too long even to estimate; --advice full
-  simulates more
+some_screened: >-
+  {{ "{:,}".format(skipped) }} of {{ total | plural("case") }} {{ "has" if skipped == 1 else "have" }} no figure; --failure-matrix
+  simulates all
 screened: the case was only screened
 screened_outage: requests would keep failing ({{ target }}, {{ method }})
 only_estimated: >-
-  {{ target }} was only estimated, because a full run would take too long; --advice full simulates more
+  {{ target }} was only estimated, because a full run would take too long; --effort full simulates more
 limit_in_range: the limit is within that range; use more runs
 endless_wait: calls to {{ target }} wait for minutes or forever, so a long hang may use up all workers; shorten their timeout
 untested: too few requests arrive to test the event ({{ target }})
-no_figure: an event has no figure ({{ target }}); --advice full simulates more
+no_figure: an event has no figure ({{ target }}); --failure-matrix gives it one
 screened_pass: >-
   screened cases pass because riskier ones that were simulated are below the limit by a factor of
   {{ margin }}

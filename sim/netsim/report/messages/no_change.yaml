@@ -13,4 +13,3 @@ stalled_consumer: Give {{ where }} a heartbeat or a socket timeout for its broke
 sessions_down: No client setting helps while the service behind {{ where }} is down.
 unexplained: netsim recorded no cause that a change could address.
 none_helped: No change that helps was found.
-too_large: Testing a change would take minutes at this size; use --advice full.

@@ -7,7 +7,7 @@ assumed_client: >-
   {%- if has_random_entry %}that the load balancer takes the nodes in strict turns (set its "algorithm"){% endif %}.
   With {% if callers %}a renewal every {{ age_s | duration }}{{ " and " if has_random_entry }}{% endif %}
   {{- "random nodes" if has_random_entry }}, it is about {{ rps | rps }}.
-coarse_search: To save time, few loads were tested; --advice full narrows the interval.
+low_precision: To save time, few loads were tested; --effort full narrows the interval.
 at_peak: >-
   Workload "{{ workload }}" varies over time and is counted
   {% if top_rps %}with {{ peak_rps | rps }}, its rate at the highest lasting load. Its top of {{ top_rps | rps }} is simulated too.

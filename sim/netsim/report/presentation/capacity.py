@@ -78,8 +78,8 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
     if summary.load_rps is None:
         return None
     if summary.capacity is None:
-        is_skipped = command is not None and command.advice == "none"
-        return KeyFigure("Max load", "not searched", "(--advice none)" if is_skipped else "")
+        is_skipped = command is not None and command.effort == "verdict"
+        return KeyFigure("Max load", "not searched", "(--effort verdict)" if is_skipped else "")
     factor = summary.capacity.factor.value
     rps = summary.capacity.rps
     spread = summary.range_per_s

@@ -334,8 +334,8 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         notes.append(f"It is undecided whether the thresholds still hold after {names}.")
     reason = summary.failure_matrix_note and render(summary.failure_matrix_note)
     if not rows:
-        is_off = result.manifest.command and result.manifest.command.advice == "none"
-        flag = "--advice none" if is_off else "--no-failure-matrix"
+        is_off = result.manifest.command and result.manifest.command.effort == "verdict"
+        flag = "--effort verdict" if is_off else "--no-failure-matrix"
         notes.append(f"Not simulated, because {reason}." if reason else f"Not simulated ({flag}).")
     elif reason:
         cases = map(format_failure_case_name, summary.failure_matrix_skipped)
@@ -524,7 +524,7 @@ def _describe_reproduction(result: ResultData, row: FailureImpact) -> Reproducti
     if not (command and command.file and run):
         return None
     values = {key: value for key, value in command.set.items() if key not in run.set} | run.set
-    update = {"set": values, "runs": 1, "first_run": run.run, "advice": "none"}
+    update = {"set": values, "runs": 1, "first_run": run.run, "effort": "verdict"}
     update["failure_matrix"] = None
     failed = format_count(round(run.failed_requests or 0), "failed request")
     expected = (

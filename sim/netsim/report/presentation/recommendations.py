@@ -28,12 +28,23 @@ from netsim.report.presentation.phrases import format_max_load, to_sentence
 from netsim.report.presentation.view import FindingRow, RecommendationEffect, RecommendationView
 from netsim.results.impact.outcome import is_missed
 from netsim.results.result import ResultData
-from netsim.results.schema.summary import Performance, Recommendation
+from netsim.results.schema.failure_matrix import FailureImpact
+from netsim.results.schema.summary import Performance, Recommendation, StepName
 
 # A figure that gets worse by less than this factor is probably noise, not a trade-off.
 MIN_WORSENING_FACTOR_FOR_TRADE_OFF = 1.05
 # A remedy for a fault mentions latency only if it multiplies the p99 by this much.
 MIN_REPORTED_P99_SLOWDOWN_FACTOR = 1.5
+_PART_BY_STEP: dict[StepName, str] = {
+    "max_load": "the max load",
+    "capacity_range": "the effect of the assumptions on the max load",
+    "cure": "a change that meets the thresholds",
+    "event_fixes": "changes for the scenario's own faults",
+    "figures": "figures for some failures",
+    "plain_runs": "runs that confirm uncertain failures",
+    "failure_fix": "a change for the worst failure",
+    "headroom": "a change for more headroom",
+}
 # The effects on jobs and sessions: the section of `Performance`, its field, a caption and a format.
 _JOB_AND_SESSION_EFFECT_FORMATS: tuple[tuple[str, str, str, Callable[[float], str]], ...] = (
     ("jobs", "lost", "Background jobs lost", format_number),
@@ -52,7 +63,7 @@ def list_recommendations(result: ResultData) -> list[RecommendationView]:
 
 def list_advice_notes(result: ResultData, findings: Sequence[FindingRow]) -> list[str]:
     """Say why the verdict or the worst failure has no recommendation, or that none is needed."""
-    texts = []
+    texts = _describe_skipped_steps(result)
     for each in result.summary.open_problems:
         reason = render(each.reason)
         if (index := each.failure_matrix_index) is not None:
@@ -71,6 +82,18 @@ def list_advice_notes(result: ResultData, findings: Sequence[FindingRow]) -> lis
     if summary.load_status == "ok" and summary.result == "pass":
         return ["Capacity is sufficient for the current load."]
     return []
+
+
+def _describe_skipped_steps(result: ResultData) -> list[str]:
+    """Return one note on everything that did not fit the budget, or none."""
+    names = [_PART_BY_STEP[step] for step in result.summary.skipped_steps]
+    if not names:
+        return []
+    note = f"Left out to save time: {join_with_conjunction(names)}."
+    command = result.manifest.command
+    if command and command.effort == "full":
+        return [note]
+    return [f"{note} Use --effort full to get {'them' if len(names) > 1 else 'it'}."]
 
 
 def describe_recommendation(
@@ -152,6 +175,14 @@ def _iter_threshold_effects(
         yield RecommendationEffect(old.metric + condition, values[0], values[1], not is_missed(old))
 
 
+def _format_failed_requests(
+    recommendation: Recommendation, row: FailureImpact | None, count: float
+) -> str:
+    if recommendation.is_estimate:
+        return f"~{float(f'{count:.2g}'):,.0f}"
+    return f"{round_to_row_precision(row, count) if row else count:,.0f}"
+
+
 def _iter_recommendation_effects(
     result: ResultData, recommendation: Recommendation
 ) -> Iterator[RecommendationEffect]:
@@ -185,14 +216,10 @@ def _iter_recommendation_effects(
             old = describe_outcome(row)[0]
         yield RecommendationEffect(f"Result{condition}", old, new)
     if before.failed_requests is not None and after.failed_requests is not None:
-        old, new = (
-            f"{round_to_row_precision(row, count) if row else count:,.0f}"
-            for count in (before.failed_requests, after.failed_requests)
-        )
         yield RecommendationEffect(
             f"Failed requests{condition}",
-            old,
-            new,
+            _format_failed_requests(recommendation, row, before.failed_requests),
+            _format_failed_requests(recommendation, row, after.failed_requests),
             _is_clearly_higher(after.failed_requests, before.failed_requests),
         )
     for section, field, caption, format_value in _JOB_AND_SESSION_EFFECT_FORMATS:

@@ -170,7 +170,7 @@ class WhatIfSession:
             overrides = add_what_if_fault_or_operation(self._files, overrides, question.action)
             publish(self._render_changes(overrides))
             scenario = load(self._files, overrides)
-            show(run(scenario, runs=1, advice="none"), "preview", "map", "playback")
+            show(run(scenario, runs=1, effort="verdict"), "preview", "map", "playback")
         if self._baseline is None and not cancel.is_set():
             self._set_baseline(simulate_preview(original), "preview", cancel)
             publish(self._render_baseline(overrides))

@@ -41,8 +41,8 @@ class RunCommand(ResultModel):
     """The value of `--first-run`."""
     engine: str
     """The value of `--engine`."""
-    advice: str
-    """The value of `--advice`."""
+    effort: str
+    """The value of `--effort`."""
     failure_matrix: bool | None = None
     """True for `--failure-matrix`, false for `--no-failure-matrix`, and null for neither."""
     ignore_limits: bool
@@ -51,7 +51,7 @@ class RunCommand(ResultModel):
     @property
     def has_failure_matrix(self) -> bool:
         """Whether the command asks for the failure matrix, explicitly or by default."""
-        return self.advice != "none" if self.failure_matrix is None else self.failure_matrix
+        return self.effort != "verdict" if self.failure_matrix is None else self.failure_matrix
 
     def format_for_shell(self) -> str:
         """Return the complete command line, quoted for the user's shell."""
@@ -59,14 +59,14 @@ class RunCommand(ResultModel):
         for flag, overrides in (("--add", self.add), ("--set", self.set)):
             for path, value in overrides.items():
                 args += [flag, f"{path}={value}"]
-        for option in ("nodes", "load", "seed", "runs", "engine", "advice"):
+        for option in ("nodes", "load", "seed", "runs", "engine", "effort"):
             if (setting := getattr(self, option)) is not None:
                 args += [f"--{option}", str(setting)]
         if self.first_run > 1:
             args += ["--first-run", str(self.first_run)]
         if self.failure_matrix is False:
             args.append("--no-failure-matrix")
-        elif self.failure_matrix and self.advice == "none":
+        elif self.failure_matrix:
             args.append("--failure-matrix")
         if self.ignore_limits:
             args.append("--ignore-limits")
@@ -87,6 +87,15 @@ class PrecisionReport(ResultModel):
     shorter runs than it specifies, because these decided all thresholds."""
     runs_at_checks: list[int]
     """The number of completed runs each time the precision was checked."""
+
+
+class Totals(ResultModel):
+    """All runs that the answer rests on, whether they were simulated or came from the cache."""
+
+    runs: int
+    """Their number."""
+    events: int
+    """The number of times that a packet or job used a resource in them."""
 
 
 class Manifest(ResultModel):
@@ -110,6 +119,10 @@ class Manifest(ResultModel):
     """The level of all confidence intervals, from 0 to 1."""
     interval_method: Literal["t_interval", "batch_means"]
     """A t interval across several runs, or batch means within a single run."""
+    totals: Totals | None = None
+    """The scenario's own runs and those of the analysis. Null for a run from user code."""
+    work_s: RoundedFloat | None = None
+    """The CPU time of the answer on a reference machine, computed from counts of what it did."""
     interrupted: bool = False
     """Whether the simulation was stopped before its last run."""
     command: RunCommand | None = None

@@ -20,6 +20,17 @@ from netsim.scenario.assumptions import GuessKind
 from netsim.scenario.findings import Finding
 
 LoadStatus = Literal["ok", "near_capacity", "overloaded", "failing", "idle", "unknown"]
+StepName = Literal[
+    "thresholds",
+    "max_load",
+    "capacity_range",
+    "cure",
+    "event_fixes",
+    "figures",
+    "plain_runs",
+    "failure_fix",
+    "headroom",
+]
 
 
 class CapacityRange(ResultModel):
@@ -193,6 +204,8 @@ class Recommendation(ResultModel):
     """For the goal fault: the index of the event in failovers."""
     failure_matrix_index: int | None = None
     """For the goal failure_matrix: the index of the row in summary.failure_matrix."""
+    is_estimate: bool = False
+    """Whether the figures before and after are both scaled up from a sample of the event."""
     runs: int | None = None
     """The number of runs behind the figures after the change, if the result has more."""
     duration_s: RoundedFloat | None = None
@@ -318,6 +331,8 @@ class Summary(ResultModel):
     """Changes that helped: first for the verdict, then against failures, then for headroom."""
     open_problems: tuple[OpenProblem, ...] = ()
     """What no recommendation addresses."""
+    skipped_steps: tuple[StepName, ...] = ()
+    """The steps of the analysis that did not fit its budget, in whole or in part."""
     curve: tuple[CurvePoint, ...] = ()
     """Latency and errors by increasing load."""
     failure_matrix: tuple[FailureImpact, ...] = ()
@@ -327,7 +342,7 @@ class Summary(ResultModel):
     monthly_cost: MonthlyCost = MonthlyCost()
     """The cost of the nodes and of the traffic."""
     failure_matrix_skipped: tuple[FailureCase, ...] = ()
-    """The cases that were only screened, because estimating them would have taken too long."""
+    """The cases that were only screened, and so have no figure."""
     unreached_services: tuple[str, ...] = ()
     """The services that get no requests, so that the matrix does not show what their loss costs."""
     failure_matrix_note: Message | None = None

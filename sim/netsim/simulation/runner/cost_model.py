@@ -1,7 +1,8 @@
 """Estimates the run time and memory of a simulation.
 
-The estimate multiplies the counts from `workload_size` by the unit costs in
-`data/run_costs.yaml`. It is accurate to a factor of two (see `benchmarks/cost_estimates.py`).
+The time is the `work` of the counts that `workload_size` predicts. The memory multiplies them by
+the unit costs in `data/run_costs.yaml`. Both are accurate to a factor of two (see
+`benchmarks/cost_estimates.py`).
 """
 
 from __future__ import annotations
@@ -20,33 +21,14 @@ from netsim.core.errors import EngineError
 from netsim.core.formatting import format_bytes, format_percent, join_with_conjunction
 from netsim.core.units import UnitError, parse_memory
 from netsim.network.model.entities import Model
+from netsim.simulation.runner.work import RunSize, load_unit_costs
 from netsim.simulation.runner.workload_size import (
     CountsByWorkUnit,
-    load_time_and_memory_per_work_unit,
 )
 
-#: The cost items of setting up a data plane.
-SETUP_WORK_UNIT_NAMES = ("dataplane", "resource", "client", "backend_change")
-#: The cost items of the control plane. Under load it runs first, so it counts as setup.
-CONTROL_PLANE_WORK_UNIT_NAMES = (
-    "control_plane",
-    "managed_task",
-    "node_second",
-    "gossip_update",
-    "started_task",
-    "task_notification",
-)
-#: The cost items of simulating traffic event by event.
-TRAFFIC_WORK_UNIT_NAMES = (
-    "passed_backend",
-    "simulated_second",
-    "request",
-    "event",
-    "cache_miss_event",
-    "port_search",
-    "connection",
-    "route",
-)
+#: The items that take memory in any run, and those that do only if traffic is simulated.
+SETUP_MEMORY_ITEMS = ("resource", "backend_change", "managed_task", "task_notification")
+TRAFFIC_MEMORY_ITEMS = ("passed_backend", "connection", "route")
 #: The files that hold a container's memory limit, for cgroup v2 and v1.
 CGROUP_MEMORY_LIMIT_FILES = (
     "/sys/fs/cgroup/memory.max",
@@ -63,6 +45,7 @@ class RunTimeAndMemoryEstimate(NamedTuple):
         simulation_time_s: Time for each replication after that.
         process_memory_bytes: Memory of a process that simulates one run at a time.
         record_memory_bytes: Memory of the record that each replication leaves.
+        run_size: The expected counts of each replication.
     """
 
     process_startup_time_s: float
@@ -70,6 +53,7 @@ class RunTimeAndMemoryEstimate(NamedTuple):
     simulation_time_s: float
     process_memory_bytes: float
     record_memory_bytes: float
+    run_size: RunSize
 
     def total_time_s(self, replications: int, jobs: int = 1) -> float:
         """Return the estimated wall-clock time of `replications` runs on `jobs` workers."""
@@ -82,7 +66,7 @@ class RunTimeAndMemoryEstimate(NamedTuple):
 
         `jobs` is the number of local jobs, or 0 if Dask workers run the simulation.
         """
-        shared_bytes = load_time_and_memory_per_work_unit()["startup_bytes"]
+        shared_bytes = load_unit_costs()["startup_bytes"]
         return (
             shared_bytes
             + min(jobs, replications) * (self.process_memory_bytes - shared_bytes)
@@ -113,26 +97,37 @@ def estimate_run_time_and_memory(size: CountsByWorkUnit, engine: str) -> RunTime
         size: The counts from `estimate_workload_size`.
         engine: `fast`, `reference`, `flow`, or `swarm` for the control plane alone.
     """
-    unit_costs = load_time_and_memory_per_work_unit()
+    unit_costs = load_unit_costs()
 
     def total(items: Iterable[str], unit: str) -> float:
-        return sum(size[item] * unit_costs.get(f"{item}_{unit}", 0.0) for item in items)
+        return sum(size[item] * unit_costs[f"{item}_{unit}"] for item in items)
 
-    setup_items = (*SETUP_WORK_UNIT_NAMES, *CONTROL_PLANE_WORK_UNIT_NAMES)
-    traffic_items = TRAFFIC_WORK_UNIT_NAMES if engine in ("fast", "checked", "reference") else ()
-    setup_s = total(setup_items, "s")
-    simulation_s = total(traffic_items, "s")
-    if engine == "swarm":
-        setup_s = 0.0
-        simulation_s = total(CONTROL_PLANE_WORK_UNIT_NAMES, "s")
-    elif engine == "reference":
-        simulation_s = size["event"] * unit_costs["interpreted_event_s"]
+    has_traffic = engine in ("fast", "checked", "reference")
+    run_size = RunSize(
+        nodes=int(size["node"]),
+        tasks=int(size["task"]),
+        services=int(size["service"]),
+        events=size["event"] if has_traffic else 0.0,
+        length_s=size["simulated_second"],
+        has_control_plane=bool(size["control_plane"]),
+        started_tasks=size["started_task"],
+        has_data_plane=engine != "swarm",
+    )
+    setup_s = run_size.setup_work_s if run_size.has_data_plane else 0.0
+    simulation_s = run_size.work_s - setup_s
+    if engine == "reference":
+        simulation_s += size["event"] * unit_costs["interpreted_event_s"]
+    process_bytes = unit_costs["startup_bytes"] + total(SETUP_MEMORY_ITEMS, "bytes")
+    if has_traffic:
+        simulation_s += total(["port_search"], "s")
+        process_bytes += total(TRAFFIC_MEMORY_ITEMS, "bytes")
     return RunTimeAndMemoryEstimate(
-        unit_costs["startup_s"] + total(["task"], "s"),
-        setup_s,
-        simulation_s,
-        unit_costs["startup_bytes"] + total((*setup_items, *traffic_items), "bytes"),
-        total(("resource", "started_task"), "record_bytes"),
+        process_startup_time_s=unit_costs["startup_s"],
+        setup_time_s=setup_s,
+        simulation_time_s=simulation_s,
+        process_memory_bytes=process_bytes,
+        record_memory_bytes=total(("resource", "started_task"), "record_bytes"),
+        run_size=run_size,
     )
 
 
@@ -188,7 +183,7 @@ def check_fits_in_memory(
         if cost.total_memory_bytes(run_count, job_count) <= limit_bytes:
             suggestions.append(flags)
             break
-    startup_bytes = load_time_and_memory_per_work_unit()["startup_bytes"]
+    startup_bytes = load_unit_costs()["startup_bytes"]
     model_bytes = cost.total_memory_bytes(replications, one_job) - startup_bytes
     scale = (limit_bytes - startup_bytes) / max(1, model_bytes)
     if 1 <= scale * len(model.nodes) < len(model.nodes):

@@ -87,13 +87,11 @@ class Executor:
         self,
         function: Callable[[Item], Value],
         items: Iterable[Item],
-        *,
-        prefers_last: bool = False,
     ) -> list[Value]:
         """Call a function for each item as a coroutine, and return the results in order.
 
-        Calls can be nested. Items start in order, and earlier ones get a free worker first, or
-        later ones with `prefers_last`. An exception ends the others.
+        Calls can be nested. Items start in order, and earlier ones get a free worker first. An
+        exception ends the others.
         """
         waiting = deque(enumerate(items))
         results = dict[int, Value]()
@@ -104,7 +102,7 @@ class Executor:
             outer = _rank.get()
             while waiting:
                 index, item = waiting.popleft()
-                _rank.set((*outer, -index if prefers_last else index))
+                _rank.set((*outer, index))
                 results[index] = function(item)
             return ()
 

@@ -13,7 +13,6 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from netsim.core.data_files import load_data_table
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.conntrack import find_exhausted_connection_table
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
@@ -29,6 +28,7 @@ from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.load import ArrivalRate, WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import Target
+from netsim.simulation.runner.work import load_unit_costs
 
 NS_PER_S = 1_000_000_000
 #: The payload of a 1,500-byte packet, after IP and TCP headers with timestamps.
@@ -36,14 +36,6 @@ MSS_BYTES = 1448
 
 #: The count of each cost item in `data/run_costs.yaml`. Missing items read as 0.
 CountsByWorkUnit = dict[str, float]
-
-
-def load_time_and_memory_per_work_unit() -> dict[str, float]:
-    """Load the simulator's run time and memory per request, event or other unit of work.
-
-    The values come from `data/run_costs.yaml`.
-    """
-    return {name: float(row["value"]) for name, row in load_data_table("run_costs.yaml").items()}
 
 
 class _EndpointPairTraffic(NamedTuple):
@@ -68,11 +60,12 @@ def estimate_workload_size(model: Model) -> CountsByWorkUnit:
     counts = defaultdict(
         float,
         _estimate_control_plane_work_counts(model, sum(started.values())),
+        node=len(model.nodes),
         task=len(model.tasks),
+        service=len(scenario.endpoints),
+        simulated_second=_compute_simulated_time_s(scenario),
     )
     if scenario.workloads:
-        counts["dataplane"] = 1
-        counts["simulated_second"] = _compute_simulated_time_s(scenario)
         counts["resource"] = len(model.tasks) + sum(
             node.cores + node.rx_queues + 2 for node in model.nodes.values()
         )
@@ -90,13 +83,6 @@ def estimate_workload_size(model: Model) -> CountsByWorkUnit:
     # Each node that calls a service has its own backend list, with a record for each new task.
     backend_lists = {name: min(len(model.nodes), count) for name, count in clients.items()}
     counts["backend_change"] = sum(count * started[name] for name, count in backend_lists.items())
-    # The cache miss rate is assumed to grow with the logarithm of the model's size.
-    cached = load_time_and_memory_per_work_unit()["max_cached_resources"]
-    uncached = load_time_and_memory_per_work_unit()["min_uncached_resources"]
-    miss_rate = min(
-        1.0, math.log(max(1.0, counts["resource"] / cached)) / math.log(uncached / cached)
-    )
-    counts["cache_miss_event"] = miss_rate * counts["event"]
     exhausted = find_exhausted_connection_table(model)
     if exhausted is not None and exhausted.id == "snat-ports":
         counts["port_search"] = counts["request"]
@@ -194,7 +180,7 @@ def _count_connections(model: Model, calls: _EndpointPairTraffic) -> CountsByWor
 
 
 def _estimate_control_plane_work_counts(model: Model, started: float) -> CountsByWorkUnit:
-    """Estimate the amount of control plane work in a run, such as gossip updates and task starts.
+    """Estimate the amount of control plane work in a run, such as task starts.
 
     `started` is the number of tasks that start during the run. The result is empty if no task ever
     starts or stops.
@@ -203,12 +189,9 @@ def _estimate_control_plane_work_counts(model: Model, started: float) -> CountsB
     nodes = len(model.nodes)
     if not scenario.has_task_changes:
         return {}
-    changes = len(scenario.faults) + len(scenario.operations)
     return {
         "control_plane": 1,
         "managed_task": len(model.tasks),
-        "node_second": nodes * _compute_simulated_time_s(scenario),
-        "gossip_update": nodes * changes,
         "started_task": started,
         "task_notification": nodes * started,
     }
@@ -240,8 +223,7 @@ def _count_started_tasks(model: Model) -> CountsByWorkUnit:
             parallelism = scenario.services[name].update_config.parallelism or math.inf
             started[name] += min(
                 len(model.services.get(name, ())),
-                parallelism
-                * (1 + remaining_s / load_time_and_memory_per_work_unit()["task_update_s"]),
+                parallelism * (1 + remaining_s / load_unit_costs()["task_update_s"]),
             )
     for name in scenario.endpoints:
         started[name] += emptied_nodes * len(model.tasks_of(name)) / len(model.nodes)
@@ -314,9 +296,7 @@ def _count_events_per_request(model: Model, calls: _EndpointPairTraffic) -> floa
     hops = [_count_hops(traced["request"]), _count_hops(traced["reply"])]
     full_skbs = [bytes_ / load_tcp_constants().unit_bytes for bytes_ in sizes_bytes]
     skbs = [
-        1
-        if count <= 1
-        else math.ceil(count * load_time_and_memory_per_work_unit()["skbs_per_full_skb"])
+        1 if count <= 1 else math.ceil(count * load_unit_costs()["skbs_per_full_skb"])
         for count in full_skbs
     ]
     if connection.kind == "new":  # Slow start sends at least one skb in each round trip.

@@ -14,11 +14,12 @@ All loads are multiples of the current load.
 from netsim.analysis.search.capacity.bound import MAX_LOAD_FACTOR
 from netsim.analysis.search.capacity.caveats import list_capacity_caveats
 from netsim.analysis.search.capacity.result import MaxLoad
-from netsim.analysis.search.capacity.search import MIN_FRACTION_OF_GUESS, LoadSearch
+from netsim.analysis.search.capacity.search import MIN_FRACTION_OF_GUESS, TOLERANCE, LoadSearch
 
 __all__ = [
     "MAX_LOAD_FACTOR",
     "MIN_FRACTION_OF_GUESS",
+    "TOLERANCE",
     "LoadSearch",
     "MaxLoad",
     "list_capacity_caveats",

@@ -17,7 +17,7 @@ from netsim.analysis.experiment.run_length import (
     EXPENSIVE_EVENTS,
 )
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.experiment.stopping import StoppingRule
+from netsim.analysis.experiment.stopping import LOW_PRECISION_LOAD, StoppingRule
 from netsim.analysis.search.bisection import (
     SearchResult,
     SearchSpace,
@@ -83,7 +83,7 @@ def search_with_few_runs(
     tolerance = space.tolerance
     max_distance = MAX_TOLERANCES_AWAY * tolerance
     wide_space = space._replace(tolerance=2 * max_distance / (1 - max_distance))
-    few_runs = tester.runner.effort.low_precision_load
+    few_runs = LOW_PRECISION_LOAD
     few_runs = few_runs._replace(max_runs=min(few_runs.max_runs, rule.runs))
 
     located = _locate_on_ramp(tester, ramp, tolerance)

@@ -28,7 +28,7 @@ from netsim.analysis.experiment.ramp import (
     find_crossing,
 )
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.experiment.stopping import StoppingRule
+from netsim.analysis.experiment.stopping import PROBE, StoppingRule
 from netsim.analysis.search.bisection import (
     SearchResult,
     SearchSpace,
@@ -51,6 +51,10 @@ from netsim.scenario.problems import ScenarioError
 MIN_FRACTION_OF_GUESS = 1 / 32
 # Fewer sessions that keep being closed can all be connected by chance when a run ends.
 MIN_SESSIONS = 20
+#: The usual relative width of the max load's interval.
+TOLERANCE = 0.12
+#: The most runs for a load whose runs each take a second.
+MAX_EXPENSIVE_RUNS = 3
 
 
 @dataclass
@@ -87,7 +91,7 @@ class LoadSearch:
         peaks = [replace(peak, scope="load") for peak in self.peaks]
         tester = LoadTester(self.runner, peaks, self.events, self.on_load)
         current = [self._measure_current_load(peak, known) for peak in peaks]
-        tester.record(1.0, current, self.runner.effort.probe)
+        tester.record(1.0, current, PROBE)
         bounds = [compute_load_bound(evidence) for evidence in current]
         tester.bound = min(bounds, key=lambda bound: bound.factor)
         guess = _predict_max_load(current, tester.bound)
@@ -255,7 +259,7 @@ def _search_with_full_runs(
         start.insert(0, 1.0)
     scales_all_workloads = not tester.peaks[0].workload
     if scales_all_workloads and any(length.is_expensive(guess) for length in tester.lengths):
-        rule = rule.at_most(tester.runner.effort.expensive_runs)
+        rule = rule.at_most(MAX_EXPENSIVE_RUNS)
     bracket = tester.bisect(space, start, rule)
 
     is_pass_unconfirmed = not is_current_reliable and tester.evidence[1.0].point_status == "pass"

@@ -1,0 +1,18 @@
+"""The plan of `netsim run`: a list of steps, in order of priority, under one budget of work.
+
+| Step             | `verdict`     | `quick`                        | `full`                       |
+|------------------|---------------|--------------------------------|------------------------------|
+| `thresholds`     | Until decided | The same                       | The same                     |
+| `max_load`       |               | With its bottleneck            | Never with low precision     |
+| `capacity_range` |               | If inputs are assumed          | The same                     |
+| `cure`           |               | One, if the verdict fails      | Several                      |
+| `event_fixes`    |               | One for each harmful fault     | The same                     |
+| `figures`        |               | The rows that can matter most  | Every row                    |
+| `plain_runs`     |               | The first row, if uncertain    | The worst and all uncertain  |
+| `failure_fix`    |               | The first that succeeds        | Several, with plain runs     |
+| `headroom`       |               | If there was none, or if cheap | Several                      |
+
+Start with `plan`, which selects the steps and runs them. Each step is a module with a `Step`, and
+adds its part to the `Answer` in `state`. `verdict_summary`, `capacity_summary` and `curve` turn
+evidence into those parts. docs/internals/analysis.md follows two of them from start to end.
+"""

@@ -1,0 +1,162 @@
+"""Explains a max load: its bottleneck and its caveats."""
+
+from __future__ import annotations
+
+import operator
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+from netsim.analysis.advice.bottlenecks.base import TARGET_UTILIZATION, BottleneckCandidate
+from netsim.analysis.advice.explain import explain_failure
+from netsim.analysis.advice.placement_range import add_placement_range
+from netsim.analysis.advice.trial import get_trial
+from netsim.analysis.answer.curve import draw_curve
+from netsim.analysis.answer.state import add_causes
+from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.rates import compute_load_rps
+from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.search.assumed_clients import search_with_renewed_connections
+from netsim.analysis.search.capacity import MaxLoad, list_capacity_caveats
+from netsim.analysis.search.limits import rank_limits
+from netsim.analysis.search.recommendations import CapacityLimit
+from netsim.analysis.search.root_cause import (
+    RootCause,
+    explain_limit,
+    find_cause_of_failure,
+    find_first_miss,
+    find_root_cause,
+)
+from netsim.core.messages import Message, message
+from netsim.results.schema.summary import Capacity, LoadStatus, RenewedConnections, Summary
+from netsim.scenario.peaks import has_constant_load
+
+
+def explain_max_load(runner: Runner, found: MaxLoad, summary: Summary) -> CapacityLimit:
+    """Return a max load with its bottlenecks, and a copy of a summary that describes it."""
+    current = found.evidence[1.0]
+    load_rps = _find_load_rps(current, summary)
+    # The first must read `found` before the second adds a load to it.
+    searches: list[Callable[[], Any]] = [
+        partial(search_with_renewed_connections, runner, found, load_rps),
+        partial(find_root_cause, runner, found),
+    ]
+    renewed, at_max_load = runner.executor.map(operator.call, searches)
+    at_current_load = _find_current_problem(runner, current, at_max_load)
+    capacity = _describe_capacity(runner, found, at_max_load, load_rps)
+    update = {
+        "load_rps": load_rps,
+        "load_status": _classify_load_status(found, at_max_load),
+        "overload_reason": _explain_overload(found),
+        "capacity": capacity.model_copy(update={"renewed": renewed}),
+        "curve": draw_curve(found, summary.workload),
+        "notes": tuple(_list_notes(found, renewed)),
+    }
+    if at_current_load:
+        summary = add_causes(summary, [at_current_load.bottleneck.to_cause()])
+    suspects = _list_suspects(at_current_load, at_max_load)
+    return CapacityLimit(found, summary.model_copy(update=update), suspects)
+
+
+def _find_load_rps(current: Evidence, summary: Summary) -> float:
+    scenario = current.experiment.system
+    if scenario.has_task_changes and current.runs and has_constant_load(scenario):
+        # Faults slow users down, so the runs without them give the rate.
+        return compute_load_rps(current.scenario, current.records)
+    return summary.load_rps or 0.0
+
+
+def _find_current_problem(
+    runner: Runner, current: Evidence, at_max_load: RootCause | None
+) -> RootCause | None:
+    """Return what users suffer from now. That need not be the resource that sets the max load."""
+    if current.for_users.point_status != "fail":
+        return None
+    if at_max_load and at_max_load.affects_users:
+        return at_max_load
+    return find_cause_of_failure(runner, current)
+
+
+def _list_suspects(
+    at_current_load: RootCause | None, at_max_load: RootCause | None
+) -> list[BottleneckCandidate]:
+    """Return the resources that a recommendation should relieve."""
+    suspects = [cause.bottleneck for cause in (at_current_load, at_max_load) if cause]
+    # More client connections help only users who wait for them while the swarm has room.
+    is_swarm_the_limit = at_max_load and not at_max_load.bottleneck.is_on_load_generator
+    if at_current_load and not is_swarm_the_limit:
+        return suspects
+    return [suspect for suspect in suspects if not suspect.is_on_load_generator]
+
+
+def _explain_overload(found: MaxLoad) -> Message | None:
+    current = found.evidence[1.0]
+    if current.point_status == "fail":
+        return explain_failure(current)
+    if found.exhausted and found.sustained < 1:
+        return message("overload.after_minutes")
+    return None
+
+
+def _list_notes(found: MaxLoad, renewed: RenewedConnections | None) -> list[Message]:
+    notes = []
+    if renewed:
+        notes.append(
+            message(
+                "summary.assumed_client",
+                callers=renewed.callers,
+                age_s=renewed.max_age_s,
+                has_random_entry=renewed.has_random_entry,
+                rps=renewed.rps.value or renewed.rps.low,
+            )
+        )
+    notes += list_capacity_caveats(found.evidence[1.0].experiment.system, found)
+    if found.is_low_precision and found.factor.value:
+        notes.append(message("summary.low_precision"))
+    return notes
+
+
+def _describe_capacity(
+    runner: Runner, found: MaxLoad, cause: RootCause | None, load_rps: float
+) -> Capacity:
+    current = found.evidence[1.0]
+    _, first_miss = find_first_miss(found)
+    capacity = Capacity(
+        factor=found.factor,
+        rps=found.compute_rps(load_rps),
+        limit=explain_limit(found),
+        limit_place=first_miss.place if first_miss else None,
+        limits=rank_limits(runner, found),
+        unmet_at_peak=tuple(check.metric for check in current.missed),
+        **_describe_bottleneck(current, cause),
+    )
+    trial = get_trial(current)
+    return add_placement_range(capacity, trial.model) if trial else capacity
+
+
+def _describe_bottleneck(current: Evidence, cause: RootCause | None) -> dict[str, Any]:
+    """Return the fields of a `Capacity` on its bottleneck, as the current load shows it."""
+    if cause is None:
+        return {}
+    trial = get_trial(current)
+    bottleneck = cause.bottleneck
+    utilization = None
+    if trial:
+        same = bottleneck.find_candidate_for_same_resource(trial.bottleneck_candidates)
+        bottleneck = same or bottleneck
+        if same and not same.is_detected_by_errors:
+            utilization = trial.estimate_offered_utilization(same)
+    return {
+        "cause": bottleneck.to_cause(),
+        "bottlenecks": tuple(part.to_part() for part in bottleneck.list_limits()),
+        "utilization": utilization,
+    }
+
+
+def _classify_load_status(found: MaxLoad, cause: RootCause | None) -> LoadStatus:
+    factor = found.factor.value
+    if factor is None:
+        return "failing" if found.evidence[1.0].point_status == "fail" else "ok"
+    if factor < 1:
+        return "overloaded" if factor and cause is not None else "failing"
+    return "ok" if factor >= 1 / TARGET_UTILIZATION else "near_capacity"

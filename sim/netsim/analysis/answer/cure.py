@@ -1,0 +1,56 @@
+"""Step 3: finds a change with which a failed verdict passes at the current load."""
+
+from __future__ import annotations
+
+from itertools import islice
+
+from netsim.analysis.advice.catalog import explain_lack_of_remedy
+from netsim.analysis.answer.state import Answer
+from netsim.analysis.answer.step import Step
+from netsim.analysis.search.recommendations import CapacityLimit, iter_verdict_fixes
+from netsim.core.messages import Message, message
+from netsim.results.impact.outcome import is_missed
+from netsim.results.schema.summary import OpenProblem, Summary
+
+#: A change is tested in one run of the scenario, and confirmed in another.
+MIN_RUNS = 2
+
+
+def _find_exceeded_limit(answer: Answer) -> CapacityLimit | None:
+    if answer.limits and answer.limits[0].is_exceeded:
+        return answer.limits[0]
+    return None
+
+
+def _is_needed(answer: Answer) -> bool:
+    checks = (check for evidence in answer.verdict for check in evidence.checks)
+    return _find_exceeded_limit(answer) is not None or any(map(is_missed, checks))
+
+
+def _estimate_work_s(answer: Answer) -> float:
+    return MIN_RUNS * answer.run_size.work_s
+
+
+def _run(answer: Answer) -> None:
+    runner = answer.runner
+    limit = _find_exceeded_limit(answer)
+    fixes = iter_verdict_fixes(runner, answer.verdict, answer.summary.workload, limit)
+    for fix in islice(fixes, runner.effort.max_recommendations):
+        answer.recommend(fix)
+    if answer.summary.recommendations:
+        return
+    if runner.is_over_budget():
+        answer.skip("cure")
+    else:
+        answer.add_open_problem(OpenProblem(reason=_explain_lack_of_cure(answer.summary)))
+
+
+def _explain_lack_of_cure(summary: Summary) -> Message:
+    reason = None
+    if summary.causes:
+        main = summary.causes[0]
+        reason = explain_lack_of_remedy(main.code, main.where)
+    return reason or message("no_change.none_helped")
+
+
+CURE = Step(name="cure", is_needed=_is_needed, estimate_work_s=_estimate_work_s, run=_run)

@@ -1,0 +1,114 @@
+"""Step 6: finds a change for the worst row of the failure matrix that one can help.
+
+The rows are tried from the worst on, each for another cause, until one gets a recommendation.
+After that, only cheap searches follow.
+"""
+
+from __future__ import annotations
+
+from netsim.analysis.answer.max_load import estimate_trial_work_s
+from netsim.analysis.answer.state import Answer
+from netsim.analysis.answer.step import Step
+from netsim.analysis.search.matrix_fixes import (
+    RowProblem,
+    estimate_fix_work_s,
+    explain_lack_of_fix,
+    fix_row,
+    list_row_problems,
+)
+from netsim.results.schema.summary import OpenProblem
+
+#: Before the rows are known, a search is expected to cost as much as this many trials.
+USUAL_TRIALS = 4
+
+
+def _is_needed(answer: Answer) -> bool:
+    if answer.matrix is None or not answer.matrix.series:
+        return False
+    # While users suffer with all nodes up, that comes first, and its cure changes every row.
+    _, worst = answer.matrix.list_rows()[0]
+    return worst.calm.for_users.status != "fail"
+
+
+def _estimate_work_s(answer: Answer) -> float:
+    return USUAL_TRIALS * estimate_trial_work_s(answer)
+
+
+def _run(answer: Answer) -> None:
+    search = _RowSearch(answer)
+    for problem in list_row_problems(answer.screen_matrix()):
+        if search.is_worth_trying(problem):
+            search.try_fix(problem)
+
+
+class _RowSearch:
+    """The searches for fixes so far, which decide whether another one follows."""
+
+    def __init__(self, answer: Answer) -> None:
+        self._answer = answer
+        self._runner = answer.runner
+        self._started_s = answer.runner.work_s
+        self._tried: list[RowProblem] = []
+        self._has_fix = False
+        self._explained: list[RowProblem] = []
+
+    def is_worth_trying(self, problem: RowProblem) -> bool:
+        """Return whether a problem is new, and its search is still part of the plan."""
+        effort = self._runner.effort
+        if any(problem.key == other.key for other in self._tried):
+            return False
+        outages = [other for other in self._tried if other.is_outage]
+        # The worst update comes in addition, because updates happen far more often than crashes.
+        is_first_update = problem.is_update and not any(other.is_update for other in outages)
+        if problem.is_outage and problem.is_minor(is_first_update=is_first_update):
+            return False
+        has_room = len(outages) < effort.max_rows_with_fixes
+        if problem.is_outage and not (has_room or is_first_update):
+            return False
+        if effort.is_thorough or not self._has_fix:
+            return True
+        spent_s = self._runner.work_s - self._started_s
+        return spent_s + estimate_fix_work_s(self._runner, problem) <= effort.cheap_step_s
+
+    def try_fix(self, problem: RowProblem) -> None:
+        """Search for a fix, and add it to the answer, or else why there is none."""
+        runner = self._runner
+        if not runner.can_afford(estimate_fix_work_s(runner, problem)):
+            self._skip(problem)
+            return
+        runs_before = runner.runs
+        stop = runner.share_budget()
+        fix = fix_row(runner, problem, stop)
+        if runner.runs > runs_before:  # Otherwise it had no remedy to try.
+            self._tried.append(problem)
+        if fix:
+            self._has_fix = True
+            self._explained.append(problem)
+            self._answer.recommend(fix)
+        elif stop():
+            self._skip(problem)
+        elif self._is_worst(problem):
+            self._explained.append(problem)
+            reason = explain_lack_of_fix(problem)
+            open_problem = OpenProblem(reason=reason, failure_matrix_index=problem.row_index)
+            self._answer.add_open_problem(open_problem)
+
+    def _skip(self, problem: RowProblem) -> None:
+        if self._is_worst(problem):
+            self._explained.append(problem)
+            self._answer.skip("failure_fix")
+
+    def _is_worst(self, problem: RowProblem) -> bool:
+        """Return whether no worse problem has had its turn. An external one hides none of ours."""
+        if problem.is_external:
+            return not self._explained
+        return all(other.is_external for other in self._explained)
+
+
+FAILURE_FIX = Step(
+    name="failure_fix",
+    is_needed=_is_needed,
+    estimate_work_s=_estimate_work_s,
+    run=_run,
+    always_starts=True,
+)

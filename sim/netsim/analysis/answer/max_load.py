@@ -1,0 +1,99 @@
+"""Step 2: finds the max load and its bottleneck.
+
+A workload that fails at any load would hide the capacity for the others. It is left out, and the
+search is repeated.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from netsim.analysis.advice.explain import list_failing_workloads
+from netsim.analysis.answer.capacity_summary import explain_max_load
+from netsim.analysis.answer.curve import draw_curve, fill_curve
+from netsim.analysis.answer.state import Answer
+from netsim.analysis.answer.step import Step
+from netsim.analysis.answer.verdict_summary import describe_load
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.rates import has_only_users_without_think_time
+from netsim.analysis.experiment.run_length import EXPENSIVE_EVENTS
+from netsim.analysis.experiment.stopping import LOAD
+from netsim.analysis.search.capacity import TOLERANCE, LoadSearch
+from netsim.analysis.search.recommendations import CapacityLimit
+from netsim.results.schema.summary import Summary
+
+#: A search for a large swarm has about this many runs, of about this length with their warm-up.
+USUAL_RUNS = 8
+USUAL_RUN_LENGTH_S = 3
+
+
+def _is_needed(answer: Answer) -> bool:
+    has_requests = answer.summary.workload is not None
+    return has_requests and not has_only_users_without_think_time(answer.base.system)
+
+
+def estimate_trial_work_s(answer: Answer) -> float:
+    """Return the work of one run of a search, which is sized by its requests."""
+    size = answer.run_size
+    if answer.base.system.sessions:  # They need the whole warm-up to connect.
+        return size.work_s
+    events = max(EXPENSIVE_EVENTS, size.events_per_s * USUAL_RUN_LENGTH_S)
+    return min(size.work_s, size.with_steady_load(events).work_s)
+
+
+def _estimate_work_s(answer: Answer) -> float:
+    return USUAL_RUNS * estimate_trial_work_s(answer)
+
+
+def _run(answer: Answer) -> None:
+    started_s = answer.runner.work_s
+    base = answer.original.experiment
+    summary = answer.summary
+    while summary.workload:
+        limit = _search(answer, base, summary)
+        if limit is None:
+            break
+        _add_limit(answer, limit)
+        failing = _list_workloads_that_hide_capacity(limit)
+        if not failing:
+            break
+        base = replace(base, left_out=(*base.left_out, *failing))
+        others = describe_load(replace(base, event="none").loaded, answer.verdict)
+        summary = limit.summary.model_copy(update={**others, "failing_workloads": base.left_out})
+    if answer.limits:
+        last = answer.limits[-1]
+        fill_curve(answer.runner, last.found)
+        answer.update(curve=draw_curve(last.found, last.summary.workload))
+    answer.max_load_work_s = answer.runner.work_s - started_s
+
+
+def _search(answer: Answer, base: Experiment, summary: Summary) -> CapacityLimit | None:
+    """Return the max load of an experiment, or None if one of its peaks cannot be deployed."""
+    runner = answer.runner
+    peaks = runner.list_peaks(base, answer.original)
+    if not all(peak.length for peak in peaks):
+        return None
+    search = LoadSearch(runner, peaks, LOAD, TOLERANCE, not runner.effort.is_thorough)
+    return explain_max_load(runner, search.run(answer.verdict), summary)
+
+
+def _add_limit(answer: Answer, limit: CapacityLimit) -> None:
+    answer.limits.append(limit)
+    answer.summary = limit.summary
+    # Leaving a workload out does not change whether the whole load is sustained.
+    whole = answer.limits[0].summary
+    answer.update(load_status=whole.load_status, overload_reason=whole.overload_reason)
+
+
+def _list_workloads_that_hide_capacity(limit: CapacityLimit) -> list[str]:
+    """Return the workloads that fail at any load, if the others have a max load to find."""
+    found = limit.found
+    if found.factor.value != 0:
+        return []
+    failing = list_failing_workloads(found.evidence[min(found.evidence)])
+    # The capacity for internal traffic alone would be mistaken for that for the users.
+    has_other_users = set(limit.summary.load_workloads) - set(failing)
+    return failing if has_other_users else []
+
+
+MAX_LOAD = Step(name="max_load", is_needed=_is_needed, estimate_work_s=_estimate_work_s, run=_run)

@@ -1,0 +1,87 @@
+"""Selects the steps of an answer, and runs them one after the other."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+from netsim.analysis.answer.capacity_range import CAPACITY_RANGE
+from netsim.analysis.answer.cure import CURE
+from netsim.analysis.answer.event_fixes import EVENT_FIXES
+from netsim.analysis.answer.failure_fix import FAILURE_FIX
+from netsim.analysis.answer.figures import FIGURES
+from netsim.analysis.answer.headroom import HEADROOM
+from netsim.analysis.answer.max_load import MAX_LOAD
+from netsim.analysis.answer.plain_runs import PLAIN_RUNS
+from netsim.analysis.answer.state import Answer
+from netsim.analysis.answer.step import Step
+from netsim.analysis.answer.thresholds import MATRIX_THRESHOLDS, THRESHOLDS
+from netsim.analysis.experiment.effort import Effort
+from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.runner import Runner
+from netsim.results.schema.summary import Summary
+from netsim.simulation.runner.work import RunSize
+
+#: All steps in their order. The thresholds on the matrix are outside the budget, so it costs them
+#: nothing to follow the max load, which finds the workloads that the matrix must leave out.
+STEPS = (
+    THRESHOLDS,
+    MAX_LOAD,
+    CAPACITY_RANGE,
+    CURE,
+    EVENT_FIXES,
+    MATRIX_THRESHOLDS,
+    FIGURES,
+    PLAIN_RUNS,
+    FAILURE_FIX,
+    HEADROOM,
+)
+#: The steps that give the failure matrix, without a recommendation.
+MATRIX_STEPS = (MATRIX_THRESHOLDS, FIGURES, PLAIN_RUNS)
+
+
+def select_steps(effort: Effort, *, failure_matrix: bool | None) -> list[Step]:
+    """Return the steps of an effort.
+
+    Args:
+        effort: The value of `--effort`.
+        failure_matrix: True for `--failure-matrix`, and False for `--no-failure-matrix`.
+    """
+    wanted = set(STEPS)
+    if effort.level == "verdict":
+        wanted = {THRESHOLDS, MATRIX_THRESHOLDS}
+    if failure_matrix is True:
+        wanted |= set(MATRIX_STEPS)
+    if failure_matrix is False:
+        wanted -= {*MATRIX_STEPS, FAILURE_FIX}
+    return [step for step in STEPS if step in wanted]
+
+
+def simulate_matrix(runner: Runner, original: Evidence) -> Summary:
+    """Return a summary with only the failure matrix, in which every row has a figure.
+
+    Args:
+        runner: Decides the experiments.
+        original: The evidence of the scenario's own runs.
+    """
+    base = original.experiment
+    size = RunSize.of_setup(runner.models.get(base.loaded))
+    answer = Answer(runner, base, size, wants_all_figures=True, verdict=[original])
+    run_steps(answer, MATRIX_STEPS)
+    return answer.build_summary()
+
+
+def run_steps(
+    answer: Answer, steps: Sequence[Step], on_step: Callable[[Step], None] = lambda step: None
+) -> None:
+    """Run each step that is needed and fits the budget. `on_step` is called after each one.
+
+    Raises:
+        Interrupted: The user has pressed Ctrl-C. The answer keeps what is finished.
+    """
+    for step in steps:
+        if step.is_needed(answer):
+            if step.always_starts or answer.runner.can_afford(step.estimate_work_s(answer)):
+                step.run(answer)
+            else:
+                answer.skip(step.name)
+        on_step(step)

@@ -1,0 +1,90 @@
+"""What the steps of the plan have found so far."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, field, replace
+
+from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.experiment.stopping import PROBE, StoppingRule
+from netsim.analysis.failure_matrix.matrix import FailureMatrix
+from netsim.analysis.search.recommendations import CapacityLimit
+from netsim.core.cause import Cause
+from netsim.results.schema.summary import OpenProblem, Recommendation, StepName, Summary
+from netsim.simulation.runner.work import RunSize
+
+
+@dataclass
+class Answer:
+    """The evidence and the summary of one scenario. They are valid at any time.
+
+    Attributes:
+        runner: Decides the experiments, and holds the budget.
+        base: The experiment on the scenario itself.
+        run_size: The size of one of its runs. It is an estimate until the verdict is known.
+        rule: The stopping rule of those runs.
+        wants_all_figures: Whether every row of the failure matrix must get a figure.
+        verdict: The evidence of `Runner.iter_verdict`.
+        summary: The conclusions so far, without the failure matrix.
+        limits: The max load, and then that without the workloads which fail at any load.
+        max_load_work_s: The work that finding them took.
+        matrix: The failure matrix, once its cases have been screened.
+    """
+
+    runner: Runner
+    base: Experiment
+    run_size: RunSize
+    rule: StoppingRule = PROBE
+    wants_all_figures: bool = False
+    verdict: list[Evidence] = field(default_factory=list)
+    summary: Summary = field(default_factory=Summary)
+    limits: list[CapacityLimit] = field(default_factory=list)
+    max_load_work_s: float = 0.0
+    matrix: FailureMatrix | None = None
+
+    @property
+    def original(self) -> Evidence:
+        """The evidence of the scenario's own runs."""
+        return self.verdict[0]
+
+    def screen_matrix(self) -> FailureMatrix:
+        """Return the failure matrix. The first call lists its cases and screens them."""
+        if self.matrix is None:
+            base = replace(self.original.experiment, left_out=self.summary.failing_workloads)
+            self.matrix = FailureMatrix(self.runner, base, self.original)
+        return self.matrix
+
+    def build_summary(self) -> Summary:
+        """Return the summary with the rows that the failure matrix has so far."""
+        if self.matrix is None:
+            return self.summary
+        return self.matrix.add_to(self.summary)
+
+    def update(self, **values: object) -> None:
+        """Set fields of the summary."""
+        self.summary = self.summary.model_copy(update=values)
+
+    def skip(self, name: StepName) -> None:
+        """Record that a step, or a part of it, did not fit the budget."""
+        if name not in self.summary.skipped_steps:
+            self.update(skipped_steps=(*self.summary.skipped_steps, name))
+
+    def recommend(self, fix: Recommendation) -> None:
+        """Add a recommendation, unless an earlier one includes all of its changes."""
+        known = self.summary.recommendations
+        if not any(fix.set.items() <= other.set.items() for other in known):
+            self.update(recommendations=(*known, fix))
+
+    def add_open_problem(self, problem: OpenProblem) -> None:
+        """Record why a problem has no recommendation."""
+        self.update(open_problems=(*self.summary.open_problems, problem))
+
+
+def add_causes(summary: Summary, others: Iterable[Cause]) -> Summary:
+    """Return a summary with further causes, which have no share of the failed requests."""
+    causes = {(cause.code, cause.where): cause for cause in summary.causes}
+    for cause in others:
+        causes.setdefault((cause.code, cause.where), cause.model_copy(update={"share": None}))
+    return summary.model_copy(update={"causes": tuple(causes.values())})

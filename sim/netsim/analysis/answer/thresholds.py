@@ -1,0 +1,64 @@
+"""Step 1: decides the thresholds. It takes the work that this needs, whatever the budget is."""
+
+from __future__ import annotations
+
+from netsim.analysis.answer.figures import FIGURES
+from netsim.analysis.answer.state import Answer
+from netsim.analysis.answer.step import Step
+from netsim.analysis.answer.verdict_summary import summarize_verdict
+from netsim.analysis.failure_matrix.thresholds import (
+    decide_thresholds,
+    estimate_thresholds_work_s,
+    has_matrix_thresholds,
+)
+from netsim.simulation.runner.work import measure_run
+
+
+def _estimate_own_runs_s(answer: Answer) -> float:
+    return answer.rule.min_runs * answer.run_size.work_s
+
+
+def _decide_own_runs(answer: Answer) -> None:
+    try:
+        for evidence in answer.runner.iter_verdict(answer.base, answer.rule):
+            answer.verdict.append(evidence)
+    finally:  # Ctrl-C during the peaks keeps the scenario's own runs.
+        if answer.verdict:
+            answer.summary = summarize_verdict(answer.verdict)
+    metrics = answer.original.metrics
+    assert metrics is not None
+    answer.run_size = measure_run(metrics.model, metrics.records[0])
+
+
+def _needs_matrix(answer: Answer) -> bool:
+    return has_matrix_thresholds(answer.base.system)
+
+
+def _estimate_matrix_s(answer: Answer) -> float:
+    if not _needs_matrix(answer):
+        return 0.0
+    if answer.matrix is None:
+        return FIGURES.estimate_work_s(answer)
+    return estimate_thresholds_work_s(answer.matrix)
+
+
+def _decide_matrix(answer: Answer) -> None:
+    with answer.runner.outside_budget():
+        decide_thresholds(answer.screen_matrix())
+
+
+THRESHOLDS = Step(
+    name="thresholds",
+    is_needed=lambda answer: True,
+    estimate_work_s=_estimate_own_runs_s,
+    run=_decide_own_runs,
+    always_starts=True,
+)
+#: The thresholds on the failure matrix and on the availability.
+MATRIX_THRESHOLDS = Step(
+    name="thresholds",
+    is_needed=_needs_matrix,
+    estimate_work_s=_estimate_matrix_s,
+    run=_decide_matrix,
+    always_starts=True,
+)

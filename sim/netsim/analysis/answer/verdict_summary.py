@@ -1,0 +1,149 @@
+"""What the evidence of a verdict shows by itself, without any further run."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
+
+from netsim.analysis.advice.explain import explain_failure
+from netsim.analysis.advice.slowdowns import explain_slowdowns
+from netsim.analysis.advice.trial import Trial, get_trial
+from netsim.analysis.answer.state import add_causes
+from netsim.analysis.experiment.evidence import Evidence, find_worst
+from netsim.analysis.experiment.experiment import SATURATION_THRESHOLD
+from netsim.analysis.experiment.judging import judge_as
+from netsim.analysis.experiment.rates import (
+    compute_load_rps,
+    has_only_users_without_think_time,
+    measure_rps,
+)
+from netsim.analysis.search.assumption_ranges import describe_guess, list_assumed_inputs
+from netsim.core.cause import Cause
+from netsim.core.criteria import BUSY_UTILIZATION
+from netsim.core.messages import Message, message
+from netsim.network.model.entities import Model
+from netsim.results.cost import compute_monthly_cost
+from netsim.results.metrics.causes import measure_causes
+from netsim.results.metrics.health_checks import (
+    explain_health_check_timeouts,
+    list_unhealthy_services,
+)
+from netsim.results.records.accounts import Place
+from netsim.results.schema.summary import Summary
+from netsim.scenario.load_factor import list_counted_workloads, list_request_workloads
+from netsim.scenario.peaks import get_peak_rates, has_constant_load
+from netsim.scenario.schema.root import Scenario
+
+
+def summarize_verdict(verdict: Sequence[Evidence]) -> Summary:
+    """Return what the evidence of `Runner.iter_verdict` shows."""
+    original = verdict[0]
+    trial = get_trial(original)
+    assert trial is not None
+    scenario = original.experiment.system
+    records = original.records
+    summary = Summary(
+        is_load_assumed=scenario.is_load_assumed,
+        slowdowns=explain_slowdowns(trial) if records[0].connections else (),
+        causes=tuple(measure_causes(records)),
+        assumptions=tuple(list_assumed_inputs(scenario, {})),
+        guesses=tuple(map(describe_guess, scenario.guesses)),
+        monthly_cost=compute_monthly_cost(trial.model),
+        not_modeled=scenario.not_modeled,
+        hostnames=_list_hostnames(trial.model),
+        **describe_load(scenario, verdict),
+    )
+    summary = add_causes(summary, _explain_unhealthy_services(original))
+    update = _judge_current_load(summary, verdict, trial)
+    update["peak_latency_s"] = _measure_peak_latency_s(verdict, summary.workload)
+    return summary.model_copy(update=update)
+
+
+def describe_load(scenario: Scenario, verdict: Sequence[Evidence]) -> dict[str, Any]:
+    """Return the fields of a summary that give the main workload and the current load."""
+    workload = _choose_main_workload(scenario, verdict)
+    return {
+        "workload": workload,
+        "load_rps": compute_load_rps(scenario, verdict[0].records) if workload else None,
+        "load_workloads": tuple(list_counted_workloads(scenario)),
+    }
+
+
+def _choose_main_workload(scenario: Scenario, verdict: Sequence[Evidence]) -> str | None:
+    """Return the workload that the summary reports on, or None if none sent any requests.
+
+    This is the one whose check decides the verdict, or comes closest to it. If no check names one,
+    it is the workload with the most requests.
+    """
+    record = verdict[0].records[0]
+    rates = {name: measure_rps(record, name) for name in list_request_workloads(scenario)}
+    if not any(rates.values()):
+        rates |= get_peak_rates(scenario)
+    checks = [check for evidence in verdict for check in evidence.checks]
+    checks.sort(key=lambda check: check.severity, reverse=True)
+    for check in checks:
+        if check.implicit and check.status == "pass":
+            continue
+        for name in rates:
+            if check.place == Place("workload", name):
+                return name
+    if not any(rates.values()):
+        return None
+    return max(rates, key=rates.__getitem__)
+
+
+def _list_hostnames(model: Model) -> dict[str, str]:
+    nodes = model.nodes.items()
+    return {name: node.hostname for name, node in nodes if node.hostname and node.hostname != name}
+
+
+def _explain_unhealthy_services(original: Evidence) -> list[Cause]:
+    causes = []
+    for name in list_unhealthy_services(original.records):
+        spec = original.experiment.system.services[name]
+        if spec.healthcheck:
+            causes.append(explain_health_check_timeouts(name, spec))
+    return causes
+
+
+def _judge_current_load(
+    summary: Summary, verdict: Sequence[Evidence], trial: Trial
+) -> dict[str, object]:
+    """Return the fields that say whether the load is sustained, as far as these runs show it."""
+    original = verdict[0]
+    scenario = original.experiment.system
+    if summary.workload is None:
+        return {"load_status": "idle"}
+    if has_only_users_without_think_time(scenario):
+        return {"load_status": "ok", "notes": (_explain_lack_of_think_time(summary, trial),)}
+    if scenario.has_task_changes or list_unhealthy_services(original.records):
+        return {}  # Only runs without these events can tell.
+    calm = replace(original.experiment, event="none", scope="load")
+    worst = find_worst([judge_as(calm, original), *verdict[1:]])
+    if any(check.text != SATURATION_THRESHOLD for check in worst.missed):
+        return {"load_status": "failing", "overload_reason": explain_failure(worst)}
+    return {"load_status": "ok"}
+
+
+def _explain_lack_of_think_time(summary: Summary, trial: Trial) -> Message:
+    busiest = trial.busiest_resource
+    resource = None
+    if busiest and busiest.utilization >= BUSY_UTILIZATION:
+        resource = busiest.description
+    is_delayed = any(each.code == "slowdown.syn_retransmitted" for each in summary.slowdowns)
+    return message(
+        "summary.no_think_time", workload=summary.workload, resource=resource, is_delayed=is_delayed
+    )
+
+
+def _measure_peak_latency_s(
+    verdict: Sequence[Evidence], workload: str | None
+) -> dict[str, float | None]:
+    """Return a workload's latency by percentile while a varying load is held at its first peak."""
+    if has_constant_load(verdict[0].experiment.system) or len(verdict) < 2:
+        return {}
+    metrics = verdict[1].workloads.get(workload or "")
+    if metrics is None:
+        return {}
+    return {name: estimate.value for name, estimate in metrics.latency_s.items()}

@@ -1,0 +1,33 @@
+"""Decides whether the first run of a large scenario is enough for its verdict.
+
+One run says nothing about the next: its connections may have met on one task or one link by chance.
+It therefore decides only if a calculation, which knows no chance, agrees with it.
+"""
+
+from __future__ import annotations
+
+from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.zero_failure import may_differ_in_other_runs
+from netsim.network.demand import compute_demand
+from netsim.network.limits import check_limits
+from netsim.network.limits.alignment import list_hot_spots
+
+#: The margin of a value that is twice its limit.
+CLEAR_FAILURE_MARGIN = -0.5
+
+
+def is_certain_failure(evidence: Evidence) -> bool:
+    """Return whether a run fails by far, and the load exceeds a capacity even if evenly spread."""
+    if not evidence.metrics or evidence.status != "fail" or evidence.margin > CLEAR_FAILURE_MARGIN:
+        return False
+    model = evidence.metrics.model
+    if compute_demand(model).max_load_factor < 1:
+        return True
+    return any(limit.status == "exceeded" for limit in check_limits(model))
+
+
+def is_typical(evidence: Evidence) -> bool:
+    """Return whether nothing in a scenario can make another run much worse than this one."""
+    if not evidence.metrics or may_differ_in_other_runs(evidence):
+        return False
+    return not list_hot_spots(evidence.metrics.model)

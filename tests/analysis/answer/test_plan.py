@@ -1,0 +1,157 @@
+"""The steps of an answer, their budget, and what each effort includes."""
+
+from __future__ import annotations
+
+from dataclasses import fields
+from functools import cache
+from typing import Any
+
+import pytest
+
+import netsim
+from netsim.analysis.answer.plan import STEPS, select_steps
+from netsim.analysis.experiment.effort import EFFORTS, Effort, get_effort
+from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.loading import loads
+from netsim.report.presentation import build_run_view
+from tests.analysis.experiments import set_effort
+from tests.analysis.failure_matrix.scenarios import SHOP
+
+NODE_THRESHOLD = {"thresholds": "['failure_matrix.node.errors_for < 10m']"}
+
+
+def run(overrides: dict[str, str] | None = None, **options: Any) -> netsim.Result:
+    return netsim.run(loads(SHOP, overrides=overrides or {}), **options)
+
+
+@cache
+def run_with(effort: str) -> netsim.Result:
+    return run(effort=effort)
+
+
+def list_methods(result: netsim.Result, kind: str) -> set[str]:
+    return {row.method for row in result.summary.failure_matrix if row.kind == kind}
+
+
+@pytest.mark.parametrize(
+    ("effort", "failure_matrix", "names"),
+    [
+        ("verdict", None, {"thresholds"}),
+        ("verdict", True, {"thresholds", "figures", "plain_runs"}),
+        ("quick", None, {step.name for step in STEPS}),
+        ("full", False, {step.name for step in STEPS} - {"figures", "plain_runs", "failure_fix"}),
+    ],
+)
+def test_options_select_the_steps(
+    effort: str, names: set[str], *, failure_matrix: bool | None
+) -> None:
+    steps = select_steps(EFFORTS[effort], failure_matrix=failure_matrix)
+    assert {step.name for step in steps} == names
+
+
+def test_older_level_none_stands_for_verdict() -> None:
+    assert get_effort("none") is EFFORTS["verdict"]
+    assert run(advice="none").manifest.command.effort == "verdict"
+
+
+def test_effort_stays_small() -> None:
+    assert len(fields(Effort)) <= 15
+
+
+def test_budget_grows_only_for_swarms_beyond_its_size() -> None:
+    quick = EFFORTS["quick"]
+    assert quick.for_tasks(10).budget_s == quick.budget_s
+    assert quick.for_tasks(3 * quick.budget_tasks).budget_s == 3 * quick.budget_s
+
+
+def test_work_outside_the_budget_leaves_it_untouched() -> None:
+    runner = Runner(effort=Effort(budget_s=1))
+    model = runner.models.get(loads(SHOP))
+
+    with runner.outside_budget():
+        runner.count_calculations(model, 1000)
+        assert runner.work_s > 1
+        assert not runner.is_over_budget()
+
+    assert runner.left_s == pytest.approx(1)
+
+
+def test_verdict_counts_only_its_own_runs() -> None:
+    manifest = run_with("verdict").manifest
+    assert (manifest.totals.runs, manifest.totals.events) == (manifest.runs, manifest.events)
+
+
+@pytest.mark.slow
+def test_higher_effort_has_the_same_thresholds_and_more_runs() -> None:
+    verdict = run_with("verdict")
+    quick = run_with("quick")
+
+    assert quick.thresholds == verdict.thresholds
+    assert quick.manifest.totals.runs == verdict.manifest.totals.runs + quick.summary.trials
+    assert quick.summary.capacity is not None
+    assert quick.summary.skipped_steps == ()
+
+
+def test_steps_beyond_the_budget_are_named_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    set_effort(monkeypatch, budget_s=0)
+
+    result = run(effort="quick")
+
+    assert result.thresholds == run_with("verdict").thresholds
+    assert result.summary.skipped_steps == ("max_load", "figures")
+    assert result.summary.capacity is None
+    assert {row.method for row in result.summary.failure_matrix} == {"screened"}
+    notes = build_run_view(result).advice_notes
+    assert sum("--effort full" in note for note in notes) == 1
+
+
+@pytest.mark.slow
+def test_budget_is_exceeded_by_less_than_a_step(monkeypatch: pytest.MonkeyPatch) -> None:
+    usual_s = run_with("quick").manifest.work_s
+    startup_s = run_with("verdict").manifest.work_s
+    set_effort(monkeypatch, budget_s=(usual_s - startup_s) / 2)
+
+    result = run(effort="quick")
+
+    assert result.summary.capacity == run_with("quick").summary.capacity
+    assert result.manifest.work_s < 0.8 * usual_s
+
+
+@pytest.mark.slow
+def test_threshold_on_the_matrix_gets_its_rows_at_any_effort_and_budget(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    set_effort(monkeypatch, budget_s=0)
+    monkeypatch.setitem(EFFORTS, "full", Effort(level="full"))
+
+    result = run(NODE_THRESHOLD, effort="verdict")
+
+    assert result.thresholds[0].status == "pass"
+    assert list_methods(result, "node") == {"simulated"}
+    assert list_methods(result, "update") == {"screened"}
+
+
+@pytest.mark.slow
+def test_option_gives_every_row_a_figure(monkeypatch: pytest.MonkeyPatch) -> None:
+    set_effort(monkeypatch, max_classes=1, cheap_step_s=0)
+
+    result = run(effort="verdict", failure_matrix=True)
+
+    assert result.summary.failure_matrix_skipped == ()
+
+
+@pytest.mark.slow
+def test_max_load_is_shown_before_the_matrix_starts() -> None:
+    partial = list[netsim.Result]()
+    fractions = list[float]()
+    progress = netsim.ProgressCallbacks(
+        on_partial_result=partial.append, on_progress=fractions.append
+    )
+
+    result = run(effort="quick", progress=progress)
+
+    assert partial[-1].summary.capacity == result.summary.capacity
+    assert partial[-1].summary.failure_matrix == ()
+    assert partial[-1].manifest.totals.runs < result.manifest.totals.runs
+    assert fractions == sorted(fractions)
+    assert fractions[-1] == 1
