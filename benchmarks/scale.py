@@ -29,8 +29,10 @@ from tools.tables import ROOT, format_table, write_table
 RESULTS_FILE = ROOT / "benchmarks/results.json"
 BASELINE_FILE = ROOT / "out/baseline.json"
 GENERATED = ("small", "medium", "large")
+#: The cases that take only seconds.
+SMALL_CASES = ("quickstart", "first-stack", "small-shop")
 CASES = (
-    "quickstart",
+    *SMALL_CASES,
     "datacenter",
     "racks",
     "network-heavy",
@@ -64,16 +66,22 @@ def write_input(case: str, points: int, folder: Path) -> list[str]:
         sweep = {"sweep": {"scenario": "swarm.yaml", "vary": vary}}
         (folder / "sweep.yaml").write_text(json.dumps(sweep), encoding="utf-8")
         return ["sweep", "sweep.yaml", "--no-cache"]
-    file = EXAMPLE_FILES.get(case, ROOT / f"benchmarks/scenarios/{case}.yaml")
-    text = generate_yaml(case) if case in GENERATED else file.read_text(encoding="utf-8")
-    (folder / "swarm.yaml").write_text(text, encoding="utf-8")
+    (folder / "swarm.yaml").write_text(read_input(case), encoding="utf-8")
     return ["run", "swarm.yaml"]
+
+
+def read_input(case: str) -> str:
+    """Return the scenario or the stack file of a case other than the sweep."""
+    if case in GENERATED:
+        return generate_yaml(case)
+    file = EXAMPLE_FILES.get(case) or next((ROOT / "benchmarks/scenarios").glob(f"{case}.*"))
+    return file.read_text(encoding="utf-8")
 
 
 @cache
 def prepare_checkout(checkout: Path) -> dict[str, str]:
     """Compile a checkout's engine, so that no case pays for it, and return its environment."""
-    env = {key: value for key, value in os.environ.items() if key != "NETSIM_ADVICE"}
+    env = {key: value for key, value in os.environ.items() if key != "NETSIM_EFFORT"}
     env |= {"PYTHONPATH": str(checkout / "sim"), "PYTHONDONTWRITEBYTECODE": ""}
     subprocess.run([sys.executable, "-c", COMPILE_ENGINE], env=env, check=True)
     return env
@@ -104,7 +112,7 @@ def time_command(arguments: list[str], folder: Path, settings: Settings) -> Figu
 
 
 def read_answer(file: Path) -> Figures:
-    """Return the size of the swarm, the verdict and the max load in a result file."""
+    """Return the size of the swarm, its verdict and max load, and the runs behind them."""
     result = json.loads(file.read_bytes())
     summary = result["summary"]
     setup = result["setup"]
@@ -114,6 +122,8 @@ def read_answer(file: Path) -> Figures:
         "load_rps": summary["load_rps"],
         "verdict": summary["result"],
         "max_load_rps": (summary["capacity"] or {}).get("rps"),
+        "totals": result["manifest"].get("totals"),
+        "work_s": result["manifest"].get("work_s"),
     }
 
 
