@@ -109,6 +109,7 @@ nav:
       - Benchmarks: benchmarks.md
       - For contributors:
           - Design: design.md
+          - internals/analysis.md
           - internals/dataplane.md
           - internals/controlplane.md
           - internals/compiler.md

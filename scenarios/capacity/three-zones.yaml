@@ -1,6 +1,6 @@
 # A SaaS product in three availability zones: 66 nodes, 870 containers. Its traffic costs several
 # times as much as its nodes. The prices and failure rates are examples; set your own.
-# A default run takes minutes. For the cost alone: --advice none --runs 1
+# A default run takes minutes. For the cost alone: --effort verdict --runs 1
 netsim: 1
 name: three-zones
 duration: 3s
