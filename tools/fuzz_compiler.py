@@ -182,7 +182,8 @@ def compare_programs(count: int, seed: int) -> Iterator[tuple[int, str]]:
         for first in range(0, count, PROGRAMS_PER_MODULE):
             numbers = range(first, min(first + PROGRAMS_PER_MODULE, count))
             plain = _load_programs(seed, numbers, Path(directory, f"programs_{seed}_{first}.py"))
-            fast = compiled.entry_point(plain)
+            is_hot = first // PROGRAMS_PER_MODULE % 2 == 0  # Both kinds of code must be right.
+            fast = compiled.entry_point(compiled.hot(plain) if is_hot else plain)
             for number in numbers:
                 yield number, _compare_builds(plain, fast, number, Random(number))
 

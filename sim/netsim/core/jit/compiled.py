@@ -189,13 +189,18 @@ class CompileJob(NamedTuple):
     emit_entry_wrapper_ir: Callable[[TranslatedFunction, tuple[JitType, ...]], str]
 
     @property
+    def is_hot(self) -> bool:
+        """Whether the code is optimized. See `hot`."""
+        return hasattr(self.function.__wrapped__, "is_hot")
+
+    @property
     def cache_key(self) -> str:
-        """The job's key in the code cache: function, wrapper, argument types and compiler."""
+        """The job's key in the code cache: function, wrapper, types, level and compiler."""
         compiler_modules = (__name__, self.function.emitter_class.__module__)
         type_names = " ".join(kind.name for kind in self.arg_types)
         return (
             f"{self.function.__wrapped__.__qualname__} {self.emit_entry_wrapper_ir.__name__} "
-            f"{type_names} {' '.join(map(hash_module_and_imports, compiler_modules))}"
+            f"{type_names} {self.is_hot} {' '.join(map(hash_module_and_imports, compiler_modules))}"
         )
 
     def read_cache(self) -> bytes | None:
@@ -215,7 +220,8 @@ class CompileJob(NamedTuple):
         translated = translate_function(
             self.function.__wrapped__, self.arg_types, self.function.emitter_class
         )
-        return build_module_ir(translated, self.emit_entry_wrapper_ir(translated, self.arg_types))
+        ir = build_module_ir(translated, self.emit_entry_wrapper_ir(translated, self.arg_types))
+        return ir if self.is_hot else f"{load_llvm().UNOPTIMIZED_MODULE_HEADER}{ir}"
 
 
 #: Object code from `precompile_uncached_functions`. It is kept in memory because the disk cache may
@@ -248,7 +254,7 @@ def _load_or_compile(job: CompileJob) -> int:
     return int(load_llvm().load_object_code(object_code, ENTRY_WRAPPER_SYMBOL_NAME))
 
 
-#: LLVM takes about this many times as long to compile IR as we take to generate it.
+#: LLVM takes about this many times as long to optimize IR as we take to generate it.
 LLVM_TO_CODEGEN_TIME_RATIO = 25
 
 
@@ -268,23 +274,21 @@ def precompile_uncached_functions(
         return
     start_s = time.perf_counter()
     modules = [job.generate_ir() for job in missing]
-    done_chars = 0
-    total_chars = sum(map(len, modules))
-    busiest_chars = max(
-        sum(len(modules[k]) for k in group)
-        for group in llvm.partition_modules_across_cores(modules)
-    )
-    expected_s = (
-        LLVM_TO_CODEGEN_TIME_RATIO * (time.perf_counter() - start_s) * busiest_chars / total_chars
-    )
+    codegen_s_per_char = (time.perf_counter() - start_s) / sum(map(len, modules))
+    costs = list(map(llvm.estimate_compile_cost, modules))
+    groups = llvm.partition_modules_across_cores(modules)
+    busiest_cost = max(sum(costs[k] for k in group) for group in groups)
+    expected_s = LLVM_TO_CODEGEN_TIME_RATIO * codegen_s_per_char * busiest_cost
+    total_cost = sum(costs)
+    done_cost = 0
     if on_progress is not None:
         on_progress(0.0, expected_s)
     for index, object_code in llvm.compile_in_parallel(modules):
         _object_code_by_job[missing[index]] = object_code
         missing[index].write_cache(object_code)
-        done_chars += len(modules[index])
+        done_cost += costs[index]
         if on_progress is not None:
-            on_progress(done_chars / total_chars, expected_s * (1 - done_chars / total_chars))
+            on_progress(done_cost / total_cost, expected_s * (1 - done_cost / total_cost))
 
 
 def entry_point(function: _FunctionT) -> _FunctionT:
@@ -293,6 +297,16 @@ def entry_point(function: _FunctionT) -> _FunctionT:
     The functions that it calls need no decorator. It can return one number, a bool or nothing.
     """
     return cast(_FunctionT, CompiledFunction(function))
+
+
+def hot(function: _FunctionT) -> _FunctionT:
+    """Mark an entry point in which runs spend time, so that it is optimized with all that it calls.
+
+    Other entry points compile about ten times as fast, and run about half as fast. Apply it below
+    `@entry_point`, or to the function of a `LazilyCompiledFunction`.
+    """
+    function.is_hot = True  # type: ignore[attr-defined]
+    return function
 
 
 def always_inline(function: _FunctionT) -> _FunctionT:

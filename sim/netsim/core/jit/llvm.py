@@ -25,9 +25,13 @@ from llvmlite import binding as llvm
 #: llvmlite's memory manager reserves no room for the addresses of external functions, and aborts if
 #: it then needs some. Any writable variable makes it reserve a page, which holds hundreds of them.
 WRITABLE_DATA_SECTION_LLVM_IR = "\n@writable_data = global i64 0\n"
+#: A module that starts with this comment is compiled with almost no optimization.
+UNOPTIMIZED_MODULE_HEADER = "; unoptimized\n"
+#: Such a module takes about this fraction of the time to compile.
+UNOPTIMIZED_COST_FRACTION = 0.1
 
 
-def create_target_machine() -> Any:
+def create_target_machine(*, optimizes: bool = True) -> Any:
     """Create the LLVM target machine for which code is compiled.
 
     It targets a generic CPU level instead of this exact CPU, so that a wheel can ship the code.
@@ -40,8 +44,9 @@ def create_target_machine() -> Any:
     triple = llvm.get_process_triple()
     code_model = "large" if "apple" in triple else "small"
     target = llvm.Target.from_triple(f"{triple}-elf" if "windows" in triple else triple)
+    level = 2 if optimizes else 0
     return target.create_target_machine(
-        cpu=get_cpu_feature_level(), opt=2, reloc="pic", codemodel=code_model, jit=True
+        cpu=get_cpu_feature_level(), opt=level, reloc="pic", codemodel=code_model, jit=True
     )
 
 
@@ -61,7 +66,7 @@ def get_cpu_feature_level() -> str:
 
 
 def compile_ir(ir: str) -> bytes:
-    """Compile an LLVM module to an object file.
+    """Compile an LLVM module to an object file. See also `UNOPTIMIZED_MODULE_HEADER`.
 
     Optimization level 2 and automatic vectorization are off. They add a third to the compile time
     and do not make this code faster.
@@ -69,7 +74,8 @@ def compile_ir(ir: str) -> bytes:
     Raises:
         RuntimeError: The IR is invalid. Without verification, LLVM might crash or miscompile it.
     """
-    machine = create_target_machine()
+    optimizes = not ir.startswith(UNOPTIMIZED_MODULE_HEADER)
+    machine = create_target_machine(optimizes=optimizes)
     module = llvm.parse_assembly(ir + WRITABLE_DATA_SECTION_LLVM_IR)
     module.triple = machine.triple
     module.data_layout = str(machine.target_data)
@@ -77,9 +83,20 @@ def compile_ir(ir: str) -> bytes:
     options = llvm.create_pipeline_tuning_options(speed_level=1)
     options.loop_vectorization = options.slp_vectorization = options.loop_unrolling = False
     builder = llvm.create_pass_builder(machine, options)
-    builder.getModulePassManager().run(module, builder)
+    passes = builder.getModulePassManager() if optimizes else _create_minimal_passes()
+    passes.run(module, builder)
     object_code: bytes = machine.emit_object(module)
     return object_code
+
+
+def _create_minimal_passes() -> Any:
+    """Return the few cheap passes that keep variables in registers and obey `@always_inline`."""
+    passes = llvm.create_new_module_pass_manager()
+    passes.add_sroa_pass()
+    passes.add_always_inliner_pass()
+    passes.add_global_dead_code_eliminate_pass()
+    passes.add_simplify_cfg_pass()
+    return passes
 
 
 def check_code_can_run() -> None:
@@ -125,6 +142,12 @@ def load_object_code(code: bytes, name: str) -> int:
     return address
 
 
+def estimate_compile_cost(ir: str) -> int:
+    """Return the time to compile a module, as the length of optimized IR that takes as long."""
+    is_unoptimized = ir.startswith(UNOPTIMIZED_MODULE_HEADER)
+    return round(UNOPTIMIZED_COST_FRACTION * len(ir)) if is_unoptimized else len(ir)
+
+
 def partition_modules_across_cores(modules: Sequence[str]) -> list[list[int]]:
     """Divide LLVM modules among the CPU cores, so that each core compiles a similar amount.
 
@@ -134,8 +157,9 @@ def partition_modules_across_cores(modules: Sequence[str]) -> list[list[int]]:
     from netsim.core.process_pool import count_usable_cores
 
     groups: list[list[int]] = [[] for _ in range(min(count_usable_cores(), len(modules)))]
-    for index in sorted(range(len(modules)), key=lambda index: -len(modules[index])):
-        min(groups, key=lambda group: sum(len(modules[k]) for k in group)).append(index)
+    costs = list(map(estimate_compile_cost, modules))
+    for index in sorted(range(len(modules)), key=lambda index: -costs[index]):
+        min(groups, key=lambda group: sum(costs[k] for k in group)).append(index)
     return groups
 
 

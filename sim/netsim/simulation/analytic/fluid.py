@@ -10,7 +10,7 @@ from typing import NamedTuple
 import numpy as np
 
 from netsim.core.arrays import Float64Array, Int64Array
-from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.compiled import entry_point, hot
 from netsim.simulation.analytic import maxmin
 from netsim.simulation.analytic.maxmin import FlowNetwork
 
@@ -150,6 +150,7 @@ def _end_earliest_transfer(net: FlowNetwork, active: ActiveTransfers, ends_s: Fl
 
 
 @entry_point
+@hot
 def _start_and_end_transfers_until(
     net: FlowNetwork,
     active: ActiveTransfers,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from netsim.core.arrays import Int64Array
-from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.compiled import entry_point, hot
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.time_units import NEVER_PS
 from netsim.network.linux.conntrack import boot, destinations, layout, steps
@@ -36,6 +36,7 @@ def start_virtual_service(
 
 
 @entry_point
+@hot
 def advance_scheduler(table: Int64Array, balancer_id: int, count: int) -> None:
     """Let a balancer's scheduler make `count` choices that no connection uses."""
     tables = layout.conntrack_state_at(table)
@@ -63,6 +64,7 @@ def clear_node_connections(
 
 
 @entry_point
+@hot
 def find_balancer_lacking_backend_slot(
     table: Int64Array, balancers: Int64Array, number: int
 ) -> int:
@@ -84,6 +86,7 @@ def find_balancer_lacking_backend_slot(
 
 
 @entry_point
+@hot
 def change_destinations(table: Int64Array, balancers: Int64Array, changes: Int64Array) -> None:
     """Add, remove or reweight backends in each of the given IPVS load balancers.
 
@@ -115,6 +118,7 @@ def schedule_destination_changes(
 
 
 @entry_point
+@hot
 def rehash_records(table: Int64Array, first: int, rows: int) -> None:
     """Add `rows` consecutive records, starting at offset `first`, to the conntrack hash table."""
     tables = layout.conntrack_state_at(table)

@@ -7,7 +7,7 @@ from functools import cache
 from types import FunctionType
 from typing import Any
 
-from netsim.core.jit.compiled import LazilyCompiledFunction, call_at
+from netsim.core.jit.compiled import LazilyCompiledFunction, call_at, hot
 from netsim.core.jit.records import MemoryBlockReference, view_as_int64_array
 from netsim.network.linux.ipvs import (
     dh,
@@ -114,7 +114,7 @@ def get_compiled_scheduler_functions(name: str) -> dict[str, LazilyCompiledFunct
     module = BUILT_IN_SCHEDULERS[name]
     return {
         function_name: LazilyCompiledFunction(
-            make_scheduler_adapter(function_name, getattr(module, function_name))
+            hot(make_scheduler_adapter(function_name, getattr(module, function_name)))
         )
         for function_name in SCHEDULER_CALL_ADAPTERS
         if name != "rr" and hasattr(module, function_name)

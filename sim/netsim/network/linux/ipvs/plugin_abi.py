@@ -12,7 +12,7 @@ from functools import cache
 from types import FunctionType
 from typing import Any, NamedTuple
 
-from netsim.core.jit.compiled import COMPILER_LOCK, LazilyCompiledFunction
+from netsim.core.jit.compiled import COMPILER_LOCK, LazilyCompiledFunction, hot
 from netsim.core.jit.types import CompileError
 from netsim.core.messages import Message, message
 from netsim.network.linux.ipvs import dispatch
@@ -115,7 +115,7 @@ def _compile_or_wrap_in_ctypes_callback(
     If compilation fails, return a ctypes callback to the Python function and the compiler's error
     message instead.
     """
-    unit = LazilyCompiledFunction(dispatch.make_scheduler_adapter(function_name, function))
+    unit = LazilyCompiledFunction(hot(dispatch.make_scheduler_adapter(function_name, function)))
     try:
         _ = unit.address
         return unit, ""

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from netsim.core.arrays import Int64Array
-from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.compiled import entry_point, hot
 from netsim.core.jit.records import Row
 from netsim.network.traffic import TrafficKind
 from netsim.simulation.controlplane.gossip import broadcasts, views
@@ -108,6 +108,7 @@ def gossip_updates(table, members, node, delivery_count, now_ps):
 
 
 @entry_point
+@hot
 def run_networkdb_step(table, members, due_nodes, now_ps):
     """Advance NetworkDB by one time step, in which the nodes in `due_nodes` gossip.
 

@@ -48,6 +48,7 @@ from netsim.simulation.dataplane.handlers.past_connections import (
     PastConnection,
     ReplayProgress,
     replay_connections,
+    replay_many_connections,
     return_to_pools,
 )
 from netsim.simulation.dataplane.setup.client import SimulatedClient
@@ -64,6 +65,8 @@ MAX_PRECAUTIONARY_RECORDS = 100_000
 MIN_RECORDS, MIN_RECORDS_PER_HOST = 2048, 32
 #: Closed connections are replayed in batches of about this size, which fit in the CPU's cache.
 BATCH_SIZE = 1 << 14
+#: Up to this many connections take milliseconds, so a small swarm needs no optimized code for them.
+MAX_UNOPTIMIZED_CONNECTIONS = 5000
 #: Past connections are numbered from here, so that their random draws differ from those of the run.
 FIRST_PAST_NUMBER = 1 << 40
 #: Far more than a proxy has backends, so that each is about equally likely to be its next.
@@ -207,6 +210,7 @@ class _Past:
         self.memory = memory
         self.topology = memory.topology
         self.start_ps = memory.run.now_ps
+        self.replayed_count = 0
         self.rng = np.random.default_rng(abs(self.topology.make_stream_key("", "past")))
         gateway = self.topology.scenario.outside.nat_gateway
         reuse_ps = gateway.reuse_delay if gateway else 0
@@ -333,7 +337,10 @@ class _Past:
 
     def _replay(self, rows: _Rows, order: Int64Array) -> _Rows:
         past = _pack(rows, order)
-        self.memory.call_handler_until_done(replay_connections, past, len(rows), self.start_ps)
+        self.replayed_count += len(rows)
+        are_many = self.replayed_count > MAX_UNOPTIMIZED_CONNECTIONS
+        replay = replay_many_connections if are_many else replay_connections
+        self.memory.call_handler_until_done(replay, past, len(rows), self.start_ps)
         results: _Rows = past[ReplayProgress.WIDTH :].view(PastConnection.DTYPE)
         return results
 

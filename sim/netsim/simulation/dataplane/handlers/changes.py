@@ -4,7 +4,7 @@
 finish many requests returns False when memory runs short, and is then called again.
 """
 
-from netsim.core.jit.compiled import accesses_free_rows, entry_point
+from netsim.core.jit.compiled import accesses_free_rows, entry_point, hot
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.boot import is_established_through_node
 from netsim.network.linux.conntrack.layout import conntrack_state_at
@@ -348,6 +348,7 @@ def drop_buffered_datagrams(
 
 
 @entry_point
+@hot
 @accesses_free_rows
 def break_server_connections(
     run: RunState,

@@ -6,7 +6,7 @@ from __future__ import annotations
 
 from types import FunctionType
 
-from netsim.core.jit.compiled import LazilyCompiledFunction
+from netsim.core.jit.compiled import LazilyCompiledFunction, hot
 from netsim.core.jit.jump_table import JumpTable
 from netsim.simulation.dataplane.handlers import prefetch
 from netsim.simulation.dataplane.handlers.application import failure_reasons, socket_events
@@ -29,6 +29,8 @@ from netsim.simulation.dataplane.handlers.transport import demux, udp
 from netsim.simulation.dataplane.tables import RunState, UnitAddresses
 
 EVENT_KINDS = assign_opcodes()
+#: These handle too few events to be worth optimizing. Others can run for every request or packet.
+RARELY_RUN_UNITS = ("failures", "health_checks")
 
 
 def _build_jump_table(unit: str | None) -> JumpTable:
@@ -51,7 +53,7 @@ def _build_unit(unit: str) -> LazilyCompiledFunction:
         _enter_unit.__code__, globals() | {"call_handler": _build_jump_table(unit)}
     )
     entry.__qualname__ = unit  # Tells the copies apart in the code cache.
-    return LazilyCompiledFunction(entry, RunState)
+    return LazilyCompiledFunction(entry if unit in RARELY_RUN_UNITS else hot(entry), RunState)
 
 
 #: The code that is compiled on demand, by its field in `UnitAddresses`.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.compiled import always_inline, call_at, entry_point, releases_gil
+from netsim.core.jit.compiled import always_inline, call_at, entry_point, hot, releases_gil
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.simulation.dataplane.events.queue import (
@@ -38,6 +38,7 @@ ENOUGH_SPACE = -1
 
 
 @entry_point
+@hot
 @releases_gil
 def run_events_until(
     run: RunState, until_ps: Ps, reserve_rows: int, max_events: int, max_finished: int

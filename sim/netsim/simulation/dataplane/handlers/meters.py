@@ -1,7 +1,7 @@
 """Reads the current state of links and cores for Python, and finalizes the statistics."""
 
 from netsim.core.arrays import Int64Array
-from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.compiled import entry_point, hot
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.simulation.dataplane.handlers.cpu.eevdf import compute_cpu_time_since_dispatch_ps
 from netsim.simulation.dataplane.handlers.cpu.run_queue import (
@@ -25,6 +25,7 @@ from netsim.simulation.dataplane.tables.ids import CoreId, LinkId, RingId, Serve
 
 
 @entry_point
+@hot
 def write_link_queue_samples(run: RunState, wire_bytes: int, samples: Int64Array) -> None:
     """Measure what a packet of `wire_bytes` would experience now at each link.
 

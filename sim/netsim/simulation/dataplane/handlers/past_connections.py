@@ -4,7 +4,7 @@ They take the same steps through DNS, the load balancers, ports, NAT and conntra
 """
 
 from netsim.core.arrays import Int64Array
-from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.compiled import entry_point, hot
 from netsim.core.jit.records import (
     NULL_ROW_INDEX,
     Row,
@@ -141,6 +141,15 @@ def replay_connections(
         progress.attempt_id = NULL_ROW_INDEX
     run.now_ps, tables.entries_per_flow = start_ps, 1
     return True
+
+
+@entry_point
+@hot
+def replay_many_connections(
+    run: RunState, past: Int64Array, count: int, start_ps: Ps, reserve_rows: int, max_finished: int
+) -> bool:
+    """Run `replay_connections` as optimized code, which takes seconds to compile."""
+    return replay_connections(run, past, count, start_ps, reserve_rows, max_finished)
 
 
 def begin_attempt(run: RunState, row: PastConnection) -> AttemptId:

@@ -14,7 +14,7 @@ import numpy.typing as npt
 from numpy.typing import ArrayLike
 
 from netsim.core.arrays import Float64Array, Int64Array, allocate_sparse_zeros
-from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.compiled import entry_point, hot
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.histogram import BUCKET_COUNT, get_bucket_index
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
@@ -235,6 +235,7 @@ def _extrapolate_latency_breakdowns(sums_ps: Float64Array, used: Int64Array) -> 
 
 
 @entry_point
+@hot
 def aggregate_requests(
     requests: Int64Array,
     duration_ps: int,
