@@ -214,16 +214,19 @@ def group_calls_by_pool(spec: EndpointSpec) -> list[dict[PathTuple, CallSpec]]:
     calls = dict(iter_calls(spec))
     for path, call in calls.items():
         policy = call.connection
+        if not policy.pool:
+            pools[path] = {path: call}
+            continue
         # Writing out a value that already applies, or the only port in use, is no difference.
         ports = {each.to.port for each in calls.values() if each.to.name == call.to.name} - {None}
-        values = dict(call) | {
+        values = vars(call) | {
             "to": replace(call.to, port=None) if len(ports) == 1 else call.to,
             "connection": policy.replace(max_idle=policy.max_kept_connections, on_timeout=None),
             "limit": call.limit_per_backend,
             "closes_on_timeout": policy.closes_on_timeout,
         }
         settings = tuple(values[key] for key in values if key not in _KEYS_THAT_POOLS_IGNORE)
-        pools.setdefault(settings if policy.pool else path, {})[path] = call
+        pools.setdefault(settings, {})[path] = call
     return list(pools.values())
 
 
