@@ -68,6 +68,7 @@ EFFECT = ParameterEffect(
     path="load.users.rate",
     effect=0.8,
     effect_half_width=0.05,
+    effect_standard_error=0.025,
     sigma=0.2,
     first_order=0.7,
     first_order_half_width=0.04,

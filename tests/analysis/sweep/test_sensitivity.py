@@ -9,6 +9,7 @@ import numpy as np
 import pytest
 
 import netsim
+from netsim.analysis.sweep.axes import get_axis_values_at, parse_axis
 from netsim.analysis.sweep.result import ParameterEffect, SensitivityRanking
 from netsim.analysis.sweep.sensitivity import (
     Sensitivity,
@@ -19,6 +20,7 @@ from netsim.core.arrays import Float64Array
 from netsim.core.errors import EngineError
 
 PATHS = ["x1", "x2", "x3"]
+AXES = dict.fromkeys(PATHS, parse_axis({"from": 0.0, "to": 1.0}))
 CPU_TIME_PATH = "services.web.work.cpu.exponential.mean"
 #: The four cores are at most 25% busy, so p99 is ln(100) times the mean CPU time.
 LIGHT_LOAD_SCENARIO = """netsim: 1
@@ -42,7 +44,7 @@ def analyze_function(
     function: Callable[[Float64Array], Float64Array], method: str, samples: int, seed: int = 3
 ) -> tuple[ParameterEffect, ...]:
     positions = sample_unit_cube(PATHS, Sensitivity(method, samples=samples), seed)
-    return estimate_parameter_effects(PATHS, method, positions, function(positions), seed)
+    return estimate_parameter_effects(AXES, method, positions, function(positions), seed)
 
 
 def ishigami(positions: Float64Array) -> Float64Array:
@@ -65,7 +67,7 @@ def test_sobol_matches_analytic_indices_of_ishigami_function() -> None:
     assert [item.path for item in effects] == PATHS
     assert [item.first_order for item in effects] == pytest.approx(first_order, abs=0.03)
     assert [item.effect for item in effects] == pytest.approx(first_order + interaction, abs=0.03)
-    assert all(0 < item.effect_half_width < 0.15 for item in effects)
+    assert all(0 < (item.effect_half_width or 0) < 0.15 for item in effects)
 
 
 def test_morris_finds_coefficients_of_linear_function() -> None:
@@ -74,6 +76,48 @@ def test_morris_finds_coefficients_of_linear_function() -> None:
     assert [item.path for item in effects] == ["x2", "x1", "x3"]
     assert [item.effect for item in effects] == pytest.approx([5.0, 2.0, 0.0], abs=1e-9)
     assert [item.sigma for item in effects] == pytest.approx([0, 0, 0], abs=1e-9)
+
+
+@pytest.mark.parametrize(
+    ("values", "span"),
+    [
+        ([10, 110], 100),
+        ([10, 20, 110], 100),
+        ([110, 10, 60, 35, 85], 100),
+        ({"from": 2, "to": 3}, 1),
+        ({"from": 1, "to": 5}, 4),
+        ([7], 0),
+    ],
+)
+def test_morris_gives_the_change_over_a_discrete_range(values: object, span: int) -> None:
+    axes = {"discrete": parse_axis(values), "smooth": parse_axis({"from": 10.0, "to": 130.0})}
+    positions = sample_unit_cube(list(axes), Sensitivity("morris"), 1)
+    sums = [sum(map(float, get_axis_values_at(axes, row).values())) for row in positions]
+
+    effects = estimate_parameter_effects(axes, "morris", positions, np.array(sums), 1)
+
+    assert [each.path for each in effects] == ["smooth", "discrete"]
+    assert [each.effect for each in effects] == pytest.approx([120, span])
+
+
+def test_morris_agrees_with_salib_on_continuous_ranges() -> None:
+    from SALib.analyze import morris
+
+    positions = sample_unit_cube(PATHS, Sensitivity("morris", samples=50), 3)
+    problem = {"num_vars": 3, "names": PATHS, "bounds": [[0, 1]] * 3}
+    expected = morris.analyze(problem, positions, ishigami(positions), num_resamples=2000, seed=1)
+
+    effects = sorted(analyze_function(ishigami, "morris", 50), key=lambda each: each.path)
+
+    assert [each.effect for each in effects] == pytest.approx(list(expected["mu_star"]))
+    assert [each.sigma for each in effects] == pytest.approx(list(expected["sigma"]))
+    # SALib reports 1.96 standard errors, which its bootstrap knows to a few percent.
+    errors = pytest.approx(list(expected["mu_star_conf"] / 1.96), rel=0.06, abs=1e-9)
+    assert [each.effect_standard_error for each in effects] == errors
+
+
+def test_sobol_intervals_are_reproducible_with_seed_0() -> None:
+    assert analyze_function(ishigami, "sobol", 8, 0) == analyze_function(ishigami, "sobol", 8, 0)
 
 
 def test_morris_sigma_reveals_interactions() -> None:
@@ -115,7 +159,7 @@ def test_morris_ranks_cpu_time_first_for_p99(write_sweep: Callable[..., Path]) -
     assert ranking.metric == "w.latency.p99"
     assert first.path == CPU_TIME_PATH
     assert first.effect == pytest.approx(9e-3 * np.log(100), rel=0.25)
-    assert first.effect - first.effect_half_width > 10 * second.effect
+    assert first.effect - 2 * (first.effect_standard_error or 0) > 10 * second.effect
 
 
 @pytest.mark.full

@@ -46,7 +46,9 @@ def test_sweep_comparison_has_a_bar_for_each_point_and_metric() -> None:
 
 
 def test_sweep_charts_its_sensitivity_ranking_first() -> None:
-    effect = ParameterEffect(path="nodes.worker.count", effect=0.2, effect_half_width=0.1, sigma=0)
+    effect = ParameterEffect(
+        path="nodes.worker.count", effect=0.2, effect_standard_error=0.1, sigma=0
+    )
     ranking = SensitivityRanking(
         method="morris", metric="users.latency.p99", samples=4, fields=(effect,)
     )

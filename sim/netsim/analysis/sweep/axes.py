@@ -7,7 +7,7 @@ import math
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-from netsim.analysis.sweep.quantity import split_quantity
+from netsim.analysis.sweep.quantity import split_quantity, to_base_unit
 from netsim.core.errors import NetsimError
 from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import format_yaml_value, suggest_valid_names
@@ -28,6 +28,17 @@ class ValueListSweepAxis:
     def get_value(self, position: float) -> str:
         """Return the list item at `position`, which runs from 0 (first item) to 1 (last item)."""
         return self.values[min(int(position * len(self.values)), len(self.values) - 1)]
+
+    def snap_position(self, position: float) -> float:
+        """Return where the item at `position` lies between the first (0) and the last one (1).
+
+        Quantities are spaced by their size, and other items evenly.
+        """
+        index = self.values.index(self.get_value(position))
+        sizes = [size for size in map(to_base_unit, self.values) if size is not None]
+        if len(set(sizes)) < len(self.values):
+            sizes = list(range(len(self.values)))
+        return (sizes[index] - min(sizes)) / ((max(sizes) - min(sizes)) or 1)
 
     def list_grid_values(self) -> tuple[str, ...]:
         """Return the values to simulate in a grid sweep, which are all items of the list."""
@@ -61,6 +72,15 @@ class RangeAxis:
             integer = math.floor(self.low + position * (self.high - self.low + 1))
             return self._to_yaml(min(integer, self.high))
         return self._to_yaml(self._interpolate(position))
+
+    def snap_position(self, position: float) -> float:
+        """Return where the value at `position` lies in the range, after its rounding."""
+        if not self.is_integer or self.low == self.high:
+            return position
+        value = int(self.get_value(position))
+        if self.is_logarithmic:
+            return math.log(value / self.low) / math.log(self.high / self.low)
+        return (value - self.low) / (self.high - self.low)
 
     def list_grid_values(self) -> tuple[str, ...]:
         """Return `steps` evenly spaced values, without duplicates."""

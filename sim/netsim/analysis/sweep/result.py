@@ -89,7 +89,9 @@ class ParameterEffect(AnalysisModel):
         effect: For Morris, mu*: the mean absolute change of the metric over the whole range of
             the path, in the metric's unit. For Sobol, the total-order index: the fraction of the
             metric's variance that involves the path, including interactions.
-        effect_half_width: Half the width of the 95% confidence interval of `effect`.
+        effect_half_width: For Sobol, half the width of the 95% confidence interval of `effect`.
+        effect_standard_error: For Morris, the standard error of `effect`. A few trajectories can
+            miss a rare large change, so it gives no confidence interval.
         sigma: For Morris, the standard deviation of the change. It is large if the effect is
             nonlinear or depends on other paths.
         first_order: For Sobol, the fraction of the variance that the path explains alone.
@@ -98,7 +100,8 @@ class ParameterEffect(AnalysisModel):
 
     path: str
     effect: float
-    effect_half_width: float
+    effect_half_width: float | None = None
+    effect_standard_error: float | None = None
     sigma: float | None = None
     first_order: float | None = None
     first_order_half_width: float | None = None

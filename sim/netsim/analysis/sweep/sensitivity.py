@@ -4,19 +4,22 @@ Morris screening changes one path at a time along random trajectories. It needs 
 gives a ranking (Morris, Technometrics 33, 1991; mu* from Campolongo et al., Environmental Modelling
 & Software 22, 2007). Sobol indices need many points and attribute the metric's variance to the
 paths (Sobol, Mathematics and Computers in Simulation 55, 2001; estimators from Saltelli et al.,
-Computer Physics Communications 181, 2010). Confidence intervals come from bootstrapping.
+Computer Physics Communications 181, 2010). Their confidence intervals come from bootstrapping.
+
+SALib divides each of Morris's changes by the planned step, but a list or an integer rounds that
+step. The elementary effects are therefore computed here, from the steps that were taken.
 """
 
 from __future__ import annotations
 
 import warnings
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
 
-from netsim.analysis.sweep.axes import get_axis_values_at
+from netsim.analysis.sweep.axes import SweepAxis, get_axis_values_at
 from netsim.analysis.sweep.result import ParameterEffect, SensitivityRanking, SweepData
 from netsim.analysis.sweep.spec import SweepSpec
 from netsim.analysis.sweep.summaries import P99_METRIC_SUFFIX
@@ -28,16 +31,6 @@ from netsim.scenario.problems import suggest_valid_names
 DEFAULT_SAMPLE_COUNT_BY_METHOD = {"morris": 10, "sobol": 64}
 MORRIS_GRID_LEVELS = 4
 BOOTSTRAP_RESAMPLES = 1000
-#: The keys of SALib's output for each field of `ParameterEffect`.
-_SALIB_OUTPUT_KEYS_BY_METHOD = {
-    "morris": {"effect": "mu_star", "effect_half_width": "mu_star_conf", "sigma": "sigma"},
-    "sobol": {
-        "effect": "ST",
-        "effect_half_width": "ST_conf",
-        "first_order": "S1",
-        "first_order_half_width": "S1_conf",
-    },
-}
 
 
 @dataclass(frozen=True)
@@ -79,37 +72,76 @@ def sample_unit_cube(paths: Sequence[str], request: Sensitivity, seed: int) -> F
 
 
 def estimate_parameter_effects(
-    paths: Sequence[str], method: str, positions: Float64Array, values: Float64Array, seed: int
+    axes: Mapping[str, SweepAxis],
+    method: str,
+    positions: Float64Array,
+    values: Float64Array,
+    seed: int,
 ) -> tuple[ParameterEffect, ...]:
     """Estimate how strongly each varied scenario key influences a metric, largest effect first.
 
     Args:
-        paths: The varied paths.
+        axes: The axis of each varied path.
         method: "morris" or "sobol".
         positions: The points from `sample_unit_cube`.
         values: The metric at each of these points.
         seed: Random seed for bootstrapping.
     """
-    from SALib.analyze import morris, sobol
-
-    keys = _SALIB_OUTPUT_KEYS_BY_METHOD[method]
-    problem = _build_salib_problem(paths)
-    bootstrap = {"num_resamples": BOOTSTRAP_RESAMPLES, "seed": seed}
-    # SALib warns about resamples without variance and about its own use of pandas.
-    with warnings.catch_warnings(action="ignore"):
-        if np.ptp(values) == 0:
-            indices = dict.fromkeys(keys.values(), [0.0] * len(paths))
-        elif method == "morris":
-            indices = morris.analyze(
-                problem, positions, values, num_levels=MORRIS_GRID_LEVELS, **bootstrap
-            )
-        else:
-            indices = sobol.analyze(problem, values, calc_second_order=False, **bootstrap)
-    effects = (
-        ParameterEffect(path=path, **{name: float(indices[key][i]) for name, key in keys.items()})
-        for i, path in enumerate(paths)
-    )
+    if method == "morris":
+        effects = [_screen_path(axes, path, positions, values) for path in axes]
+    else:
+        effects = _decompose_variance(list(axes), values, seed)
     return tuple(sorted(effects, key=lambda effect: -effect.effect))
+
+
+def _screen_path(
+    axes: Mapping[str, SweepAxis], path: str, positions: Float64Array, values: Float64Array
+) -> ParameterEffect:
+    """Return the statistics of a path's elementary effects, one from each trajectory."""
+    column = positions[:, list(axes).index(path)]
+    by_trajectory = (-1, len(axes) + 1)
+    snapped = np.array([axes[path].snap_position(float(each)) for each in column])
+    steps = np.diff(snapped.reshape(by_trajectory))
+    changes = np.diff(values.reshape(by_trajectory))
+    effects = changes[steps != 0] / steps[steps != 0]
+    if len(effects) < 2:  # The path has only one value, or its steps were rounded away.
+        effect = float(np.abs(effects).sum())
+        return ParameterEffect(path=path, effect=effect, effect_standard_error=effect, sigma=0)
+    return ParameterEffect(
+        path=path,
+        effect=float(np.abs(effects).mean()),
+        effect_standard_error=float(np.abs(effects).std(ddof=1) / np.sqrt(len(effects))),
+        sigma=float(effects.std(ddof=1)),
+    )
+
+
+def _decompose_variance(
+    paths: Sequence[str], values: Float64Array, seed: int
+) -> list[ParameterEffect]:
+    from SALib.analyze import sobol
+
+    if np.ptp(values) == 0:
+        indices = dict.fromkeys(("ST", "ST_conf", "S1", "S1_conf"), np.zeros(len(paths)))
+    else:
+        # SALib warns about resamples without variance and about its own use of pandas.
+        with warnings.catch_warnings(action="ignore"):
+            indices = sobol.analyze(
+                _build_salib_problem(paths),
+                values,
+                calc_second_order=False,
+                num_resamples=BOOTSTRAP_RESAMPLES,
+                seed=seed + 1,  # SALib takes 0 for "no seed".
+            )
+    return [
+        ParameterEffect(
+            path=path,
+            effect=float(indices["ST"][i]),
+            effect_half_width=float(indices["ST_conf"][i]),
+            first_order=float(indices["S1"][i]),
+            first_order_half_width=float(indices["S1_conf"][i]),
+        )
+        for i, path in enumerate(paths)
+    ]
 
 
 def rank_parameters_by_influence(
@@ -147,9 +179,7 @@ def rank_parameters_by_influence(
         method=request.method,
         metric=metric,
         samples=_get_sample_count(request),
-        fields=estimate_parameter_effects(
-            list(spec.axes), request.method, positions, values, spec.seed
-        ),
+        fields=estimate_parameter_effects(spec.axes, request.method, positions, values, spec.seed),
     )
 
 

@@ -98,7 +98,7 @@ def render_sweep_text(
     ]
     if (ranking := sweep.sensitivity) is not None:
         title = f"SENSITIVITY of {ranking.metric} ({ranking.method.capitalize()} method)"
-        sections.append(format_section(title, build_sensitivity_table(ranking).format((1, 2))))
+        sections.append(format_section(title, build_sensitivity_table(ranking).format((1, 2, 3))))
     return format_command_output(
         describe_header(sweep),
         *sections,
@@ -317,16 +317,17 @@ def _choose_metric_columns(sweep: SweepData, *, verbose: bool) -> dict[str, str]
 def build_sensitivity_table(ranking: SensitivityRanking) -> FormattedTable:
     """Build a table of how strongly each swept parameter affects the analyzed metric.
 
-    Each effect is shown with its 95% confidence interval.
+    A Morris effect is shown with its standard error, and a Sobol index with its 95% confidence
+    interval.
     """
     if ranking.method == "morris":
         return FormattedTable(
-            ("Input", "Change over its range (mu*)", "Interactions (sigma)"),
+            ("Input", "Change over its range (mu*)", "Standard error", "Interactions (sigma)"),
             [
                 (
                     field.path,
-                    f"{format_metric(ranking.metric, field.effect)} "
-                    f"±{format_metric(ranking.metric, field.effect_half_width)}",
+                    format_metric(ranking.metric, field.effect),
+                    format_metric(ranking.metric, field.effect_standard_error),
                     format_metric(ranking.metric, field.sigma),
                 )
                 for field in ranking.fields
