@@ -1,6 +1,16 @@
 description: memcached
 extends: [cache]
 images: [memcached]
+open_files: 524288  # It sets its own limit to fit -c.
+options:
+  conn_limit:
+    flags: [-c, --conn-limit]
+    variables: [MEMCACHED_MAX_CONNECTIONS]
+    default: 1024
+    source: memcached -h; the variable is that of the Bitnami image
+work.connections:
+  formula: conn_limit
+  source: "documented: -c, https://manpages.debian.org/bookworm/memcached/memcached.1.en.html"
 work.backlog:
   value: 1024
   source: >-

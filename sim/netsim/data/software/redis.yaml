@@ -3,6 +3,7 @@ extends: [cache]
 commands: [redis-server, valkey-server]
 flag_variables: [REDIS_ARGS, REDIS_EXTRA_FLAGS, VALKEY_EXTRA_FLAGS]
 images: [redis, redis-stack, redis-stack-server, valkey]
+open_files: 524288  # It raises its own limit to fit maxclients.
 measured_on: redis 7.0.15 on Debian 12
 image.shutdown_time: {value: 100ms, source: measured}
 work.backlog: {value: 511, source: measured}

@@ -5,6 +5,7 @@ variables: [SENTINEL_QUORUM, SENTINEL_DOWN_AFTER]
 priority: 1
 stateless: true
 monitors: redis
+open_files: 524288  # It raises its own limit to fit maxclients.
 measured_on: Valkey 9.1.0
 options:
   replica_set:
