@@ -104,3 +104,31 @@ def test_facts_have_lines_and_reach_the_scenario(tmp_path: Path) -> None:
     web = netsim.load(stack.files[0]).services["web"]
     assert (web.work.workers, web.image.shutdown_time) == (9, 0)
     assert (web.healthcheck.interval, web.healthcheck.retries) == (90 * 10**12, 5)
+
+
+@pytest.mark.parametrize(
+    ("lines", "is_valid"),
+    [
+        ('ENV log.level=info\nCMD ["puma"]', True),
+        ('RUN cat <<< "x"\nRUN echo "a <<b" $((1 << 2))\nCMD ["puma"]', True),
+        ('CMD ["env", \\\n  # The server\n\n  "puma"]', True),
+        ("CMD puma\nRUN <<-ONE cat && cat <<'TWO'\nCMD a\n\tONE\nCMD b\nTWO", True),
+        ("CMD puma\nRUN <<END\nCMD a", False),
+        ("CMD puma\nRUN a\n  && b", False),
+    ],
+)
+def test_only_an_invalid_dockerfile_gets_a_note(
+    lines: str, tmp_path: Path, *, is_valid: bool
+) -> None:
+    stack = read_repository(tmp_path, {"Dockerfile": f"FROM debian\n{lines}\n"}, build=".")
+
+    assert identify_service(stack.services["web"]).name == "puma"
+    assert [note.line for note in stack.repository.notes] in ([[]] if is_valid else [[3], [4]])
+
+
+def test_escape_directive_changes_the_line_continuation(tmp_path: Path) -> None:
+    dockerfile = "# escape=`\nFROM debian\nWORKDIR C:\\\nCMD env `\n puma\n"
+    stack = read_repository(tmp_path, {"Dockerfile": dockerfile}, build=".")
+
+    assert identify_service(stack.services["web"]).name == "puma"
+    assert stack.repository.notes == []

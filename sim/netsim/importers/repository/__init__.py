@@ -6,7 +6,7 @@ Modules, in reading order:
 - `container_files`: which file of the repository is at a path in a container.
 - `python_source`: the values that Python files and arithmetic expressions compute.
 - `syntax`, `words`, `conditions` and `shell`: which commands a shell script would run.
-- `dockerfile`: the image that a Dockerfile describes.
+- `instructions` and `dockerfile`: the image that a Dockerfile describes.
 - `builds`: the builds in CI workflows, scripts and Compose files.
 - `links`: which Dockerfile belongs to which image.
 - `processes`: from a container's command to its main process.

@@ -15,21 +15,11 @@ from typing import NamedTuple
 
 from netsim.importers.repository.container_files import MAX_LISTED_FILES, ContainerFiles, Layer
 from netsim.importers.repository.files import MAX_FILE_BYTES, Location, Repository, SourceFile
+from netsim.importers.repository.instructions import Instruction, read_instructions
 from netsim.importers.repository.shell import Shell
-from netsim.importers.repository.syntax import SyntaxTree, get_text
 from netsim.importers.repository.words import Variables
 
-MAX_INSTRUCTIONS, MAX_LAYERS = 500, 300
-_INSTRUCTION_PATTERN = re.compile(r"\s*(\w*)\s*((?:--\S+\s+)*)(.*)", re.DOTALL)
-
-
-class Instruction(NamedTuple):
-    """A Dockerfile instruction. `flags` are its `--name=value` options, and `text` is the rest."""
-
-    keyword: str
-    flags: Mapping[str, str]
-    text: str
-    location: Location
+MAX_LAYERS = 300
 
 
 class Setting(NamedTuple):
@@ -75,26 +65,6 @@ class BuiltImage:
         """Return a new stage that starts from this one."""
         image = BuiltImage(*(copy(getattr(self, name)) for name in self.__dataclass_fields__))
         return replace(image, files=replace(self.files, layers=list(self.files.layers)))
-
-
-def read_instructions(repository: Repository, path: str) -> list[Instruction]:
-    """Return the instructions of a Dockerfile, with continued lines joined."""
-    if (file := repository.read(path)) is None:
-        return []
-    tree = SyntaxTree(file.text, "Dockerfile", (file.path, 1), repository)
-    instructions = []
-    for node in [n for n in tree.root.children if n.type != "comment"]:
-        # After a syntax error, a node can span several instructions.
-        pattern = r"(?m)^(?=[A-Z]{3,11} )" if node.has_error else r"(?!)"
-        line = tree.locate(node)[1]
-        for text in re.split(pattern, get_text(node)):
-            joined = re.sub(r"\\[ \t]*\n(?:[ \t]*(?:#.*)?\n)*", "", text).strip()
-            match = _INSTRUCTION_PATTERN.match(joined)
-            if match and match[3]:
-                flags = dict(re.findall(r"--([\w-]{1,30})=(\S+)", match[2]))
-                instructions.append(Instruction(match[1].upper(), flags, match[3], (path, line)))
-            line += text.count("\n")
-    return instructions[:MAX_INSTRUCTIONS]
 
 
 def split_paths(text: str, variables: Variables) -> list[str]:
@@ -234,7 +204,7 @@ def _apply_run(image: BuiltImage, script: str, location: Location) -> None:
         match [word for word in command.arguments if not re.fullmatch(r"-\w+|%s\\n", word)]:
             case ["cp" | "mv" | "ln", source, target] if len(files.layers) < MAX_LAYERS:
                 files.layers += list(_copy(files, files.resolve(source), files, target))
-            case ["sed", *words]:
+            case ["sed", *words] if not command.is_filter:
                 parts = [word.split(word[1]) for word in words if re.match(r"s\W", word)]
                 text = " ".join(each[2] for each in parts if len(each) > 2)
                 image.edits += (SourceFile(location[0], _embed(text, location[1])),)

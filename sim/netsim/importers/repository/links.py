@@ -12,8 +12,9 @@ from typing import Any, NamedTuple, TypeVar
 from netsim.core.messages import message
 from netsim.core.portability import make_relative_path
 from netsim.importers.repository.builds import Build, find_builds
-from netsim.importers.repository.dockerfile import read_instructions, split_paths
+from netsim.importers.repository.dockerfile import split_paths
 from netsim.importers.repository.files import Location, Repository, load_conventions
+from netsim.importers.repository.instructions import read_instructions
 from netsim.importers.repository.words import UNKNOWN, Variables
 from netsim.scenario.programs import identify_program
 

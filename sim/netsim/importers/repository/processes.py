@@ -10,6 +10,7 @@ import re
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 from typing import Any, NamedTuple
 
 from netsim.core.data_files import load_data_table
@@ -53,6 +54,7 @@ class Process(NamedTuple):
         workdir: Its working directory.
         parents: The processes above it, starting with PID 1.
         others: Other known programs that the container runs, or may run instead.
+        computed_at: Where a script decides on its command in a way that could not be followed.
     """
 
     arguments: Sequence[str] = ()
@@ -61,6 +63,7 @@ class Process(NamedTuple):
     workdir: str = "/"
     parents: tuple[Parent, ...] = ()
     others: tuple[str, ...] = ()
+    computed_at: Location | None = None
 
     @property
     def text(self) -> str:
@@ -80,7 +83,11 @@ def load_process_rules() -> dict[str, Any]:
 
 def find_main_process(start: Process, files: ContainerFiles, image: str) -> Process:
     """Return the process that does the work of a container that is based on `image`."""
-    return _Follower(files, image).follow(start, 0)
+    process = _Follower(files, image).follow(start, 0)
+    if process.computed_at:
+        detail = message("repository.computed", name=os.path.basename(process.computed_at[0]))
+        files.repository.add_note(process.computed_at, detail)
+    return process
 
 
 def _match(pattern: str, process: Process) -> re.Match[str] | None:
@@ -201,8 +208,11 @@ class _Follower:
         shell = Shell(self.files.repository, variables, self.files.read, process.workdir)
         commands = shell.list_commands(script, process.location)
         traps = " ".join(w for c in commands if c.arguments[0] == "trap" for w in c.arguments[2:])
+        servers = [each for each in commands if each.is_exec or not each.is_certain][-MAX_COMMANDS:]
         for command in _select_long_running(commands):
-            child = Process(*command[:4], parents=process.parents)
+            is_computed = _is_computed(command) or _has_alternative(command, servers)
+            computed_at = command.location if is_computed else process.computed_at
+            child = Process(*command[:4], parents=process.parents, computed_at=computed_at)
             is_last = command is commands[-1] and not command.is_background
             if command.is_exec or (is_last and stays is False):
                 yield child
@@ -311,15 +321,55 @@ class _Follower:
             yield child if is_official else child.below("wrapper", forwards=None)
 
 
+def _is_computed(command: Command) -> bool:
+    """Return whether only a real run shows a command's program, or which options it gets."""
+    program, *arguments = command.arguments
+    has_unknown_options = any(
+        word == UNKNOWN and not before.startswith("-")
+        for before, word in pairwise([program, *arguments])
+    )
+    return command.is_in_doubt or has_unknown_options or UNKNOWN in posixpath.basename(program)
+
+
+def _has_alternative(command: Command, commands: Sequence[Command]) -> bool:
+    """Return whether an undecided condition can start another server, or other options, instead."""
+    if command.is_background:
+        return False
+    own = Process(command.arguments).text
+    for other in commands:
+        if other.is_background or (other.is_certain and command.is_certain):
+            continue
+        text = Process(other.arguments).text
+        program = match_command(text)
+        # Only a launcher, such as gosu, may come before an equal command.
+        is_equal = (text.endswith(own) or own.endswith(text)) and not other.is_in_doubt
+        is_rival = other.is_exec or (not command.is_certain and program == match_command(own))
+        if program and is_rival and not is_equal:
+            return True
+    return False
+
+
+def _drop_helpers(commands: Sequence[Command]) -> Iterator[Command]:
+    """Yield the commands that can be a main process. A pipeline has at most one."""
+    is_pipeline_done = False
+    for command in commands:
+        process = Process(command.arguments)
+        if not command.is_filter:
+            is_pipeline_done = False
+        elif is_pipeline_done or not match_command(process.text):
+            continue
+        if not _match(load_process_rules()["helpers"], process):
+            is_pipeline_done = True
+            yield command
+
+
 def _select_long_running(commands: Sequence[Command]) -> list[Command]:
     """Return a script's daemons, and the commands that can be its last one."""
     rules = load_process_rules()
     daemons: list[Command] = []
     last: list[Command] = []
-    for command in commands:
+    for command in _drop_helpers(commands):
         process = Process(command.arguments)
-        if _match(rules["helpers"], process):
-            continue
         if command.is_background or _match(rules["daemons"], process):
             daemons.append(command)
         elif command.is_certain:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import posixpath
+import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, NamedTuple
@@ -15,7 +16,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from netsim.core.messages import message
 from netsim.importers.repository.conditions import combine, evaluate_test, match_pattern, negate
 from netsim.importers.repository.files import Location, Repository, SourceFile
-from netsim.importers.repository.syntax import SyntaxTree, get_text
+from netsim.importers.repository.syntax import SyntaxTree, get_text, list_words
 from netsim.importers.repository.words import MAX_CHARS, UNKNOWN, Variables
 
 if TYPE_CHECKING:
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
 #: Bounds on the statements that are visited, and on how deeply they nest or call each other.
 MAX_STEPS, MAX_NESTING = 3000, 60
 _PROBES = ("grep", "command", "which", "type", "id", "pgrep", "nc", "curl", "getent")
+_VARIABLE_PATTERN = re.compile(r"\$\{?(\w+|[@*])")
 
 
 class Command(NamedTuple):
@@ -39,6 +41,8 @@ class Command(NamedTuple):
         is_background: Whether the script continues without waiting for it.
         output: `>` or `>>` and the file, if its output is redirected.
         stdin: Its here-document.
+        is_filter: Whether it reads the output of the command before it.
+        is_in_doubt: Whether its words or variables depend on something that was not followed.
     """
 
     arguments: Sequence[str]
@@ -50,6 +54,8 @@ class Command(NamedTuple):
     is_background: bool = False
     output: Sequence[str] = ()
     stdin: str = ""
+    is_filter: bool = False
+    is_in_doubt: bool = False
 
 
 class _Context(NamedTuple):
@@ -57,6 +63,7 @@ class _Context(NamedTuple):
     depth: int = 0
     is_certain: bool = True
     is_background: bool = False
+    is_filter: bool = False
 
 
 @dataclass(slots=True)
@@ -80,10 +87,16 @@ class Shell:
     _functions: dict[str, tuple[Node, SyntaxTree]] = field(default_factory=dict)
     _ended_by: str = ""
     _steps: int = 0
+    #: The variables whose values depend on an undecided condition. "@" stands for the arguments.
+    _doubtful: set[str] = field(default_factory=set)
+    #: Whether code was skipped that may have set any variable.
+    _has_unread_code: bool = False
+    #: The outer values of the current function's `local` variables.
+    _shadowed: dict[str, str | None] = field(default_factory=dict)
 
     def list_commands(self, text: str, start: Location) -> list[Command]:
         """Return the external commands of a script whose first line is at `start`, in order."""
-        tree = SyntaxTree(text, "shell", start, self.repository)
+        tree = SyntaxTree(text, start, self.repository)
         self._visit(tree.root, _Context(tree))
         return self._commands
 
@@ -111,10 +124,13 @@ class Shell:
             case "list":
                 return self._visit_list(node, context)
             case "variable_assignment":
-                name, value = self._read_assignment(node)
-                # A count that depends on an undecided condition must not pass for a fact.
-                is_known = context.is_certain or not value.isdecimal()
-                self.variables.values[name] = value if is_known else UNKNOWN
+                self._assign(*self._read_assignment(node), get_text(node), context)
+                return True
+            case "declaration_command":
+                return self._visit_declaration(node, context)
+            case "unset_command":
+                for name in map(get_text, node.named_children):
+                    self._assign(name, None, "", context)
                 return True
             case "redirected_statement":
                 return self._visit_redirected(node, context)
@@ -133,19 +149,26 @@ class Shell:
             case "function_definition":
                 self._functions[_get_field(node, "name")] = (node.children[-1], context.tree)
             case "subshell":
-                self._visit_subshell(node, context)
-            case "pipeline":  # The later commands only filter the output.
-                self._visit(node.children[0], context)
+                self._visit_subshell(node.children, context)
+            case "pipeline":
+                self._visit_pipeline(node, context)
             case _:
                 return self._visit_all(node.children, context)
         return None
 
-    def _visit_subshell(self, node: Node, context: _Context) -> None:
+    def _visit_pipeline(self, node: Node, context: _Context) -> None:
+        for part in node.named_children:
+            is_filter = context.is_filter or part.prev_sibling is not None
+            self._visit_subshell([part], context._replace(is_filter=is_filter))
+
+    def _visit_subshell(self, nodes: Sequence[Node], context: _Context) -> None:
         """Follow a subshell, whose `cd`, assignments and `exit` do not affect its parent."""
         workdir = self.workdir
         variables = replace(self.variables, values=dict(self.variables.values))
-        self._visit_all(node.children, context)
+        doubtful = set(self._doubtful)
+        self._visit_all(nodes, context)
         self.workdir = workdir
+        self._doubtful = doubtful
         self.variables = variables
         self._ended_by = ""
 
@@ -174,12 +197,29 @@ class Shell:
         is_or = any(each.type == "||" for each in node.children)
         count = len(self._commands)
         first = self._visit(node.children[0], context)
+        return self._continue_list(first, count, node.children[-1], context, is_or=is_or)
+
+    def _continue_list(
+        self,
+        first: bool | None,  # noqa: FBT001
+        count: int,
+        right: Node,
+        context: _Context,
+        *,
+        is_or: bool,  # noqa: FBT001
+    ) -> bool | None:
+        """Follow the `right` side of a list.
+
+        `first` is the result of its left side, and `count` the number of commands before that.
+        """
         if first is None and len(self._commands) > count:
-            # A step such as a migration is taken to succeed. A probe such as `grep` may not.
-            name = self._commands[-1].arguments[0]
-            first = None if name in _PROBES or not self._commands[-1].is_certain else True
+            # A step such as a migration is taken to succeed. A probe such as `grep` may not, and
+            # whatever decides on a variable is a probe.
+            last = self._commands[-1]
+            is_probe = last.arguments[0] in _PROBES or right.type == "variable_assignment"
+            first = None if is_probe or not last.is_certain else True
         condition = negate(first) if is_or else first
-        second = self._visit_branch(node.children[-1:], context, condition=condition)
+        second = self._visit_branch([right], context, condition=condition)
         return combine((first, second), is_or=is_or)
 
     def _visit_choice(self, node: Node, context: _Context) -> None:
@@ -214,12 +254,25 @@ class Shell:
         for value in self.variables.expand(text).split()[:30]:
             self.variables.values[_get_field(node, "variable")] = value.replace("*", UNKNOWN)
             self._visit_branch(node.children[-1:], context, condition=None)
+        self._doubtful.add(_get_field(node, "variable"))  # A `break` is not followed.
 
     def _visit_redirected(self, node: Node, context: _Context) -> bool | None:
         count = len(self._commands)
         result = self._visit(node.children[0], context)
-        if len(self._commands) <= count:
-            return result
+        if len(self._commands) > count:
+            self._record_output(node)
+        # The parser puts the rest of a here-document's first line into its node.
+        for redirect in node.children[1:]:
+            for part in redirect.children:
+                if part.type == "pipeline":
+                    self._visit_pipeline(part, context)
+            if right := redirect.child_by_field_name("right"):
+                is_or = _get_field(redirect, "operator") == "||"
+                result = self._continue_list(result, count, right, context, is_or=is_or)
+        return result
+
+    def _record_output(self, node: Node) -> None:
+        """Give the last command the file and the here-document of a redirected statement."""
         parts = [part for each in node.children[1:] for part in (each, *each.children)]
         stdin = "".join(get_text(each) for each in parts if each.type == "heredoc_body")
         for part in parts:
@@ -229,7 +282,37 @@ class Shell:
             if sign in (">", ">>"):
                 output = sign, self.variables.expand(_get_field(part, "destination"))
                 self._commands[-1] = self._commands[-1]._replace(output=output, stdin=stdin)
-        return result
+
+    def _visit_declaration(self, node: Node, context: _Context) -> bool | None:
+        """Follow `export`, `local` and the like."""
+        for part in node.named_children:
+            if node.children[0].type == "local":
+                name = get_text(part).partition("=")[0]
+                self._shadowed.setdefault(name, self.variables.values.get(name))
+            if part.type != "variable_assignment":
+                self._has_unread_code |= UNKNOWN in self.variables.expand(get_text(part))
+        return self._visit_all(
+            [each for each in node.children if each.type == "variable_assignment"], context
+        )
+
+    def _assign(self, name: str, value: str | None, source: str, context: _Context) -> None:
+        """Set a variable to the `value` of the text `source`, or unset it if that is None."""
+        # A count that depends on an undecided condition must not pass for a fact.
+        if value and value.isdecimal() and not context.is_certain:
+            value = UNKNOWN
+        is_settled = context.is_certain and not self._uses_doubtful_variable(source)
+        if is_settled or value == UNKNOWN:
+            self._doubtful.discard(name)
+        else:
+            self._doubtful.add(name)
+        if value is None:
+            self.variables.values.pop(name, None)
+        else:
+            self.variables.values[name] = value
+
+    def _uses_doubtful_variable(self, text: str) -> bool:
+        names = ("@" if n.isdecimal() or n == "*" else n for n in _VARIABLE_PATTERN.findall(text))
+        return not self._doubtful.isdisjoint(names)
 
     def _read_assignment(self, node: Node) -> tuple[str, str]:
         name = _get_field(node, "name")
@@ -240,7 +323,7 @@ class Shell:
         return name, (self.variables.values.get(name, "") * is_appended + value)[:MAX_CHARS]
 
     def _visit_command(self, node: Node, context: _Context) -> bool | None:
-        texts = [_get_field(node, "name"), *map(get_text, node.children_by_field_name("argument"))]
+        texts = list_words(node)
         # An array is kept as one text, so its items are split again.
         words = self.variables.split(" ".join(t.strip('"') if "[@]}" in t else t for t in texts))
         match words:
@@ -252,28 +335,58 @@ class Shell:
                 return evaluate_test(rest)
             case ["exit" | "return" as name, *_]:
                 self._ended_by = name
-            case ["shift", *rest]:
-                del self.variables.arguments[: int(rest[0]) if rest in (["2"], ["3"]) else 1]
-            case ["set", "--", *rest] if context.is_certain or not self.variables.arguments:
-                self.variables.arguments = rest
             case ["cd" | "pushd", path]:
                 self.workdir = self._resolve(path)
                 return True
             case ["." | "source", path, *_]:
-                if file := self.read(self._resolve(path)):
-                    self._include(file.text, (file.path, 1), context)
+                self._include_file(path, context)
                 return True
             case ["eval", *rest]:
+                is_computed = UNKNOWN in "".join(rest)
+                self._has_unread_code |= is_computed or self._uses_doubtful_variable(get_text(node))
                 self._include(" ".join(rest), context.tree.locate(node), context)
             case [name, *rest] if name in self._functions:
-                body, tree = self._functions[name]
-                outer, self.variables.arguments = self.variables.arguments, rest
-                self._visit(body, context._replace(tree=tree))
-                self.variables.arguments = outer
-                self._ended_by = self._ended_by.removeprefix("return")
+                if self._uses_doubtful_variable(" ".join(texts)):
+                    self._doubtful.add("@")
+                self._call_function(name, rest, context)
+            case ["shift" | "read", *_] | ["set", "--", *_]:
+                self._change_variables(words, " ".join(texts), context)
             case _:
                 self._add_command(words, node, context)
         return None
+
+    def _change_variables(self, words: list[str], source: str, context: _Context) -> None:
+        """Follow `read`, `shift` or `set --`. `source` is the command before its expansion."""
+        name, *rest = words
+        if name == "read":
+            self.variables.values |= dict.fromkeys(filter(str.isidentifier, rest), UNKNOWN)
+            return
+        if not context.is_certain or self._uses_doubtful_variable(source):
+            self._doubtful.add("@")
+        if name == "shift":
+            count = rest[0][:3] if rest else "1"
+            del self.variables.arguments[: int(count) if count.isdecimal() else 1]
+        elif context.is_certain or not self.variables.arguments:
+            self.variables.arguments = rest[1:]
+
+    def _call_function(self, name: str, arguments: list[str], context: _Context) -> None:
+        body, tree = self._functions[name]
+        outer_arguments = self.variables.arguments
+        outer_shadowed = self._shadowed
+        self.variables.arguments = arguments
+        self._shadowed = {}
+        self._visit(body, context._replace(tree=tree))
+        for variable, value in self._shadowed.items():
+            self._assign(variable, value, "", context._replace(is_certain=True))
+        self.variables.arguments = outer_arguments
+        self._shadowed = outer_shadowed
+        self._ended_by = self._ended_by.removeprefix("return")
+
+    def _include_file(self, path: str, context: _Context) -> None:
+        if file := self.read(self._resolve(path)):
+            self._include(file.text, (file.path, 1), context)
+        elif not path.endswith("/activate"):  # A virtual environment only changes PATH.
+            self._has_unread_code = True
 
     def _resolve(self, path: str) -> str:
         # A computed prefix is usually the directory of the script or of the project.
@@ -281,13 +394,16 @@ class Shell:
         return posixpath.normpath(posixpath.join(self.workdir, known))[:MAX_CHARS]
 
     def _include(self, text: str, start: Location, context: _Context) -> None:
-        tree = SyntaxTree(text, "shell", start, self.repository)
+        tree = SyntaxTree(text, start, self.repository)
         self._visit(tree.root, context._replace(tree=tree))
         self._ended_by = self._ended_by.removeprefix("return")
 
     def _add_command(self, words: list[str], node: Node, context: _Context) -> None:
         own = [self._read_assignment(n) for n in node.children if n.type == "variable_assignment"]
         is_exec = words[0] == "exec" and not context.is_background
+        is_in_doubt = self._has_unread_code or self._uses_doubtful_variable(
+            " ".join(list_words(node))
+        )
         self._commands.append(
             Command(
                 words[1:] if words[0] == "exec" else words,
@@ -297,6 +413,8 @@ class Shell:
                 is_exec,
                 context.is_certain,
                 context.is_background,
+                is_filter=context.is_filter,
+                is_in_doubt=is_in_doubt,
             )
         )
         self._ended_by = "exit" if is_exec else ""

@@ -4,6 +4,9 @@ unreadable: "{{ name }} could not be opened."
 too_large: "{{ name }} was not read, because it is larger than {{ size_bytes | bytes }}."
 syntax: "{{ name }} could not be parsed completely as {{ language }}, so settings may be missing."
 too_deep: "{{ name }} was not followed to its end, because it is too long or nested too deeply."
+computed: >-
+  {{ name }} decides on a command at run time, so the program or its options may differ from those
+  that are simulated.
 no_image: >-
   The Dockerfile of {{ services | listed(limit=3) }}
   {{ "does not have the stage that is to be built" if has_file else "is missing or has no FROM" }}.
