@@ -15,6 +15,7 @@ import netsim
 from netsim.analysis.search.root_cause import BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS
 from netsim.cli.errors import ExitCode
 from netsim.cli.main import app
+from netsim.core.metrics import LATENCY_STATISTICS, METRICS
 from netsim.results.io import build_json_schema
 from netsim.results.schema.summary import LoadStatus
 from netsim.scenario import thresholds
@@ -84,11 +85,8 @@ def test_threshold_examples_parse() -> None:
 def test_threshold_reference_lists_every_metric() -> None:
     names = {part for code in find_inline_code("thresholds.md") for part in code.split(".")}
 
-    assert {
-        *thresholds.LATENCY_STATISTICS,
-        *thresholds.WORKLOAD_METRIC_NAMES,
-        *thresholds.FAILOVER_METRICS,
-    } <= names
+    metrics = {name for kind in METRICS.values() for name in kind if name}
+    assert {*LATENCY_STATISTICS, *metrics} <= names
 
 
 def test_fault_and_operation_fragments_are_valid(tmp_path: Path) -> None:

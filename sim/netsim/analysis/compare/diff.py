@@ -27,7 +27,7 @@ from netsim.analysis.compare.summary_diff import (
 )
 from netsim.core.errors import ResultError
 from netsim.core.messages import Message, message
-from netsim.core.metrics import COMPARED_METRICS
+from netsim.core.metrics import METRICS, list_compared_metrics
 from netsim.core.stats.compare import PerRunValues, adjust_p_values_holm, compare_means
 from netsim.core.stats.intervals import estimate_mean
 from netsim.results.docker_releases import list_release_differences
@@ -42,21 +42,6 @@ HEADLINE_QUANTITIES = (
     "completion_rate",
     MAX_LOAD_METRIC_NAME,
 )
-#: These follow the load. If the load differs, the completion rate is judged in their place.
-_LOAD_DEPENDENT_METRICS = ("throughput", "goodput")
-_FAILOVER_TIME_FIELDS = (
-    "exit_detected_s",
-    "gossip_removed_s",
-    "node_down_s",
-    "leader_elected_s",
-    "replaced_s",
-    "recovered_s",
-    "takeover_s",
-    "promoted_s",
-    "outage_s",
-)
-#: Small counts of errors double by chance, and so does the latency of a few slow requests.
-_CLEAR_DIFFERENCE_BY_METRIC = {"errors": 0.01, "outage": 5.0, "latency.p999": None}
 #: All runs of one side exceed all of the other by chance in 1 of 70 cases with this many runs.
 _MIN_RUNS_TO_COMPARE_MEANS = 4
 #: Nodes and resources below this utilization in both results are left out, and a smaller change
@@ -138,7 +123,7 @@ def _pair_workload_metrics_across_results(
     for workload in a.workload_metrics:
         load_paths = (f"load.{workload}.", "--load.")
         has_other_load = any(f"{item.path}.".startswith(load_paths) for item in inputs)
-        for metric in COMPARED_METRICS.values():
+        for metric in list_compared_metrics("workload"):
             path = f"workloads.{workload}.{metric.path}"
             if path in a.samples and path in b.samples:
                 yield _MetricSamplePair(
@@ -148,10 +133,9 @@ def _pair_workload_metrics_across_results(
                     b.samples[path],
                     metric.higher_is_worse,
                     quantity=metric.name,
-                    can_be_regression=not (
-                        has_other_load and metric.name in _LOAD_DEPENDENT_METRICS
-                    ),
-                    clear_difference=_CLEAR_DIFFERENCE_BY_METRIC.get(metric.name, 0.0),
+                    # If the load differs, the completion rate is judged in its place.
+                    can_be_regression=not (has_other_load and metric.follows_load),
+                    clear_difference=metric.clear_difference,
                 )
         if has_other_load and workload in b.workload_metrics:
             rates = _list_completion_rates(a, workload), _list_completion_rates(b, workload)
@@ -184,7 +168,8 @@ def _pair_failover_times_across_results(
     Two faults match if they have the same position and label in both scenarios.
     """
     for index, (first, second) in enumerate(zip(a.failovers, b.failovers, strict=False)):
-        for field in _FAILOVER_TIME_FIELDS:
+        for milestone in list_compared_metrics("failover"):
+            field = milestone.path
             time_a = getattr(first, field)
             time_b = getattr(second, field)
             if first.fault == second.fault and time_a is not None and time_b is not None:
@@ -298,7 +283,7 @@ def _are_intervals_far_apart(pair: _MetricSamplePair) -> bool:
 
 def _classify_metric_change(metric: MetricChange, pair: _MetricSamplePair) -> ChangeVerdict:
     if (
-        pair.quantity in ("cpu", "nic_tx", "nic_rx")
+        pair.quantity in METRICS["node"]
         and abs(metric.difference.value or 0.0) < _MIN_UTILIZATION_TO_COMPARE
     ):
         return "same"

@@ -62,8 +62,8 @@ def can_ramp(scenario: Scenario) -> bool:
         and not any(spec.autoscale for spec in scenario.services.values())
         and not scenario.queues
         and all(
-            each.kind in ("failover", "failure_matrix")
-            or (each.kind == "workload" and each.metric != "failed" and each.detail != "max")
+            # A maximum grows with the run, so a short step cannot show it.
+            each.definition.allows_ramp and not (each.kind == "workload" and each.detail == "max")
             for each in parse_thresholds(scenario)
         )
     )
@@ -121,9 +121,9 @@ def _iter_margins(scenario: Scenario, workloads: dict[str, StepFigures]) -> Iter
     error_limits = dict.fromkeys(workloads, MAX_ERROR_RATE)
     for each in parse_thresholds(scenario):
         for name in workloads.keys() & each.filter_matching_names([*workloads]):
-            if each.metric == "errors":
+            if each.limits_error_rate:
                 error_limits[name] = each.limit
-            elif each.metric == "latency":
+            elif each.limits_latency:
                 latency_s = workloads[name].latency_s.get(each.detail)
                 if latency_s:
                     yield compute_margin(latency_s, each.op, each.limit)

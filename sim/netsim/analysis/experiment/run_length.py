@@ -263,7 +263,7 @@ class RunLength:
             duration_ps = max(duration_ps, min(needed_ps, original_ps))
         if scenario.start == "cold":  # A plain run measures its transient, in this proportion.
             duration_ps = max(duration_ps, original_ps)
-        if any((each.metric, each.detail) == ("latency", "max") for each in thresholds):
+        if any(each.limits_latency and each.detail == "max" for each in thresholds):
             # A maximum grows with the run, so its limit refers to the scenario's own duration.
             duration_ps = min(scenario.duration, EXPENSIVE_EVENTS / events_per_ps)
         return min(max(duration_ps, self.min_duration_ps), MAX_DURATION_PS)
@@ -388,6 +388,6 @@ def count_needed_requests(scenario: Scenario, workload: str, runs: int = 1) -> f
             quantile = LATENCY_QUANTILES.get(each.detail, 1)
             if quantile < 1:
                 counts.append(min_samples_for_quantile_ci(quantile) / runs)
-            elif each.metric == "errors" and each.limit:
+            elif each.limits_error_rate and each.limit:
                 counts.append(3 / each.limit / runs)  # The rule of three, if none of them fails.
     return max(counts)

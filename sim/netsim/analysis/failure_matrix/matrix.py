@@ -134,7 +134,7 @@ class FailureMatrix:
         screener = cases[0].screener
         by_case = {series.case: series for series in cases}
         predictions = {series.case: series.prediction for series in cases}
-        named = {threshold.name.partition(".")[2] for threshold in self._thresholds}
+        named = {threshold.case_target for threshold in self._thresholds}
         merged = []
         for similar in group_similar_cases(screener, predictions, named):
             occurrences = sum(count_occurrences(screener.model, case) for case in similar)

@@ -47,7 +47,7 @@ def compute_cpu_demand(scenario: Scenario) -> dict[str, float]:
     It covers only the services' own work for workloads with a fixed rate, without the requests that
     may fail. Networking, background work and optional calls are left to the simulation.
     """
-    allowed_errors = [each.limit for each in parse_thresholds(scenario) if each.metric == "errors"]
+    allowed_errors = [each.limit for each in parse_thresholds(scenario) if each.limits_error_rate]
     served = 1 - max(allowed_errors, default=0.0)
     return compute_min_cpus(scenario, {k: served * v for k, v in get_peak_rates(scenario).items()})
 

@@ -157,7 +157,7 @@ def list_watched_candidates(evidence: Evidence) -> list[BottleneckCandidate]:
         if threshold.kind != "node" or threshold.text != check.text:
             continue
         if node := trial.model.nodes.get(check.worst_match or threshold.name):
-            cause_code = "cpu" if threshold.metric == "cpu" else "link"
+            cause_code = "cpu" if threshold.definition.check == "cpu" else "link"
             watched.add((cause_code, node.group))
     return [x for x in trial.bottleneck_candidates if (x.cause_code, x.owner_name) in watched]
 

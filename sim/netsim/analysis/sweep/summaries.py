@@ -18,24 +18,14 @@ from netsim.analysis.sweep.result import (
     SweepPoint,
 )
 from netsim.core.grouping import group_by_key
+from netsim.core.metrics import METRICS
 from netsim.scenario.engine_versions import sort_releases
 from netsim.scenario.version_text import is_version_path
 
 P99_METRIC_SUFFIX = ".latency.p99"
 _HEADLINE_METRIC_SUFFIXES = (P99_METRIC_SUFFIX, ".throughput", ".errors", UTILIZATION_METRIC)
-_UNIT_BY_METRIC_SUFFIX = {
-    ".availability": "share",
-    MAX_LOAD_METRIC: "/s",
-    ".network_cpu": "s",
-    ".errors_for": "s",
-    ".reached": "share",
-    ".outage": "s",
-    ".throughput": "/s",
-    ".offered": "/s",
-    ".errors": "share",
-    ".utilization": "share",
-    ".goodput": "bit/s",
-}
+#: The units of the figures that sweeps have in addition to the metrics of thresholds.
+_UNIT_BY_FIGURE = {MAX_LOAD_METRIC: "/s", "network_cpu": "s", "reached": "share", "offered": "/s"}
 # Charts become unreadable beyond these sizes.
 MAX_CHART_AXIS_VALUES = 50
 MAX_LOAD_CURVES = 6
@@ -113,9 +103,14 @@ class ParetoFront:
 
 def get_metric_unit(metric: str) -> str:
     """Return the unit of a metric path as `format_quantity` expects it, or "" if it has none."""
-    is_time = ".latency." in metric or metric.startswith("failover.")
-    units = (unit for suffix, unit in _UNIT_BY_METRIC_SUFFIX.items() if metric.endswith(suffix))
-    return next(units, "s" if is_time else "")
+    first, *others = metric.split(".")
+    name = others[-1] if others else first
+    if name in _UNIT_BY_FIGURE:
+        return _UNIT_BY_FIGURE[name]
+    for kind in ("workload", "availability", "resource", "failure_matrix"):
+        if name in METRICS[kind]:
+            return METRICS[kind][name].unit
+    return "s" if first == "failover" or "latency" in others else ""
 
 
 def list_headline_metric_names(sweep: SweepData) -> list[str]:

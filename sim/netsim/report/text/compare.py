@@ -12,7 +12,7 @@ from netsim.core.formatting import (
     format_signed_percent,
     join_with_conjunction,
 )
-from netsim.core.metrics import WORKLOAD_METRICS
+from netsim.core.metrics import list_metrics
 from netsim.report.messages import render
 from netsim.report.text.layout import format_section, format_table
 from netsim.report.text.markdown import escape_markdown, format_markdown_table
@@ -28,9 +28,6 @@ from netsim.report.text.page import (
 MAX_CHANGED_INPUTS_SHOWN = 12
 MAX_METRICS_SHOWN = 20
 _NOTE_BY_VERDICT = {"better": "better", "unclear": "not significant"}
-_LABEL_BY_METRIC = {name: metric.label for name, metric in WORKLOAD_METRICS.items()} | {
-    "completion_rate": "completion rate"
-}
 
 
 def render_comparison_text(
@@ -168,8 +165,10 @@ def label_metric(change: MetricChange) -> str:
         return f"CPU usage of {name.removesuffix('-*.cpu')} nodes".replace(
             " node nodes", " the nodes"
         )
-    is_workload = owner != "failover" and name in _LABEL_BY_METRIC
-    return f"{_LABEL_BY_METRIC[name]} of {owner}" if is_workload else change.metric
+    labels = {metric.name: metric.label for metric in list_metrics("workload")}
+    labels["completion_rate"] = "completion rate"
+    is_workload = owner != "failover" and name in labels
+    return f"{labels[name]} of {owner}" if is_workload else change.metric
 
 
 def build_table(comparison: ComparisonData, *, verbose: bool = False) -> FormattedTable:

@@ -2,8 +2,8 @@
 
 Start with `run_metrics`, which gathers everything that thresholds and the capacity search read:
 
-1. `workloads` computes what clients observe, using `latency`, `attribution`, `transfers`
-   and `over_time`.
+1. `workloads` computes what clients observe, using `workload_samples`, `latency`, `attribution`,
+   `transfers` and `over_time`.
 2. `resources` computes utilization and waiting time, and finds the bottleneck. `resource_columns`
    is the compact form in which a result keeps them.
 3. `failovers` times the recovery from each fault over all runs.

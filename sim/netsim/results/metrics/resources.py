@@ -495,9 +495,12 @@ def measure_bottleneck(resources: ResourceStatistics) -> Busiest:
 
 def list_node_resources(node: SwarmNode, metric: str) -> Sequence[str]:
     """Return the resources behind a node's `cpu`, `nic_tx` or `nic_rx`."""
-    if metric == "cpu":
-        return [node.cpu_resource_name]
-    return node.tx_queue_names_per_link if metric == "nic_tx" else node.switch_port_names_per_link
+    resources_by_metric: dict[str, Sequence[str]] = {
+        "cpu": [node.cpu_resource_name],
+        "nic_tx": node.tx_queue_names_per_link,
+        "nic_rx": node.switch_port_names_per_link,
+    }
+    return resources_by_metric[metric]
 
 
 def find_bottleneck(model: Model, resources: ResourceStatistics) -> Bottleneck:

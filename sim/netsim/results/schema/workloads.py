@@ -6,8 +6,8 @@ from typing import Annotated, Any, Self
 
 from pydantic import Field, model_validator
 
-from netsim.core.metrics import LATENCY_STATISTICS
-from netsim.core.stats.intervals import Estimate, RoundedFloat
+from netsim.core.metrics import LATENCY_STATISTICS, METRICS
+from netsim.core.stats.intervals import Estimate, RoundedFloat, estimate_mean
 from netsim.results.schema.base import ResultModel, SamplesByMetric, require_keys
 
 
@@ -110,6 +110,12 @@ class WorkloadMetrics(ResultModel):
     """The unrounded value of each run by metric path. Empty in a result loaded from a file."""
 
     def get_estimates(self) -> dict[str, Estimate]:
-        """Return the estimates by path, such as `error_rate` or `latency_s.p99`."""
+        """Return the estimates by path, such as `error_rate` or `latency_s.p99`.
+
+        A metric without a field of its own is the mean of its samples.
+        """
         scalars = {name: value for name, value in self if isinstance(value, Estimate)}
+        for metric in METRICS["workload"].values():
+            if metric.path in self.samples and not hasattr(self, metric.path):
+                scalars[metric.path] = estimate_mean(self.samples[metric.path]).clip(0)
         return scalars | {f"latency_s.{name}": value for name, value in self.latency_s.items()}

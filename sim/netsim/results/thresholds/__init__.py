@@ -1,8 +1,8 @@
 """Evaluates the scenario's thresholds, such as `users.latency.p99 < 50ms`.
 
 `netsim.scenario` parses them. Start with `judge`, which gives every command its verdict. `evaluate`
-looks up the metric of each threshold, and `verdict` compares its confidence interval with the
-limit. `baseline` handles limits that are relative to an earlier result, and `missed_milestones`
+looks up the metric of each threshold with `readers`, and `verdict` compares its confidence interval
+with the limit. `baseline` handles limits relative to an earlier result, and `missed_milestones`
 recovery steps that never happened. `implicit` adds the thresholds that apply without being listed,
 including those of `accounts`, `saturation`, `collisions` and `recovery`.
 """

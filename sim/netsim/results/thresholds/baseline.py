@@ -10,13 +10,12 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from netsim.core.messages import message
-from netsim.core.metrics import COMPARED_METRICS
+from netsim.core.metrics import list_compared_metrics
 from netsim.core.stats.compare import REASON_ZERO_BASELINE, MeanComparison, compare_means
 from netsim.results.schema.base import SamplesByMetric
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds.verdict import (
     build_verdict,
-    get_workload_metric,
     judge_estimate_against_threshold,
     select_worst_verdict,
 )
@@ -50,7 +49,7 @@ def evaluate_threshold_against_baseline(
     """
     verdicts = []
     for name in names:
-        path = _get_metric_path_in_result(threshold, name)
+        path = f"{threshold.kind}s.{name}.{threshold.result_path}"
         metric_change = samples.compute_change(path)
         if metric_change is None:
             reason = message("threshold_reason.no_samples", metric=path)
@@ -69,8 +68,8 @@ def evaluate_largest_regression(
     """
     verdicts = []
     for name in workloads:
-        for path, metric in COMPARED_METRICS.items():
-            change = samples.compute_change(f"workloads.{name}.{path}")
+        for metric in list_compared_metrics("workload"):
+            change = samples.compute_change(f"workloads.{name}.{metric.path}")
             if change is None or change.baseline_mean is None or change.candidate_mean is None:
                 continue
             verdict = _evaluate_change_from_baseline(
@@ -82,14 +81,6 @@ def evaluate_largest_regression(
             threshold, "inconclusive", message("threshold_reason.no_common_metric")
         )
     return select_worst_verdict(threshold, verdicts)
-
-
-def _get_metric_path_in_result(threshold: Threshold, name: str) -> str:
-    if threshold.kind == "workload":
-        return f"workloads.{name}.{get_workload_metric(threshold).path}"
-    if threshold.kind == "node":
-        return f"nodes.{name}.{threshold.metric}"
-    return f"resources.{name}.{'wait_s.mean' if threshold.metric == 'wait' else threshold.metric}"
 
 
 def _evaluate_change_from_baseline(

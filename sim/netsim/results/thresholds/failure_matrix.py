@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from fnmatch import fnmatchcase
 from functools import partial
 from operator import attrgetter
+from typing import NamedTuple
 
 from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate
-from netsim.results.schema.failure_matrix import SCREENING_MARGIN, FailureCase, FailureImpact
+from netsim.results.schema.failure_matrix import (
+    SCREENING_MARGIN,
+    FailureCase,
+    FailureImpact,
+    Screening,
+)
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds.verdict import (
@@ -20,12 +26,51 @@ from netsim.results.thresholds.verdict import (
 )
 from netsim.scenario.thresholds import Threshold
 
-#: The metrics that have no confidence interval, with the section of a row and the field in it.
-_MATRIX_ROW_FIELD_BY_METRIC = {
-    "jobs_lost": ("jobs", "lost"),
-    "redelivery": ("jobs", "longest_redelivery_s"),
-    "disconnected": ("sessions", "max_disconnected_s"),
-    "reconnect_rate": ("sessions", "peak_reconnects_per_s"),
+
+class RowReader(NamedTuple):
+    """How to read a metric from a row of the failure matrix.
+
+    Attributes:
+        read: Returns the figure of a simulated row.
+        is_endless: Returns whether that figure only depends on how long the case was observed.
+        counts_requests: Whether an overload after the event would add to the figure.
+        get_risk: Returns the figure of the screening by which cases are ranked for this metric.
+    """
+
+    read: Callable[[FailureImpact], Estimate]
+    is_endless: Callable[[FailureImpact], bool] = lambda _: False
+    counts_requests: bool = False
+    get_risk: Callable[[Screening], float] = attrgetter("requests_at_risk")
+
+
+def _read_exact(section: str, field: str) -> Callable[[FailureImpact], Estimate]:
+    """Return a function that reads a figure without a confidence interval, or 0 if it is absent."""
+
+    def read(row: FailureImpact) -> Estimate:
+        value = getattr(getattr(row, section), field, 0.0)
+        return Estimate(value, value, value)
+
+    return read
+
+
+#: The reader of each metric in `METRICS["failure_matrix"]`.
+ROW_READERS = {
+    "errors_for": RowReader(
+        lambda row: row.errors_for_s,
+        is_endless=lambda row: row.is_ongoing,
+        counts_requests=True,
+        get_risk=lambda screening: screening.at_risk_for_s,
+    ),
+    "failed_requests": RowReader(
+        lambda row: row.failed, is_endless=lambda row: row.is_ongoing, counts_requests=True
+    ),
+    "jobs_lost": RowReader(_read_exact("jobs", "lost")),
+    "redelivery": RowReader(_read_exact("jobs", "longest_redelivery_s")),
+    "disconnected": RowReader(
+        _read_exact("sessions", "max_disconnected_s"),
+        is_endless=lambda row: bool(row.sessions and row.sessions.still_disconnected),
+    ),
+    "reconnect_rate": RowReader(_read_exact("sessions", "peak_reconnects_per_s")),
 }
 
 
@@ -80,7 +125,7 @@ def find_screening_bound(
     """
     if row.screening is None or row.screening.doubts or row.outcome != "recovered":
         return None
-    risk = attrgetter("at_risk_for_s" if metric == "errors_for" else "requests_at_risk")
+    risk = ROW_READERS[metric].get_risk
     riskier = (
         each
         for each in simulated
@@ -113,11 +158,7 @@ def _judge_without_plain_runs(
 
 def get_estimate(row: FailureImpact, metric: str) -> Estimate:
     """Return the figure of a simulated row that a threshold's metric names."""
-    if metric in _MATRIX_ROW_FIELD_BY_METRIC:
-        section, field = _MATRIX_ROW_FIELD_BY_METRIC[metric]
-        value = getattr(getattr(row, section), field, 0.0)
-        return Estimate(value, value, value)
-    return row.errors_for_s if metric == "errors_for" else row.failed
+    return ROW_READERS[metric].read(row)
 
 
 def threshold_covers_node_or_service(threshold: Threshold, names: Iterable[str]) -> bool:
@@ -125,32 +166,29 @@ def threshold_covers_node_or_service(threshold: Threshold, names: Iterable[str])
 
     `names` are nodes or services. A threshold that names no node or service applies to all of them.
     """
-    pattern = threshold.name.partition(".")[2]
+    pattern = threshold.case_target
     return not pattern or any(fnmatchcase(name, pattern) for name in names)
 
 
 def does_threshold_cover_case(threshold: Threshold, case: FailureCase) -> bool:
     """Return whether a threshold on the failure matrix applies to a case."""
-    return fnmatchcase(
-        case.kind, threshold.name.partition(".")[0]
-    ) and threshold_covers_node_or_service(threshold, (case.target, *case.equivalent))
+    return fnmatchcase(case.kind, threshold.case_kind) and threshold_covers_node_or_service(
+        threshold, (case.target, *case.equivalent)
+    )
 
 
 def _judge_failure_matrix_row(threshold: Threshold, row: FailureImpact) -> ThresholdResult:
     if row.outcome == "not_simulated":
         reason = message("matrix.untested", target=row.target)
         return build_verdict(threshold, "inconclusive", reason, match=row.target)
-    is_endless = row.is_ongoing and threshold.metric not in _MATRIX_ROW_FIELD_BY_METRIC
-    if threshold.metric == "disconnected" and row.sessions:
-        is_endless = bool(row.sessions.still_disconnected)
-    if is_endless:  # The figures only depend on how long the case was observed.
+    reader = ROW_READERS[threshold.metric]
+    if reader.is_endless(row):
         reason = message("matrix.errors_continue", target=row.target, observed_s=row.observed_s)
         return build_verdict(threshold, "fail", reason, match=row.target)
     estimate = get_estimate(row, threshold.metric)
     runs = len(row.errors_for_s.samples)
     verdict = judge_estimate_against_threshold(threshold, estimate, runs, row.target)
-    counts_requests = threshold.metric not in _MATRIX_ROW_FIELD_BY_METRIC
-    if verdict.status == "pass" and counts_requests and row.may_be_overloaded:
+    if verdict.status == "pass" and reader.counts_requests and row.may_be_overloaded:
         reason = message("matrix.may_be_overloaded", target=row.target)
         return build_verdict(threshold, "inconclusive", reason, match=row.target)
     return verdict

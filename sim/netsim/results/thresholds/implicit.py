@@ -132,7 +132,7 @@ def _judge_workload(name: str, metrics: RunMetrics) -> list[ThresholdResult]:
 def _has_explicit_error_limit(scenario: Scenario, name: str) -> bool:
     """Return whether the scenario limits a workload's errors, which replaces the default limit."""
     return any(
-        threshold.metric == "errors" and name in threshold.filter_matching_names([name])
+        threshold.limits_error_rate and name in threshold.filter_matching_names([name])
         for threshold in parse_thresholds(scenario)
     )
 

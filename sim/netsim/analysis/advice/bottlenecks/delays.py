@@ -35,7 +35,7 @@ class Delay(NamedTuple):
 def list_delays(trial: TrialMeasurements) -> list[Delay]:
     """Return the large components of each latency that misses a threshold, the largest first."""
     delays = []
-    limits = (x for x in parse_thresholds(trial.scenario) if x.metric == "latency" and "<" in x.op)
+    limits = (x for x in parse_thresholds(trial.scenario) if x.limits_latency and "<" in x.op)
     for limit in (each for each in limits if not each.relative):
         for name in limit.filter_matching_names(trial.scenario.load):
             parts = _split_latency_s(trial, name, limit.detail)

@@ -74,12 +74,12 @@ class Autoscaler(SwarmComponent):
         service = self.store.services[name]
         cooldown_until_ps = first_ps
         scaling = None
-        metric = "workers" if rule.target.requests is None else "requests"
+        targets_workers = rule.target.requests is None
         previous = 0
         for at_ps in (0, *range(first_ps, self.scenario.duration, rule.interval)):
             yield self.env.timeout_ps(at_ps - self.env.now_ps, SAMPLING_EVENT_PRIORITY)
             counter = sum(
-                plane.get_worker_counters(task_name)[metric == "workers"]
+                plane.get_worker_counters(task_name)[targets_workers]
                 for task, task_name in self.channel.task_names.items()
                 if task.service == name
             )
@@ -90,10 +90,10 @@ class Autoscaler(SwarmComponent):
             if at_ps < cooldown_until_ps or not replicas or (scaling and scaling.is_alive):
                 continue
             window_ps = first_ps if at_ps == first_ps else rule.interval
-            if metric == "requests":
-                total = increase * PS_PER_S / window_ps
-            else:
+            if targets_workers:
                 total = increase / (window_ps * service.spec.work.workers)
+            else:
+                total = increase * PS_PER_S / window_ps
             desired = compute_desired_replicas(rule, total, replicas)
             if desired != replicas:
                 self.decisions.append(ScalingDecision(at_ps, name, desired))
@@ -101,7 +101,7 @@ class Autoscaler(SwarmComponent):
                     "swarm.autoscale",
                     before=replicas,
                     after=desired,
-                    metric=metric,
+                    metric="workers" if targets_workers else "requests",
                     value=total / replicas,
                 )
                 self.log("autoscale", name, detail)
