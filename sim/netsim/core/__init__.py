@@ -3,6 +3,7 @@
 - `units`, `time_units` and `formatting` parse and format quantities.
 - `errors`, `messages`, `cause` and `metrics` define what other packages raise and report.
 - `criteria` has the limits behind words such as "saturated".
+- `client_timing` has the rules for backoff and idle connections, for runs and analyses alike.
 - `stats` computes estimates and confidence intervals, and `grouping` groups values by key.
 - `jit` compiles the data plane to machine code.
 - `packing` turns data into bytes, and `digests` hashes the parts that scenarios share only once.

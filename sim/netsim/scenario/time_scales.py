@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.call_graph import (
+    iter_calls,
     iter_clients,
     iter_endpoint_calls,
     list_route_handlers,
@@ -12,7 +13,10 @@ from netsim.scenario.call_graph import (
 from netsim.scenario.fan_out import RequestFanOut
 from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.distributions import Distribution
+from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.targets import list_targets
+from netsim.scenario.schema.work import CallSpec
 
 #: One in 100,000 exponential durations exceeds the mean by this many standard deviations.
 EXTREME_STANDARD_DEVIATIONS = 10.5
@@ -72,18 +76,40 @@ def _estimate_longest_request_ps(scenario: Scenario) -> int:
     handling_ps = (
         estimate_handling_ps(scenario, name, EXTREME_STANDARD_DEVIATIONS) for name in targets
     )
-    retries_ps = (
-        client.retries.max * ((client.timeout or 0) + client.retries.backoff)
-        for _, _, client in iter_clients(scenario)
-    )
     queueing_ps = (
         (call.rate_limit.max_delay if call.rate_limit else 0)
         + ((call.limit.queue_timeout or 0) if call.limit else 0)
         for _, _, call in iter_endpoint_calls(scenario)
     )
     delays_ps = (fault.delay or 0 for fault in scenario.faults if fault.degrade_task)
-    waits_ps = max(retries_ps, default=0) + max(queueing_ps, default=0) + sum(delays_ps)
+    waits_ps = _estimate_retrying_ps(scenario) + max(queueing_ps, default=0) + sum(delays_ps)
     return round(max(handling_ps, default=0) + waits_ps)
+
+
+def _estimate_retrying_ps(scenario: Scenario) -> int:
+    """Return the longest time for which a client and the services behind it can keep retrying.
+
+    An attempt without a timeout lasts until the calls that it causes have given up, so the retries
+    along a chain of calls multiply.
+    """
+    specs = scenario.endpoints
+    times_ps: dict[str, int] = {}
+
+    def visit_client(client: CallSpec | WorkloadSpec, source: str) -> int:
+        callees = (resolve_target_to_endpoint(scenario, x, source) for x in list_targets(client.to))
+        behind_ps = max(map(visit_endpoint, callees))
+        attempt_ps = client.timeout or behind_ps
+        return client.retries.compute_last_start_ps(attempt_ps) + min(attempt_ps, behind_ps)
+
+    def visit_endpoint(name: str) -> int:
+        if name in specs and name not in times_ps:
+            times_ps[name] = 0  # A cycle of calls is followed once.
+            calls = [call for _, call in iter_calls(specs[name]) if call.wait]
+            times_ps[name] = max((visit_client(call, name) for call in calls), default=0)
+        return times_ps.get(name, 0)
+
+    retrying = [(x, source) for _, source, x in iter_clients(scenario) if x.retries.max]
+    return max((visit_client(client, source) for client, source in retrying), default=0)
 
 
 def count_requests_for_sizes(scenario: Scenario, workload: str) -> float:

@@ -44,7 +44,8 @@ def count_settled_replicas(scenario: Scenario) -> dict[str, int]:
         total = busy if rule.target.requests is None else rps
         wanted = compute_desired_replicas(rule, total, len(tasks)) if tasks else 0
         if wanted > len(tasks) and rps:
-            flows = (x for x in list_flows(model) if tasks[0] in x.stops[-1] and _is_pinned(x))
+            incoming = (x for x in list_flows(model) if tasks[0] in x.stops[-1])
+            flows = (x for x in incoming if _is_pinned(scenario, x))
             pinned = min(1.0, sum(x.compute_rps(demand.rps_by_workload) for x in flows) / rps)
             wanted = math.floor(1 / (pinned / len(tasks) + (1 - pinned) / wanted) + 1e-9)
         chosen[name] = _count_replicas_that_fit(scenario, name, wanted)
@@ -52,11 +53,15 @@ def count_settled_replicas(scenario: Scenario) -> dict[str, int]:
     return chosen
 
 
-def _is_pinned(flow: Flow) -> bool:
+def _is_pinned(scenario: Scenario, flow: Flow) -> bool:
     """Return whether a client opens all its connections at any load, and never replaces them."""
     client = flow.client
     policy = client.connection
-    is_full = isinstance(client, WorkloadSpec) and client.rate and estimate_pool_cycle_s(client, 1)
+    is_full = (
+        isinstance(client, WorkloadSpec)
+        and client.rate
+        and estimate_pool_cycle_s(scenario, client, 1)
+    )
     is_replaced = policy.requests or policy.max_age or getattr(client, "discovery", None)
     return bool(is_full or policy.is_channel) and not is_replaced
 

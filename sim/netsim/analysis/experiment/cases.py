@@ -302,18 +302,11 @@ def estimate_settled_outage_s(scenario: Scenario, external: str) -> int | None:
 
     Until the calls give up, retries hide failures, and more and more workers wait.
     """
-    patience_ps = 0.0
+    patience_ps = 0
     for _, client in iter_callers(scenario):
         is_caller = any(each.host == external for each in list_targets(client.to))
         if is_caller or (client.retries.max and client.timeout):
-            retries = client.retries
-            pause_ps = retries.backoff * (
-                2**retries.max / (retries.max + 1) if retries.exponential else 1
-            )
-            attempt_ps = (client.timeout or math.inf) + min(
-                pause_ps, retries.max_backoff or math.inf
-            )
-            patience_ps = max(patience_ps, (retries.max + 1) * attempt_ps)
+            patience_ps = max(patience_ps, client.patience_ps)
     time_s = max(MIN_EXTERNAL_OUTAGE_S, OUTAGE_TO_PATIENCE_RATIO * patience_ps / PS_PER_S)
     return math.ceil(time_s) if time_s <= MAX_EXTERNAL_OUTAGE_S else None
 

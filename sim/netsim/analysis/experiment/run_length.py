@@ -24,6 +24,7 @@ from netsim.results.metrics.sessions import measure_session_disconnections
 from netsim.results.records.histogram import get_bucket_start
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.call_graph import iter_callers, iter_endpoint_calls
+from netsim.scenario.clients import get_effective_policy
 from netsim.scenario.load_factor import list_request_workloads
 from netsim.scenario.peaks import has_constant_load
 from netsim.scenario.schema.load import WorkloadSpec
@@ -147,7 +148,7 @@ def find_feedback_period_ps(scenario: Scenario, record: RunRecord) -> int:
     """
     reach_ps = _measure_timer_reach_ps(record)
     periods_ps = [
-        client.timeout * (1 + client.retries.max)
+        client.patience_ps
         for _, client in iter_callers(scenario)
         if client.retries.max and client.timeout and client.timeout <= reach_ps
     ]
@@ -334,9 +335,9 @@ def limit_idle_time(scenario: Scenario, period: RunPeriod) -> RunPeriod:
     return RunPeriod(min(period.warmup_ps, warmup_ps), most_ps)
 
 
-def estimate_pool_cycle_s(load: WorkloadSpec, rps: float) -> float:
+def estimate_pool_cycle_s(scenario: Scenario, load: WorkloadSpec, rps: float) -> float:
     """Return the time in which a workload uses each of its connections, or 0 if on demand."""
-    policy = load.connection
+    policy = get_effective_policy(scenario, load)
     is_on_demand = load.client or policy.max_idle is not None or policy.order != "fifo"
     if policy.kind == "new" or policy.is_channel or is_on_demand or not rps:
         return 0.0
@@ -354,7 +355,7 @@ def estimate_window_settling_ps(scenario: Scenario) -> float:
     times_ps = [0.0]
     for load in scenario.load.values():
         rps = load.rate.peak_per_s if load.rate else 0
-        idle_ps = estimate_pool_cycle_s(load, rps) * PS_PER_S
+        idle_ps = estimate_pool_cycle_s(scenario, load, rps) * PS_PER_S
         packets = 2 * max(load.request_and_response_bytes) / SEGMENT_BYTES
         halvings = idle_ps // tcp.rto_min_ps
         if halvings and packets * 0.5**halvings > tcp.initial_window_packets:
@@ -368,7 +369,7 @@ def estimate_longest_pool_cycle_s(scenario: Scenario, pilot: RunRecord) -> float
     for name, load in scenario.load.items():
         if name in pilot.workloads and load.bulk is None:
             rps = load.rate.peak_per_s if load.rate else measure_rps(pilot, name)
-            longest_s = max(longest_s, estimate_pool_cycle_s(load, rps))
+            longest_s = max(longest_s, estimate_pool_cycle_s(scenario, load, rps))
     return min(longest_s, MAX_POOL_CYCLE_S)
 
 

@@ -19,6 +19,7 @@ from netsim.network.flows import Flow, list_flows
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.scenario.schema.load import WorkloadSpec
+from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP, CallSpec
 from netsim.scenario.time_scales import estimate_handling_ps
 
@@ -92,11 +93,13 @@ class Traffic:
                 self.notice_s[name] = max(self.notice_s[name], (polling_ps or 0) / PS_PER_S)
                 self.workloads[name].update(flow.visits)
                 self.rps[name] += rps / len(callees)
-                exposure = _estimate_until_detected(flow, rps, gossip_s)
+                exposure = _estimate_until_detected(self._model.scenario, flow, rps, gossip_s)
                 self._crash[name] = self._crash[name].add(exposure, 1 / len(callees))
             self.fragile.update(callees if is_fragile else ())
             if len(flow.stops) > 2:
-                self.entry = self.entry.add(_estimate_until_detected(flow, rps, check_s))
+                self.entry = self.entry.add(
+                    _estimate_until_detected(self._model.scenario, flow, rps, check_s)
+                )
                 self.entry_nodes.update(flow.stops[1])
                 self.has_fragile_entry |= is_fragile
 
@@ -119,14 +122,18 @@ class Traffic:
         return self.rps[name] * (max(outage_s, unready_s) + in_progress_s)
 
 
-def _estimate_until_detected(flow: Flow, rps: float, detection_s: float) -> Exposure:
+def _estimate_until_detected(
+    scenario: Scenario, flow: Flow, rps: float, detection_s: float
+) -> Exposure:
     """Return the exposure if all requests of a flow go to a dead node until that is detected."""
     client = flow.client
     detection_s = min(detection_s, PERMANENT_OUTAGE_OBSERVATION_S)
     if client.connection.kind == "new":
         return Exposure(rps * detection_s, detection_s)
     # A pool replaces a dead connection after one timeout, but each idle one fails a request.
-    cycle_s = estimate_pool_cycle_s(client, rps) if isinstance(client, WorkloadSpec) else 0.0
+    cycle_s = (
+        estimate_pool_cycle_s(scenario, client, rps) if isinstance(client, WorkloadSpec) else 0.0
+    )
     timeout_s = client.timeout / PS_PER_S if client.timeout else detection_s
     return Exposure(rps * (min(timeout_s, detection_s) + cycle_s), max(detection_s, cycle_s))
 

@@ -6,6 +6,7 @@ from collections import Counter
 
 import numpy as np
 
+from netsim.core.client_timing import has_idle_timeout_expired
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.simulation.dataplane.driver.memory import DataPlaneMemory
 from netsim.simulation.dataplane.handlers.engine.opcodes import ServerSocketState
@@ -36,7 +37,8 @@ def count_dead_connections(memory: DataPlaneMemory) -> dict[str, int]:
     is_dead[uses_mesh] |= memory.view_table("nodes", NodeRow)["is_down"][entry_nodes] != 0
 
     timeout_ps = pool["idle_timeout_ps"][client_ids]
-    has_expired = (timeout_ps >= 0) & (run.now_ps - rows["last_used_ps"][idle] > timeout_ps)
+    idle_ps = run.now_ps - rows["last_used_ps"][idle]
+    has_expired = np.vectorize(has_idle_timeout_expired, otypes=[bool])(timeout_ps, idle_ps)
     is_dead &= ~has_expired & (pool["pool_order"][client_ids] == POOL_ORDER_FIFO)
     counts = Counter(rows["server_id"][idle[is_dead]].tolist())
     names = {row: task for task, row in memory.builder.server_ids.items()} if counts else {}

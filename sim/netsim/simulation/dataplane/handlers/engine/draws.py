@@ -96,17 +96,3 @@ def draw_residual_duration_ps(run: RunState, distribution: int, key: int, purpos
             index += 1
     value = length * draw_uniform(run, key, purpose_key)
     return NEVER if value > MAX_DRAWN_DURATION_PS else Ps(value)
-
-
-def compute_backoff_ps(
-    first_ps: Ps, multiplier: float, exponent: int, jitter_factor: float, max_ps: Ps
-) -> float:
-    """Return `first_ps * multiplier ** exponent * jitter_factor`, but at most `max_ps`.
-
-    Retries, channels and sessions all wait by this rule. It uses floats, which cannot wrap around.
-    """
-    wait_ps = float(first_ps)
-    while exponent > 0 and multiplier > 1.0 and wait_ps < NEVER:
-        wait_ps *= multiplier
-        exponent -= 1
-    return min(wait_ps * jitter_factor, float(max_ps))

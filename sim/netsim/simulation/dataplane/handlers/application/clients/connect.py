@@ -1,5 +1,6 @@
 """Reuses or opens the connection for an attempt."""
 
+from netsim.core.client_timing import has_idle_timeout_expired
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
@@ -70,10 +71,8 @@ def send_or_connect_on_pool_slot(run: RunState, attempt_id: AttemptId, slot_id: 
     ):
         return
     conn_id = slot.connection_id
-    if (
-        conn_id != NULL_ROW_INDEX
-        and client.pool.idle_timeout_ps >= 0
-        and now_ps - run.connections[conn_id].last_used_ps > client.pool.idle_timeout_ps
+    if conn_id != NULL_ROW_INDEX and has_idle_timeout_expired(
+        client.pool.idle_timeout_ps, now_ps - run.connections[conn_id].last_used_ps
     ):
         close_gracefully(run, conn_id)
     if conn_id != NULL_ROW_INDEX and run.connections[conn_id].is_closed:

@@ -3,6 +3,7 @@
 Other connections need no timer: they are closed when their pool next looks at them.
 """
 
+from netsim.core.client_timing import has_idle_timeout_expired
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.time_units import PS_PER_S
 from netsim.simulation.dataplane.handlers.application.connections import close_gracefully
@@ -24,7 +25,7 @@ MIN_RECHECK_PS = PS_PER_S // 100
 def has_idled_out(run: RunState, client_id: ClientId, conn_id: ConnectionId) -> bool:
     """Return whether a connection has been unused for longer than its client's pool allows."""
     idle_ps = run.now_ps - run.connections[conn_id].last_used_ps
-    return 0 <= run.clients[client_id].pool.idle_timeout_ps < idle_ps
+    return has_idle_timeout_expired(run.clients[client_id].pool.idle_timeout_ps, idle_ps)
 
 
 def start_idle_timer(run: RunState, client_id: ClientId, slot_id: SlotId) -> None:

@@ -2,6 +2,7 @@
 
 import numpy as np
 
+from netsim.core.client_timing import compute_retry_wait_ps
 from netsim.core.jit.compiled import call_at
 from netsim.core.jit.records import NULL_ROW_INDEX, float64_view_at, init_row
 from netsim.results.records.latency_components import LatencyComponent
@@ -42,7 +43,7 @@ from netsim.simulation.dataplane.handlers.application.workloads.totals import (
     add_request_to_workload_totals,
 )
 from netsim.simulation.dataplane.handlers.engine import primitives, upcalls
-from netsim.simulation.dataplane.handlers.engine.draws import compute_backoff_ps, draw_uniform
+from netsim.simulation.dataplane.handlers.engine.draws import draw_uniform
 from netsim.simulation.dataplane.handlers.engine.opcodes import NotificationKind
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
 from netsim.simulation.dataplane.handlers.engine.upcalls import implements
@@ -347,18 +348,19 @@ def finish_or_retry_request(run: RunState, attempt_id: AttemptId, outcome: int) 
 
 def draw_retry_wait_ps(run: RunState, request: RequestRow, spent_ps: Ps) -> Ps:
     """Draw the wait before a request's next attempt, after one that failed in `spent_ps`."""
-    client = run.clients[request.client_id]
-    first_ps = client.retry.backoff_ps
-    exponent = request.attempt_count - 1
-    if client.retry.has_fixed_retry_interval:
-        first_ps = max(Ps(0), first_ps - spent_ps)
-        exponent = 0
+    retry = run.clients[request.client_id].retry
     floats = float64_view_at(run.float_parameters_array_address)
     draw = draw_uniform(run, request.entity_key, BACKOFF_RANDOM_KEY, request.attempt_count)
-    factor = 1 - floats[client.retry.retry_jitter_parameter_offset] * draw
-    return Ps(
-        np.rint(compute_backoff_ps(first_ps, 2.0, exponent, factor, client.retry.max_backoff_ps))
+    jitter_factor = 1 - floats[retry.retry_jitter_parameter_offset] * draw
+    wait_ps = compute_retry_wait_ps(
+        retry.backoff_ps,
+        retry.max_backoff_ps,
+        request.attempt_count,
+        spent_ps,
+        jitter_factor,
+        retry.has_fixed_retry_interval,
     )
+    return Ps(np.rint(wait_ps))
 
 
 def finish_request(run: RunState, request_id: RequestId, outcome: int) -> None:

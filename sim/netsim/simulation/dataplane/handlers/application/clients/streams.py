@@ -3,6 +3,7 @@
 They are messages in the connection's two TCP streams, so a lost segment delays all later ones.
 """
 
+from netsim.core.client_timing import has_idle_timeout_expired
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.results.records.latency_components import LatencyComponent
 from netsim.results.records.run_record import RequestOutcome
@@ -134,9 +135,9 @@ def should_retire_connection(
     client = run.clients[channel.client_id]
     if conn.app.request_count == 0:  # Otherwise a very short limit would allow no request at all.
         return False
-    if (
-        conn.app.stream_count == 0
-        and 0 <= client.pool.idle_timeout_ps < run.now_ps - conn.last_used_ps
+    idle_ps = run.now_ps - conn.last_used_ps
+    if conn.app.stream_count == 0 and has_idle_timeout_expired(
+        client.pool.idle_timeout_ps, idle_ps
     ):
         return not is_waiting_for_tcp_retransmit(run, conn)
     if conn.server_socket_state != ServerSocketState.ALIVE or is_waiting_for_tcp_retransmit(

@@ -6,6 +6,7 @@ by an attempt of the kind `CONNECT`. Lookups are rare, so they take no time. `st
 requests.
 """
 
+from netsim.core.client_timing import compute_backoff_ps
 from netsim.core.jit.records import NULL_ROW_INDEX, float64_view_at, init_row
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.conntrack.names import find_backend_of_nth_dns_record
@@ -30,7 +31,6 @@ from netsim.simulation.dataplane.handlers.application.connections import (
 )
 from netsim.simulation.dataplane.handlers.engine import primitives
 from netsim.simulation.dataplane.handlers.engine.draws import (
-    compute_backoff_ps,
     draw_duration_ps,
     draw_uniform,
 )

@@ -6,6 +6,7 @@ conntrack, IPVS and the tasks' connection counts. An open session causes no even
 only accounted for after `update_all_sessions_connectivity` has found it broken.
 """
 
+from netsim.core.client_timing import compute_backoff_ps
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX, float64_view_at
 from netsim.network.traffic import TrafficKind
@@ -21,7 +22,6 @@ from netsim.simulation.dataplane.handlers.devices.link_faults import is_stuck_on
 from netsim.simulation.dataplane.handlers.devices.route_cache import get_first_node
 from netsim.simulation.dataplane.handlers.engine import primitives
 from netsim.simulation.dataplane.handlers.engine.draws import (
-    compute_backoff_ps,
     draw_duration_ps,
     draw_uniform,
 )
