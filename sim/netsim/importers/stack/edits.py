@@ -200,12 +200,9 @@ class StackEditor:
             return
         items = [each.target for each in pairs.items]
         for index, item in enumerate(items):
-            item_name, _, old_value = item.value.partition("=")
+            item_name, _, _ = item.value.partition("=")
             if item_name == name:
-                # Unlike `value`, `source` includes the quotes, which must stay.
-                head, equals, tail = item.source.partition("=")
-                new_tail = _replace_value(tail, old_value, value)
-                self._write(file, (*path, index), head + equals + new_tail)
+                self._write(file, (*path, index), _replace_pair_value(item, value))
                 return
         quote = _get_quote(items[-1]) if items else ""
         self._write(file, (*path, len(items)), f"{quote}{name}={value}{quote}")
@@ -399,6 +396,16 @@ def _format_host_mode_port(short_port: re.Match[str]) -> str:
 def _quote_variable(port: str) -> str:
     """Quote a port that is a variable, whose braces would otherwise end a YAML flow mapping."""
     return port if port.isdigit() else f'"{port}"'
+
+
+def _replace_pair_value(item: Span, new: str) -> str:
+    """Return the source of a list item, NAME=VALUE or only NAME, with a new value."""
+    name, equals, old = item.value.partition("=")
+    # Unlike `value`, `source` includes the quotes, which must stay.
+    if not equals:
+        return item.source.replace(name, f"{name}={new}", 1)
+    head, _, tail = item.source.partition("=")
+    return f"{head}={_replace_value(tail, old, new)}"
 
 
 def _replace_range(source: str, offsets: tuple[int, int], new: str) -> str:
