@@ -22,6 +22,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from netsim.core.yaml_edit import KeyPath, Span, YamlEditError, parse_spans, set_value
+from netsim.importers.stack.compose_schema import parse_compose_version
 from netsim.importers.stack.health_probes import find_health_probe
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import identify_service, read_service_options
@@ -137,11 +138,12 @@ class StackEditor:
         self._set_pair(stack, (*root, "deploy", "labels"), label, value)
 
     def raise_version(self) -> None:
-        """Give all files that declare a `version` one that has all keys that netsim writes."""
+        """Raise each file's `version` that is too old for the keys that netsim writes."""
         has_start_interval = any("start_interval" in text for text in self.texts.values())
         version = VERSION_WITH_START_INTERVAL if has_start_interval else VERSION_WITH_ALL_KEYS
         for file in _list_files(self.stack):
-            if parse_spans(self.texts[file]).find(("version",)):
+            declared = parse_spans(self.texts[file]).find(("version",))
+            if declared and _is_older_version(declared.target.value, version):
                 self._write(file, ("version",), f'"{version}"')
 
     # Finding and writing values
@@ -347,6 +349,13 @@ class StackEditor:
 def _list_files(stack: Stack) -> list[str]:
     """Return the real paths of a stack's files, in the order in which Docker merges them."""
     return [os.path.realpath(file) for file in stack.files]
+
+
+def _is_older_version(declared: str, needed: str) -> bool:
+    """Return whether a file's version is older than another. An empty one or "3" is the latest."""
+    if not re.fullmatch(r"\d+\.\d+", declared):
+        return False
+    return parse_compose_version(declared) < parse_compose_version(needed)
 
 
 def _count_present_keys(document: Span, path: KeyPath) -> int:
