@@ -18,6 +18,7 @@ from netsim.analysis.advice.change import (
 from netsim.analysis.advice.patch import Patcher, convert_overrides_to_changes
 from netsim.analysis.loading import load
 from netsim.core.errors import InputFileError
+from netsim.core.messages import message
 from netsim.scenario.schema.root import Scenario
 from tests.analysis.advice.remedies import propose
 
@@ -171,3 +172,14 @@ def test_new_nodes_are_written_without_the_label_that_pins_a_service(scenario: S
 
     assert edited.manual == ()
     assert [edited.scenario.nodes["node"].label("db", i) for i in range(5)].count("a") == 1
+
+
+def test_changes_that_differ_only_in_their_additions_load_separately(scenario: Scenario) -> None:
+    step = message("change.standby", service="web", failover_s=30)
+    patcher = Patcher(scenario)
+
+    for name in ("first", "second"):
+        additions = {f"services.{name}": "{replicas: 1}"}
+        change = ScenarioChange({}, {}, (step,), cli_additions=additions)
+
+        assert name in patcher.apply([change]).services

@@ -209,7 +209,8 @@ def convert_overrides_to_changes(
 
 
 def _build_key(changes: Sequence[ScenarioChange]) -> str:
-    return repr([each.cli_overrides for each in changes])
+    """Return a text that is equal for changes that are written and loaded in the same way."""
+    return repr([(x.cli_overrides, x.cli_additions, x.label, x.is_manual) for x in changes])
 
 
 def _count_rejections(scenario: Scenario) -> int:
