@@ -183,3 +183,18 @@ def test_changes_that_differ_only_in_their_additions_load_separately(scenario: S
         change = ScenarioChange({}, {}, (step,), cli_additions=additions)
 
         assert name in patcher.apply([change]).services
+
+
+def test_other_key_named_workers_can_be_removed(tmp_path: Path) -> None:
+    file = tmp_path / "swarm.yaml"
+    file.write_text(
+        "netsim: 1\nnodes: {node: {role: manager}}\n"
+        "services: {web: {software: gunicorn, software_options: {workers: 4, threads: 2}}}\n"
+    )
+    removal = {"services.web.software_options.workers": "null"}
+    changes = convert_overrides_to_changes(load(str(file), removal), removal)
+
+    edited = Patcher(load(str(file))).edit(changes)
+
+    assert edited.manual == ()
+    assert list(edited.scenario.services["web"].software_options) == ["threads"]

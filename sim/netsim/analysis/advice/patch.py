@@ -225,7 +225,7 @@ def _get_value(scenario: Scenario, path: PathTuple) -> Any:
 
 def _has_value(scenario: Scenario, path: PathTuple, value: Any) -> bool:
     actual = _get_value(scenario, path)
-    if path[-1] == "workers":  # Processes with several threads come in steps.
+    if path[-2:] == ("work", "workers"):  # Processes with several threads come in steps.
         return bool(actual >= value)
     if path[-1] == "healthcheck" and actual and value:  # The command decides `calls_service`.
         return (actual.interval, actual.start_period) == (value.interval, value.start_period)
