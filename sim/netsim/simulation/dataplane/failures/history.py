@@ -5,7 +5,7 @@ from __future__ import annotations
 from array import array
 from bisect import bisect_right
 from collections import defaultdict
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.setup.topology import Topology
@@ -23,6 +23,7 @@ class TaskLife:
         removed_ps: The first node removed it from IPVS and DNS.
         unlisted_ps: The Swarm API stopped listing it as running.
         lost_node: Whether it stopped because its node lost power.
+        earlier_periods_ps: For a restarted container, when it served before the latest restart.
     """
 
     listening_ps: int = -NEVER
@@ -31,11 +32,20 @@ class TaskLife:
     removed_ps: int = NEVER
     unlisted_ps: int = NEVER
     lost_node: bool = False
+    earlier_periods_ps: list[tuple[int, int]] = field(default_factory=list)
+
+    def restart(self, now_ps: int) -> None:
+        """Note that a container accepts connections again."""
+        start_ps = max(self.listening_ps, self.listed_ps)
+        self.earlier_periods_ps.append((start_ps, min(self.stopped_ps, now_ps)))
+        self.listening_ps = now_ps
 
     def serves_at(self, time_ps: int) -> bool:
         """Return whether the task could be found and accepted connections at that time."""
-        if self.stopped_ps < self.listening_ps < NEVER:  # A container has been restarted.
-            return not self.stopped_ps <= time_ps < self.listening_ps
+        if any(start_ps <= time_ps < end_ps for start_ps, end_ps in self.earlier_periods_ps):
+            return True
+        if self.stopped_ps < self.listening_ps < NEVER:  # It has run since its latest restart.
+            return self.listening_ps <= time_ps
         return max(self.listening_ps, self.listed_ps) <= time_ps < self.stopped_ps
 
 
@@ -83,7 +93,7 @@ class TaskHistory:
             case CommandKind.TASK_LISTENING if lives[name].stopped_ps == NEVER:
                 lives[name].listening_ps = now_ps
             case CommandKind.TASK_RESTARTED:
-                lives[name].listening_ps = now_ps
+                lives[name].restart(now_ps)
             case (
                 CommandKind.BACKEND_ADD
                 | CommandKind.HOST_PORT_ADD
@@ -117,11 +127,12 @@ class TaskHistory:
             case CommandKind.PARTITION if command.groups:
                 self.partition = command.groups
             case CommandKind.CPU_STEAL:
-                self._steals[name].append((now_ps, command.value / 1e6))
+                stolen_fraction = command.value / 1e6  # The value is in parts per million.
+                self._steals[name].append((now_ps, stolen_fraction))
             case CommandKind.PRIMARY_CHANGED:
-                self._primaries[command.groups[0][0]].append(
-                    (now_ps, name if command.value else None)
-                )
+                replica_set = command.groups[0][0]
+                primary = name if command.value else None
+                self._primaries[replica_set].append((now_ps, primary))
             case _:
                 return False
         return True
