@@ -192,3 +192,17 @@ def test_every_surviving_node_removes_the_tasks_of_a_crashed_node() -> None:
     assert set(crash.removed_by_node_s) == set(scenario.node_names()) - {crash.target}
     assert times_s == sorted(times_s)
     assert times_s[-1] == pytest.approx(crash.gossip_removed_s.samples[0])
+
+
+@pytest.mark.parametrize(
+    ("next_at_s", "failing", "outage_s"),
+    [(20.0, range(1980, 2200), 0.0), (4.4, range(400, 600), 0.4)],
+)
+def test_outage_just_before_the_next_event_counts_only_if_it_began_with_this_one(
+    next_at_s: float, failing: range, outage_s: float
+) -> None:
+    record = make_loaded_crash_run([RequestOutcome.TIMEOUT * (n in failing) for n in range(4000)])
+    (first,) = record.failovers
+    record = replace(record, failovers=[first, first | {"at_s": next_at_s}])
+
+    assert measure_client_impact(record, 0).outage_s == pytest.approx(outage_s)

@@ -210,11 +210,13 @@ def _measure_outages(
     for begin_ps, end_ps, segment in scale.iter_periods(start_ps, until_ps):
         for first_ps, last_ps in recovery.list_outages_ps(begin_ps, end_ps, segment.width):
             length_ps = last_ps - first_ps
-            total_ps += length_ps * segment.repeats * segment.width
             # The next event also hits the requests that started shortly before it.
-            is_from_next_event = last_ps == next_ps and length_ps <= recovery.lead_ps
-            if not is_from_next_event:
-                outages_ps.append((first_ps, last_ps))
+            is_just_before_next = last_ps == next_ps and length_ps <= recovery.lead_ps
+            if is_just_before_next and first_ps > start_ps:
+                continue
+            # The real event handles `1 / width` times as many at once, so it has fewer batches.
+            total_ps += length_ps * segment.repeats * segment.width
+            outages_ps.append((first_ps, last_ps))
     return total_ps / PS_PER_S, outages_ps
 
 
