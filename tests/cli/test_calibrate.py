@@ -97,3 +97,12 @@ nodes:
     fast, slow, own = (node.profile.cost("nic.rx") for node in nodes)
     assert own.fixed_ps == 2_000_000
     assert own.per_packet_ps == slow.per_packet_ps > fast.per_packet_ps
+
+
+def test_ping_of_a_host_named_after_another_tool_is_read(tmp_path: Path) -> None:
+    file = tmp_path / "ping.txt"
+    file.write_text((FILES / "ping-loss.txt").read_text().replace("10.2.0.2", "sockperf-1"))
+
+    (measurement,) = read_measurements({"host": [str(file)]})
+
+    assert (measurement.tool, measurement.value) == ("ping", pytest.approx(56e-6))

@@ -73,7 +73,7 @@ def _parse(text: str, file: str) -> Measurement:
     try:
         if text.lstrip().startswith("{"):
             measurement = _parse_iperf3(text, file)
-        elif "sockperf" in text:
+        elif "sockperf" in text and not text.startswith("PING"):  # A host can have that name.
             measurement = _parse_sockperf(text, file)
         else:
             measurement = _parse_ping(text, file)
