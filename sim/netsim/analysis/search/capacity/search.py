@@ -136,9 +136,8 @@ class LoadSearch:
         relative_bound = compute_load_bound(first)
         tester.bound = LoadBound(relative_bound.factor * start, relative_bound.exhausted)
 
-        affordable = [length.max_load_factor for length in tester.lengths]
-        highest = min(MAX_LOAD_FACTOR, tester.bound.factor, *affordable)
-        space = SearchSpace(floor, max(start, highest), self.tolerance)
+        space = SearchSpace(floor, max(start, _find_highest_load(tester)), self.tolerance)
+        # Unlike the bound, the prediction is already a multiple of the current load.
         second = max(predict_capacity(first) or 0, start * (1 + self.tolerance))
         bracket = tester.bisect(space, [start, second], one_run)
         bracket = refine_crossing(tester, bracket, start)
@@ -185,12 +184,7 @@ def _fit_run_lengths(
 def _build_space(tester: LoadTester, guess: float, tolerance: float) -> SearchSpace:
     """Return the range of loads that are worth testing."""
     lowest = max([min(1.0, guess) * MIN_FRACTION_OF_GUESS, *_list_session_floors(tester)])
-    affordable = [
-        1 + (peak.length.max_load_factor - 1) / peak.scaled_share
-        for peak in tester.peaks
-        if peak.length
-    ]
-    highest = min(MAX_LOAD_FACTOR, tester.bound.factor, *affordable)
+    highest = _find_highest_load(tester)
 
     first = tester.peaks[0]
     scaled = [first.workload] if first.workload else first.list_workloads()
@@ -199,6 +193,17 @@ def _build_space(tester: LoadTester, guess: float, tolerance: float) -> SearchSp
     return SearchSpace(
         lowest, highest, tolerance, users, refines_passing_end=first.workload is not None
     )
+
+
+def _find_highest_load(tester: LoadTester) -> float:
+    """Return the highest load that may pass and can be simulated in reasonable time."""
+    # The time depends on all requests, of which the search may scale only a share.
+    affordable = [
+        1 + (peak.length.max_load_factor - 1) / peak.scaled_share
+        for peak in tester.peaks
+        if peak.length
+    ]
+    return min(MAX_LOAD_FACTOR, tester.bound.factor, *affordable)
 
 
 def _list_session_floors(tester: LoadTester) -> list[float]:
