@@ -521,6 +521,7 @@ class Forecaster:
             if repeated.status != "pass" or not passes_after(repeated.case_runs[0], load):
                 break
             raised = find_max_load_after(repeated.case_runs[0])
+            # Without an upper end, no tested load failed after this recovery, which ends the loop.
             if raised.high and raised.high <= load:
                 break
             factor = raised

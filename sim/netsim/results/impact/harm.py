@@ -214,7 +214,7 @@ def _measure_outages(
             is_just_before_next = last_ps == next_ps and length_ps <= recovery.lead_ps
             if is_just_before_next and first_ps > start_ps:
                 continue
-            # The real event handles `1 / width` times as many at once, so it has fewer batches.
+            # Handling `width` times as many at once has divided the run's outage by `width`.
             total_ps += length_ps * segment.repeats * segment.width
             outages_ps.append((first_ps, last_ps))
     return total_ps / PS_PER_S, outages_ps

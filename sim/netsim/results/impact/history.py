@@ -20,6 +20,9 @@ from netsim.core.criteria import MAX_ERROR_RATE, MIN_SIGNIFICANT_Z_SCORE
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.accounts import Account
 from netsim.results.records.run_record import (
+    LATE_COLUMN,
+    NEVER_FINISHED_COLUMN,
+    STALLED_CHANGE_COLUMN,
     STALLED_REQUEST_AGE_PS,
     RequestOutcome,
     WorkloadRecord,
@@ -158,7 +161,7 @@ def _compute_min_stall_ps(usual_latency_ps: float | None) -> float:
 
 def _count_hung_requests(record: WorkloadRecord, usual_latency_ps: float | None) -> Float64Array:
     """Count by bucket the requests that never finished, and waited too long to be merely slow."""
-    unfinished = record.stalls_by_outage_bucket[:, 0].astype(np.float64)
+    unfinished = record.stalls_by_outage_bucket[:, NEVER_FINISHED_COLUMN].astype(np.float64)
     waits_ps = record.unserved_ages_ps
     long_wait_ps = MIN_HANG_TO_LATENCY_RATIO * (usual_latency_ps or math.inf)
     if len(waits_ps) > 0 and waits_ps.min() >= max(long_wait_ps, MIN_RESPONSE_DEADLINE_PS):
@@ -171,7 +174,7 @@ def _count_hung_requests(record: WorkloadRecord, usual_latency_ps: float | None)
 
 def _count_late_responses(record: WorkloadRecord, usual_latency_ps: float | None) -> Float64Array:
     """Count by bucket the responses that missed the deadline, unless the work is that slow."""
-    late = record.stalls_by_outage_bucket[:, 2].astype(np.float64)
+    late = record.stalls_by_outage_bucket[:, LATE_COLUMN].astype(np.float64)
     if _compute_min_stall_ps(usual_latency_ps) <= MIN_RESPONSE_DEADLINE_PS:
         return late
     return np.zeros(len(late))
@@ -192,10 +195,11 @@ def _estimate_unsent_requests(
     # A hung request blocks its user for good, and a stalled one until its response arrives.
     blocked_changes = hung
     if _compute_min_stall_ps(usual_latency_ps) <= STALLED_REQUEST_AGE_PS:
-        blocked_changes = hung + record.stalls_by_outage_bucket[:, 1]
+        blocked_changes = hung + record.stalls_by_outage_bucket[:, STALLED_CHANGE_COLUMN]
     blocked_users = np.cumsum(blocked_changes)
     first_bucket = np.flatnonzero(started)[0]
     active_users = record.users - blocked_users[first_bucket:]
+    # The ratio is the number of requests that one active user sends in one bucket.
     unsent: Float64Array = blocked_users * started.sum() / max(1, active_users.sum())
     return unsent
 

@@ -29,6 +29,7 @@ from netsim.results.metrics.latency import measure_max_latency_ps
 from netsim.results.metrics.queues import is_backlog_unaffected
 from netsim.results.records.accounts import BACKGROUND_KINDS, Place
 from netsim.results.records.run_record import (
+    NEVER_FINISHED_COLUMN,
     RecordedEvent,
     RunRecord,
     get_milestone_s,
@@ -240,7 +241,7 @@ class Recovery:
     ) -> ClientProblem | None:
         """Return errors that are too few to be significant in `final`, if `longer` confirms it."""
         suspected = self.compare(final, z_score=0)
-        if suspected and suspected.error_rate and self.compare(longer):
+        if suspected and suspected.code == CauseCode.UNSERVED and self.compare(longer):
             return suspected
         return None
 
@@ -311,7 +312,7 @@ class WorkloadRecovery(Recovery):
         """Return whether a closed-loop user sent a request before this time that never ended."""
         if not self.workload.users:
             return False
-        never_finished = self.workload.stalls_by_outage_bucket[:, 0]
+        never_finished = self.workload.stalls_by_outage_bucket[:, NEVER_FINISHED_COLUMN]
         return bool(never_finished[: before_ps // self.history.bucket_ps].any())
 
     def compare(
@@ -330,7 +331,8 @@ class WorkloadRecovery(Recovery):
         if not self.workload.users or not usual.demand:
             return None
         fraction = period.rate_per_ps * usual.duration_ps / usual.demand
-        # The fraction is a ratio of two Poisson counts.
+        # The fraction is a ratio of two Poisson counts, whose relative variances add up. Each is
+        # 1 / the expected count, which for this period is `period.demand / fraction`.
         standard_error = math.sqrt(1 / usual.demand + fraction / max(1.0, period.demand))
         if fraction >= min(MIN_RECOVERED_THROUGHPUT_FRACTION, 1 - z_score * standard_error):
             return None

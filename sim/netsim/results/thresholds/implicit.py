@@ -319,7 +319,7 @@ def _judge_rollouts(scenario: Scenario, records: Sequence[RunRecord]) -> Iterato
         events = _find_events(records, verb, service)
         outcomes = [record.outcomes[index] for record, index in events]
         violation = _explain_failed_rollout(outcomes)
-        status: Status = "inconclusive"
+        status: Status = "inconclusive"  # Without a violation, the verdict passes regardless.
         if violation:
             status = "fail"
         elif any("replaced_s" in outcome.missed_milestones for outcome in outcomes):

@@ -53,6 +53,7 @@ def estimate_max_load(
     low = _find_lower_end(tester, bracket, is_low_precision=is_low_precision)
     high = _find_upper_end(tester, failing)
 
+    # The first case that applies decides. Each one makes the estimates after it meaningless.
     if low and high and _may_fail_at_any_load(tester, low, failing or high):
         return Estimate(_choose_point_estimate(bracket, guess, low, high), 0.0, high)
     if low and not bracket.crossing and bound.is_exhausted_at(high or math.inf):
@@ -130,6 +131,7 @@ def _may_fail_at_any_load(tester: LoadTester, low: float, failing: float) -> boo
     if trial and check.kind == "health":
         # Without a queue, a slow request blocked the health check, as it can at any load.
         return trial.max_utilization < LIGHT_UTILIZATION
+    # Below `min_stretched_load`, runs grow no longer, so their requests fall with the load.
     total_load = 1 + (low - 1) * tester.peaks[0].scaled_share
     has_few_requests = total_load < tester.min_stretched_load / MAX_RUN_STRETCH
     return has_few_requests and check.kind == "errors"
