@@ -139,6 +139,7 @@ class Patcher:
         value = change.values_by_key_path.get(path)
         old = _get_value(self._original, path)
         is_number = isinstance(value, int) and isinstance(old, int) and old
+        # A key that stack files lack leaves the texts as they are, which `_add_edit` notices.
         editor.set_scenario_key(path, text, value, value / old if is_number else 1.0)
 
     def _edit_scenario(

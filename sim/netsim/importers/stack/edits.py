@@ -104,7 +104,7 @@ class StackEditor:
             return self._scale_processes(stack, root, service, scale)
         if key == ("placement", "constraints"):
             self._remove_other_constraints(stack, (*root, "deploy", *key), kept=value)
-        elif key[0] == "ports" and "host" in text:
+        elif key[0] == "ports" and "host" in text:  # The text is a mode, or ports with a mode.
             self._publish_in_host_mode(stack, root)
         elif key[0] == "ports" and "ingress" in text:
             self._publish_in_ingress_mode(stack, root)

@@ -65,14 +65,12 @@ def _merge_mappings(base: YamlNode, override: YamlNode, name: str = "") -> dict[
             else replace(entry, value=_merge_values(key, first.value, entry.value, name))
         )
         if first is not None and settings[key].value is first.value:
-            settings[key] = first
+            settings[key] = first  # The earlier value stays, and so does the position of its key.
+    if name:
+        return settings
+    # Docker also sorts a service's list and drops its duplicates if only the earlier file has it.
     for key, word in _MERGE_KEY_BY_LIST_NAME.items():
-        if (
-            not name
-            and key in settings
-            and key in get_mapping_entries(base)
-            and key not in get_mapping_entries(override)
-        ):
+        if key in get_mapping_entries(base) and key not in get_mapping_entries(override):
             settings[key] = replace(
                 settings[key],
                 value=_merge_lists_by_key(settings[key].value, override.with_value([]), word),
@@ -99,12 +97,9 @@ def _merge_values(key: str, base: YamlNode, override: YamlNode, parent: str) -> 
         return override.with_value(_merge_mappings(base, override, key))
     if parent in _KEYS_WHERE_EMPTY_STRING_OVERRIDES or key in _KEYS_WHERE_ZERO_OVERRIDES:
         return base if override.value is None else override
-    return (
-        override
-        if override.value
-        and not (key in _DURATION_KEYS and ZERO_DURATION_PATTERN.fullmatch(str(override.value)))
-        else base
-    )
+    if key in _DURATION_KEYS and ZERO_DURATION_PATTERN.fullmatch(str(override.value)):
+        return base
+    return override if override.value else base
 
 
 def _merge_lists_by_key(base: YamlNode, override: YamlNode, word: str) -> YamlNode:

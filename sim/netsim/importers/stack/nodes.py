@@ -96,7 +96,8 @@ class _AssumedNode:
         merged = {
             (key, v.casefold()) for key, v in (*self.attributes.items(), *demand.required.items())
         }
-        return len(merged) == len(dict(merged)) and not merged & (self.excluded | demand.excluded)
+        has_one_value_per_key = len(merged) == len(dict(merged))
+        return has_one_value_per_key and not merged & (self.excluded | demand.excluded)
 
     def satisfies(self, demand: _PlacementRequirements) -> bool:
         """Return whether the node meets a service's constraints as it is."""
@@ -177,7 +178,7 @@ def _read_placement_requirements(service: StackService) -> _PlacementRequirement
     demand = _PlacementRequirements(service, {}, set(), ports)
     for key, operator, value, _ in parse_constraints(service):
         if (key, operator) == (_ROLE, "!="):
-            # There are only two roles, so excluding one requires the other.
+            # There are only two roles, always in lower case, so excluding one requires the other.
             other_role = "worker" if value == "manager" else "manager"
             if demand.required.setdefault(key, other_role).casefold() != other_role:
                 return None
@@ -227,6 +228,7 @@ def _spread_labels(
         for each in demands
         if _HOSTNAME not in each.required and kept.isdisjoint(each.required.items())
     ]
+    # In each round, every service claims one more node. No service can need more rounds.
     for demand in spreading * len(nodes):
         if not demand.required:
             continue
@@ -242,8 +244,9 @@ def _list_label_choices(*layouts: dict[str, dict[str, Any]]) -> dict[PathTuple, 
     for name, group in layouts[0].items():
         for key in group.get("labels", ()):
             alike = (x[name] for x in layouts if x.get(name, {}).get("count") == group["count"])
-            values = {repr(v): v for x in alike for v in [x.get("labels", {}).get(key, "other")]}
-            choices["nodes", name, "labels", key] = list(values.values())
+            values = [each.get("labels", {}).get(key, "other") for each in alike]
+            distinct = {repr(value): value for value in values}  # A list cannot be a key.
+            choices["nodes", name, "labels", key] = list(distinct.values())
     return {path: values for path, values in choices.items() if values[1:]}
 
 

@@ -113,18 +113,17 @@ def _read_option(stack: Stack, service: StackService, key: str) -> str:
     return "" if value == OPTION_VALUE_UNKNOWN else str(value)
 
 
+def _may_replicate(service: StackService) -> bool:
+    """Return whether a service keeps running software that can be part of a replica set."""
+    if not service.has_tasks or service.mode.endswith("-job"):
+        return False
+    options = identify_service(service).facts["options"]
+    return any(name in options for name in _REPLICA_SET_MEMBERSHIP_OPTIONS)
+
+
 def _group_replicating_services(stack: Stack, resolve: HostResolver) -> list[list[StackService]]:
     """Return the groups of services that replicate each other, with the services in file order."""
-    services = {
-        name: service
-        for name, service in stack.services.items()
-        if service.has_tasks
-        and not service.mode.endswith("-job")
-        and not identify_service(service)
-        .facts["options"]
-        .keys()
-        .isdisjoint(_REPLICA_SET_MEMBERSHIP_OPTIONS)
-    }
+    services = {name: each for name, each in stack.services.items() if _may_replicate(each)}
     groups: dict[str, set[str]] = {}
     for first, second in _iter_replica_set_peer_pairs(stack, services, resolve):
         if (
@@ -196,7 +195,8 @@ def _build_replica_set(
     while name in (*taken, "outside"):
         name += "-set"
     names = tuple(each.name for each in members)
-    voters = helpers if "replica_set.voters" in program.facts else (*names, *helpers)
+    has_separate_voters = "replica_set.voters" in program.facts
+    voters = helpers if has_separate_voters else (*names, *helpers)
     return StackReplicaSet(
         name, program, names, helpers, voters, _read_failover_options(stack, electors)
     )

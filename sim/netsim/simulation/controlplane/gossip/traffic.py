@@ -59,6 +59,7 @@ class GossipTraffic(SwarmComponent):
         self._idle_bps = self._transmitters.compute_traffic_bps_by_link_group(node_bps, node_bps)
         self.sent_bits = np.zeros(count + 1)
         self._backlog_bits = np.zeros((2, count))  # To send and to receive, by node.
+        # The first link groups are the nodes' own: all that send, and then all that receive.
         max_bps = constants.pull_link_fraction * rates_bps[: 2 * count].reshape(2, -1)
         self._max_bits_per_interval = max_bps * constants.gossip_interval_ps / PS_PER_S
         self._thresholds_bps = constants.min_link_fraction * rates_bps
@@ -120,6 +121,7 @@ class GossipTraffic(SwarmComponent):
             )
             if self._has_backlog or not self._is_reported_idle or is_significant:
                 backlog_bits[0] += self.sent_bits[:-1]
+                # For simplicity, a sender also receives its share. The total stays the same.
                 backlog_bits[1] += self.sent_bits[-1] / self._transmitters.node_count
                 bits = np.minimum(backlog_bits, self._max_bits_per_interval)
                 backlog_bits -= bits

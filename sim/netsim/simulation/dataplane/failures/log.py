@@ -61,12 +61,15 @@ class FailureLog:
         )
         is_stall = is_long & ~is_open
         deadlines_ps = self._stats.deadlines_ps[rows[:, FailureRow.PLACES["workload_id"]]]
+        is_failed = outcome > 0  # Completed requests have 0, and open ones a negative number.
+        is_late = (outcome == 0) & (finish_ps - start_ps >= deadlines_ps)
+        # The columns are those of `FailedRequests.counts`.
         for column, sign, times_ps, selected in (
-            (0, 1, start_ps, outcome > 0),
+            (0, 1, start_ps, is_failed),
             (1, 1, start_ps, is_open),
             (2, 1, start_ps, is_stall),
             (2, -1, finish_ps, is_stall & (finish_ps < self._stats.duration_ps)),
-            (3, 1, start_ps, (outcome == 0) & (finish_ps - start_ps >= deadlines_ps)),
+            (3, 1, start_ps, is_late),
         ):
             for number, bucket, _, count in _group(
                 numbers[selected], times_ps[selected] // self._stats.outage_ps
@@ -132,6 +135,7 @@ class FailureLog:
     def _build_sample(self, run: RunState, row: Int64Array) -> SampleRequest:
         start_ps = int(row[_START])
         hops = list[SampleHop]()
+        # A sample shows places only. Its cause is that of its record, which `add` has found.
         failure = self._resolve(run, row, start_ps)
         cells = row[FIRST_HOP_CELL:][: CELLS_PER_HOP * row[_HOP_COUNT]].reshape(-1, CELLS_PER_HOP)
         for client_id, routes_id, began_ps, ended_ps in cells.tolist():
