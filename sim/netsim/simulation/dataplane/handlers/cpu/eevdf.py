@@ -63,6 +63,7 @@ def remove_thread_from_mean_vruntime(core: CpuCore, thread: CpuThread) -> None:
     core.runnable_thread_count -= 1
     core.vruntime_sum_ps -= thread.vruntime_ps - core.base_vruntime_ps
     if core.runnable_thread_count == 0:
+        # An idle core forgives negative lag, so the base moves ahead by the most there can be.
         core.base_vruntime_ps = thread.vruntime_ps + MAX_LAG_IN_TIME_SLICES * thread.time_slice_ps
 
 
@@ -101,7 +102,9 @@ def put_to_sleep(core: CpuCore, thread: CpuThread) -> None:
 def decay_negative_lag(core: CpuCore, thread: CpuThread, ran_ps: Ps) -> None:
     """Reduce the penalty of a sleeping thread that had used more than its fair share of a core.
 
-    The penalty (negative lag) shrinks as the core's other threads catch up in CPU time.
+    The penalty (negative lag) shrinks as the core's other threads catch up in CPU time. It is the
+    lag that the thread would have if it had stayed on the core, so it can also grow, in the rare
+    case that the mean has fallen. Unlike in Linux, it is not limited to two time slices again.
 
     `ran_ps` is the CPU time that the core's running thread has used since it got the core, which
     its virtual runtime does not include yet.
@@ -138,6 +141,7 @@ def compute_cpu_time_since_dispatch_ps(run: RunState, core: CpuCore) -> Ps:
     if core.running_thread_id == NULL_ROW_INDEX:
         return Ps(0)
     now_ps = run.now_ps
+    # The allotted time less what remains of it. The thread does not run during a softirq.
     return core.running_thread_allotted_cpu_ps - min(
         core.running_thread_allotted_cpu_ps,
         max(0, core.running_thread_stop_at_ps - max(now_ps, core.softirq_until_ps)),

@@ -81,6 +81,7 @@ def open_socket(
     routes_id = NULL_ROW_INDEX
     if reach.backend_count > 0 and ingress_index >= 0 and backend_index >= 0:
         routes_id = find_or_create_connection_routes(run, reach_id, ingress_index, backend_index)
+    # A target has either ingress nodes or a host port, so a connection is counted at most once.
     if reach.ingress_node_count > 0 and ingress_index >= 0 and not is_route_missing(run):
         run.external_lb.connection_count += 1
     if routes_id == NULL_ROW_INDEX:
@@ -138,6 +139,7 @@ def reuse_socket(run: RunState, conn: ConnectionRow, owner_id: OwnerId, key: int
     elif conntrack.refresh_flow(run, conn):
         note_reply_through_vip(run, conn)
         return Reason.NONE
+    # Either way, IPVS has no entry. The caller notes `MESH_CLOSED` on the attempt, which wins.
     note_connection_drop(run, conn, Reason.IPVS_EXPIRED)
     schedule_event(
         run,
