@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from netsim.results.metrics.attribution import compute_latency_breakdown_s
-from netsim.results.metrics.latency import compute_latency_quantile_ps
+from netsim.results.records.latency import compute_latency_quantile_ps
 from netsim.results.records.run_record import RequestOutcome
 from tests.results.fake_results import IN_FLIGHT, MS, S, make_result, make_workload_record
 

@@ -19,7 +19,12 @@ from netsim.results.impact.outcome import (
 )
 from netsim.results.records.accounts import BACKGROUND_KINDS, Account, Place
 from netsim.results.records.run_record import QueueRecord, RecoveryOutcome, RunRecord
-from netsim.results.schema.failure_matrix import Outcome
+from netsim.results.schema.failovers import RecoveryState
+from netsim.results.schema.outcome import (
+    MATRIX_OUTCOMES_WORST_FIRST,
+    RECOVERY_STATES_WORST_FIRST,
+    Outcome,
+)
 from netsim.results.schema.thresholds import CheckKind, Status, ThresholdResult
 from netsim.results.thresholds.verdict import build_condition_verdict
 
@@ -144,3 +149,27 @@ def test_failed_check_is_an_overload_if_requests_wait_there(
         is_ongoing,
         is_in_doubt,
     )
+
+
+@pytest.mark.parametrize(
+    ("result", "state", "coarse"),
+    [
+        (Outcome.NO_IMPACT, "recovered", "unaffected"),
+        (Outcome.PARTLY_TESTED, "recovered", "unaffected"),
+        (Outcome.NOT_TESTED, "recovered", "not_simulated"),
+        (Outcome.SHOULD_RECOVER, "recovered", "recovered"),
+        (Outcome.LOSES_JOBS, "not_recovered", "not_recovered"),
+        (Outcome.DEGRADED, None, "degraded"),
+    ],
+)
+def test_coarse_outcome_is_derived(
+    result: Outcome, state: RecoveryState | None, coarse: str
+) -> None:
+    assert result.summarize(state) == coarse
+
+
+def test_outcomes_rank_from_lasting_damage_to_no_evidence() -> None:
+    states = ("not_recovered", "degraded", "recovered")
+
+    assert (*states, None) == RECOVERY_STATES_WORST_FIRST
+    assert (*states, "unaffected", "not_simulated") == MATRIX_OUTCOMES_WORST_FIRST

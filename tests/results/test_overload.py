@@ -13,9 +13,9 @@ import pytest
 import netsim
 from netsim.network.build import build_model
 from netsim.results.metrics.run_metrics import compute_run_metrics
-from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.schema.thresholds import ThresholdResult, combine_statuses
 from netsim.results.thresholds.judge import judge
-from netsim.results.thresholds.verdict import combine_statuses, compute_margin
+from netsim.results.thresholds.verdict import compute_margin
 from netsim.simulation.run import simulate
 from tests.helpers import load_scenario_text
 

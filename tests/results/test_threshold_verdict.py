@@ -6,9 +6,8 @@ import numpy as np
 import pytest
 
 from netsim.core.stats.intervals import Estimate, estimate_mean
-from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.schema.thresholds import ThresholdResult, combine_statuses
 from netsim.results.thresholds.verdict import (
-    combine_statuses,
     estimate_additional_runs,
     judge_confidence_interval_against_limit,
     judge_estimate_against_threshold,

@@ -7,7 +7,7 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.results.metrics.causes import measure_causes
+from netsim.results.impact.causes import measure_causes
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.problems import ScenarioError
 from netsim.simulation.run import simulate

@@ -25,7 +25,8 @@ from netsim.results.impact.history import History
 from netsim.results.impact.outcome import is_missed, measure_client_impact
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.run_metrics import compute_run_metrics
-from netsim.results.schema.failure_matrix import MATRIX_OUTCOMES_WORST_FIRST, FailureImpact
+from netsim.results.schema.failure_matrix import FailureImpact
+from netsim.results.schema.outcome import MATRIX_OUTCOMES_WORST_FIRST
 from netsim.results.thresholds.judge import judge
 from netsim.simulation.controlplane.simulate import build_control_plane
 from netsim.simulation.environment import PicosecondEnvironment

@@ -27,7 +27,7 @@ from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
 from netsim.network.build import build_model
-from netsim.results.metrics.queues import find_longest_redelivery_s
+from netsim.results.impact.jobs import find_longest_redelivery_s
 from netsim.results.records.run_record import RequestOutcome, RunRecord
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.environment import SimpyProcessGenerator

@@ -4,8 +4,8 @@ Read it in this order:
 
 1. `records`: the raw counters that one run leaves behind.
 2. `schema` and `result`: the models that define `result.json`.
-3. `metrics`: the statistics that turn records into estimates. `impact` measures the harm of an
-   event, and decides its outcome.
+3. `impact` measures the harm of an event, and decides its outcome. `metrics` has the statistics
+   that turn records into estimates.
 4. `thresholds`: the verdict on each threshold of the scenario. `measured_load` checks the
    simulation against the measurements that the scenario names.
 5. `build`: assembles the result, with its `findings`, and the setup from `scenario_summary` and

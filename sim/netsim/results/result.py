@@ -39,9 +39,8 @@ from netsim.results.schema.services import (
 from netsim.results.schema.sessions import SessionMetrics
 from netsim.results.schema.setup import RequestPath, Setup
 from netsim.results.schema.summary import Summary
-from netsim.results.schema.thresholds import OverallResult, ThresholdResult
+from netsim.results.schema.thresholds import OverallResult, ThresholdResult, combine_statuses
 from netsim.results.schema.workloads import WorkloadMetrics
-from netsim.results.thresholds.verdict import combine_statuses
 from netsim.scenario.findings import Finding
 
 if TYPE_CHECKING:

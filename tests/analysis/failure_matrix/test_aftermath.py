@@ -12,7 +12,7 @@ from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.report.presentation.failure_matrix import describe_failure_matrix
-from netsim.results.metrics.health_checks import list_unhealthy_services
+from netsim.results.impact.health_checks import list_unhealthy_services
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.simulation.run import simulate
 from tests.analysis.failure_matrix.scenarios import RPS, SHOP, run_without_advice, simulate_matrix

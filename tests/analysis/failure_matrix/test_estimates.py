@@ -11,7 +11,7 @@ from netsim.analysis.failure_matrix.estimates import plan_estimate
 from netsim.analysis.failure_matrix.matrix import FailureMatrix
 from netsim.analysis.failure_matrix.series import CaseSeries
 from netsim.analysis.loading import loads
-from netsim.results.schema.failure_matrix import Outcome
+from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
 from netsim.scenario.thresholds import parse_threshold

@@ -10,7 +10,7 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
-from netsim.results.metrics.sessions import find_peak_reconnects_per_s
+from netsim.results.impact.sessions import find_peak_reconnects_per_s
 from netsim.scenario.problems import ScenarioError
 
 SCENARIO = """

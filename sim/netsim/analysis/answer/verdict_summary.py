@@ -24,8 +24,8 @@ from netsim.core.criteria import BUSY_UTILIZATION
 from netsim.core.messages import Message, message
 from netsim.network.model.entities import Model
 from netsim.results.cost import compute_monthly_cost
-from netsim.results.metrics.causes import measure_causes
-from netsim.results.metrics.health_checks import (
+from netsim.results.impact.causes import measure_causes
+from netsim.results.impact.health_checks import (
     explain_health_check_timeouts,
     list_unhealthy_services,
 )

@@ -225,7 +225,7 @@ def list_new_failures(a: ResultData, b: ResultData) -> Iterator[Message]:
 def _rank_lasting_harm(row: FailureImpact) -> tuple[bool, bool]:
     if row.outcome_cause and row.outcome_cause.code == "threshold":  # A close miss can be noise.
         return False, any(each.status == "fail" for each in row.thresholds)
-    return row.is_ongoing, row.outcome in ("degraded", "not_recovered")
+    return row.is_ongoing, row.has_lasting_damage
 
 
 def list_new_findings(a: ResultData, b: ResultData) -> list[Finding]:

@@ -13,9 +13,8 @@ from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.messages import Message, message
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.records.run_record import RunRecord
-from netsim.results.schema.thresholds import Status, ThresholdResult
+from netsim.results.schema.thresholds import Status, ThresholdResult, combine_statuses
 from netsim.results.schema.workloads import WorkloadMetrics
-from netsim.results.thresholds.verdict import combine_statuses
 from netsim.scenario.schema.root import Scenario
 
 

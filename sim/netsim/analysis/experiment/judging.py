@@ -31,11 +31,11 @@ from netsim.results.metrics.samples import collect_per_run_values_by_metric
 from netsim.results.records.run_record import RunRecord
 from netsim.results.result import MAX_RESOURCES_IN_JSON
 from netsim.results.schema.summary import Summary
-from netsim.results.schema.thresholds import Status, ThresholdResult
+from netsim.results.schema.thresholds import Status, ThresholdResult, combine_statuses
 from netsim.results.thresholds.baseline import BaselineAndCurrentSamples
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
 from netsim.results.thresholds.judge import judge, select_reported
-from netsim.results.thresholds.verdict import build_condition_verdict, combine_statuses
+from netsim.results.thresholds.verdict import build_condition_verdict
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.thresholds import parse_thresholds
 

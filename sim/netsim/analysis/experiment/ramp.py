@@ -10,14 +10,14 @@ from typing import NamedTuple
 from netsim.core.criteria import MAX_ERROR_RATE, SATURATED_UTILIZATION
 from netsim.core.metrics import LATENCY_QUANTILES
 from netsim.core.time_units import PS_PER_S
-from netsim.results.metrics.latency import (
+from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS
+from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.records.histogram import get_bucket_midpoint
+from netsim.results.records.latency import (
     compute_mean_latency_ps,
     find_quantile_bucket,
     ps_to_seconds,
 )
-from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS
-from netsim.results.metrics.run_metrics import RunMetrics
-from netsim.results.records.histogram import get_bucket_midpoint
 from netsim.results.records.run_record import WorkloadRecord
 from netsim.results.thresholds.verdict import compute_margin
 from netsim.scenario.schema.root import Scenario

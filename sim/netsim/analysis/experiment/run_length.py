@@ -17,11 +17,11 @@ from netsim.core.stats.quantiles import min_samples_for_quantile_ci
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import Model
-from netsim.results.metrics.health_checks import list_unhealthy_services
-from netsim.results.metrics.latency import compute_mean_latency_ps
+from netsim.results.impact.health_checks import list_unhealthy_services
+from netsim.results.impact.sessions import measure_session_disconnections
 from netsim.results.metrics.run_metrics import RunMetrics
-from netsim.results.metrics.sessions import measure_session_disconnections
 from netsim.results.records.histogram import get_bucket_start
+from netsim.results.records.latency import compute_mean_latency_ps
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.call_graph import iter_callers, iter_endpoint_calls
 from netsim.scenario.clients import get_effective_policy

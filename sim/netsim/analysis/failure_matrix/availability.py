@@ -23,7 +23,7 @@ from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.results.impact.recovery import get_fault_and_next_fault_times_ps, get_recovery
 from netsim.results.records.accounts import Place
 from netsim.results.schema.availability import Availability, BudgetUse
-from netsim.results.schema.failure_matrix import Outcome
+from netsim.results.schema.outcome import Outcome
 from netsim.scenario.load_factor import list_request_workloads
 from netsim.scenario.open_load import list_awaited_endpoints
 from netsim.scenario.schema.availability import AvailabilitySpec
@@ -110,7 +110,7 @@ def _measure_downtime(series: CaseSeries, name: str, repair_s: float) -> Downtim
         return message("matrix.no_figure", target=row.target)
     load = series.screener.model.scenario.load[name]
     rps = load.rate.peak_per_s if load.rate else measure_rps(series.peak.pilot, name)
-    if not rps or row.outcome == "not_simulated":
+    if not rps or not row.is_tested:
         return message("matrix.untested", target=row.target)
     failed = estimate_failures(runs, place.__eq__)
     shares = [_find_lasting_share(series, run, place) for run in runs]

@@ -78,7 +78,7 @@ def refine(matrix: FailureMatrix, cases: Sequence[CaseSeries], max_work_s: float
     """
     runner = matrix.runner
     limit_s = runner.work_s + max_work_s
-    simulated = [x for x in cases if x.runs and x.row.outcome != "not_simulated"]
+    simulated = [x for x in cases if x.runs and x.row.is_tested]
     wanted = [x for x in simulated if max_work_s == math.inf or _needs_precision(x)]
     for total in (RUNS_TO_AVERAGE, matrix.original_runs):
         work_s = sum(series.work_s * max(0, total - len(series.runs)) for series in wanted)
@@ -115,7 +115,7 @@ def _needs_precision(series: CaseSeries) -> bool:
     row = series.row
     if row.kind == "node" or row.jobs or row.sessions:
         return True
-    if row.outcome not in ("recovered", "unaffected"):
+    if not row.has_recovered:
         return True
     return (row.failed.high or 0) >= MIN_COMPARED_OUTAGE_S * series.load_rps
 

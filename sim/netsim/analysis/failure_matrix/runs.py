@@ -96,7 +96,7 @@ def plan_aftermath(runner: Runner, series: CaseSeries, runs: int) -> PlannedRun 
     """Return up to this many runs of the state that an event leaves, or None if it needs none."""
     known_runs = series.after.runs if series.after else 0
     missing_runs = min(runs, len(series.runs)) - known_runs
-    if missing_runs <= 0 or series.row.is_ongoing or series.row.outcome == "not_simulated":
+    if missing_runs <= 0 or series.row.is_ongoing or not series.row.is_tested:
         return None
     if any(check.status == "fail" for check in series.checks):
         return None  # Runs that end well do not undo one that has failed.

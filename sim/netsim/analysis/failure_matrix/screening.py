@@ -38,12 +38,8 @@ from netsim.network.model.links import iter_link_groups
 from netsim.network.model.rescheduling import Move, Rescheduler
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.results.schema.failovers import RecoveryState
-from netsim.results.schema.failure_matrix import (
-    MATRIX_OUTCOMES_WORST_FIRST,
-    Imbalance,
-    Screening,
-    ScreeningDoubt,
-)
+from netsim.results.schema.failure_matrix import Imbalance, Screening, ScreeningDoubt
+from netsim.results.schema.outcome import MATRIX_OUTCOMES_WORST_FIRST
 from netsim.scenario.fan_out import find_required_endpoints, list_unreached_services
 from netsim.scenario.open_load import list_awaited_endpoints
 from netsim.scenario.replica_sets import find_replica_set_of

@@ -70,6 +70,6 @@ def _list_undecided(matrix: FailureMatrix, cases: Sequence[CaseSeries]) -> list[
         own = [check for check in matrix.list_row_checks(series) if check.text in open_texts]
         is_own_open = any(check.status == "inconclusive" for check in own)
         counts = is_availability_open and matrix.counts_for_availability(series.case.description)
-        if series.runs and series.row.outcome != "not_simulated" and (is_own_open or counts):
+        if series.runs and series.row.is_tested and (is_own_open or counts):
             wanted.append(series)
     return wanted

@@ -42,7 +42,7 @@ from netsim.results.docker_releases import list_newer_release_notes
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.results.schema.summary import Summary
-from netsim.results.thresholds.verdict import combine_statuses
+from netsim.results.schema.thresholds import combine_statuses
 from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.load_factor import list_counted_workloads
 from netsim.scenario.overrides import Overrides

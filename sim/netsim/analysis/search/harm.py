@@ -43,6 +43,7 @@ from netsim.results.impact.outcome import is_missed
 from netsim.results.metrics.failovers import summarize_event
 from netsim.results.records.accounts import WORK_KINDS
 from netsim.results.schema.failovers import FailoverMetrics
+from netsim.results.schema.outcome import is_better_state
 from netsim.results.schema.summary import Performance, Recommendation
 from netsim.scenario.schema.root import Scenario
 
@@ -57,7 +58,6 @@ MAX_HARM_LEFT_BY_STEP_FRACTION = 0.75
 # A count of failed requests must also fall by this many standard deviations.
 MIN_FAILURE_DROP_Z_SCORE = 2
 OVERLOAD_CAUSES = (*QUEUEING_CAUSES, "unserved", "overload", "link")
-RECOVERY_OUTCOMES_WORST_FIRST = ("not_recovered", "degraded", None, "recovered")
 #: For causes that do not show as failed requests: the figure that a remedy must reduce.
 JOB_OR_SESSION_METRIC_BY_CAUSE: dict[str, Callable[[Performance], float]] = {
     "jobs_lost": lambda each: each.jobs.lost if each.jobs else 0,
@@ -457,8 +457,7 @@ def _has_less_harm(
         prevents_recovery = new.outcome == "not_recovered" and old.outcome != "not_recovered"
         return is_smaller and not prevents_recovery
     # A run that ends during recovery says nothing about the final outcome.
-    if new.outcome not in (old.outcome, None):
-        rank = RECOVERY_OUTCOMES_WORST_FIRST.index
-        return rank(new.outcome) > rank(old.outcome)
+    if new.outcome is not None and new.outcome != old.outcome:
+        return is_better_state(new.outcome, old.outcome)
     noise = math.sqrt((new_harm + old_harm) / runs) if runs else 0.0
     return is_smaller and old_harm - new_harm >= MIN_FAILURE_DROP_Z_SCORE * noise

@@ -83,7 +83,7 @@ class RowProblem(NamedTuple):
         min_failed = MIN_OUTAGE_TO_SEEK_FIX_S * self.series.load_rps
         if is_first_update:
             min_failed = min(min_failed, MIN_FAILED_REQUESTS_TO_FIX_UPDATE)
-        return row.outcome in ("recovered", "unaffected") and (row.failed.value or 0) < min_failed
+        return row.has_recovered and (row.failed.value or 0) < min_failed
 
 
 def list_row_problems(matrix: FailureMatrix) -> list[RowProblem]:

@@ -17,8 +17,8 @@ from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.search.capacity import MaxLoad
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.messages import Message
+from netsim.results.impact.health_checks import list_unhealthy_services
 from netsim.results.impact.outcome import is_missed
-from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS, HARDWARE_RESOURCE_KINDS
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.scenario.open_load import list_awaited_endpoints

@@ -26,7 +26,7 @@ from netsim.analysis.search.changes import Assessment
 from netsim.analysis.search.goals import find_damage
 from netsim.analysis.search.root_cause import list_watched_candidates, rank_bottleneck_candidates
 from netsim.core.criteria import SATURATED_UTILIZATION
-from netsim.results.metrics.causes import measure_causes
+from netsim.results.impact.causes import measure_causes
 from netsim.scenario.peaks import has_constant_load
 
 #: A change helps if the missed checks together come this many times closer to their limits.

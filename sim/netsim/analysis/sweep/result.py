@@ -8,8 +8,7 @@ from pydantic import Field
 
 from netsim.analysis.result_base import AnalysisModel
 from netsim.core.messages import Message
-from netsim.results.schema.thresholds import Status, ThresholdResult
-from netsim.results.thresholds.verdict import combine_statuses
+from netsim.results.schema.thresholds import Status, ThresholdResult, combine_statuses
 from netsim.scenario.findings import Finding
 
 #: The metric with the hourly cost of nodes and traffic. It exists if every node group has a price.

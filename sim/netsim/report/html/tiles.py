@@ -198,7 +198,7 @@ def _build_node_failure_tile(result: ResultData) -> StatTile:
         detail += "; local data is lost"
     if row.is_ongoing:
         tone = "bad"
-    elif row.outcome == "unaffected":
+    elif row.is_unaffected:
         tone = "good"
     else:
         tone = "warning"

@@ -32,8 +32,8 @@ from netsim.results.schema.failure_matrix import (
     FailureCase,
     FailureImpact,
     Imbalance,
-    Outcome,
 )
+from netsim.results.schema.outcome import Outcome
 
 #: The verdict names a second event if it fails this many times as many requests as the worst row.
 MIN_RATIO_FOR_SECOND_CASE = 10
@@ -142,7 +142,7 @@ def _list_rows_with_known_impact(result: ResultData) -> list[FailureImpact]:
         x
         for x in list_distinct_rows(result.summary.failure_matrix)
         if x.method != "screened" or x.is_ongoing
-        if x.outcome != "not_simulated"
+        if x.is_tested
     ]
 
 
@@ -304,9 +304,7 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
             "If that is wrong, add the missing calls to a scenario."
         )
     untested = [
-        x
-        for x in distinct
-        if x.outcome == "not_simulated" and x.target not in summary.unreached_services
+        x for x in distinct if not x.is_tested and x.target not in summary.unreached_services
     ]
     if names := join_with_conjunction(
         map(format_failure_case_name, untested), limit=MAX_SKIPPED_CASES_NAMED
@@ -317,7 +315,7 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
             f"The load comes from {names}, which also stops when its node crashes. "
             "The real outage is therefore larger than these figures."
         )
-    recovered = [row for row in distinct if row.outcome in ("recovered", "unaffected")]
+    recovered = [row for row in distinct if row.has_recovered]
     unjudged = [
         row
         for row in recovered
@@ -498,7 +496,7 @@ def _describe_row(
     if effects := "; ".join(filter(None, _list_effects(row))):
         effects = to_sentence(f"{format_failure_condition(row, in_past=True)}, {effects}")
     outcome, tone = describe_outcome(row)
-    if row.method == "screened" and row.outcome != "not_simulated":
+    if row.method == "screened" and row.is_tested:
         outcome += " (screened)"
     is_in_label = row.kind == "spine" or (
         row.kind == "zone" and len(row.equivalent) < MAX_NODES_NAMED
@@ -538,7 +536,7 @@ def _describe_reproduction(result: ResultData, row: FailureImpact) -> Reproducti
 def has_client_figures(row: FailureImpact) -> bool:
     """Return whether a row's errors were counted. An outage that takes the clients has none."""
     is_unobserved = (row.is_ongoing or row.has_few_requests) and not row.failed.value
-    return not (row.outcome == "not_simulated" or row.method == "screened" or is_unobserved)
+    return row.is_tested and row.method != "screened" and not is_unobserved
 
 
 def _format_impact(row: FailureImpact, estimate: SampledEstimate, unit: str) -> ImpactFigure:

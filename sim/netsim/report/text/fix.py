@@ -176,9 +176,7 @@ def _list_deciding_facts(fix: FixData, goal: GoalResult) -> Iterator[str]:
 
 def _format_remaining_failures(fix: FixData, *, verbose: bool) -> str:
     harmful = [
-        r
-        for r in list_distinct_rows(fix.failure_matrix)
-        if r.outcome not in ("unaffected", "not_simulated")
+        r for r in list_distinct_rows(fix.failure_matrix) if r.is_tested and not r.is_unaffected
     ]
     shown = harmful if verbose else harmful[:MAX_MATRIX_ROWS_SHOWN]
     rows = [

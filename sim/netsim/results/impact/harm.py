@@ -23,6 +23,7 @@ from netsim.core.arrays import Float64Array
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.time_units import PS_PER_S
+from netsim.results.impact.causes import Loss, rank_causes
 from netsim.results.impact.history import History
 from netsim.results.impact.recovery import (
     MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS,
@@ -34,8 +35,7 @@ from netsim.results.impact.recovery import (
     get_swarm_recovery_time_ps,
     list_recoveries,
 )
-from netsim.results.metrics.causes import Loss, rank_causes
-from netsim.results.metrics.sessions import (
+from netsim.results.impact.sessions import (
     SessionDisconnections,
     explain_session_disconnections,
     measure_session_disconnections,

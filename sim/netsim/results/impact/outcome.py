@@ -23,6 +23,8 @@ from netsim.core.criteria import MAX_NEGLIGIBLE_FAILURES
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.results.impact.harm import UNSCALED, Harm, Scale, measure_harms
+from netsim.results.impact.health_checks import is_health_check_cause
+from netsim.results.impact.jobs import explain_job_interruptions
 from netsim.results.impact.recovery import (
     RECOVERY_CHECK_WINDOW_PS,
     ClientProblem,
@@ -30,9 +32,7 @@ from netsim.results.impact.recovery import (
     get_observation_end_ps,
     get_swarm_recovery_time_ps,
 )
-from netsim.results.metrics.health_checks import is_health_check_cause
-from netsim.results.metrics.queues import explain_job_interruptions
-from netsim.results.metrics.sessions import SessionDisconnections, measure_session_disconnections
+from netsim.results.impact.sessions import SessionDisconnections, measure_session_disconnections
 from netsim.results.records.accounts import WORK_KINDS, Place
 from netsim.results.records.run_record import (
     JobInterruption,
@@ -42,12 +42,10 @@ from netsim.results.records.run_record import (
     get_milestone_s,
 )
 from netsim.results.schema.failovers import RecoveryState
-from netsim.results.schema.failure_matrix import MatrixMethod, MatrixOutcome, Outcome
-from netsim.results.schema.thresholds import Status, ThresholdResult
-from netsim.results.thresholds.verdict import combine_statuses
+from netsim.results.schema.failure_matrix import MatrixMethod
+from netsim.results.schema.outcome import RECOVERY_STATES_WORST_FIRST, MatrixOutcome, Outcome
+from netsim.results.schema.thresholds import Status, ThresholdResult, combine_statuses
 
-#: None (still in progress) is last, so that it is only reported if no run has a definite outcome.
-RECOVERY_STATES_WORST_FIRST = ("not_recovered", "degraded", "recovered", None)
 _OUTCOME_BY_CAUSE = {
     CauseCode.NO_MAJORITY: Outcome.NO_QUORUM,
     CauseCode.JOBS_LOST: Outcome.LOSES_JOBS,
@@ -140,13 +138,18 @@ class Circumstances(NamedTuple):
 
 
 class Ending(NamedTuple):
-    """How an event ends. `FailureImpact` describes the fields."""
+    """How an event ends. `state` is that of the swarm, and `FailureImpact` describes the rest."""
 
     result: Outcome
-    outcome: MatrixOutcome
+    state: RecoveryState | None
     outcome_cause: Cause | None = None
     is_ongoing: bool = False
     may_be_overloaded: bool = False
+
+    @property
+    def outcome(self) -> MatrixOutcome:
+        """The coarse form of `result`."""
+        return self.result.summarize(self.state)
 
 
 def measure_client_impact(record: RunRecord, index: int, scale: Scale = UNSCALED) -> ClientImpact:
@@ -275,7 +278,6 @@ def _count_causes(causes: Iterable[Cause]) -> list[tuple[Cause, int]]:
 def classify(runs: Sequence[ClientImpact], known: Circumstances) -> Ending:
     """Decide how an event ends, from the worst of its runs and the state that it leaves."""
     state, cause = _decide_state(runs, known)
-    outcome: MatrixOutcome = state or "degraded"
     overload = _judge_overload(known, cause)
 
     failing_kinds = _find_failing_place_kinds(runs)
@@ -283,16 +285,16 @@ def classify(runs: Sequence[ClientImpact], known: Circumstances) -> Ending:
         failing_kinds.add("workload")
     for kind, result in _OUTCOME_BY_FAILING_PLACE.items():
         if kind in failing_kinds:
-            return Ending(result, outcome, cause, is_ongoing=True)
+            return Ending(result, state, cause, is_ongoing=True)
 
     may_be_overloaded = overload == "inconclusive"
-    if outcome == "recovered":
-        result, outcome = _classify_recovery(runs, known, may_be_overloaded=may_be_overloaded)
-    elif outcome == "not_recovered" and "session" in failing_kinds:
+    if state == "recovered":
+        result = _classify_recovery(runs, known, may_be_overloaded=may_be_overloaded)
+    elif state == "not_recovered" and "session" in failing_kinds:
         result = Outcome.NO_RECOVERY
     else:
-        result = _name_damage(runs, known, cause, is_final=outcome == "not_recovered")
-    return Ending(result, outcome, cause, may_be_overloaded=may_be_overloaded)
+        result = _name_damage(runs, known, cause, is_final=state == "not_recovered")
+    return Ending(result, state, cause, may_be_overloaded=may_be_overloaded)
 
 
 def _decide_state(
@@ -334,20 +336,20 @@ def is_missed(check: ThresholdResult) -> bool:
 
 def _classify_recovery(
     runs: Sequence[ClientImpact], known: Circumstances, *, may_be_overloaded: bool
-) -> tuple[Outcome, MatrixOutcome]:
+) -> Outcome:
     """Name a recovery. "No impact" needs enough full runs, with requests to every affected part."""
     if may_be_overloaded and not known.checks_after:
-        return Outcome.MAY_BE_OVERLOADED, "recovered"
+        return Outcome.MAY_BE_OVERLOADED
     is_harmless = _is_harmless(runs)
     if is_harmless and known.coverage == "none":
-        return Outcome.NOT_TESTED, "not_simulated"
+        return Outcome.NOT_TESTED
     if known.method == "screened":
-        return Outcome.SHOULD_RECOVER, "recovered"
+        return Outcome.SHOULD_RECOVER
     if not is_harmless or known.has_too_few_runs or known.method == "estimated":
-        return Outcome.RECOVERS, "recovered"
+        return Outcome.RECOVERS
     if known.coverage == "all":
-        return Outcome.NO_IMPACT, "unaffected"
-    return Outcome.PARTLY_TESTED, "unaffected"
+        return Outcome.NO_IMPACT
+    return Outcome.PARTLY_TESTED
 
 
 def _is_harmless(runs: Sequence[ClientImpact]) -> bool:

@@ -23,11 +23,11 @@ from netsim.core.cause import Cause, CauseCode
 from netsim.core.criteria import MAX_ERROR_RATE, MIN_SIGNIFICANT_Z_SCORE
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
+from netsim.results.impact.causes import Loss, find_cause_of_waiting, list_losses
 from netsim.results.impact.history import MIN_STALL_TO_LATENCY_RATIO, History
-from netsim.results.metrics.causes import Loss, find_cause_of_waiting, list_losses
-from netsim.results.metrics.latency import measure_max_latency_ps
-from netsim.results.metrics.queues import is_backlog_unaffected
+from netsim.results.impact.jobs import is_backlog_unaffected
 from netsim.results.records.accounts import BACKGROUND_KINDS, Place
+from netsim.results.records.latency import measure_max_latency_ps
 from netsim.results.records.run_record import (
     NEVER_FINISHED_COLUMN,
     RecordedEvent,

@@ -7,7 +7,7 @@ import math
 import numpy as np
 
 from netsim.core.time_units import PS_PER_S
-from netsim.results.metrics.latency import compute_latency_quantile_ps, find_quantile_bucket
+from netsim.results.records.latency import compute_latency_quantile_ps, find_quantile_bucket
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.results.records.run_record import WorkloadRecord
 

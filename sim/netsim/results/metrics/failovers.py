@@ -15,17 +15,17 @@ import numpy as np
 from netsim.core.cause import Cause
 from netsim.core.grouping import group_by_key
 from netsim.core.time_units import PS_PER_S
+from netsim.results.impact.causes import rank_causes
 from netsim.results.impact.history import History
+from netsim.results.impact.jobs import summarize_fault_impact_on_jobs
 from netsim.results.impact.outcome import (
     ClientImpact,
     measure_client_impact,
     merge_recovery_outcomes,
 )
 from netsim.results.impact.recovery import get_fault_and_next_fault_times_ps, list_recoveries
-from netsim.results.metrics.causes import rank_causes
+from netsim.results.impact.sessions import summarize_fault_impact_on_sessions
 from netsim.results.metrics.phases import find_longest_phase, find_typical_run, measure_phases
-from netsim.results.metrics.queues import summarize_fault_impact_on_jobs
-from netsim.results.metrics.sessions import summarize_fault_impact_on_sessions
 from netsim.results.records.run_record import (
     FAILOVER_MILESTONES,
     RecordedEvent,

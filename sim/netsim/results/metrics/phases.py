@@ -12,11 +12,12 @@ import numpy as np
 from netsim.core.cause import CauseCode
 from netsim.core.grouping import sum_by_key
 from netsim.core.time_units import PS_PER_S
-from netsim.results.impact.outcome import RECOVERY_STATES_WORST_FIRST, ClientImpact
+from netsim.results.impact.causes import Loss, list_losses
+from netsim.results.impact.outcome import ClientImpact
 from netsim.results.impact.recovery import WorkloadRecovery, get_fault_and_next_fault_times_ps
-from netsim.results.metrics.causes import Loss, list_losses
 from netsim.results.records.recovery_steps import BALANCER_CHECK_SETTING, RecoveryStep, Repair
 from netsim.results.records.run_record import RunRecord
+from netsim.results.schema.outcome import RECOVERY_STATES_WORST_FIRST
 from netsim.results.schema.phases import LongestPhase, Phase, PhaseKind
 
 _Period = tuple[int, int]

@@ -29,10 +29,10 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.cpu_speed import compute_smt_throughput
 from netsim.network.model.entities import Model, SwarmNode
 from netsim.network.path.routes import build_link_specs_by_resource_name
-from netsim.results.metrics.latency import find_quantile_bucket, ps_to_seconds
 from netsim.results.metrics.resource_columns import ValuesByColumn
 from netsim.results.metrics.task_limits import add_cpu_limit_and_pool_resources
 from netsim.results.records.histogram import get_bucket_midpoint
+from netsim.results.records.latency import find_quantile_bucket, ps_to_seconds
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.base import SamplesByMetric

@@ -11,9 +11,9 @@ from netsim.core.grouping import group_by_key
 from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.core.stats.quantiles import min_samples_for_quantile
 from netsim.core.time_units import PS_PER_S
-from netsim.results.metrics.latency import ps_to_seconds
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.records.histogram import compute_sparse_quantile
+from netsim.results.records.latency import ps_to_seconds
 from netsim.results.records.run_record import EndpointRecord, RunRecord
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.services import (

@@ -9,8 +9,8 @@ import numpy as np
 
 from netsim.core.arrays import Int64Array
 from netsim.core.time_units import PS_PER_S
-from netsim.results.metrics.latency import find_quantile_bucket
 from netsim.results.records.histogram import get_bucket_midpoint
+from netsim.results.records.latency import find_quantile_bucket
 from netsim.results.records.run_record import RunRecord
 
 

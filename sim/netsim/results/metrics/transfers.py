@@ -7,7 +7,7 @@ from collections.abc import Sequence
 import numpy as np
 
 from netsim.core.time_units import PS_PER_S
-from netsim.results.metrics.latency import compute_latency_quantile_ps
+from netsim.results.records.latency import compute_latency_quantile_ps
 from netsim.results.records.run_record import WorkloadRecord
 from netsim.results.schema.base import SamplesByMetric
 

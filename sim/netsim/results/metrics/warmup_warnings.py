@@ -12,7 +12,7 @@ from netsim.core.stats.mser import (
     detect_initial_transient,
 )
 from netsim.core.time_units import PS_PER_S
-from netsim.results.metrics.latency import compute_mean_latency_ps
+from netsim.results.records.latency import compute_mean_latency_ps
 from netsim.results.records.run_record import RunRecord, WorkloadRecord
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.time_scales import count_requests_for_sizes

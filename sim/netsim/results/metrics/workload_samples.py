@@ -8,7 +8,7 @@ from netsim.core.metrics import LATENCY_QUANTILES
 from netsim.core.stats.quantiles import min_samples_for_quantile
 from netsim.core.time_units import PS_PER_S
 from netsim.results.impact.history import compute_outage_s
-from netsim.results.metrics.latency import (
+from netsim.results.records.latency import (
     compute_latency_quantile_ps,
     compute_mean_latency_ps,
     count_timed_requests,

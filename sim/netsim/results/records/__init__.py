@@ -2,6 +2,6 @@
 
 The engines fill these records and `netsim.results.metrics` reads them. Start with `run_record`.
 `resource_table` stores resource counters in columns, `histogram` defines the buckets of all time
-histograms, and `latency_components` names the parts of a request's latency. `accounts` follows
-all work from its start to its end. `failures` says why requests failed.
+histograms, `latency` reads them, and `latency_components` names the parts of a request's latency.
+`accounts` follows all work from its start to its end. `failures` says why requests failed.
 """

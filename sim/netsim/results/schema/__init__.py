@@ -3,7 +3,8 @@
 `netsim.results.result.ResultData` is the root. Its sections are in these modules:
 
 1. `base`: the settings that all models share, and estimates that keep their samples.
-2. `summary`: the verdict, the capacity and the recommendations. `failure_matrix` is part of it.
+2. `summary`: the verdict, the capacity and the recommendations. `failure_matrix` is part of it,
+   and `outcome` names how its events end.
 3. `workloads`, `resources`, `network`, `failovers` and `services`: the measured metrics.
 4. `thresholds`: the verdict on each threshold.
 5. `setup` and `manifest`: what was simulated, and how.

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from enum import StrEnum, auto
 from typing import Any, Literal
 
 from pydantic import model_validator
@@ -12,17 +11,10 @@ from netsim.core.stats.intervals import RoundedFloat
 from netsim.results.schema.base import ResultModel, SampledEstimate
 from netsim.results.schema.causes import ExplainedEvent
 from netsim.results.schema.failovers import JobImpact
+from netsim.results.schema.outcome import MATRIX_OUTCOMES_WORST_FIRST, MatrixOutcome, Outcome
 from netsim.results.schema.sessions import SessionImpact
 from netsim.results.schema.thresholds import ThresholdResult
 
-MatrixOutcome = Literal["not_simulated", "unaffected", "recovered", "degraded", "not_recovered"]
-MATRIX_OUTCOMES_WORST_FIRST: tuple[MatrixOutcome, ...] = (
-    "not_recovered",
-    "degraded",
-    "recovered",
-    "unaffected",
-    "not_simulated",
-)
 MatrixMethod = Literal["simulated", "estimated", "screened"]
 #: The target of the case in which the Raft leader crashes.
 LEADER_TARGET = "leader"
@@ -34,27 +26,6 @@ ScreeningDoubt = Literal["outage", "utilization", "clients", "replacement"]
 #: In a comparison, a smaller impact counts as this many seconds of errors, or as the requests of
 #: that time.
 MIN_COMPARED_OUTAGE_S = 0.25
-
-
-class Outcome(StrEnum):
-    """How an event ends, as the report names it."""
-
-    NO_RECOVERY = auto()
-    STUCK = auto()
-    OVERLOADED = auto()
-    LOSES_JOBS = auto()
-    LOSES_CALLS = auto()
-    ROLLED_BACK = auto()
-    NO_QUORUM = auto()
-    MISSES_THRESHOLDS = auto()
-    FEWER_REPLICAS = auto()
-    DEGRADED = auto()
-    MAY_BE_OVERLOADED = auto()
-    RECOVERS = auto()
-    SHOULD_RECOVER = auto()
-    PARTLY_TESTED = auto()
-    NO_IMPACT = auto()
-    NOT_TESTED = auto()
 
 
 class FailureCase(ResultModel):
@@ -191,6 +162,26 @@ class FailureImpact(ExplainedEvent, FailureCase):
         names = {"recovered": "recovers", "unaffected": "no_impact", "not_simulated": "not_tested"}
         result = "no_recovery" if row.get("is_ongoing") else names.get(str(row.get("outcome")))
         return {"result": result or "degraded", "failed": row.get("failed_requests"), **row}
+
+    @property
+    def is_tested(self) -> bool:
+        """Whether enough requests reach the affected services for the figures to mean something."""
+        return self.outcome != "not_simulated"
+
+    @property
+    def is_unaffected(self) -> bool:
+        """Whether plain runs showed a recovery in which next to nothing failed."""
+        return self.outcome == "unaffected"
+
+    @property
+    def has_recovered(self) -> bool:
+        """Whether the swarm and its clients end as they were, with or without harm on the way."""
+        return self.outcome in ("recovered", "unaffected")
+
+    @property
+    def has_lasting_damage(self) -> bool:
+        """Whether the swarm or its clients end worse than they were."""
+        return self.is_tested and not self.has_recovered
 
     @property
     def has_interval(self) -> bool:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Literal
 
 from netsim.core.messages import Message
@@ -10,6 +11,7 @@ from netsim.results.records.accounts import Place
 from netsim.results.schema.base import ResultModel
 
 Status = Literal["pass", "fail", "inconclusive"]
+STATUSES_WORST_FIRST: tuple[Status, ...] = ("fail", "inconclusive", "pass")
 OverallResult = Literal["pass", "fail", "inconclusive", "estimate"]
 CheckKind = Literal[
     "latency",
@@ -108,3 +110,8 @@ class ThresholdResult(ResultModel):
     def estimate(self) -> Estimate:
         """The measured value with its confidence interval."""
         return Estimate(self.value, self.low, self.high)
+
+
+def combine_statuses(statuses: Iterable[Status]) -> Status:
+    """Return the worst status: `fail`, then `inconclusive`. Without any status, return `pass`."""
+    return min(statuses, key=STATUSES_WORST_FIRST.index, default="pass")

@@ -92,7 +92,7 @@ def evaluate_failure_matrix_threshold(threshold: Threshold, summary: Summary) ->
         else _judge_without_plain_runs(threshold, row, simulated)
         for row in summary.failure_matrix
         if does_threshold_cover_case(threshold, row)
-        and not (row.outcome == "not_simulated" and row.target in summary.unreached_services)
+        and (row.is_tested or row.target not in summary.unreached_services)
     ]
     if not verdicts:
         reason = message("matrix.not_simulated", has_rows=bool(summary.failure_matrix))
@@ -129,7 +129,7 @@ def find_screening_bound(
     riskier = (
         each
         for each in simulated
-        if each.kind == row.kind and each.outcome in ("recovered", "unaffected")
+        if each.kind == row.kind and each.has_recovered
         if each.screening and risk(each.screening) >= risk(row.screening)
     )
     return max(riskier, key=lambda each: get_estimate(each, metric).high or 0, default=None)
@@ -178,7 +178,7 @@ def does_threshold_cover_case(threshold: Threshold, case: FailureCase) -> bool:
 
 
 def _judge_failure_matrix_row(threshold: Threshold, row: FailureImpact) -> ThresholdResult:
-    if row.outcome == "not_simulated":
+    if not row.is_tested:
         reason = message("matrix.untested", target=row.target)
         return build_verdict(threshold, "inconclusive", reason, match=row.target)
     reader = ROW_READERS[threshold.metric]

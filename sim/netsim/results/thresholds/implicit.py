@@ -27,9 +27,9 @@ from netsim.network.limits.max_connections import enforced_connection_limits
 from netsim.network.model.entities import Model
 from netsim.network.path.unreachable_tasks import FINDING_UNREACHABLE_TASKS
 from netsim.results.findings import collect_findings
+from netsim.results.impact.health_checks import list_unhealthy_services
 from netsim.results.measured_load import explain_possible_overload
 from netsim.results.metrics.failovers import is_superseded
-from netsim.results.metrics.health_checks import list_unhealthy_services
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.records.accounts import BACKGROUND_KINDS, Place
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord

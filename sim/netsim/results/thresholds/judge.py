@@ -5,12 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from netsim.results.metrics.run_metrics import RunMetrics
-from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.schema.thresholds import ThresholdResult, combine_statuses
 from netsim.results.thresholds.baseline import BaselineAndCurrentSamples
 from netsim.results.thresholds.evaluate import evaluate_thresholds
 from netsim.results.thresholds.implicit import evaluate_implicit_thresholds
 from netsim.results.thresholds.policies import flag_approximated_policies
-from netsim.results.thresholds.verdict import combine_statuses
 
 #: The implicit thresholds that find what the others miss, and otherwise repeat their failure.
 _SECONDARY_CHECKS = ("capacity", "health", "reachability", "calibration")

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.results.metrics.health_checks import list_unhealthy_services
+from netsim.results.impact.health_checks import list_unhealthy_services
 
 
 def find_health_check_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:

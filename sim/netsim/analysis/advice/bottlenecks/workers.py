@@ -16,7 +16,7 @@ from netsim.analysis.advice.change import (
 )
 from netsim.core.messages import message
 from netsim.network.demand import compute_demand
-from netsim.results.metrics.health_checks import list_unhealthy_services
+from netsim.results.impact.health_checks import list_unhealthy_services
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.work import UNLIMITED_WORKERS
 

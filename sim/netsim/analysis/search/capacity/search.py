@@ -43,7 +43,7 @@ from netsim.analysis.search.capacity.low_precision import (
 )
 from netsim.analysis.search.capacity.result import MaxLoad
 from netsim.analysis.search.capacity.tester import LoadTester
-from netsim.results.metrics.health_checks import list_unhealthy_services
+from netsim.results.impact.health_checks import list_unhealthy_services
 from netsim.scenario.problems import ScenarioError
 
 #: The search covers loads down to this fraction of its first guess. Queues are empty there, so what

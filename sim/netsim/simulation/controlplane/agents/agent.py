@@ -11,7 +11,7 @@ import simpy
 from netsim.core.cause import CauseCode
 from netsim.core.messages import Message, message
 from netsim.network.limits.cpu_limits import is_cpu_limit_rejected
-from netsim.results.metrics.health_checks import explain_health_check_timeouts
+from netsim.results.impact.health_checks import explain_health_check_timeouts
 from netsim.simulation.controlplane.agents.container import TaskContainer
 from netsim.simulation.controlplane.agents.health import HealthMonitor
 from netsim.simulation.controlplane.agents.memory import OomKiller

@@ -1,0 +1,155 @@
+"""What an event did to sessions: how many it broke, for how long, and why they stayed down."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from statistics import fmean
+from typing import NamedTuple
+
+import numpy as np
+
+from netsim.core.cause import Cause, CauseCode
+from netsim.core.criteria import MAX_ERROR_RATE
+from netsim.core.messages import message
+from netsim.core.time_units import PS_PER_S
+from netsim.results.records.run_record import (
+    OUTAGE_IS_PERMANENT,
+    RECONNECT_BUCKET_PS,
+    RunRecord,
+)
+from netsim.results.schema.sessions import SessionImpact
+
+#: Clients are slow to notice a dead server if they need this long on average. Swarm has replaced
+#: the task by then.
+SLOW_DISCONNECT_DETECTION_S = 20
+#: Reconnections are a storm from this rate on, at which TLS handshakes alone keep a CPU busy.
+MIN_RECONNECT_STORM_PER_S = 1000
+
+
+class SessionDisconnections(NamedTuple):
+    """The disconnections of one workload's long-lived connections (sessions) in part of a run.
+
+    Attributes:
+        workload: The name of the workload.
+        lengths_s: The length of each disconnection, up to the end of the run.
+        unnoticed_s: For each disconnection, the time until the client noticed it.
+        attempts_by_bucket: The number of attempts to reconnect in each 100 ms interval.
+        last_end_ps: When the last disconnection ended, or the end of the run if it did not.
+        ongoing: The number of sessions that are still disconnected at the end of the run.
+        permanent: The number of those sessions that will never reconnect.
+        has_stopped: Whether any client has given up reconnecting.
+        session_count: The number of sessions of the workload.
+    """
+
+    workload: str
+    lengths_s: list[float]
+    unnoticed_s: list[float]
+    attempts_by_bucket: dict[int, int]
+    last_end_ps: int
+    ongoing: int
+    permanent: int
+    has_stopped: bool
+    session_count: int
+
+    @property
+    def is_unresolved(self) -> bool:
+        """Whether a significant part of the sessions is still disconnected at the end."""
+        return self.ongoing > MAX_ERROR_RATE * self.session_count
+
+
+def measure_session_disconnections(
+    record: RunRecord, name: str, since_ps: int | None = None, until_ps: int | None = None
+) -> SessionDisconnections:
+    """Collect the disconnections of the long-lived connections of the workload `name`.
+
+    Only those that began between `since_ps` and `until_ps` count. None means no limit.
+    """
+    sessions = record.sessions[name]
+    end_ps = record.duration_ps
+    until_ps = end_ps if until_ps is None else until_ps
+    lost_ps = sessions.outages_ps[:, 0]
+    is_in_period = (lost_ps < until_ps) & (since_ps is None or lost_ps >= since_ps)
+    lost_ps, noticed_ps, served_ps = sessions.outages_ps[is_in_period].T
+    lost_ps = np.maximum(lost_ps, 0)
+    over_ps = np.minimum(served_ps, end_ps)
+    noticed_ps = np.clip(
+        np.where(noticed_ps < 0, over_ps * (lost_ps > 0), noticed_ps), lost_ps, end_ps
+    )
+    buckets = range((since_ps or 0) // RECONNECT_BUCKET_PS, -(-until_ps // RECONNECT_BUCKET_PS))
+    return SessionDisconnections(
+        name,
+        ((over_ps - lost_ps) / PS_PER_S).tolist(),
+        ((noticed_ps - lost_ps) / PS_PER_S).tolist(),
+        {at: count for at, count in sessions.attempts_by_bucket.items() if at in buckets},
+        int(over_ps.max(initial=0)),
+        int(np.sum(served_ps > end_ps)),
+        int(np.sum(served_ps == OUTAGE_IS_PERMANENT)),
+        sessions.stopped_count > 0,
+        sessions.count,
+    )
+
+
+def find_peak_reconnects_per_s(counts_by_bucket: Mapping[int, int]) -> int:
+    """Return the most reconnection attempts in any one second, given their counts per 100 ms."""
+    window = range(PS_PER_S // RECONNECT_BUCKET_PS)
+    sums = (sum(counts_by_bucket.get(at + step, 0) for step in window) for at in counts_by_bucket)
+    return max(sums, default=0)
+
+
+def summarize_fault_impact_on_sessions(
+    runs: Sequence[Sequence[SessionDisconnections]],
+) -> SessionImpact | None:
+    """Return how many long-lived connections a fault broke and for how long, averaged over runs.
+
+    `runs` has, for each run, the disconnections of each workload. Returns None if there were none.
+    """
+    lengths_s = [[length for each in run for length in each.lengths_s] for run in runs]
+    if not any(lengths_s):
+        return None
+    attempts = (
+        sum((Counter(each.attempts_by_bucket) for each in run), Counter[int]()) for run in runs
+    )
+    losses = sorted((each for run in runs for each in run), key=lambda each: -sum(each.lengths_s))
+    return SessionImpact(
+        disconnections=fmean(map(len, lengths_s)),
+        mean_disconnected_s=fmean(length for run in lengths_s for length in run),
+        max_disconnected_s=fmean(max(run, default=0) for run in lengths_s),
+        peak_reconnects_per_s=fmean(map(find_peak_reconnects_per_s, attempts)),
+        still_disconnected=fmean(sum(each.ongoing for each in run) for run in runs),
+        cause=_find_first_cause(losses),
+    )
+
+
+def _find_first_cause(losses: Sequence[SessionDisconnections]) -> Cause | None:
+    for each in losses:
+        if cause := explain_session_disconnections(each):
+            return cause
+    return None
+
+
+def explain_session_disconnections(losses: SessionDisconnections) -> Cause | None:
+    """Return the main problem that a workload's long-lived connections had, or None.
+
+    The problems are clients that gave up, were slow to notice a dead server, are still
+    disconnected, or all reconnected at once.
+    """
+    name = losses.workload
+    unnoticed_s = fmean(losses.unnoticed_s or [0])
+    if losses.permanent and losses.has_stopped:
+        code = CauseCode.SESSIONS_CLOSED
+        text = message("sessions.stopped", workload=name)
+    elif losses.permanent or unnoticed_s >= SLOW_DISCONNECT_DETECTION_S:
+        # Rounded, so that runs which differ only by noise share one cause.
+        delay_s = None if losses.permanent else float(f"{unnoticed_s:.2g}")
+        code = CauseCode.DEAD_SESSIONS
+        text = message("sessions.unnoticed", workload=name, delay_s=delay_s)
+    elif losses.is_unresolved:
+        code = CauseCode.SESSIONS_DOWN
+        text = message("sessions.disconnected", workload=name)
+    elif find_peak_reconnects_per_s(losses.attempts_by_bucket) >= MIN_RECONNECT_STORM_PER_S:
+        code = CauseCode.RECONNECT_STORM
+        text = message("sessions.storm", workload=name)
+    else:
+        return None
+    return Cause(code=code, where=name, message=text)
