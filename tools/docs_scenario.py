@@ -59,6 +59,16 @@ SECTIONS = (
         {"Scenario": "Top-level keys"},
     ),
     ReferenceSection(
+        "Assumed values",
+        f"""\
+{_MANAGER}services:
+  web: {{work: {{cpu: 10ms}}}}
+assumed:
+  services.web.work.cpu: {{value: 10ms, range: [1ms, 100ms], reason: The program is unknown.}}
+""",
+        {"AssumedSpec": "Estimate"},
+    ),
+    ReferenceSection(
         "Nodes",
         """\
 swarm: {engine: "28.5"}

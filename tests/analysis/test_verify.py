@@ -52,7 +52,8 @@ def test_mismatches_are_traced_to_a_wrong_assumption(
     """The CPU time of `posts` is tripled. Its true value is within the assumption's range."""
     assumed = next(each for each in loads(imported_yaml).assumptions if each.path[1] == "posts")
     text = imported_yaml.replace(f"mean: {assumed.value}", "mean: 18ms").replace(
-        f"assumed {assumed.value} ({assumed.low} to {assumed.high})", "assumed 18ms (6ms to 20ms)"
+        f"value: {assumed.value}, range: [{assumed.low}, {assumed.high}]",
+        "value: 18ms, range: [6ms, 20ms]",
     )
 
     rows = index_rows(verify_yaml(text, recording, 0.2))

@@ -132,14 +132,14 @@ def loads(
 
 
 def _merge_stack_files(
-    tree: YamlNode, text: str, source: str, scope: FileScope, problems: list[Problem]
+    tree: YamlNode, source: str, scope: FileScope, problems: list[Problem]
 ) -> IncludedStack | None:
     """Merge the Docker stack files that a scenario includes into the scenario's YAML tree.
 
-    Return None if the scenario includes no stack file and marks none of its values as assumed.
+    Return None if the scenario includes no stack file.
     """
-    if tree.get_child("stack") is None and "# assumed " not in text and "# guess " not in text:
+    if tree.get_child("stack") is None:
         return None
     from netsim.importers.stack.include import merge_stack_into_scenario
 
-    return merge_stack_into_scenario(tree, text, source, scope, problems)
+    return merge_stack_into_scenario(tree, source, scope, problems)

@@ -25,8 +25,8 @@ from netsim.importers.live.cost_fit import fit_cpu_cost, split_into_load_levels
 from netsim.importers.live.recording import SwarmRecording
 from netsim.importers.live.service_times import FITTED_QUANTILES
 from netsim.importers.live.usage import measure_container_usage, measure_service_usage
-from netsim.importers.stack.assumption_comments import replace_assumed_values
 from netsim.results.result import ResultData
+from netsim.scenario.assumed_values import replace_assumed_values
 from netsim.scenario.fan_out import count_requests_by_endpoint
 from netsim.scenario.problems import ScenarioError, format_key_path
 from netsim.scenario.programs import identify_program

@@ -77,7 +77,7 @@ def import_scenario(
     """Generate a scenario from stack files, traces, a recording or a running swarm.
 
     Values that the sources do not provide, such as the CPU time per request, are assumed and
-    marked with a comment. Importing into the same file again keeps your edits.
+    listed in `assumed`. Importing into the same file again keeps your edits.
 
     Examples:
         netsim import docker-stack.yml --nodes 3x4 --load 200/s -o scenario.yaml

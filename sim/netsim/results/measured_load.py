@@ -87,7 +87,7 @@ def explain_possible_overload(metrics: RunMetrics) -> Message | None:
     if not ratio:
         return None
     for assumed in scenario.assumptions:
-        name = str(assumed.path[1])
+        name = assumed.subject
         tasks = metrics.model.services.get(name)
         if assumed.path[2:4] != ("work", "cpu") or not tasks or name not in records[0].endpoints:
             continue

@@ -5,7 +5,8 @@ start with `schema.root.Scenario`, then follow `loader.parse_scenario` through i
 
 1. `yaml_tree` parses the text into a tree in which every value knows its line and column.
 2. `key_paths`, `load_series` and `hostnames` edit the tree: they apply overrides, read CSV files
-   and resolve hostnames. `version_text` keeps 29.10 from becoming 29.1.
+   and resolve hostnames. `version_text` keeps 29.10 from becoming 29.1. `assumed_values` reads
+   which of the resulting values are estimates.
 3. The models in `schema` check the type, unit and range of each value.
 4. `queues`, `aliases`, `node_selectors` and `default_network` resolve names, and `validation`
    checks the values against each other. Every error is a `problems.Problem`.

@@ -18,7 +18,7 @@ class Assumption(NamedTuple):
         value: The assumed value, as written in YAML, such as "10ms".
         low: The lower end of the range.
         high: The upper end of the range. If it equals `low`, the value is not varied.
-        reason: The explanation in the comment next to the value.
+        reason: Where the estimate comes from.
     """
 
     path: PathTuple
@@ -26,6 +26,16 @@ class Assumption(NamedTuple):
     low: str
     high: str
     reason: str
+
+    @property
+    def subject(self) -> str:
+        """The service, node group or workload that it is about, or else its top-level key."""
+        return str(self.path[:2][-1])
+
+    @property
+    def is_load(self) -> bool:
+        """Whether the value is the amount of a workload's traffic."""
+        return self.path[0] == "load" and self.path[2:3] in (("rate",), ("users",), ("sessions",))
 
 
 GuessKind = Literal["proxy", "label", "role", "stop", "startup", "check", "client"]

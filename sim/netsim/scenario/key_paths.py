@@ -90,6 +90,8 @@ class _OverrideWriter:
                 child = YamlNode(self.origin, 1, 1, [] if isinstance(next_part, int) else {})
             elif isinstance(child.value, dict | list):
                 child = replace(child, value=child.value.copy())
+            else:  # `_resolve_path` has let this through because it is the name of an image.
+                child = child.with_value({"name": child.to_entry(child.value)})
             _set_child(parent, part, child)
             parent = child
         value = None
@@ -109,6 +111,8 @@ class _OverrideWriter:
         while parts:
             node = self.tree.find(path)
             value = None if node is None else node.value
+            if isinstance(value, str) and path[2:] == ("image",):
+                value = {}  # `image: NAME` is short for `image: {name: NAME}`.
             key: str | int | None
             if isinstance(value, list):
                 key = _parse_list_index(parts[0], len(value) + (self.option == "--add"))

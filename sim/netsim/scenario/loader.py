@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import os
 from collections.abc import Callable, Mapping, Sequence
+from copy import copy
 from dataclasses import replace
 from functools import partial
 from typing import Any, Literal, Protocol
@@ -12,6 +13,7 @@ from typing import Any, Literal, Protocol
 from pydantic import ValidationError
 
 from netsim.scenario.aliases import resolve_network_aliases
+from netsim.scenario.assumed_values import read_assumed_values
 from netsim.scenario.assumptions import Assumption, Guess
 from netsim.scenario.call_graph import resolve_node_port_targets
 from netsim.scenario.clients import (
@@ -86,10 +88,6 @@ class IncludedStack(Protocol):
         """The `x-netsim` rules in the stack files."""
 
     @property
-    def assumptions(self) -> tuple[Assumption, ...]:
-        """The scenario values that the importer estimated and marked with `# assumed` comments."""
-
-    @property
     def guesses(self) -> tuple[Guess, ...]:
         """The discrete values that the importer chose."""
 
@@ -97,18 +95,17 @@ class IncludedStack(Protocol):
     def variables(self) -> SubstitutedValues:
         """The values that the stack files got from the environment."""
 
-    def update_assumptions(self, tree: YamlNode, *, is_load_given: bool) -> IncludedStack:
-        """Return a copy whose `assumptions` lists only the estimated values that are still in use.
+    def update_assumptions(
+        self, tree: YamlNode, assumptions: Sequence[Assumption]
+    ) -> IncludedStack:
+        """Return a copy whose findings and guesses reflect what is still assumed.
 
-        `tree` is the scenario's YAML after `--set` options were applied, which can replace
-        estimates. `is_load_given` says whether `--load` replaces the estimated rates.
+        `tree` is the scenario's YAML after `--set` options were applied, which can confirm guesses.
         """
 
 
-#: Merges stack files into a tree, given the scenario's text, path, file scope and problems.
-IncludeStackCallback = Callable[
-    [YamlNode, str, str, FileScope, list[Problem]], IncludedStack | None
-]
+#: Merges stack files into a tree, given the scenario's path, file scope and problems.
+IncludeStackCallback = Callable[[YamlNode, str, FileScope, list[Problem]], IncludedStack | None]
 
 
 def parse_scenario(
@@ -146,11 +143,15 @@ def parse_scenario(
     scope = FileScope(None if source is None else os.path.dirname(source), tuple(given_files))
     confine = partial(_confine_named_files, tree, overrides, problems)
     scope = confine(scope, *((key,) for key in KEYS_NAMING_INCLUDED_FILES))
-    stack = include(tree, text, source or file, scope, problems) if include else None
+    stack = include(tree, source or file, scope, problems) if include else None
+    written = tree.with_value(copy(tree.value))
     apply_overrides(
         tree, overrides.filter_by_top_key(KEYS_NAMING_INCLUDED_FILES, invert=True), problems
     )
-    stack = stack and stack.update_assumptions(tree, is_load_given=overrides.load_rps is not None)
+    assumptions, guesses = read_assumed_values(tree, written, problems)
+    if overrides.load_rps is not None:
+        assumptions = tuple(each for each in assumptions if not each.is_load)
+    stack = stack and stack.update_assumptions(tree, assumptions)
     scope = confine(scope, ("nodes", "*", "profile"), ("load", "*", "rate"))
     csv_text, speeds = inline_csv_rates(tree, scope, problems)
     replace_hostnames_with_node_names(tree)
@@ -180,9 +181,11 @@ def parse_scenario(
         *find_idle_races(scenario),
         *find_ineffective_schedulers(scenario),
     ]
+    scenario._assumptions = assumptions
+    if stack or scenario.assumed:
+        imported = stack.guesses if stack else ()
+        scenario._guesses = list_guesses(scenario, (*guesses, *imported))
     if stack is not None:
-        scenario._assumptions = stack.assumptions
-        scenario._guesses = list_guesses(scenario, stack.guesses)
         uncalled = find_uncalled_upstreams(scenario, stack.upstreams)
         rules = [*stack.ignore_rules, *rules]
         findings = [*uncalled, *stack.findings, *findings]

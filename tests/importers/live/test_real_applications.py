@@ -15,7 +15,7 @@ from netsim.analysis.run import run
 from netsim.analysis.verify import verify
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import read_recording
-from netsim.importers.stack.assumption_comments import replace_assumed_values
+from netsim.scenario.assumed_values import replace_assumed_values
 from netsim.scenario.fan_out import count_requests_by_endpoint
 from netsim.scenario.schema.targets import Target
 from validation.applications import forecasts as lab

@@ -111,7 +111,7 @@ def test_har_file_gives_sizes_but_no_load(
         == f"{round(get_server_record('browser')['size'])}B"
     )
     assert "rate: 50/s" in text
-    assert "assumed 50/s" in text
+    assert "load.users.rate: {value: 50/s" in text
     assert "--load" in output
 
 

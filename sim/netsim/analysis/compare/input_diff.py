@@ -12,7 +12,7 @@ from netsim.results.result import ResultData
 from netsim.scenario.problems import PathTuple, format_key_path
 
 #: Keys that do not affect a simulation.
-_IGNORED_SCENARIO_KEYS = ("name", "description")
+_IGNORED_SCENARIO_KEYS = ("name", "description", "assumed")
 #: The sections that are listed first.
 _SORT_RANK_BY_SCENARIO_SECTION = {"load": 0, "services": 1, "nodes": 2}
 

@@ -20,11 +20,11 @@ from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.search.capacity import MAX_LOAD_FACTOR, MaxLoad
-from netsim.importers.stack.assumption_comments import replace_assumed_values
 from netsim.network.build import build_model
 from netsim.network.demand import compute_demand
 from netsim.network.limits.connections import check_ephemeral_port_exhaustion
 from netsim.results.schema.summary import AssumedInput, CapacityRange, FactValue, GuessedFact
+from netsim.scenario.assumed_values import replace_assumed_values
 from netsim.scenario.assumptions import Assumption, Guess
 from netsim.scenario.call_graph import iter_endpoint_calls, transform_calls, transform_endpoints
 from netsim.scenario.problems import PathTuple, format_key_path
@@ -45,10 +45,6 @@ BEST_CASE_POOL_SIZE = 1000
 # A passing trial is trusted to predict a maximum load of up to this many times the load it had.
 MAX_LOAD_EXTRAPOLATION_FACTOR = 5.0
 
-_INPUT_KIND_BY_SCENARIO_SECTION: dict[object, Literal["cpu_time", "cores", "load"]] = {
-    "nodes": "cores",
-    "load": "load",
-}
 #: The maximum load in req/s at the low and at the high value of each influential input.
 MaxRpsRangeByAssumption = dict[Assumption, tuple[float, float]]
 
@@ -159,19 +155,24 @@ def _describe_assumption(
     assumption: Assumption, effect: tuple[float, float] | None
 ) -> AssumedInput:
     path = assumption.path
-    kind: Literal["cpu_time", "cores", "load", "other"] = _INPUT_KIND_BY_SCENARIO_SECTION.get(
-        path[0], "other"
-    )
     return AssumedInput(
         path=format_key_path(path),
-        kind="cpu_time" if "cpu" in path else kind,
-        name=str(path[1]),
+        kind=_classify(assumption),
+        name=assumption.subject,
         value=assumption.value,
         low=assumption.low,
         high=assumption.high,
         at_low_per_s=effect[0] if effect else None,
         at_high_per_s=effect[1] if effect else None,
     )
+
+
+def _classify(assumption: Assumption) -> Literal["cpu_time", "cores", "load", "other"]:
+    if assumption.is_load:
+        return "load"
+    if assumption.path[2:4] == ("work", "cpu"):
+        return "cpu_time"
+    return "cores" if assumption.path[2:] == ("cores",) else "other"
 
 
 def describe_guess(guess: Guess) -> GuessedFact:
@@ -202,7 +203,8 @@ def _is_covered_by_utilization_law(assumption: Assumption) -> bool:
 
 def _get_worst_and_best_values(assumption: Assumption) -> tuple[str, str]:
     """Return the pessimistic and the optimistic end of an assumed input's plausible range."""
-    is_more_worse = assumption.path[0] == "services" and "max_idle" not in assumption.path
+    # A longer time is worse, and a higher count of CPUs, workers or connections is better.
+    is_more_worse = assumption.path[0] != "nodes" and not assumption.value.isdigit()
     if is_more_worse:
         return assumption.high, assumption.low
     return assumption.low, assumption.high

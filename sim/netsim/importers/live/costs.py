@@ -37,7 +37,7 @@ class MeasuredService:
         cpu_limit: The CPU limit of a task, or None.
         lightest: The measurement at the lowest load that had requests.
         heaviest: The measurement at the highest load.
-        basis: A phrase for the YAML comment, such as "fitted to CPU usage at 50 req/s".
+        basis: A phrase for the reason of the estimate, such as "fitted to CPU usage at 50 req/s".
     """
 
     cost: CpuCost

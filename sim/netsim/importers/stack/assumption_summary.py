@@ -30,8 +30,8 @@ def summarize_assumptions(
         files: The stack files.
         source: The scenario file, or the stack file if it is run directly.
     """
-    nodes = [item for item in assumptions if item.path[0] == "nodes"]
-    load = [item for item in assumptions if item.path[0] == "load"]
+    nodes = [item for item in assumptions if item.path[2:] == ("cores",)]
+    load = [item for item in assumptions if item.is_load]
     users = [item for item in load if tree.get_value(*item.path[:2], "from") == "outside"] or load
     inputs = [
         message(

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
 from netsim.core.messages import message
-from netsim.importers.stack.assumption_comments import parse_assumptions, parse_guesses
 from netsim.importers.stack.assumption_summary import summarize_assumptions
 from netsim.importers.stack.call_graph import infer_calls, list_proxies
 from netsim.importers.stack.container_facts import iter_container_guesses
@@ -40,12 +40,11 @@ from netsim.scenario.yaml_tree import YamlEntry, YamlNode, read_text
 
 @dataclass(frozen=True, slots=True)
 class IncludedStackMetadata:
-    """The text, findings and assumptions collected while merging stack files into a scenario.
+    """The text, findings and guesses collected while merging stack files into a scenario.
 
     Attributes:
         text: The contents of the stack files, which are part of the scenario's hash.
         findings: The findings in the stack files.
-        assumptions: The assumed values in the scenario.
         files: The paths of the stack files.
         source: The path of the scenario.
         ignore_rules: The `x-netsim` rules in the stack files.
@@ -56,7 +55,6 @@ class IncludedStackMetadata:
 
     text: str = ""
     findings: tuple[Finding, ...] = ()
-    assumptions: tuple[Assumption, ...] = ()
     files: tuple[str, ...] = ()
     source: str = ""
     ignore_rules: tuple[IgnoreRule, ...] = ()
@@ -64,20 +62,13 @@ class IncludedStackMetadata:
     guesses: tuple[Guess, ...] = ()
     upstreams: tuple[ConfiguredUpstream, ...] = ()
 
-    def update_assumptions(self, tree: YamlNode, *, is_load_given: bool) -> IncludedStackMetadata:
-        """Return a copy whose `assumptions` lists only the estimated values that are still in use.
+    def update_assumptions(
+        self, tree: YamlNode, assumptions: Sequence[Assumption]
+    ) -> IncludedStackMetadata:
+        """Return a copy with a finding that summarizes the estimates that are still in use.
 
-        `tree` is the scenario's YAML after `--set` options were applied, which can replace
-        estimates, and `is_load_given` says whether `--load` replaces the estimated rates. The copy
-        also gets a finding that summarizes the remaining estimates.
+        `tree` is the scenario's YAML after `--set` options were applied, which can confirm guesses.
         """
-        assumptions = tuple(
-            item
-            for item in self.assumptions
-            if str(tree.get_value(*item.path)) == item.value
-            and not tree.get_position(item.path)[0].startswith("--")
-            and not (is_load_given and item.path[0] == "load")
-        )
         summary = (
             tuple(summarize_assumptions(tree, assumptions, self.files, self.source))
             if self.files
@@ -90,30 +81,27 @@ class IncludedStackMetadata:
                 finding for finding in findings if finding.code != "missing-node-label"
             )
         guesses = tuple(each for each in self.guesses if not _is_overridden(tree, each))
-        return replace(self, findings=findings + summary, assumptions=assumptions, guesses=guesses)
+        return replace(self, findings=findings + summary, guesses=guesses)
 
 
 def _is_overridden(tree: YamlNode, guess: Guess) -> bool:
     node = tree.find(guess.paths[0])
-    return node.file.startswith("--") if node else guess.kind not in ("stop", "check")
+    return node is not None and node.file.startswith("--")
 
 
 def merge_stack_into_scenario(
-    tree: YamlNode, scenario_text: str, source: str, scope: FileScope, problems: list[Problem]
+    tree: YamlNode, source: str, scope: FileScope, problems: list[Problem]
 ) -> IncludedStackMetadata:
     """Add the services and networks of a scenario's stack files to its tree.
 
     Args:
         tree: The scenario. It is modified in place, and its own settings take precedence.
-        scenario_text: The text of the scenario, whose comments mark the assumptions.
         source: The path of the scenario. Stack files are found relative to it.
         scope: The files that it may name.
         problems: Receives the errors if a stack file cannot be read.
     """
-    assumptions = parse_assumptions(scenario_text, tree)
-    guesses = tuple(parse_guesses(scenario_text, tree))
     for _, image in tree.find_all("services", "*", "image"):
-        if isinstance(image.value, str):  # `--set` can then confirm a guess about the image.
+        if isinstance(image.value, str):  # A name then replaces only the name of the stack's image.
             image.value = {"name": image.to_entry(image.value)}
     try:
         stack = _read_included_stack(tree, source, scope)
@@ -121,11 +109,12 @@ def merge_stack_into_scenario(
         problems += error.problems
         return IncludedStackMetadata()
     if stack is None:
-        return IncludedStackMetadata(assumptions=assumptions, guesses=guesses)
+        return IncludedStackMetadata()
     findings = FindingLog(stack.findings)
     translator = StackTranslator(stack, findings)
     services = translator.translate_services()
     networks = translator.translate_networks()
+    guesses: tuple[Guess, ...] = ()
     for name, service in stack.services.items():
         found = iter_container_guesses(stack, service, translator.names[name])
         guesses += tuple(each for each in found if not tree.find(each.paths[0]))
@@ -149,7 +138,6 @@ def merge_stack_into_scenario(
     return IncludedStackMetadata(
         "".join([*(read_text(path, scope) for path in stack.files), *settings]),
         summary,
-        assumptions,
         stack.files,
         source,
         tuple(stack.ignore_rules),

@@ -13,20 +13,27 @@ import re
 import textwrap
 from collections.abc import Iterator, Mapping, Sequence
 from copy import deepcopy
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from typing import Any, cast
 
 from netsim.core.grouping import group_by_key
 from netsim.importers.proxies.rules import nest_settings
-from netsim.importers.stack.assumption_comments import format_assumption_comment
+from netsim.importers.stack.assumed_entries import (
+    AssumedEntries,
+    find_block_name,
+    list_assumed_entries,
+    split_off_assumed_entries,
+)
 from netsim.importers.stack.draft import ScenarioDraft, format_location
 from netsim.importers.stack.proxy_calls import DraftUpstream
-from netsim.scenario.problems import format_key_path
 
 _UNQUOTED_STRING_PATTERN = re.compile(r"[A-Za-z_./][\w./@%+-]*(?: [\w./@%+-]+)*|\d[\w./%]*")
 _YAML_KEYWORDS = {"true", "false", "null", "yes", "no", "on", "off", "y", "n"}
 _CHECKSUM_COMMENT_PREFIX = "# import: "
 _CHECKSUM_HEADING = "# Checksums. A later import uses them to keep the blocks that you have edited."
+_ASSUMED_HEADING = (
+    "assumed:  # To confirm a value, delete its entry. Changing it has the same effect."
+)
 #: The column at which trailing comments start.
 _COMMENT_COLUMN = 56
 _MAX_LINE_LENGTH = 100
@@ -37,15 +44,19 @@ class YamlBlock:
     """One section of a generated scenario file, such as the lines for `nodes` or `services.web`.
 
     `name` is the key path of the section. It is empty for the header at the top of the file.
+    `assumed` has the entries of the `assumed` key for its values. They count as part of the block,
+    so a later import keeps or replaces both together.
     """
 
     name: str
     lines: tuple[str, ...]
+    assumed: AssumedEntries = field(default_factory=dict)
 
     @property
     def checksum(self) -> str:
         """A checksum of the block that ignores trailing whitespace."""
         text = "\n".join(line.rstrip() for part in self.lines for line in part.split("\n")).strip()
+        text += "".join(_format_assumed_entries(self.assumed))
         return hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()[:8]
 
 
@@ -84,19 +95,15 @@ def format_draft_as_yaml_blocks(
             "". Empty for a standalone scenario.
         env_files: The files with variables for the stack files.
     """
-    assumptions = draft.measurement_comment_by_path | {
-        format_key_path(assumption.path): format_assumption_comment(assumption)
-        for assumption in draft.assumptions
-    }
+    comments = draft.measurement_comment_by_path
     files = [file for paths in stacks.values() for file in paths]
     included = {name: paths[0] if len(paths) == 1 else paths for name, paths in stacks.items()}
     name = _derive_scenario_name(files[0]) if "" in stacks else draft.origin.split()[-1]
     origin = f"# Adds nodes, CPU times and load to the services in {' and '.join(files)}."
     head = [
         origin if files else f"# Imported from {draft.origin}.",
-        '# Values marked "assumed" are estimates. Replace those that matter with measurements.',
+        '# The values that "assumed" lists are estimates. Measure those that matter.',
         *(f"# {remark}." for remark in draft.header_comment_sentences),
-        *_format_choices(draft),
         "netsim: 1",
         f"name: {format_single_line_yaml(name)}",
     ]
@@ -107,34 +114,36 @@ def format_draft_as_yaml_blocks(
     head += [f"duration: {draft.duration_s}s", "runs: 3", *_format_swarm(draft)]
     parts = [
         YamlBlock("", tuple(head)),
-        _format_section("nodes", draft.nodes, assumptions, "cores"),
+        _format_section("nodes", draft.nodes, comments, "cores"),
     ]
     for section, entries in (("networks", draft.networks), ("replica_sets", draft.replica_sets)):
         if entries:
             parts.append(_format_section(section, entries, {}))
     for name in draft.services:
-        lines = list(_format_service(draft, name, assumptions, is_standalone=not files))
+        lines = list(_format_service(draft, name, comments, is_standalone=not files))
         if lines:
             parts.append(YamlBlock(f"services.{name}", tuple(lines)))
     if draft.external:
-        parts.append(_format_section("external", draft.external, assumptions, "response_time"))
+        parts.append(_format_section("external", draft.external, comments, "response_time"))
     if draft.queues:
         parts.append(YamlBlock("queues", (f"queues: {format_single_line_yaml(draft.queues)}",)))
     if draft.load:
-        parts.append(_format_section("load", draft.load, assumptions, "rate"))
-    return parts
+        # Many YAML tools sort keys, which must not change the order of the workloads in a result.
+        workloads = dict(sorted(draft.load.items()))
+        parts.append(_format_section("load", workloads, comments, "rate"))
+    return _add_assumed_entries(parts, list_assumed_entries(draft))
 
 
-def _format_choices(draft: ScenarioDraft) -> Iterator[str]:
-    clients = {}
-    for name, workload in draft.load.items():
-        policy = workload.get("connection")
-        if isinstance(policy, dict) and policy.get("new_share"):
-            clients["load", name, "connection", "new_share"] = [policy["new_share"], "100%", "0%"]
-    if choices := [*draft.choices.items(), *clients.items()]:
-        yield "# These keys may have another value. To confirm the first one, delete its line."
-    for path, values in choices:
-        yield f"# assumed {format_key_path(path)} in {json.dumps(values)}"
+def _add_assumed_entries(blocks: Sequence[YamlBlock], entries: AssumedEntries) -> list[YamlBlock]:
+    """Give each entry of `assumed` to the block that has its value, or else to the header."""
+    names = {block.name for block in blocks}
+    by_block = group_by_key((find_block_name(item[0], names), item) for item in entries.items())
+    return [replace(block, assumed=dict(by_block.get(block.name, ()))) for block in blocks]
+
+
+def _format_assumed_entries(entries: AssumedEntries) -> Iterator[str]:
+    for key, entry in entries.items():
+        yield f"  {format_single_line_yaml(key)}: {format_single_line_yaml(entry)}"
 
 
 def _format_swarm(draft: ScenarioDraft) -> Iterator[str]:
@@ -193,7 +202,7 @@ def _format_upstream_comments(upstreams: Mapping[str, DraftUpstream]) -> Iterato
 
 
 def _format_service(
-    draft: ScenarioDraft, name: str, assumptions: Mapping[str, str], *, is_standalone: bool
+    draft: ScenarioDraft, name: str, comments: Mapping[str, str], *, is_standalone: bool
 ) -> Iterator[str]:
     settings: dict[str, Any] = deepcopy(draft.services[name])
     calls = draft.calls.get(name, ())
@@ -205,31 +214,28 @@ def _format_service(
     yield f"  {format_single_line_yaml(name)}:"
     yield from _format_upstream_comments({} if is_standalone else draft.upstreams.get(name, {}))
     for key, value in settings.items():
-        assumption = next(
+        comment = next(
             (
                 item
-                for path, item in assumptions.items()
+                for path, item in comments.items()
                 if f"{path}.".startswith(f"services.{name}.{key}.")
             ),
             None,
         )
         line = f"    {key}: {format_single_line_yaml(value)}"
-        if key == "routes" and assumption is None and len(line) > _MAX_LINE_LENGTH:
+        if key == "routes" and comment is None and len(line) > _MAX_LINE_LENGTH:
             yield from _format_block(key, value, "    ")
         else:
-            yield _append_comment(line, assumption)
+            yield _append_comment(line, comment)
     if calls:
         yield "    calls:"
-        for index, call in enumerate(calls):
+        for call in calls:
             text = f"{call.confidence}, {format_location(call.file, call.line)}: {call.evidence}"
             count = f", count: {call.count}" if call.count > 1 else ""
             client = f", client: {call.client}" if call.client else ""
             if call.client_options:
                 options = ", ".join(f"{key}: {item}" for key, item in call.client_options.items())
                 client += f", client_options: {{{options}}}"
-            if call.connection:
-                path = ("services", name, "calls", index, "connection", "max_idle")
-                yield f"      # {assumptions[format_key_path(path)]}"
             target = {"to": call.shared_name or draft.get_target_name(call.to)}
             keys = _complete_call(draft, name, target, is_standalone=is_standalone)
             keys |= {"connection": call.connection} if call.connection else {}
@@ -253,13 +259,13 @@ def _format_block(key: str, value: object, indent: str) -> Iterator[str]:
             yield f"{indent}  - {format_single_line_yaml(item)}"
 
 
-def _append_comment(text: str, assumption: str | None) -> str:
-    """Add an assumption's comment to a YAML line: at the end, or above the line if it is long."""
-    if assumption is None:
+def _append_comment(text: str, comment: str | None) -> str:
+    """Add a comment to a YAML line: at the end, or above the line if it is long."""
+    if comment is None:
         return text
     if len(text) > _COMMENT_COLUMN:
-        return f"{' ' * (len(text) - len(text.lstrip()))}# {assumption}\n{text}"
-    return f"{text:<{_COMMENT_COLUMN}} # {assumption}"
+        return f"{' ' * (len(text) - len(text.lstrip()))}# {comment}\n{text}"
+    return f"{text:<{_COMMENT_COLUMN}} # {comment}"
 
 
 def join_yaml_blocks_with_checksums(
@@ -275,6 +281,8 @@ def join_yaml_blocks_with_checksums(
         if part.name.startswith("services.") and "services:" not in lines:
             lines.append("services:")
         lines += part.lines
+    if assumed := {key: entry for part in parts for key, entry in part.assumed.items()}:
+        lines += [_ASSUMED_HEADING, *_format_assumed_entries(assumed)]
     checksum_by_name = {part.name or "head": part.checksum for part in parts} | dict(
         checksums or {}
     )
@@ -299,7 +307,8 @@ def split_into_yaml_blocks(text: str) -> tuple[list[YamlBlock], dict[str, str]]:
     """
     parts: list[tuple[str, list[str]]] = [("", [])]
     checksums: dict[str, str] = {}
-    for line in text.splitlines():
+    lines, assumed = split_off_assumed_entries(text)
+    for line in lines:
         if line.startswith(_CHECKSUM_COMMENT_PREFIX):
             checksums |= dict(
                 item.rsplit("=", 1)
@@ -331,11 +340,12 @@ def split_into_yaml_blocks(text: str) -> tuple[list[YamlBlock], dict[str, str]]:
             parts.append((f"services.{service[1] or service[2]}", [line]))
         else:
             parts[-1][1].append(line)
-    return [
+    blocks = [
         YamlBlock(name, tuple(lines))
         for name, lines in parts
         if name != "services" or any(map(str.strip, lines))
-    ], checksums
+    ]
+    return _add_assumed_entries(blocks, assumed), checksums
 
 
 def merge_with_previous_import(new: Sequence[YamlBlock], text: str) -> tuple[str, list[str]]:

@@ -113,4 +113,4 @@ create_external: >-
 import_command: >-
   Enter your own values: `netsim import {{ files }} --nodes 3x4 --load {{ "%.4g" % rate_per_s }}/s
   -o swarm.yaml`.
-replace_assumptions: 'Replace the values marked "assumed" in {{ file }}.'
+replace_assumptions: 'Replace the values that "assumed" lists in {{ file }}.'

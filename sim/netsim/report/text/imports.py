@@ -57,7 +57,7 @@ def render_import(
         format_section(
             "ASSUMPTIONS (replace them with your own values in the scenario)",
             table.format(),
-            f"  {hidden_count} more, marked with a comment in {file}" if hidden_count else "",
+            f"  {hidden_count} more; -v lists them" if hidden_count else "",
         ),
         format_section(
             "NOTES",

@@ -19,6 +19,7 @@ from netsim.scenario.findings import Finding
 from netsim.scenario.ignore_rules import IgnoreRule
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.assumed import AssumedSpec
 from netsim.scenario.schema.availability import AvailabilitySpec
 from netsim.scenario.schema.events import OperationSpec
 from netsim.scenario.schema.external import ExternalSpec, TrafficPrices
@@ -231,6 +232,11 @@ class Scenario(SchemaModel):
         description="Pass/fail criteria, such as `users.latency.p99 < 50ms`. An empty list also "
         "turns off the default thresholds.",
     )
+    assumed: dict[NonEmptyText, AssumedSpec] = Field(
+        default={},
+        description="The values that are only estimates, by key path. `netsim import` writes them. "
+        "While a workload's rate is one, failed requests alone do not fail a run.",
+    )
     extension: ExtensionSpec = Field(
         default=ExtensionSpec.defaults(),
         alias="x-netsim",
@@ -293,7 +299,7 @@ class Scenario(SchemaModel):
         """
         scenario = self.model_copy(update={"thresholds": tuple(thresholds)})
         scenario.model_fields_set.discard("thresholds")
-        scenario._assumptions = tuple(each for each in self._assumptions if each.path[0] != "load")
+        scenario._assumptions = tuple(each for each in self._assumptions if not each.is_load)
         return scenario
 
     def with_workloads(self, workloads: dict[str, WorkloadSpec]) -> Self:
@@ -320,7 +326,7 @@ class Scenario(SchemaModel):
 
     @property
     def assumptions(self) -> tuple[Assumption, ...]:
-        """The values in the scenario that an importer had to estimate."""
+        """The entries of `assumed` whose value the scenario still has."""
         return self._assumptions
 
     @property
@@ -331,7 +337,7 @@ class Scenario(SchemaModel):
     @property
     def is_load_assumed(self) -> bool:
         """Whether an importer had to estimate the load, as for a stack file without a scenario."""
-        return any(each.path[0] == "load" for each in self.assumptions)
+        return any(each.is_load for each in self.assumptions)
 
     @property
     def has_implicit_thresholds(self) -> bool:

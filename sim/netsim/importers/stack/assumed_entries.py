@@ -1,0 +1,74 @@
+"""The entries of the `assumed` key that an import writes, and those of an earlier import."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Mapping
+
+from netsim.importers.stack.draft import ScenarioDraft
+from netsim.scenario.assumed_values import shorten_to_distribution
+from netsim.scenario.problems import PathTuple
+from netsim.scenario.yaml_tree import parse_yaml
+
+#: The value of the `assumed` key: the settings of each entry, by key path.
+AssumedEntries = Mapping[str, object]
+
+
+def list_assumed_entries(draft: ScenarioDraft) -> AssumedEntries:
+    """Return an entry for each estimate and each guessed choice of a draft."""
+    entries: dict[PathTuple, object] = {}
+    for path, value, low, high, reason in draft.assumptions:
+        if path[0] == "nodes" and path[-1] == "count":
+            continue  # The entry for a group's cores stands for its whole size.
+        entry: dict[str, object] = {"value": _to_scalar(value)}
+        if low != high:
+            entry["range"] = [_to_scalar(low), _to_scalar(high)]
+        entries[shorten_to_distribution(path)] = entry | {"reason": reason}
+    choices = dict(draft.choices)
+    for name, workload in draft.load.items():
+        policy = workload.get("connection")
+        if isinstance(policy, dict) and policy.get("new_share"):
+            choices["load", name, "connection", "new_share"] = [policy["new_share"], "100%", "0%"]
+    for path, (chosen, *others) in choices.items():
+        if others:
+            entries[path] = {"value": chosen, "alternatives": others}
+    return {_join_path(path): entry for path, entry in entries.items()}
+
+
+def find_block_name(key: str, names: Collection[str]) -> str:
+    """Return which of the named blocks has the value at a key path, or "" if none has."""
+    return next((name for name in names if key.startswith(f"{name}.")), "")
+
+
+def split_off_assumed_entries(text: str) -> tuple[list[str], AssumedEntries]:
+    """Return the lines of a scenario without its `assumed` key, and the entries of that key.
+
+    Raises:
+        ScenarioError: That key is not valid YAML.
+    """
+    others = []
+    section = []  # It keeps the line numbers, for errors.
+    is_inside = False
+    for line in text.splitlines():
+        if top := re.match(r"([\w-]+)\s*:", line):
+            is_inside = top[1] == "assumed"
+        if is_inside and not line.startswith("#"):
+            section.append(line)
+        else:
+            section.append("")
+            others.append(line)
+    if not any(section):
+        return others, {}
+    node = parse_yaml("\n".join(section), "the earlier import", []).get_child("assumed")
+    entries = node.to_python() if node else None
+    return others, entries if isinstance(entries, dict) else {}
+
+
+def _to_scalar(text: str) -> int | str:
+    return int(text) if text.isdigit() else text
+
+
+def _join_path(path: PathTuple) -> str:
+    """Format a key path in full. `format_key_path` shortens long names."""
+    parts = (f"[{part}]" if isinstance(part, int) else f".{part}" for part in path)
+    return "".join(parts).removeprefix(".")

@@ -1,0 +1,219 @@
+"""Reads the `assumed` key of a scenario, and varies the values that it marks."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping
+from functools import cache
+from typing import Any, NamedTuple
+
+from pydantic import TypeAdapter, ValidationError
+
+from netsim.core.units import UnitError, parse_duration
+from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME, Assumption, Guess, GuessKind
+from netsim.scenario.problems import PathTuple, Problem, format_key_path, suggest_closest_name
+from netsim.scenario.replace import replace_values
+from netsim.scenario.schema.assumed import AssumedSpec, parse_alike_quantities
+from netsim.scenario.schema.distributions import DistributionForm
+from netsim.scenario.schema.introspection import find_schema_model_at_path, list_valid_keys_at_path
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.types import SchemaModel
+from netsim.scenario.yaml_tree import YamlNode
+
+#: The only keys that can have `alternatives`.
+_CHOICE_KEYS: dict[GuessKind, tuple[str, ...]] = {
+    "proxy": ("services", EXTERNAL_PROXY_SERVICE_NAME, "software"),
+    "label": ("nodes", "*", "labels", "*"),
+    "client": ("load", "*", "connection", "new_share"),
+}
+#: Where a distribution has its mean, if it is not written as a plain value.
+_PATHS_TO_MEAN = (("exponential", "mean"), ("lognormal", "mean"), ("constant",))
+
+
+class AssumedValues(NamedTuple):
+    """The entries of `assumed` that still count: estimates, and choices among a few values."""
+
+    assumptions: tuple[Assumption, ...]
+    guesses: tuple[Guess, ...]
+
+
+class _UnknownPathError(LookupError):
+    """A key path names something that neither the scenario nor its schema has."""
+
+    def __init__(self, parent: PathTuple, name: str, valid_names: list[str]) -> None:
+        owner = f'"{format_key_path(parent)}"' if parent else "the scenario"
+        super().__init__(f'{owner} has no "{name}"')
+        self.suggestion = suggest_closest_name(name, valid_names)
+
+
+def shorten_to_distribution(path: PathTuple) -> PathTuple:
+    """Return the path of a distribution if `path` is that of its mean, and otherwise `path`."""
+    for suffix in _PATHS_TO_MEAN:
+        if path[-len(suffix) :] == suffix:
+            return path[: -len(suffix)]
+    return path
+
+
+def read_assumed_values(
+    tree: YamlNode, written: YamlNode, problems: list[Problem]
+) -> AssumedValues:
+    """Return the entries of `assumed` whose value the scenario still has.
+
+    Their order is that of the scenario's values, so the order of the entries means nothing.
+
+    Args:
+        tree: The scenario after `--set` and `--add`. A value from an option is no estimate.
+        written: The scenario before them. An option may remove what an entry refers to.
+        problems: Receives the entries that cannot apply to this scenario.
+    """
+    entries: dict[PathTuple, AssumedSpec] = {}
+    for key_path, node in tree.find_all("assumed", "*"):
+        key = str(key_path[1])
+        path = _find_path(key, tree, written, problems)
+        if path is None:
+            continue
+        try:
+            spec = AssumedSpec.model_validate(node.to_python())
+        except ValidationError:  # The validation of the whole scenario reports it.
+            continue
+        problems += _check_entry(tree, key, path, spec)
+        if _is_in_use(tree, path, spec):
+            entries[path] = spec
+    assumptions = []
+    guesses = []
+    for path in sorted(entries, key=lambda path: _rank_in_scenario(tree, path)):
+        spec = entries[path]
+        kind = _find_choice_kind(path)
+        if kind and spec.alternatives:
+            texts = map(json.dumps if kind == "label" else str, (spec.value, *spec.alternatives))
+            guesses.append(Guess(kind, (path,), tuple(texts)))
+        else:
+            low, high = map(str, spec.range or (spec.value, spec.value))
+            assumptions.append(Assumption(path, str(spec.value), low, high, spec.reason or ""))
+    return AssumedValues(tuple(assumptions), tuple(guesses))
+
+
+def _find_path(
+    key: str, tree: YamlNode, written: YamlNode, problems: list[Problem]
+) -> PathTuple | None:
+    """Return the path of the value that an entry marks, or report that there is none."""
+    try:
+        path = _split_path(key, tree)
+    except _UnknownPathError:
+        try:
+            path = _split_path(key, written)
+        except _UnknownPathError as error:
+            advice = "correct the path, or delete this entry if the value is gone"
+            help = f"{error.suggestion or ''} {advice}".strip()
+            place = ("assumed", key)
+            problems.append(tree.create_problem(place, "BAD_PATH", str(error), help, of_key=True))
+            return None
+    means = ((*path, *suffix) for suffix in _PATHS_TO_MEAN)
+    return next((mean for mean in means if tree.find(mean)), path)
+
+
+def _split_path(key: str, tree: YamlNode) -> PathTuple:
+    """Split a path whose names may contain dots. Raises `_UnknownPathError` if one is unknown."""
+    path: PathTuple = ()
+    rest = f".{key}"
+    while rest:
+        node = tree.find(path)
+        names = [*(node.get_children() if node else ()), *(list_valid_keys_at_path(path) or ())]
+        by_text = {f"[{x}]" if isinstance(x, int) else f".{x}": x for x in names}
+        matches = [x for x in by_text if f"{rest}.".startswith((f"{x}.", f"{x}["))]
+        if not matches:
+            name = rest.removeprefix(".").partition(".")[0]
+            raise _UnknownPathError(path, name, [str(each) for each in names])
+        longest = max(matches, key=len)
+        path = (*path, by_text[longest])
+        rest = rest.removeprefix(longest)
+    return path
+
+
+def _check_entry(tree: YamlNode, key: str, path: PathTuple, spec: AssumedSpec) -> Iterator[Problem]:
+    """Yield the problems of an entry that depend on the key which it marks."""
+    if spec.alternatives and not _find_choice_kind(path):
+        text = f'netsim cannot try alternatives for "{key}"'
+        help = 'remove "alternatives", or give a "range"'
+        yield tree.create_problem(("assumed", key, "alternatives"), "BAD_VALUE", text, help)
+    model = find_schema_model_at_path(path[:-1])
+    if model is None or spec.range is None:
+        return
+    for index, end in enumerate(spec.range):
+        try:
+            _build_field_parser(model, str(path[-1])).validate_python(end)
+        except ValidationError:
+            text = f'"{key}" cannot be {end}'
+            help = "limit the range to values that this key can have"
+            yield tree.create_problem(("assumed", key, "range", index), "BAD_VALUE", text, help)
+
+
+@cache
+def _build_field_parser(model: type[SchemaModel], key: str) -> TypeAdapter[Any]:
+    field = model.get_fields_by_key().get(key)
+    return TypeAdapter(field.rebuild_annotation() if field else Any)
+
+
+def _is_in_use(tree: YamlNode, path: PathTuple, spec: AssumedSpec) -> bool:
+    node = tree.find(path)
+    if node is None or node.file.startswith("--"):
+        return False
+    actual = node.to_python()
+    if numbers := parse_alike_quantities([actual, spec.value]):
+        return numbers[0] == numbers[1]
+    return bool(spec.value == (tuple(actual) if isinstance(actual, list) else actual))
+
+
+def _rank_in_scenario(tree: YamlNode, path: PathTuple) -> tuple[int, int, str]:
+    """Sort by the schema's order of sections, and then by the order of a section's entries."""
+    section = list(Scenario.get_fields_by_key()).index(str(path[0]))
+    names = [found[1:] for found, _ in tree.find_all(str(path[0]), "*")]
+    position = names.index(path[1:2]) if path[1:2] in names else 0
+    return section, position, format_key_path(path)
+
+
+def _find_choice_kind(path: PathTuple) -> GuessKind | None:
+    for kind, pattern in _CHOICE_KEYS.items():
+        if len(pattern) != len(path):
+            continue
+        if all(wanted in ("*", part) for wanted, part in zip(pattern, path, strict=True)):
+            return kind
+    return None
+
+
+def _get_path_in_model(path: PathTuple) -> PathTuple:
+    """Return where a validated scenario has a value. Every kind of distribution has a `mean`."""
+    short = shorten_to_distribution(path)
+    model = find_schema_model_at_path(short)
+    return (*short, "mean") if model and issubclass(model, DistributionForm) else path
+
+
+def replace_assumed_values(scenario: Scenario, values: Mapping[Assumption, str]) -> Scenario | None:
+    """Return a copy of a scenario with other values for some assumptions.
+
+    Args:
+        scenario: The scenario to copy.
+        values: The new value of each assumption: an integer or a duration, as written in YAML.
+
+    Returns:
+        The changed scenario, or None if one of the assumptions cannot be varied.
+    """
+    by_path: dict[PathTuple, Any] = {}
+    for assumption, text in values.items():
+        path = _get_path_in_model(assumption.path)
+        try:
+            by_path[path] = int(text) if text.isdigit() else parse_duration(text)
+        except UnitError:
+            return None
+        if path[2:] == ("work", "cpu", "mean") and path[1] in scenario.services:
+            # The CPU time of a service with routes is their mean, so they change with it.
+            ratio = by_path[path] / max(1, parse_duration(assumption.value))
+            for name, route in scenario.services[str(path[1])].routes.items():
+                if route.work.cpu is not None:
+                    by_path[(*path[:2], "routes", name, *path[2:])] = round(
+                        ratio * route.work.cpu.mean
+                    )
+    try:
+        return replace_values(scenario, by_path)
+    except (KeyError, AttributeError, TypeError):
+        return None

@@ -1,0 +1,140 @@
+"""The `assumed` key marks estimates, and comments mean nothing."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+import yaml
+
+import netsim
+from netsim.analysis.loading import loads
+from netsim.core.time_units import PS_PER_S
+from netsim.importers.stack.importer import import_stack
+from netsim.scenario.assumed_values import replace_assumed_values
+from netsim.scenario.overrides import Overrides
+from tests.helpers import REPO_ROOT
+from tests.importers.stack.test_importing import FILES
+from tests.scenario.helpers import collect_problems
+
+SCENARIO = """\
+netsim: 1
+duration: 5s
+runs: 2
+nodes: {host: {role: manager, cores: 1, labels: {disk.kind: ssd}}}
+services:
+  web: {image: example/web, ports: ["80:80"], work: {cpu: 10ms, workers: 4, backlog: 8}}
+load:
+  users:
+    from: outside
+    to: "web:80"
+    timeout: 1s
+    rate: 200/s  # assumed 200/s: the peak that sales expects
+thresholds: [users.latency.p99 < 2s]
+assumed:
+"""
+FIRST_ENTRY_LINE = 15
+STACK = 'services:\n  web: {image: example/shop:1.4, ports: ["80:8000"]}\n'
+EXAMPLE_STACKS = sorted(
+    [*FILES.glob("*.yml"), *(REPO_ROOT / "tests/data/replica_sets").glob("*-stack.yml")]
+)
+
+
+def add_entries(*entries: str) -> str:
+    return SCENARIO + "".join(f"  {entry}\n" for entry in entries)
+
+
+def test_comment_does_not_excuse_failed_requests() -> None:
+    assert netsim.run(loads(SCENARIO.removesuffix("assumed:\n"))).status == "fail"
+
+
+@pytest.mark.parametrize(
+    ("entry", "overrides", "is_load_assumed"),
+    [
+        ("load.users.rate: {value: 200/s}", {}, True),
+        ("load.users.rate: {value: 12000/m}", {}, True),
+        ("load.users.rate: {value: 50/s}", {}, False),
+        ("load.users.rate: {value: 200/s}", {"load.users.rate": "200/s"}, False),
+        ("load.users.rate: {value: 200/s}", Overrides(load_rps=200), False),
+        ("load.users.rate: {value: 200/s}", {"load.users": None, "thresholds": None}, False),
+        ("load.users.timeout: {value: 1s}", {}, False),
+        ("load.users.think_time: {value: 1s}", {}, False),
+    ],
+)
+def test_entry_counts_while_the_file_has_its_value(
+    entry: str, overrides: dict[str, object] | Overrides, *, is_load_assumed: bool
+) -> None:
+    assert loads(add_entries(entry), overrides=overrides).is_load_assumed == is_load_assumed
+
+
+@pytest.mark.parametrize("cpu", ["10ms", "{constant: 10ms}", "{lognormal: {mean: 10ms, cv: 2}}"])
+def test_entry_for_a_distribution_varies_its_mean(cpu: str) -> None:
+    text = add_entries("services.web.work.cpu: {value: 10ms, range: [1ms, 1s]}")
+    scenario = loads(text.replace("cpu: 10ms", f"cpu: {cpu}"))
+    (assumption,) = scenario.assumptions
+    slow = replace_assumed_values(scenario, {assumption: assumption.high})
+    assert slow is not None
+    assert slow.services["web"].work.cpu.mean == PS_PER_S
+
+
+def test_alternatives_make_a_guess() -> None:
+    scenario = loads(add_entries("nodes.host.labels.disk.kind: {value: ssd, alternatives: [hdd]}"))
+    (label,) = (each for each in scenario.guesses if each.kind == "label")
+    assert (label.subject, label.values) == ("disk.kind", ('"ssd"', '"hdd"'))
+    assert not scenario.assumptions
+
+
+def test_each_bad_entry_gets_its_line_and_the_next_step() -> None:
+    entries = {
+        "services.wbe.work.cpu: {value: 10ms}": "BAD_PATH",
+        "load.users.rat: {value: 200/s}": "BAD_PATH",
+        "services.web.work.cpu: {value: 10ms, range: [20ms, 1s]}": "BAD_VALUE",
+        "load.users.timeout: {value: 1s, range: [2s, 1ms]}": "BAD_VALUE",
+        "load.users.rate: {value: 200/s, range: [1ms, 1s]}": "BAD_VALUE",
+        "nodes.host.cores: {value: 1, range: [0, 8]}": "BAD_VALUE",
+        "duration: {value: 5s, alternatives: [9s]}": "BAD_VALUE",
+    }
+    problems = collect_problems(add_entries(*entries))
+    expected = list(enumerate(entries.values(), FIRST_ENTRY_LINE))
+    assert [(each.line, each.code) for each in problems] == expected
+    assert all(each.help for each in problems)
+
+
+def test_option_sets_a_key_of_an_image_that_has_only_a_name() -> None:
+    text = SCENARIO.removesuffix("assumed:\n")
+    image = loads(text, overrides={"services.web.image.shutdown_time": "0s"}).services["web"].image
+    assert (image.name, image.shutdown_time) == ("example/web", 0)
+
+
+@pytest.mark.slow
+@pytest.mark.sample(every=8)
+@pytest.mark.parametrize("stack", EXAMPLE_STACKS, ids=lambda path: path.name)
+def test_round_trip_through_pyyaml_changes_nothing(stack: Path) -> None:
+    text, _ = import_stack(stack).to_yaml(str(stack.parent))
+    source = str(stack.with_name("imported.yaml"))
+    before = loads(text, source=source)
+    after = loads(yaml.safe_dump(yaml.safe_load(text)), source=source)
+
+    assert before.assumptions
+    assert dict(after) == dict(before)
+    for key in ("nodes", "services", "load"):  # Their order decides addresses and placement.
+        assert list(getattr(after, key)) == list(getattr(before, key))
+    assert after.assumptions == before.assumptions
+    assert after.guesses == before.guesses
+
+
+def test_second_import_keeps_a_deleted_entry_and_adds_those_of_a_new_service(
+    tmp_path: Path,
+) -> None:
+    stack = tmp_path / "stack.yml"
+    stack.write_text(STACK)
+    first, _ = import_stack(stack).to_yaml(str(tmp_path))
+    assert import_stack(stack).to_yaml(str(tmp_path), first) == (first, [])
+    edited = "\n".join(line for line in first.splitlines() if "load.users.rate" not in line)
+    stack.write_text(STACK + "  api: {image: example/api, ports: [81:80]}\n")
+
+    second, kept = import_stack(stack).to_yaml(str(tmp_path), edited)
+
+    scenario = loads(second, source=str(tmp_path / "scenario.yaml"))
+    assert kept == ["load"]
+    assert {each.subject for each in scenario.assumptions} == {"node", "web", "api"}
