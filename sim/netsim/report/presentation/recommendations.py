@@ -93,7 +93,7 @@ def _describe_skipped_steps(result: ResultData) -> list[str]:
     command = result.manifest.command
     if command and command.effort == "full":
         return [note]
-    return [f"{note} Use --effort full to get {'them' if len(names) > 1 else 'it'}."]
+    return [f"{note} For more, use --effort full."]
 
 
 def describe_recommendation(
