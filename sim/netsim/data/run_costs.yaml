@@ -2,17 +2,17 @@
 # The times define the measure of work (simulation/runner/work.py). benchmarks/fit_work.py fits them
 # to single runs on one core of a virtual machine. A faster or slower machine scales all alike.
 # The memory is fitted to whole processes of benchmarks/cost_estimates.py.
-run_s: {value: 0.03, unit: s, source: "fitted: the fixed cost of setting up, collecting and judging a run", confidence: medium}
-node_s: {value: 2.0e-3, unit: s, source: "fitted: a node's cores, links and backend lists in one run", confidence: low}
-task_s: {value: 4.0e-4, unit: s, source: "fitted: a task's address, workers, clients and first connections in one run", confidence: low}
-service_s: {value: 6.0e-3, unit: s, source: "fitted: a service's routes, metrics and checks in one run", confidence: low}
-event_s: {value: 4.7e-7, unit: s, source: "fitted: an event whose data is in the CPU cache", confidence: medium}
-cache_miss_event_s: {value: 4.0e-7, unit: s, source: "fitted: extra time of an event in a large model, for cache misses and new routes", confidence: low}
-node_second_s: {value: 5.0e-5, unit: s, source: "fitted: one simulated second of a node's heartbeats and gossip", confidence: low}
-started_task_s: {value: 5.0e-3, unit: s, source: "fitted: a task that starts during the run", confidence: low}
-task_notification_s: {value: 4.0e-5, unit: s, source: "fitted: one node learns of a new task", confidence: low}
-connected_task_s: {value: 8.0e-3, unit: s, source: "fitted: the data plane removes a task's connections and routes, and adds those of its successor", confidence: low}
-calculation_per_setup: {value: 0.5, unit: ratio, source: "measured: building a model and computing its demand, over the fixed cost of its run", confidence: low}
+run_s: {value: 0.06, unit: s, source: "fitted: the fixed cost of setting up, collecting and judging a run", confidence: medium}
+node_s: {value: 4.0e-4, unit: s, source: "fitted: a node's cores, links and backend lists in one run", confidence: low}
+task_s: {value: 2.7e-4, unit: s, source: "fitted: a task's address, workers, clients and first connections in one run", confidence: low}
+service_s: {value: 0.010, unit: s, source: "fitted: a service's routes, metrics and checks in one run", confidence: low}
+event_s: {value: 4.2e-7, unit: s, source: "fitted: an event whose data is in the CPU cache", confidence: medium}
+cache_miss_event_s: {value: 6.5e-7, unit: s, source: "fitted: extra time of an event in a large model, for cache misses and new routes", confidence: low}
+node_second_s: {value: 1.0e-5, unit: s, source: "fitted: one simulated second of a node's heartbeats and gossip", confidence: low}
+started_task_s: {value: 0.011, unit: s, source: "fitted: a task that starts during the run", confidence: low}
+task_notification_s: {value: 4.0e-6, unit: s, source: "fitted: one node learns of a new task", confidence: low}
+connected_task_s: {value: 7.0e-3, unit: s, source: "fitted: the data plane removes a task's connections and routes, and adds those of its successor", confidence: low}
+calculation_per_setup: {value: 0.25, unit: ratio, source: "measured: building a model and computing its demand, over the fixed cost of its run", confidence: low}
 startup_s: {value: 1.5, unit: s, source: "measured: a nearly empty run with the engine already compiled", confidence: medium}
 port_search_s: {value: 4.0e-5, unit: s, source: "measured: a NAT port search in a nearly full range (scenarios/limits/time-wait-ceiling.yaml)", confidence: low}
 interpreted_event_s: {value: 3.0e-5, unit: s, source: "estimated: an event on the reference engine", confidence: low}

@@ -38,9 +38,9 @@ class Effort:
     """
 
     level: EffortLevel = "quick"
-    budget_s: float = 105
+    budget_s: float = 135
     budget_tasks: int = 3_000
-    cheap_step_s: float = 5
+    cheap_step_s: float = 6
     cheap_runs_s: float = 2
     max_classes: int = 20
     samples_s: float = 20

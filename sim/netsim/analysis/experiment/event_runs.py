@@ -105,6 +105,7 @@ class EventSampler:
         # The cache cannot look into the test that ends a run, so this key stands for that test.
         end_key = (event.case.subject, event.sample, pilot.events, pilot.duration_ps, recovery_s)
         job = self._job._replace(end_key=end_key)
+        sample = event.sample
 
         def is_affordable(simulated_s: float) -> bool:
             return estimate_run_work_s(self._model, pilot, simulated_s) <= self._rule.max_work_s
@@ -117,7 +118,9 @@ class EventSampler:
             simulate=partial(self._simulate_variant, job, index),
             is_affordable=is_affordable,
             thin=thin_load,
-            sample=event.sample,
+            sample=sample,
+            # Screening knows nothing of changes, which are meant to end the outage.
+            expects_outage=bool(sample and sample.expects_outage and not self._experiment.changes),
         )
         run = observation.observe(recovery_s)
         if run is None:

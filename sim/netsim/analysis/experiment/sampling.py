@@ -47,6 +47,7 @@ class Sample(NamedTuple):
         batches: The batches after which the run ends, if not all.
         lag_batches: The first of them, whose time the harm of a batch needs to unfold.
         waves: The nodes that are drained.
+        expects_outage: Whether screening expects a service to stay down.
     """
 
     load_fraction: float = 1.0
@@ -59,6 +60,7 @@ class Sample(NamedTuple):
     batches: int = 0
     lag_batches: int = 0
     waves: tuple[Wave, ...] = ()
+    expects_outage: bool = False
 
 
 class Sampler:

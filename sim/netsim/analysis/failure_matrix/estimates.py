@@ -96,6 +96,7 @@ def plan_estimate(series: CaseSeries, work_s: float) -> PlannedEstimate:
         pool_ratio=1.0 if full_load_s else _estimate_pool_ratio(series, fraction),
         left_out=tuple(name for name in load if name not in workloads),
         recovery_s=sample.recovery_s if will_recover else None,
+        expects_outage=prediction.is_ongoing,
     )
     return PlannedEstimate(sample, fixed_s + fraction * full_traffic_s)
 
