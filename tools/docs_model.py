@@ -331,6 +331,7 @@ CONSTANT_FILES = {
     "GRO": "gro.yaml",
     "Transmit queues": "qdisc.yaml",
     "DNS": "dns.yaml",
+    "docker-proxy": "docker_proxy.yaml",
 }
 
 #: The networks that the driver tables show, by title: a predefined network's name, or settings.

@@ -124,6 +124,7 @@ containers:
             "ServiceSpec": "Service",
             "Image": "Image",
             "PublishedPortSpec": "Port",
+            "ContainerPortSpec": "Container port",
             "Placement": "Placement",
             "Resources": "Resources",
             "ResourceAmounts": "Resource amounts",

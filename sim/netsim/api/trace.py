@@ -8,7 +8,9 @@ from typing import TYPE_CHECKING
 from netsim.analysis import trace as analysis
 from netsim.analysis.loading import InputFiles
 from netsim.api.json_document import JsonDocument
-from netsim.network.path.trace import DEFAULT_PAYLOAD_BYTES
+from netsim.network.path.reachability import UnreachableError
+from netsim.network.path.trace import DEFAULT_PAYLOAD_BYTES, BlockedPathError
+from netsim.report.messages import render
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.schema.root import Scenario
 
@@ -70,4 +72,7 @@ def trace(
         >>> "ipvs.hit" in [stage.stage for stage in path.request]
         True
     """
-    return Trace.wrap(analysis.trace(scenario, source, target, payload_bytes, overrides))
+    try:
+        return Trace.wrap(analysis.trace(scenario, source, target, payload_bytes, overrides))
+    except BlockedPathError as error:
+        raise UnreachableError(f"{error}, because {render(error.reason)}") from None

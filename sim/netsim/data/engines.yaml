@@ -124,6 +124,12 @@ behaviors:
     steps:
       - {since: "20.10", value: true, text: "cannot be reached from other bridges of its node", evidence: read, confidence: medium, source: "the DOCKER-ISOLATION chains"}
       - {since: "28.0", value: false, text: "can be reached from other bridges of its node", evidence: measured, confidence: high, source: "28.5.2; release notes of 28.0.0"}
+  isolates_published_ports:
+    subject: a published port that is reached without docker-proxy
+    relevant_to: bridge options
+    steps:
+      - {since: "20.10", value: true, text: "cannot be reached from other bridges of its node", evidence: measured, confidence: high, source: "28.5.2: the DOCKER-ISOLATION chains"}
+      - {since: "29.0", value: false, text: "can be reached from other bridges of its node", evidence: read, confidence: medium, source: "moby#49981 removed those chains"}
   macvlan_shares:
     subject: a second macvlan network on the same parent interface
     relevant_to: networks that share a parent

@@ -238,6 +238,12 @@ limit:
     title: ARP broadcasts overflow the backlog
     why: A bridge copies each ARP request to all of its ports. Copies beyond net.core.netdev_max_backlog are dropped, so some containers become unreachable.
     fix: Raise net.core.netdev_max_backlog, or split the network.
+  bridge-mtu:
+    title: Bridge has a larger MTU than the node
+    why: >-
+      Docker gives docker0, docker_gwbridge and other bridges 1,500 bytes, whatever the NIC has. Containers then ask their peers
+      for packets that cannot reach the node. If the ICMP errors about them are lost, connections open and large responses hang.
+    fix: Set "mtu" in daemon.json for docker0, and com.docker.network.driver.mtu for each other bridge, to the MTU of the node.
   bridge-ports:
     title: Bridge runs out of ports
     why: A Linux bridge has at most 1,023 ports, and each container on the node takes one.
@@ -302,6 +308,10 @@ limit:
     title: Node runs out of memory
     why: The scheduler counts only reservations, so the tasks on a node can use more memory than it has. The kernel then kills the largest process.
     fix: Add memory or nodes, and set memory reservations.
+  memory.proxy:
+    title: docker-proxy uses up the node's memory
+    why: dockerd starts docker-proxy processes for each published host port, also for each port of a range. A thousand ports take more than 1 GiB.
+    fix: 'Put the container on the host network, or set "userland-proxy": false in daemon.json.'
   mtu:
     title: Packets exceed the MTU
     why: VXLAN and encryption add headers. If full-size packets no longer fit the physical network, small requests work and large responses hang.
@@ -393,6 +403,13 @@ risk:
       The MTU between the nodes is too small for the ingress network, as is usual on a VPN. The entry node tells each external client
       by ICMP. If a firewall drops that, small requests work and large ones hang. Older kernels do not send a valid error at all.
     fix: Recreate the ingress network with com.docker.network.driver.mtu set to the MTU between the nodes.
+  subnet-overlap:
+    title: Subnets overlap
+    why: >-
+      Docker assigns subnets in order, starting with docker0, ingress and docker_gwbridge, and never moves one. It accepts an
+      overlay that overlaps another network, but its tasks stay "New" or are rejected with "Pool overlaps with other one on this
+      address space". netsim takes the other networks to be created in the order of the file.
+    fix: Give the network a free subnet, or move the swarm's address pool away from the bridges of the nodes.
   placement-not-kept:
     title: Listed placement is not used
     why: Tasks start where `swarm.tasks` says only if it lists exactly the scenario's nodes, and each node can run its tasks.

@@ -5,16 +5,12 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection
 from dataclasses import replace
+from itertools import product
 from typing import NamedTuple
 
 from netsim.network.drivers.gateway import choose_gateway_network
 from netsim.network.drivers.registry import DEFAULT_BRIDGE_NAME, PREDEFINED_NETWORKS
-from netsim.network.model.addresses import (
-    AddressAssigner,
-    attached_networks,
-    create_networks_with_subnets,
-    ingress_network_name,
-)
+from netsim.network.model.addresses import AddressAssigner, attached_networks
 from netsim.network.model.cpu_load import estimate_cpu_shares
 from netsim.network.model.entities import (
     Model,
@@ -28,11 +24,17 @@ from netsim.network.model.mtu_checks import check_packet_sizes
 from netsim.network.model.nodes import build_nodes
 from netsim.network.model.placement import choose_placement
 from netsim.network.model.problems import ModelError, ModelProblems
+from netsim.network.model.subnets import (
+    create_networks_with_subnets,
+    ingress_network_name,
+    report_subnet_overlaps,
+)
 from netsim.network.path.reachability import update_cached_reachability
 from netsim.network.path.reachability_checks import check_reachability
 from netsim.network.path.udp_checks import check_datagram_sizes
 from netsim.scenario.fabric_parts import find_fabric_links
 from netsim.scenario.schema.attachments import get_gateway_priority
+from netsim.scenario.schema.networks import MAX_PORT_NUMBER
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import ServiceSpec
 
@@ -83,7 +85,7 @@ def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
 
     Args:
         scenario: A validated scenario.
-        audit: Build the model even if a subnet is full or an MTU is too large, so that
+        audit: Build the model even if a subnet is full or taken or an MTU is too large, so that
             `check_limits` can report these limits.
 
     Returns:
@@ -96,17 +98,7 @@ def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
     nodes = build_nodes(scenario, problems)
     problems.raise_if_any()
     services = _place_tasks(scenario, nodes, problems)
-    containers = {
-        name: Task(
-            name,
-            None,
-            0,
-            nodes[spec.node],
-            spec,
-            scenario.list_container_networks(name) or (DEFAULT_BRIDGE_NAME,),
-        )
-        for name, spec in scenario.containers.items()
-    }
+    containers = _create_containers(scenario, nodes)
     tasks = {task.name: task for replicas in services.values() for task in replicas} | containers
     deployed_networks = create_networks_with_subnets(scenario, problems)
     problems.raise_if_any()
@@ -128,7 +120,7 @@ def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
         nodes,
         services_using_routing_mesh,
         ingress,
-        is_swarm_mode=scenario.cluster_store is None,
+        is_swarm_mode=scenario.has_swarm,
     )
     assigner.assign(tasks.values())
     if not scenario.ignores_limits and not audit:
@@ -161,6 +153,8 @@ def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
     check_datagram_sizes(model, problems)
     if not audit:
         check_packet_sizes(model, problems)
+    if not audit and not scenario.ignores_limits:
+        report_subnet_overlaps(model, problems)
     problems.raise_if_any()
     return model
 
@@ -245,12 +239,13 @@ def add_runtime_task(model: Model, new: TaskAddedDuringRun) -> Task:
 
 
 def add_container_network(model: Model, container: str, network: str) -> None:
-    """Record in the model that a standalone container has joined another network.
+    """Record in the model that a standalone container joins another network during the run.
 
     `model` is changed in place, so it must be a copy from `copy_model_with_runtime_tasks`.
     """
     task = model.containers[container]
-    task = replace(task, networks=(*task.networks, network))
+    detached = task.detached_networks | {network}
+    task = replace(task, networks=(*task.networks, network), detached_networks=detached)
     model.tasks[container] = model.containers[container] = task
     update_cached_reachability(model, task)
 
@@ -300,6 +295,18 @@ def _place_tasks(
     }
 
 
+def _create_containers(scenario: Scenario, nodes: dict[str, SwarmNode]) -> dict[str, Task]:
+    containers = {}
+    for name, spec in scenario.containers.items():
+        networks = scenario.list_container_networks(name) or (DEFAULT_BRIDGE_NAME,)
+        later = frozenset(networks).difference(spec.networks or networks[:1])
+        node = nodes[spec.node]
+        for number, each in enumerate(scenario.list_container_names(name), 1):
+            slot = 0 if spec.count is None else number
+            containers[each] = Task(each, None, slot, node, spec, networks, detached_networks=later)
+    return containers
+
+
 def _find_default_route_network(networks: tuple[str, ...], scenario: Scenario) -> str | None:
     """Return which of a task's networks provides its default route, or None if none does.
 
@@ -339,8 +346,18 @@ def _assign_published_ports(
             ports.append(PublishedPort(published, port.target, port.protocol, port.mode, name))
     ephemeral: Counter[str] = Counter()
     for name, container in scenario.containers.items():
-        for port in container.ports:
-            number = port.published or FIRST_EPHEMERAL_PORT + ephemeral[container.node]
-            ephemeral[container.node] += port.published is None
-            ports.append(PublishedPort(number, port.target, port.protocol, "host", name))
+        for port, _ in product(container.ports, scenario.list_container_names(name)):
+            first = port.published
+            if first is None:
+                first = FIRST_EPHEMERAL_PORT + ephemeral[container.node]
+                ephemeral[container.node] += port.size
+            if first + port.size - 1 > MAX_PORT_NUMBER:
+                text = f'node "{container.node}" has no ephemeral port left to publish'
+                help = "publish fewer ports, or use the host network"
+                problems.report(("containers", name, "ports"), "PORTS_EXHAUSTED", text, help)
+                break
+            ports += [
+                PublishedPort(first + offset, port.target + offset, port.protocol, "host", name)
+                for offset in range(port.size)
+            ]
     return tuple(ports)

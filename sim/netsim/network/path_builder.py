@@ -42,6 +42,8 @@ class PathBuilder:
         black_hole_bytes: The payload size above which the most recent tunnel drops packets, or -1.
         fragments: The number of IP fragments of a payload above `unfragmented_bytes`. Each has at
             most `fragment_mtu_bytes`.
+        has_container_ips: Whether the frames between nodes carry a container's own IP address.
+        has_container_macs: Whether they also carry its MAC address.
         uses_lro: Whether the receiving NIC has merged the packets (large receive offload).
         is_between_vms_on_same_hypervisor: Whether the packet has only crossed a hypervisor's
             virtual switch.
@@ -68,6 +70,7 @@ class PathBuilder:
         self.is_destination = False
         self.traffic_kind = TrafficKind.OTHER
         self.outer_hash_input = HashInput.PORTS
+        self.has_container_ips = self.has_container_macs = False
         self.is_encapsulated = self.is_segmented = self.uses_lro = (
             self.is_between_vms_on_same_hypervisor
         ) = False
@@ -245,6 +248,13 @@ class PathBuilder:
         )
         self._first_stage_on_node = len(self.stages)
         self.is_encapsulated = False
+
+    def discover_path_mtu_at_last_link(self) -> None:
+        """Let an external sender learn the path MTU by ICMP at the link that was added last."""
+        links = (i for i, x in enumerate(self.stages) if x.context is StageExecutionContext.LINK)
+        index = max(links)
+        link = self.stages[index]
+        self.stages[index] = link._replace(traffic_kind=link.traffic_kind | TrafficKind.ICMP)
 
 
 def convert_to_per_packet_cost(cost: StageCost) -> StageCost:

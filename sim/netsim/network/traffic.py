@@ -27,7 +27,7 @@ class TrafficKind:
     else between node addresses, such as connections to published ports.
 
     The last two concern a single node, which must be both a sender and a receiver of the rule.
-    `ICMP` is the "fragmentation needed" errors that it sends to external clients. `IPVS` is new
+    `ICMP` is the "fragmentation needed" errors about its MTU to external hosts. `IPVS` is new
     connections through its load balancers, which are refused instead of dropped.
     """
 

@@ -134,8 +134,8 @@ def _add_source_position_to_bottleneck(metrics: RunMetrics) -> Bottleneck:
     key: tuple[str, ...]
     if resource.kind in _KEY_BY_TASK_RESOURCE_KIND:
         task = name.rpartition("/")[0]
-        service = task.rpartition(".")[0]  # A standalone container has no slot number.
-        owner = ("services" if service else "containers", service or task)
+        endpoint = task.rpartition(".")[0] or task  # A single container has no number.
+        owner = ("containers" if endpoint in scenario.containers else "services", endpoint)
         key = (*owner, *_KEY_BY_TASK_RESOURCE_KIND[resource.kind])
     elif group not in scenario.nodes:
         key = ("outside",)

@@ -118,7 +118,7 @@ def _has_network_with_many_vips(model: Model) -> bool:
 
 
 def _has_multi_node_overlay(model: Model) -> bool:
-    return model.scenario.cluster_store is None and any(
+    return model.scenario.has_swarm and any(
         len({task.node.name for task in model.tasks.values() if name in task.addresses}) > 1
         for name, network in model.networks.items()
         if network.driver.scope == "swarm" and name != model.ingress_network

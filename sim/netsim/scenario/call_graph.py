@@ -58,7 +58,7 @@ def resolve_target_to_endpoint(scenario: Scenario, target: Target, source: str =
         ]
         return [*local, *publishers, name][0]  # Services come first among the publishers.
     service, _, slot = name.rpartition(".")
-    return service if slot.isdigit() and service in scenario.services else name
+    return service if slot.isdigit() and get_endpoint_spec(scenario, service) else name
 
 
 def list_port_publishers(scenario: Scenario, port: int | None) -> list[str]:
@@ -66,7 +66,7 @@ def list_port_publishers(scenario: Scenario, port: int | None) -> list[str]:
     return [
         name
         for name, spec in scenario.endpoints.items()
-        if any(port and entry.published == port for entry in spec.ports)
+        if any(port and port in entry.published_ports for entry in spec.ports)
     ]
 
 
@@ -88,7 +88,8 @@ def find_endpoint_publishing_port(
         (name in scenario.services, name in scenario.services and entry.mode == "host", name)
         for name, spec in scenario.endpoints.items()
         for entry in spec.ports
-        if (entry.published, entry.protocol) == (port, protocol)
+        if port in entry.published_ports
+        and entry.protocol == protocol
         and getattr(spec, "node", node) == node
     ]
     return min(owners, key=lambda owner: owner[:2])[2] if owners else None
@@ -99,7 +100,7 @@ def format_name_with_kind(scenario: Scenario, name: str) -> str:
     group, _, number = name.rpartition("-")
     matches = {
         "service ": name in scenario.services,
-        "container ": name in scenario.containers,
+        "container ": name.partition(".")[0] in scenario.containers,
         "external service ": name in scenario.external,
         "task ": name.partition(".")[0] in scenario.services,
         "node ": group in scenario.nodes and number.isdigit(),

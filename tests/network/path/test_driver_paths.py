@@ -78,9 +78,6 @@ EXPECTED_PATHS = [
     ("br-a", "m-2", f"{MASQUERADE} |", f"| {UNMASQUERADE}"),
     ("br-a", "m-1", "veth bridge conntrack.hit", "conntrack.hit bridge veth"),
     ("m-1", "br-a", "conntrack.hit bridge veth", "veth bridge conntrack.hit"),
-    # An internal bridge also has an address on its node.
-    ("inbr-a", "m-1", "veth bridge conntrack.hit", "conntrack.hit bridge veth"),
-    ("inbr-a", "host-a", "veth bridge conntrack.hit", "conntrack.hit bridge veth"),
     (
         "outside",
         "br-a:7000",
@@ -208,6 +205,8 @@ UNREACHABLE_PAIRS = [
     ("br-a", "noicc-a", "no network in common"),
     ("noicc-a", "noicc-b", '"icc" set to false'),
     ("inbr-a", "outside", "only internal networks"),
+    ("inbr-a", "m-1", "only internal networks"),
+    ("inbr-a", "host-a", "only internal networks"),
     ("shut-a", "outside", "only internal networks"),
     ("mac-a", "m-1", 'driver "macvlan"'),
     ("m-1", "mac-a", 'driver "macvlan"'),

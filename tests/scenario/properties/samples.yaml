@@ -145,7 +145,10 @@ transfers:
     b: {labels: {rack: y}, nic: {burst: {baseline: 100Mbit, credit: 10kB}}}
   fabric: {leaf_spine: {}, vlans: {"10": {}}}
   networks: {net: {attachable: true}}
-  containers: {one: {node: a-1, networks: [net]}, two: {node: b-1, networks: [net], work: {receive_buffer: 9kB}}}
+  containers:
+    one: {node: a-1, networks: [net]}
+    two: {node: b-1, networks: [net], work: {receive_buffer: 9kB}}
+    idle: {node: a-1, count: 2, ports: [{target: 7000, count: 2, mode: host}]}
   load:
     copy: {from: one, to: two, bulk: 20kB, write_size: 8kB, flows: 1}
     logs: {from: one, to: two, datagram: 100B, rate: {poisson: 3/s}}

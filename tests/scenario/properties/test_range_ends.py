@@ -34,6 +34,8 @@ AFFORDABLE_ENDS: dict[str, Any] = {
     "NodeGroup.cores high": 65,
     "Hypervisor.cores high": 65,
     "ServiceSpec.replicas high": 20,
+    "ContainerSpec.count high": 20,
+    "ContainerPortSpec.count high": 20,
     "WorkSpec.background_threads high": 2,
     "CallSpec.count high": 20,
     "ActiveCheck.interval low": "50ms",

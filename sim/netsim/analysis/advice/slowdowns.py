@@ -12,6 +12,7 @@ from netsim.analysis.advice.bottlenecks.imbalance import (
     find_node_hot_spot,
     measure_excessive_task_share,
 )
+from netsim.analysis.advice.device_slowdowns import explain_full_bond_links, explain_userland_proxy
 from netsim.core.criteria import BUSY_UTILIZATION, MIN_THROTTLED_FRACTION
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
@@ -39,6 +40,8 @@ def explain_slowdowns(trial: TrialMeasurements) -> tuple[Slowdown, ...]:
         *_explain_imbalance(trial),
         *_explain_throttling(trial),
         *_explain_mesh_traffic(trial),
+        *explain_full_bond_links(trial),
+        *explain_userland_proxy(trial),
     )
 
 

@@ -131,9 +131,15 @@ def _explain_lack_of_think_time(summary: Summary, trial: Trial) -> Message:
     resource = None
     if busiest and busiest.utilization >= BUSY_UTILIZATION:
         resource = busiest.description
-    is_delayed = any(each.code == "slowdown.syn_retransmitted" for each in summary.slowdowns)
+    codes = {each.code for each in summary.slowdowns}
+    # Such clients always fill their own pool, whatever keeps them waiting.
+    is_only_pool_full = resource is None or (busiest is not None and busiest.is_on_load_generator)
     return message(
-        "summary.no_think_time", workload=summary.workload, resource=resource, is_delayed=is_delayed
+        "summary.no_think_time",
+        workload=summary.workload,
+        resource=resource,
+        is_delayed="slowdown.syn_retransmitted" in codes,
+        waits_for_proxy=is_only_pool_full and "slowdown.userland_proxy" in codes,
     )
 
 

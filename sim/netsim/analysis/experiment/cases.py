@@ -332,11 +332,8 @@ def list_drains(model: Model) -> list[Case]:
 
 
 def list_managers(model: Model) -> list[str]:
-    """Return the nodes that can be the Raft leader, or none with an external key-value store."""
-    if model.scenario.cluster_store is not None:
-        return []
-    managers = [name for name, node in model.nodes.items() if node.role == "manager"]
-    return managers or list(model.nodes)[:1]
+    """Return the nodes that can be the Raft leader, or none without a swarm."""
+    return [name for name, node in model.nodes.items() if node.role == "manager"]
 
 
 def explain_lost_quorum(managers: Collection[str], down: Collection[str]) -> Message | None:

@@ -229,7 +229,7 @@ class Screener:
     def _measure_loss(self, case: Case, moves: Sequence[Move]) -> _Loss:
         model = self.model
         nodes = set(case.nodes)
-        lost = Counter(name for name, task in model.containers.items() if task.node.name in nodes)
+        lost = Counter(x.endpoint for x in model.containers.values() if x.node.name in nodes)
         for node in case.nodes:
             lost.update(self._scheduler.services_by_node[node])
         entries = self.traffic.entry_nodes

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
+from ipaddress import IPv4Network
 from typing import Any
 
 from netsim.core.messages import MessageRenderer
@@ -27,6 +28,8 @@ from netsim.importers.stack.include import read_stack_with_env_files
 from netsim.importers.stack.programs import identify_service
 from netsim.importers.stack.service import NODE_ID_HOSTNAME_PREFIX
 from netsim.scenario.engine_versions import is_valid_release
+
+USUAL_INGRESS_SUBNET = IPv4Network("10.0.0.0/24")
 
 
 @dataclass(slots=True)
@@ -76,6 +79,7 @@ def _apply_recorded_nodes(plain: ImportedStack, swarm: RecordedSwarm) -> None:
     # The labels of the nodes are known.
     plain.findings = [finding for finding in plain.findings if finding.code != "missing-node-label"]
     draft.header_comment_sentences[:0] = remarks
+    _move_ingress_network(draft.networks)
     engine = find_most_common_engine_release(swarm)
     if is_valid_release(engine):
         draft.swarm = {"engine": engine}
@@ -83,6 +87,16 @@ def _apply_recorded_nodes(plain: ImportedStack, swarm: RecordedSwarm) -> None:
         draft.header_comment_sentences.append(
             f"The swarm runs Docker Engine {engine}, which netsim has no data for"
         )
+
+
+def _move_ingress_network(networks: dict[str, object]) -> None:
+    """Declare an ingress network if a recorded network has the usual subnet of the default one.
+
+    That network works in the real swarm, so its ingress network must be elsewhere.
+    """
+    subnets = (each.get("subnet") for each in networks.values() if isinstance(each, dict))
+    if any(IPv4Network(subnet).overlaps(USUAL_INGRESS_SUBNET) for subnet in subnets if subnet):
+        networks.setdefault("routing-mesh", {"ingress": True})
 
 
 def import_swarm(

@@ -8,6 +8,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from netsim.network.devices.counters import CounterSource, LinkCounters, require_counter_source
+from netsim.network.linux.flow_hash import HashInput
 from netsim.network.linux.qdisc import FIFO_LIMIT_SKBS
 from netsim.network.node import SwarmNode
 from netsim.network.path_builder import PathBuilder, convert_to_per_packet_cost
@@ -128,6 +129,9 @@ class Nic:
         # External hosts have many IP addresses, but all are behind the router's MAC address.
         elif policy == "layer2" or (policy in ("layer2+3", "encap2+3") and not is_to_outside):
             hash_input = path.address_hash_input
+            is_visible = path.has_container_macs if policy == "layer2" else path.has_container_ips
+            if is_visible and path.outer_hash_input == HashInput.PORTS:  # No VPN hides them.
+                hash_input = HashInput.CONTAINERS
         path.add_link(node.name, "nic.tx", node.tx_resource, self.header_bytes, node.link_count)
         path.stages[-1] = path.stages[-1]._replace(hash_input=hash_input)
 

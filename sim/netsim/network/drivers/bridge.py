@@ -90,10 +90,7 @@ class BridgeDriver(Driver):
 
     @override
     def egress_devices(self, network: NetworkSpec) -> Devices:
-        has_nat = get_bridge_gateway_mode(network) != "routed" and is_option_enabled(
-            network, MASQUERADE_OPTION, default=True
-        )
-        return (Veth(), Bridge(), Nat("snat") if has_nat else Router())
+        return (Veth(), Bridge(), Nat("snat") if masquerades(network) else Router())
 
     @override
     def published_port_devices(self, network: NetworkSpec) -> Devices:
@@ -121,6 +118,12 @@ def get_bridge_gateway_mode(network: NetworkSpec) -> str:
     return str(network.options.get(GATEWAY_MODE_OPTION, "nat"))
 
 
+def masquerades(network: NetworkSpec) -> bool:
+    """Return whether a bridge's containers reach other hosts with the address of their node."""
+    is_enabled = is_option_enabled(network, MASQUERADE_OPTION, default=True)
+    return is_enabled and get_bridge_gateway_mode(network) != "routed"
+
+
 def remove_unsupported_gateway_mode(network: NetworkSpec, releases: Iterable[str]) -> NetworkSpec:
     """Return a bridge's settings without a gateway mode that Docker Engine does not support.
 
@@ -136,6 +139,11 @@ def remove_unsupported_gateway_mode(network: NetworkSpec, releases: Iterable[str
     return network.model_copy(update={"options": options})
 
 
+def sets_gateway_mode_or_masquerade(network: NetworkSpec) -> bool:
+    """Return whether a bridge's driver options set its gateway mode or IP masquerading."""
+    return GATEWAY_MODE_OPTION in network.options or MASQUERADE_OPTION in network.options
+
+
 def drops_replies_from_other_hosts(network: NetworkSpec, release: str) -> bool:
     """Return whether a bridge's containers get no replies because masquerading is turned off.
 
@@ -147,8 +155,3 @@ def drops_replies_from_other_hosts(network: NetworkSpec, release: str) -> bool:
         and not is_option_enabled(network, MASQUERADE_OPTION, default=True)
         and get_engine_behavior_value("drops_direct_access", release)
     )
-
-
-def sets_gateway_mode_or_masquerade(network: NetworkSpec) -> bool:
-    """Return whether a bridge's driver options set its gateway mode or IP masquerading."""
-    return GATEWAY_MODE_OPTION in network.options or MASQUERADE_OPTION in network.options

@@ -11,7 +11,7 @@ from netsim.scenario.schema.networks import NetworkSpec
 
 GWBRIDGE_NAME = "docker_gwbridge"
 #: Docker's settings for this network (daemon/libnetwork/default_gateway_linux.go).
-GWBRIDGE_NETWORK = NetworkSpec(driver="bridge", subnet="172.18.0.0/16", icc=False)
+GWBRIDGE_NETWORK = NetworkSpec(driver="bridge", icc=False)
 
 
 class GatewayBridgeDriver(BridgeDriver):

@@ -53,10 +53,10 @@ _PREDEFINED_NETWORK_DRIVERS: dict[str, Driver] = {
     "none": BUILT_IN_DRIVERS["none"],
 }
 _INGRESS_DRIVER = IngressDriver()
-#: The networks that Docker creates itself, in the order in which they get their subnets.
+#: The networks that Docker creates itself.
 PREDEFINED_NETWORKS: dict[str, NetworkSpec] = {
     INGRESS_NETWORK_NAME: NetworkSpec(driver="overlay", ingress=True),
-    DEFAULT_BRIDGE_NAME: NetworkSpec(driver="bridge", subnet="172.17.0.0/16"),
+    DEFAULT_BRIDGE_NAME: NetworkSpec(driver="bridge"),
     GWBRIDGE_NAME: gwbridge.GWBRIDGE_NETWORK,
     "host": NetworkSpec(driver="host"),
     "none": NetworkSpec(driver="none"),

@@ -107,6 +107,14 @@ def uses_dummy_parent(network: NetworkSpec) -> bool:
     return network.internal or network.parent is None
 
 
+def is_bridged_to_lan(driver: Driver, network: NetworkSpec) -> bool:
+    """Return whether a network's containers are in the same broadcast domain as their node."""
+    if not driver.has_parent or uses_dummy_parent(network):
+        return False
+    is_routed = (network.mode or "").startswith("l3")
+    return driver.vlan(network) is None and not is_routed
+
+
 def parent_nic_name(network: NetworkSpec) -> str | None:
     """Return the NIC of a network's parent interface ("eth0" for "eth0.50"), if it is valid."""
     match = _PARENT_INTERFACE_PATTERN.fullmatch(network.parent or "")

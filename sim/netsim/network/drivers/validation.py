@@ -17,9 +17,6 @@ from netsim.network.drivers.gateway import sort_networks_in_dns_search_order
 from netsim.network.drivers.overlay import DIRECT_SERVER_RETURN_OPTION
 from netsim.network.drivers.port_checks import check_published_ports
 from netsim.network.drivers.registry import (
-    DEFAULT_BRIDGE_NAME,
-    GWBRIDGE_NAME,
-    PREDEFINED_NETWORKS,
     available_drivers,
     find_driver,
     get_network_driver,
@@ -74,8 +71,7 @@ class NetworkDriverValidator:
             name: spec for name, spec in scenario.networks.items() if find_driver(scenario, name)
         }
         attachments = [(n, specs.get(n, NetworkSpec()), get_gateway_priority(n)) for n in networks]
-        is_swarm_mode = scenario.cluster_store is None
-        return sort_networks_in_dns_search_order(attachments, is_swarm_mode=is_swarm_mode)
+        return sort_networks_in_dns_search_order(attachments, is_swarm_mode=scenario.has_swarm)
 
     def is_reachable_from_outside(self, network: str) -> bool:
         """Return whether external clients reach endpoints on a network without a published port."""
@@ -138,7 +134,7 @@ def _check_network(collector: ProblemCollector, name: str, network: NetworkSpec)
         )
         collector.report((*path, "driver"), "BAD_VALUE", problem, 'set "driver: overlay"')
     if network.subnet is not None:
-        _check_subnet(collector, name, IPv4Network(network.subnet), driver)
+        _check_subnet_size(collector, name, IPv4Network(network.subnet))
     for rejected in driver.validate(network):
         collector.report((*path, *rejected.key), rejected.code, rejected.message, rejected.help)
 
@@ -180,29 +176,12 @@ def _help_for_unknown_option(key: str, driver: Driver) -> str | None:
     return suggest_valid_names(key, sorted(driver.options), "options")
 
 
-def _check_subnet(
-    collector: ProblemCollector, name: str, subnet: IPv4Network, driver: Driver
-) -> None:
-    """Report a subnet that is too small or that overlaps one of Docker's built-in bridges.
-
-    Only node-local networks can conflict with those bridges, docker0 and docker_gwbridge.
-    """
-    path = ("networks", name, "subnet")
-    scenario = collector.scenario
-    if subnet.prefixlen > _min_setting_across_engine_versions(scenario, "smallest_subnet"):
+def _check_subnet_size(collector: ProblemCollector, name: str, subnet: IPv4Network) -> None:
+    smallest = _min_setting_across_engine_versions(collector.scenario, "smallest_subnet")
+    if subnet.prefixlen > smallest:
+        path = ("networks", name, "subnet")
         help = 'use at least 4 addresses (a /30); a /31 needs "swarm.engine" 23.0 or later'
         collector.report(path, "BAD_SUBNET", f"subnet {subnet} is too small", help)
-    for other in (
-        (DEFAULT_BRIDGE_NAME, GWBRIDGE_NAME)
-        if scenario.cluster_store is None
-        else [DEFAULT_BRIDGE_NAME]
-    ):
-        reserved = PREDEFINED_NETWORKS[other].subnet
-        if driver.scope == "node" and subnet.overlaps(IPv4Network(reserved)):
-            problem = (
-                f'subnet {subnet} overlaps {reserved}, which Docker uses for network "{other}"'
-            )
-            collector.report(path, "SUBNET_OVERLAP", problem, "choose a different subnet")
 
 
 def _check_only_one_ingress_network(collector: ProblemCollector) -> None:

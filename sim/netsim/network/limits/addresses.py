@@ -9,6 +9,7 @@ from netsim.network.drivers.ipam import usable_address_count
 from netsim.network.limits.base import Limit, limit_rule, make_limit, scenario_key_path_of_network
 from netsim.network.model.entities import DeployedNetwork, Model, Task
 from netsim.network.model.fabric import find_nodes_targeted_by_fault
+from netsim.network.model.subnets import list_subnet_overlaps
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.services import ServiceSpec
@@ -50,6 +51,23 @@ def check_subnet_address_usage(model: Model) -> Iterator[Limit]:
             suggest_subnet(model, deployed_network, used),
             is_hard=True,
         )
+
+
+@limit_rule
+def check_subnet_overlaps(model: Model) -> Iterator[Limit]:
+    """Find networks that cannot be used, because another has some of their addresses."""
+    for network, other, key_path, free_subnet in list_subnet_overlaps(model):
+        detail = message(
+            "limit.subnet_overlap",
+            network=network.name,
+            subnet=network.subnet,
+            other=other.name,
+            other_subnet=other.subnet,
+            is_overlay=network.driver.scope == "swarm",
+        )
+        moved = key_path[1] if key_path[0] == "networks" else None
+        fix = message("limit.fix_subnet_overlap", network=moved, subnet=free_subnet)
+        yield make_limit("subnet-overlap", network.name, 2, 1, key_path, detail, fix, is_hard=True)
 
 
 @limit_rule

@@ -179,8 +179,8 @@ def scenario_key_path_of_network(model: Model, network: str) -> PathTuple:
         if tasks and tasks[0].gateway_network == network:
             return ("services", name, "networks") if spec.networks else ("services", name)
     users = [
-        name
-        for name, task in model.containers.items()
+        task.endpoint
+        for task in model.containers.values()
         if network in (task.gateway_network, *task.networks)
     ]
     return ("containers", users[0]) if users else ("nodes",)

@@ -180,8 +180,8 @@ def _estimate_new_and_open_connections(
 
 
 def _count_senders(model: Model, source: str) -> int:
-    """Return the number of tasks of a service, or 1 for any other source."""
-    return len(model.services[source]) if source in model.services else 1
+    """Return the number of tasks of a service or container, or 1 for any other source."""
+    return len(model.tasks_of(source)) if source in model.scenario.endpoints else 1
 
 
 def nodes_receiving_external_traffic(model: Model) -> list[str]:

@@ -16,6 +16,7 @@ from netsim.network.limits.base import (
     make_limit,
     scenario_key_path_of_network,
 )
+from netsim.network.model.bridge_mtus import is_dropped_by_fabric, list_oversize_bridges
 from netsim.network.model.entities import Model
 from netsim.network.model.mtu_checks import (
     LargestPacket,
@@ -25,6 +26,7 @@ from netsim.network.model.mtu_checks import (
     largest_fitting_mtu,
     pmtu_black_hole_threshold_bytes,
 )
+from netsim.scenario.problems import format_key_path
 
 
 def _count_endpoints_by_network_and_node(model: Model) -> dict[str, Counter[str]]:
@@ -215,6 +217,28 @@ def check_routing_mesh_path_mtu(model: Model) -> Iterator[Limit]:
             message("limit.path_mtu", network=network, mtu_bytes=mtu_bytes),
             message("limit.sentence", clause=message("change.ingress_mtu", mtu_bytes=mtu_bytes)),
         )
+
+
+@limit_rule
+def check_bridge_mtus(model: Model) -> Iterator[Limit]:
+    """Find bridges whose containers ask other hosts for packets that cannot reach their node."""
+    for bridge in list_oversize_bridges(model):
+        name = bridge.network.name
+        node = bridge.node
+        max_bytes = node.effective_mtu_bytes
+        detail = message(
+            "limit.bridge_mtu",
+            network=name,
+            node=node.name,
+            mtu_bytes=bridge.mtu_bytes,
+            max_bytes=max_bytes,
+            is_silent=is_dropped_by_fabric(bridge.network, node),
+        )
+        key = format_key_path(bridge.key_path)
+        fix = message("limit.fix_bridge_mtu", network=name, mtu_bytes=max_bytes, key=key)
+        path = scenario_key_path_of_network(model, name)
+        where = f"{name} on {node.name}"
+        yield make_limit("bridge-mtu", where, bridge.mtu_bytes, None, path, detail, fix)
 
 
 def _suggest_mtu(packet: LargestPacket) -> Message:

@@ -19,7 +19,7 @@ def check_heartbeat_starvation(model: Model) -> Iterator[Limit]:
     real dockerd kept sending heartbeats next to 60 busy threads (docs/validation.md), and the
     simulated one does too. So this is only a risk.
     """
-    if model.scenario.cluster_store is not None:
+    if not model.scenario.has_swarm:
         return
     busy_cpus: dict[str, float] = defaultdict(float)
     for task in model.tasks.values():

@@ -19,7 +19,7 @@ MIN_LISTED_TAKEOVER_CPU_S = 1
 @limit_rule
 def check_manager_sizes(model: Model) -> Iterator[Limit]:
     """Compare the CPUs and the memory of each group of managers with the needs of a leader."""
-    if model.scenario.cluster_store is not None:
+    if not model.scenario.has_swarm:
         return
     need = compute_manager_demand(model)
     period_s = model.scenario.swarm.dispatcher_heartbeat / PS_PER_S

@@ -10,8 +10,8 @@ from netsim.network.build import FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.model.entities import Model, PublishedPort
 from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.networks import MAX_PORT_NUMBER
 
-MAX_PORT_NUMBER = 65_535
 #: What dockerd listens for in swarm mode, by port and protocol. The VXLAN port is configurable.
 SWARM_RESERVED_PORTS = {(2377, "tcp"): "control", (7946, "tcp"): "gossip", (7946, "udp"): "gossip"}
 
@@ -24,8 +24,7 @@ def check_port_conflicts(model: Model) -> Iterator[Limit]:
     """
     owners: dict[tuple[str, int, str], PublishedPort] = {}
     for port in model.ports:
-        tasks = model.tasks_of(port.endpoint)
-        for node in model.nodes if port.mode == "ingress" else [task.node.name for task in tasks]:
+        for node in _list_nodes_of_port(model, port):
             owner = owners.setdefault((node, port.published, port.protocol), port)
             if owner is not port:
                 yield make_limit(
@@ -56,11 +55,19 @@ def check_port_conflicts(model: Model) -> Iterator[Limit]:
         )
 
 
+def _list_nodes_of_port(model: Model, port: PublishedPort) -> list[str]:
+    if port.mode == "ingress":
+        return list(model.nodes)
+    if container := model.scenario.containers.get(port.endpoint):
+        return [container.node]
+    return [task.node.name for task in model.services[port.endpoint]]
+
+
 @limit_rule
 def check_reserved_ports(model: Model) -> Iterator[Limit]:
     """Find published ports that the swarm itself listens on."""
     vxlan_port = (model.scenario.swarm.data_path_port, "udp")
-    reserved = SWARM_RESERVED_PORTS | {vxlan_port: "VXLAN"} if model.scenario.services else {}
+    reserved = SWARM_RESERVED_PORTS | {vxlan_port: "VXLAN"} if model.scenario.has_swarm else {}
     for port in model.ports:
         if traffic := reserved.get((port.published, port.protocol)):
             yield make_limit(
@@ -111,6 +118,6 @@ def _scenario_key_path_of_port(model: Model, port: PublishedPort) -> PathTuple:
     indexes = [
         index
         for index, declared in enumerate(spec.ports)
-        if (declared.published, declared.protocol) == (port.published, port.protocol)
+        if port.published in declared.published_ports and declared.protocol == port.protocol
     ]
     return (*model.scenario.get_endpoint_path(port.endpoint), "ports", *indexes[:1])

@@ -24,10 +24,12 @@ class HashInput:
 
     `PORTS` are those of the connection. `SOCKET` is the inner hash, from which VXLAN also derives
     its outer source port. `HOSTS` are the two ends of a leg outside any overlay, and `TUNNEL_HOSTS`
-    those of a leg through one.
+    those of a leg through one. `CONTAINERS` are ends that have their own addresses on the wire.
+    Such a connection has no tunnel, so it uses the same bits.
     """
 
     PORTS, SOCKET, HOSTS, TUNNEL_HOSTS = range(4)
+    CONTAINERS = TUNNEL_HOSTS
 
 
 def hash_hosts(key: int, first: int, second: int) -> int:
@@ -41,6 +43,12 @@ def pack_host_hashes(key: int, source: int, entry: int, target: int) -> int:
     first = hash_hosts(key, source, target if entry < 0 else entry)
     last = hash_hosts(key, source if entry < 0 else entry, target)
     return (last << HOST_HASH_BITS | first) << PORT_HASH_BITS
+
+
+def add_container_hash(host_hashes: int, key: int, source: int, target: int) -> int:
+    """Return a result of `pack_host_hashes` with the hash of two addresses as its `CONTAINERS`."""
+    shift = PORT_HASH_BITS + HOST_HASH_BITS
+    return host_hashes & ~(HOST_HASH_MASK << shift) | hash_hosts(key, source, target) << shift
 
 
 def replace_host_hashes(connection_hash: int, host_hashes: int) -> int:

@@ -1,8 +1,7 @@
-"""Assigns subnets to networks and IP addresses to VIPs, load balancers and tasks.
+"""Assigns IP addresses to VIPs, load balancers and tasks.
 
-Swarm networks get their subnets from the default address pool, ingress first. Node-local networks
-get theirs from Docker's local pools. Within a subnet, addresses are assigned in ascending order:
-gateway, VIPs, load balancers, tasks, standalone containers.
+Within a subnet, addresses are assigned in ascending order: gateway, VIPs, load balancers, tasks,
+standalone containers.
 """
 
 from __future__ import annotations
@@ -10,121 +9,23 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import cache
-from ipaddress import IPv4Network, collapse_addresses
 
 from netsim.core.grouping import group_by_key
-from netsim.network.drivers.bridge import remove_unsupported_gateway_mode
 from netsim.network.drivers.ipam import (
     AddressPool,
     address_to_int,
     int_to_address,
     usable_address_count,
-    usable_address_range,
 )
-from netsim.network.drivers.registry import PREDEFINED_NETWORKS
 from netsim.network.model.entities import (
     GWBRIDGE_NAME,
-    INGRESS_NETWORK_NAME,
     DeployedNetwork,
     SwarmNode,
     Task,
 )
 from netsim.network.model.problems import ModelProblems
 from netsim.scenario.schema.attachments import get_static_address
-from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import ServiceSpec
-
-#: Docker's local pools after those of docker0 and docker_gwbridge.
-DEFAULT_LOCAL_SUBNETS = (
-    *(IPv4Network(f"172.{i}.0.0/16") for i in range(19, 32)),
-    *IPv4Network("192.168.0.0/16").subnets(new_prefix=20),
-)
-
-
-def create_networks_with_subnets(
-    scenario: Scenario, problems: ModelProblems
-) -> dict[str, DeployedNetwork]:
-    """Create all networks, by name, with a subnet and a gateway but no other addresses yet."""
-    ingress = ingress_network_name(scenario)
-    known = {**PREDEFINED_NETWORKS, **scenario.networks}
-    releases = [scenario.release(group) for group in scenario.nodes]
-    deployed_networks = {
-        name: DeployedNetwork(
-            name,
-            remove_unsupported_gateway_mode(network, releases),
-            str(network.subnet) if network.subnet else "",
-        )
-        for name, network in known.items()
-        if name != INGRESS_NETWORK_NAME or ingress == INGRESS_NETWORK_NAME
-    }
-    taken = [
-        IPv4Network(deployed_network.subnet)
-        for deployed_network in deployed_networks.values()
-        if deployed_network.subnet
-    ]
-    swarm = scenario.swarm
-    pools = {
-        "swarm": _unused_subnets(
-            _split_pools_into_subnets(swarm.default_addr_pool, swarm.default_addr_pool_mask_length),
-            taken,
-        ),
-        "node": _unused_subnets(iter(DEFAULT_LOCAL_SUBNETS), taken),
-    }
-    # Without swarm mode there is no ingress network, so it must not take the first subnet.
-    last = INGRESS_NETWORK_NAME if scenario.cluster_store is not None else ""
-    for name, deployed_network in sorted(
-        deployed_networks.items(), key=lambda item: item[0] == last
-    ):
-        if not deployed_network.driver.has_addresses:
-            continue
-        if not deployed_network.subnet:
-            subnet = next(pools[deployed_network.driver.scope], None)
-            if subnet is None:
-                path = (
-                    ("networks", name)
-                    if name in scenario.networks
-                    else ("swarm", "default_addr_pool")
-                )
-                pool_setting = (
-                    '"swarm.default_addr_pool"'
-                    if deployed_network.driver.scope == "swarm"
-                    else '"default-address-pools" in daemon.json (netsim assumes the defaults)'
-                )
-                problems.report(
-                    path,
-                    "ADDRESS_POOL_EXHAUSTED",
-                    f'the address pool has no free subnet for network "{name}"',
-                    f'set "subnet" on the network, or enlarge {pool_setting}',
-                )
-                continue
-            deployed_network.subnet = str(subnet)
-        deployed_network.gateway = int_to_address(
-            usable_address_range(IPv4Network(deployed_network.subnet))[0]
-        )
-    return deployed_networks
-
-
-def ingress_network_name(scenario: Scenario) -> str:
-    """Return the name of the network that the routing mesh uses.
-
-    This is Docker's default ingress network, unless the scenario defines its own.
-    """
-    return next(
-        (name for name, network in scenario.networks.items() if network.ingress),
-        INGRESS_NETWORK_NAME,
-    )
-
-
-def _split_pools_into_subnets(pools: Iterable[str], prefix_length: int) -> Iterator[IPv4Network]:
-    for pool in collapse_addresses(IPv4Network(pool) for pool in pools):
-        if pool.prefixlen <= prefix_length:
-            yield from pool.subnets(new_prefix=prefix_length)
-
-
-def _unused_subnets(
-    subnets: Iterator[IPv4Network], taken: list[IPv4Network]
-) -> Iterator[IPv4Network]:
-    return (subnet for subnet in subnets if not any(subnet.overlaps(other) for other in taken))
 
 
 def create_address_pool(

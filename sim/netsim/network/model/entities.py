@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 from functools import wraps
 from typing import Any, TypeVar
 
+from netsim.core.grouping import group_by_key
 from netsim.core.time_units import PS_PER_S
 from netsim.network.devices import Bridge
 from netsim.network.devices.switch import Switch
@@ -53,13 +54,14 @@ class Task:
     Attributes:
         name: "SERVICE.SLOT", or the name of the container.
         service: The name of its service, or None for a container.
-        slot: Its slot number from 1, or 0 for a container.
+        slot: Its slot number from 1, or 0 for a container without a `count`.
         node: The node that it runs on.
         spec: The specification of its service or container.
         networks: The networks that it attaches to by name.
         gateway_network: The network of its default route, or None if it has none.
         addresses: Its IPv4 address by network. This can include the ingress network and
             docker_gwbridge.
+        detached_networks: Those of `networks` that a container has left or will only join later.
     """
 
     name: str
@@ -70,11 +72,19 @@ class Task:
     networks: tuple[str, ...]
     gateway_network: str | None = None
     addresses: dict[str, str] = field(default_factory=dict)
+    detached_networks: frozenset[str] = frozenset()
 
     @property
     def endpoint(self) -> str:
         """The name that calls and workloads use for this task: its service or container name."""
-        return self.service or self.name
+        if self.service is not None:
+            return self.service
+        return self.name.rpartition(".")[0] if self.slot else self.name
+
+    @property
+    def attached_networks(self) -> list[str]:
+        """Those of `networks` on which it has an interface now."""
+        return [name for name in self.networks if name not in self.detached_networks]
 
     @property
     def ipvs_weight(self) -> int:
@@ -261,7 +271,9 @@ class Model:
         """Return the tasks of a service or container, or an empty list for any other name."""
         if name in self.services:
             return self.services[name]
-        return [self.containers[name]] if name in self.containers else []
+        if name in self.containers:
+            return [self.containers[name]]
+        return _group_counted_containers(self).get(name, [])
 
     @property
     def placement(self) -> dict[str, tuple[str, ...]]:
@@ -320,6 +332,11 @@ def cached_per_model(compute: Callable[[Model], CachedValue]) -> Callable[[Model
         return value
 
     return cached
+
+
+@cached_per_model
+def _group_counted_containers(model: Model) -> dict[str, list[Task]]:
+    return group_by_key((task.endpoint, task) for task in model.containers.values() if task.slot)
 
 
 @cached_per_model

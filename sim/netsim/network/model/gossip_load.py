@@ -19,8 +19,7 @@ class NetworkDbSizes:
     """The size and members of each network's tables in NetworkDB, Docker's gossip database.
 
     A container has two table entries: one for service discovery and one that locates it on the
-    overlay. A node's load balancer has only the second. The attributes are empty if the scenario
-    uses an external key-value store (`cluster_store`), which replaces NetworkDB.
+    overlay. A node's load balancer has only the second. The attributes are empty without a swarm.
 
     Attributes:
         bits: The compressed size of all entries on the wire, by network.
@@ -34,7 +33,7 @@ class NetworkDbSizes:
         """
         self.bits: dict[str, float] = {}
         self.nodes: dict[str, set[int]] = {}
-        if model.scenario.cluster_store is not None:
+        if not model.scenario.has_swarm:
             return
         for name, deployed_network in model.networks.items():
             if deployed_network.driver.scope != "swarm":

@@ -6,6 +6,7 @@ from typing import Literal
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from netsim.network.model.bridge_mtus import depends_on_icmp, list_oversize_bridges
 from netsim.network.model.entities import Model
 from netsim.network.model.mtu_checks import find_routing_mesh_path_mtu_bytes
 from netsim.network.traffic import TrafficKind
@@ -30,28 +31,37 @@ class RequiredPort(BaseModel):
 
 
 def list_required_ports(model: Model) -> list[RequiredPort]:
-    """Return what must be open between the nodes of a swarm. A single node needs nothing."""
+    """Return what must be open for the nodes. Only a cluster needs ports between them."""
     scenario = model.scenario
     ports = list[RequiredPort]()
-    if len(model.nodes) < 2:
-        return ports
 
     def add(traffic: str, protocols: str, port: int | None, **fields: object) -> None:
         values = {"traffic": traffic, "protocols": protocols.split(), "port": port}
         ports.append(RequiredPort.model_validate({**values, "scope": "nodes", **fields}))
 
-    if (vpn := next(iter(model.nodes.values())).vpn) is not None:
+    vpn = next(iter(model.nodes.values())).vpn
+    has_peers = len(model.nodes) > 1
+    if has_peers and vpn is not None:
         add("vpn", vpn.protocols, vpn.port)
-    if scenario.cluster_store is None:
+    if has_peers and scenario.has_swarm:
         add("control", "tcp", CLUSTER_MANAGEMENT_PORT, scope="managers")
-    add("gossip", "tcp udp", GOSSIP_PORT)
-    if overlays := list_networks_by_traffic_kind(model, TrafficKind.OVERLAY):
-        add("vxlan", "udp", scenario.swarm.data_path_port, networks=overlays)
-    if encrypted := list_networks_by_traffic_kind(model, TrafficKind.ESP):
-        add("esp", "esp", None, networks=encrypted)
-    if find_routing_mesh_path_mtu_bytes(model) is not None:
-        add("icmp", "icmp", None, scope="clients", networks=[model.ingress_network])
+    if has_peers and scenario.has_cluster:
+        add("gossip", "tcp udp", GOSSIP_PORT)
+        if overlays := list_networks_by_traffic_kind(model, TrafficKind.OVERLAY):
+            add("vxlan", "udp", scenario.swarm.data_path_port, networks=overlays)
+        if encrypted := list_networks_by_traffic_kind(model, TrafficKind.ESP):
+            add("esp", "esp", None, networks=encrypted)
+    if networks := _list_networks_that_need_icmp(model):
+        add("icmp", "icmp", None, scope="clients", networks=networks)
     return ports
+
+
+def _list_networks_that_need_icmp(model: Model) -> list[str]:
+    bridges = list_oversize_bridges(model)
+    names = [each.network.name for each in bridges if depends_on_icmp(each.network, each.node)]
+    if find_routing_mesh_path_mtu_bytes(model) is not None:
+        names.insert(0, model.ingress_network)
+    return names
 
 
 def list_networks_by_traffic_kind(model: Model, traffic: int) -> list[str]:

@@ -18,6 +18,15 @@ _SWITCH_LINK_PATTERN = re.compile(
 )
 
 
+def _label_link(node: str, number: str = "", *, is_outbound: bool) -> Message:
+    """Label one direction of a node's link. Only the links of a bond have a number."""
+    if number:
+        return message("resource.bond_link", node=node, number=number, is_outbound=is_outbound)
+    if is_outbound:
+        return message("resource.nic_tx", node=node)
+    return message("resource.switch_port", node=node)
+
+
 def resource_label(name: str) -> Message:
     """Return a readable label for a simulated resource, such as a CPU, a NIC or a switch port.
 
@@ -34,11 +43,11 @@ def resource_label(name: str) -> Message:
     if link := _SWITCH_LINK_PATTERN.fullmatch(name):
         return message("resource.switch_link", domain=link["domain"], direction=link["direction"])
     if owner == "switch":
-        return message("resource.switch_port", node=device.partition("/")[0])
+        return _label_link(*device.split("/", 1), is_outbound=False)
     if cpu := re.fullmatch(r"cpu(\d*)", device):
         return message("resource.cpu", node=owner, core=cpu[1])
-    if re.search(r"\.tx\d*$", device):
-        return message("resource.nic_tx", node=owner)
+    if queue := re.search(r"\.tx(\d*)$", device):
+        return _label_link(owner, queue[1], is_outbound=True)
     if re.search(r"(\.rx|^backlog)\d*$", device):
         return message("resource.nic_rx", node=owner)
     service = re.sub(r"\.\d+$", "", owner)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Literal
-
 from netsim.network.drivers.bridge import get_bridge_gateway_mode
 from netsim.network.drivers.gateway import sort_networks_in_dns_search_order
 from netsim.network.model.entities import (
@@ -25,10 +23,12 @@ def tasks_named(model: Model, name: str) -> list[Task]:
 
 
 def _networks_of(model: Model, name: str) -> set[str]:
-    """Return the names of a task's networks or, for a service, those of all its tasks."""
+    """Return the networks of a task, or of all tasks or containers of a name."""
     if name in model.tasks:
         return set(model.tasks[name].networks)
-    return networks_of_services(model).get(name, set())
+    if name in model.services:
+        return networks_of_services(model)[name]
+    return {network for task in model.tasks_of(name)[:1] for network in task.networks}
 
 
 @cached_per_model
@@ -60,14 +60,30 @@ def shared_networks(model: Model, source: Task, name: str) -> list[str]:
     the simulation count.
     """
     known = model.networks
-    swarm = model.scenario.cluster_store is None
     target_networks = _networks_of(model, name)
     attachments = [
         (n, known[n].spec, get_gateway_priority(n)) for n in source.networks if n in target_networks
     ]
     if len(attachments) < 2:
         return [network for network, _, _ in attachments]
-    return sort_networks_in_dns_search_order(attachments, is_swarm_mode=swarm)
+    return sort_networks_in_dns_search_order(attachments, is_swarm_mode=model.scenario.has_swarm)
+
+
+def find_network_of_name(model: Model, source: Task, name: str, shared: list[str]) -> str | None:
+    """Return the network whose address Docker's DNS server gives `source` for a name.
+
+    That is the first of the `shared` networks with a record, whether or not it carries traffic.
+    Only the records of swarm-scoped networks spread to other nodes.
+    """
+    tasks = tasks_named(model, name)
+    for network in shared:
+        driver = model.networks[network].driver
+        if not driver.has_dns or network in source.detached_networks:
+            continue
+        known = (task for task in tasks if driver.scope == "swarm" or task.node is source.node)
+        if any(network in task.attached_networks for task in known):
+            return network
+    return None
 
 
 def explain_isolation(
@@ -143,7 +159,7 @@ def find_externally_reachable_network(model: Model, tasks: list[Task]) -> str | 
     """Return the network on which the tasks are reachable without a published port, if any."""
     if not tasks:
         return None
-    for name in tasks[0].networks:
+    for name in tasks[0].attached_networks:
         deployed_network = model.networks[name]
         if (
             deployed_network.driver.is_on_underlay
@@ -157,34 +173,16 @@ def find_externally_reachable_network(model: Model, tasks: list[Task]) -> str | 
 def find_directly_routed_bridge(model: Model, tasks: list[Task]) -> str | None:
     """Return a bridge on which other hosts can reach the tasks at the tasks' own addresses.
 
-    The gateway mode "nat-unprotected" opens all ports, and "routed" the published ones. The hosts
-    are assumed to have a route to the bridge's subnet.
+    The gateway mode "nat-unprotected" opens all ports, and "routed" the published ones, if it has
+    the default route. The hosts are assumed to have a route to the bridge's subnet.
     """
     if not tasks:
         return None
     task = tasks[0]
-    for name in task.networks:
+    for name in task.attached_networks:
         mode = get_bridge_gateway_mode(model.networks[name].spec)
-        is_open = mode == "nat-unprotected" or (mode == "routed" and task.spec.ports)
+        publishes = bool(task.spec.ports) and name == task.gateway_network
+        is_open = mode == "nat-unprotected" or (mode == "routed" and publishes)
         if is_open and can_publish_ports(model, name):
-            return name
-    return None
-
-
-def refused_if_bridge_is_routed(model: Model, network: str) -> Literal["refused"] | None:
-    """Return "refused" if a network's published ports are not open at the node's addresses."""
-    return "refused" if get_bridge_gateway_mode(model.networks[network].spec) == "routed" else None
-
-
-def find_bridge_to_own_node(model: Model, source: Task) -> str | None:
-    """Return a bridge through which a container without a default route reaches its node.
-
-    An internal bridge blocks only forwarding, so the node is reachable unless the bridge is
-    isolated (setupInternalNetworkRules in drivers/bridge/internal/iptabler/network.go).
-    """
-    for name in source.networks:
-        driver = model.networks[name].driver
-        network = model.networks[name].spec
-        if driver.publishes_ports and driver.host_isolation_reason(network) is None:
             return name
     return None

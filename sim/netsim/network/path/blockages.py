@@ -13,11 +13,10 @@ from typing import Any, NamedTuple
 
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import Message, message
-from netsim.network.drivers.bridge import GATEWAY_MODE_OPTION, sets_gateway_mode_or_masquerade
+from netsim.network.drivers.bridge import GATEWAY_MODE_OPTION, MASQUERADE_OPTION
 from netsim.network.model.entities import Model, cached_per_model
 from netsim.network.model.required_ports import list_networks_by_traffic_kind
-from netsim.network.path.attachments import HOST_NETWORK_NAME
-from netsim.network.path.reachability import Reachability
+from netsim.network.path.obstacles import Obstacle, Rule
 from netsim.network.path.reachability_checks import iter_reachability_by_sender_node
 from netsim.network.traffic import TRAFFIC_BY_FIREWALL_RULE, DropRule, TrafficKind
 from netsim.scenario.engine_defects import load_engine_defects
@@ -70,7 +69,7 @@ def list_traffic_blockages(model: Model) -> list[Blockage]:
     return [
         *_find_nodes_without_ipvs(model),
         *_find_broken_checksum_offloads(model),
-        *_find_bridges_blocking_traffic(model),
+        *_find_obstacles(model),
         *_find_incompatible_engine_releases(model),
     ]
 
@@ -185,29 +184,40 @@ def _find_incompatible_engine_releases(model: Model) -> Iterator[Blockage]:
         )
 
 
-def _find_bridges_blocking_traffic(model: Model) -> Iterator[Blockage]:
-    """Report each bridge network whose gateway mode or masquerading makes connections fail."""
-    if any(map(sets_gateway_mode_or_masquerade, model.scenario.networks.values())):
-        failing = (reach for _, reach in iter_reachability_by_sender_node(model) if reach.failure)
-        blockages = (_explain_bridge_failure(model, reach) for reach in failing)
-        yield from {blockage.cause: blockage for blockage in blockages}.values()
+def _find_obstacles(model: Model) -> Iterator[Blockage]:
+    """Report each rule of a network or a routing table that stops the scenario's connections."""
+    scenario = model.scenario
+    has_local_networks = any(network.driver != "overlay" for network in scenario.networks.values())
+    if not has_local_networks and all(group.userland_proxy for group in scenario.nodes.values()):
+        return  # No rule can apply, and the search is slow in a large swarm.
+    paths = iter_reachability_by_sender_node(model)
+    senders = {reach.obstacle: node for node, reach in paths if reach.obstacle}
+    for obstacle, node in senders.items():
+        cause = Cause(code=CauseCode.BLOCKED, where=obstacle.network, message=obstacle.explain())
+        repair = _repair_obstacle(model, obstacle, node)
+        yield Blockage(cause, next(iter(repair.values)), [repair])
 
 
-def _explain_bridge_failure(model: Model, reach: Reachability) -> Blockage:
-    """Return the cause and the fix for connections that fail because of a bridge's options.
-
-    `reach` describes the connections. They time out if the source's bridge does not masquerade, and
-    are refused if the target's bridge has the gateway mode "routed".
-    """
-    name = reach.network
-    if reach.failure == "timeout":
-        name = name if reach.egress_network == HOST_NETWORK_NAME else reach.egress_network
-        text = message("cause.no_masquerade", network=name)
-        mode = "routed"
+def _repair_obstacle(model: Model, obstacle: Obstacle, sender_node: str) -> Repair:
+    """Return a change of one key that removes an obstacle."""
+    scenario = model.scenario
+    name = obstacle.network
+    if obstacle.rule is Rule.REPLY_THROUGH_LAN:
+        endpoint = obstacle.endpoint
+        others = tuple(each for each in scenario.endpoints[endpoint].networks if each != name)
+        path = (*scenario.get_endpoint_path(endpoint), "networks")
+        return Repair(message("change.leave_network", name=endpoint, network=name), {path: others})
+    if obstacle.rule in (Rule.ISOLATED_BRIDGES, Rule.ISOLATED_CONTAINERS):
+        group = model.nodes[sender_node].group
+        if not scenario.nodes[group].userland_proxy:
+            path = ("nodes", group, "userland_proxy")
+            return Repair(message("change.userland_proxy", names=[group]), {path: True})
+    options = dict(scenario.networks[name].options)
+    if obstacle.rule is Rule.ISOLATED_BRIDGES:
+        options[MASQUERADE_OPTION] = True
+        instruction = message("change.masquerade", network=name)
     else:
-        text = message("cause.routed_port", network=name)
-        mode = "nat"
-    path = ("networks", name, "options")
-    options = {**model.scenario.networks[name].options, GATEWAY_MODE_OPTION: mode}
-    repair = Repair(message("change.gateway_mode", network=name, mode=mode), {path: options})
-    return Blockage(Cause(code=CauseCode.BLOCKED, where=name, message=text), path, [repair])
+        mode = "routed" if obstacle.rule is Rule.NO_MASQUERADE else "nat"
+        options[GATEWAY_MODE_OPTION] = mode
+        instruction = message("change.gateway_mode", network=name, mode=mode)
+    return Repair(instruction, {("networks", name, "options"): options})

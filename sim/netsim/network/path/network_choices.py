@@ -1,80 +1,107 @@
-"""The networks that a connection can use over time, as containers and services change networks.
+"""What becomes of new and open connections as containers and services change networks.
 
-A name resolves on the first of the source's networks that knows it. External traffic uses the
-source's default route. A published port is forwarded on the network of the target's default route.
+A name resolves on the first of the source's networks that knows it. Any other address is reached
+by the source's routing table, and a published port is forwarded on the network of the target's
+default route.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from enum import Enum
+from enum import IntEnum
 
-from netsim.network.drivers.gateway import choose_gateway_network
-from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
-from netsim.network.path.attachments import is_on_host_network
-from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
-from netsim.scenario.schema.attachments import get_gateway_priority
+from netsim.network.drivers.bridge import masquerades
+from netsim.network.model.entities import Model
+from netsim.network.path.attachments import HOST_NETWORK_NAME, is_on_host_network
+from netsim.network.path.reachability import (
+    Reachability,
+    UnreachableError,
+    determine_how_target_is_reached,
+    uses_node_address,
+)
+from netsim.network.path.routing_table import get_routing_table
 from netsim.scenario.schema.targets import Target
 
 
-class NetworkSelectionMethod(Enum):
-    """The mechanism that decides through which network a source reaches a target."""
+class PathState(IntEnum):
+    """What a path does with the packets of its connections."""
 
-    FIXED = 0  # The network never changes.
-    DNS_NAME = 1  # The first network on which the source's resolver finds the name.
-    DEFAULT_ROUTE = 2  # The network of the source's default route.
-    PUBLISHED_PORT = 3  # The network of the target's default route.
+    OPEN = 0
+    SILENT = 1  # They get no reply.
+    CLOSED = 2  # The target's node answers them with a reset.
 
 
-def get_network_selection_method(model: Model, src: str, target: Target) -> NetworkSelectionMethod:
-    """Return how the network between a source and a target is chosen, such as by DNS name.
-
-    The source is the name of a task or a node, or "outside".
-    """
+def is_chosen_by_dns(model: Model, src: str, target: Target) -> bool:
+    """Return whether the network between a source and a target is the one of a DNS record."""
     name = target.host
-    if src == OUTSIDE_ENDPOINT:
-        return (
-            NetworkSelectionMethod.PUBLISHED_PORT
-            if name in model.containers and model.ports_of(name)
-            else NetworkSelectionMethod.FIXED
-        )
     if src not in model.tasks or name == src:
-        return NetworkSelectionMethod.FIXED
-    if (
-        model.scenario.is_external(name)
-        or target.node
-        or name in model.nodes
-        or is_on_host_network(model, model.tasks[src], target.name)
-    ):
-        return (
-            NetworkSelectionMethod.DEFAULT_ROUTE
-            if src in model.containers
-            else NetworkSelectionMethod.FIXED
-        )
-    return NetworkSelectionMethod.DNS_NAME
-
-
-def find_default_route_network(model: Model, container: str, networks: Iterable[str]) -> str | None:
-    """Return the network of a container's default route while it is on the given networks."""
-    # The task's own entries are used because they hold the gateway priority.
-    known = (network for network in model.tasks[container].networks if network in set(networks))
-    return choose_gateway_network(
-        (n, model.networks[n].spec, get_gateway_priority(n)) for n in known
-    )
-
-
-def initial_networks(model: Model, container: str) -> set[str]:
-    """Return the networks that a task or container is on when the simulation starts."""
-    task = model.tasks[container]
-    return set(task.spec.networks or task.networks[:1] if task.service is None else task.networks)
-
-
-def is_reachable_through(model: Model, src: str, target: Target, network: str) -> bool:
-    """Return whether `src` can reach `target` through the Docker network named `network`.
-
-    The check does not consider when containers connect to or disconnect from the network.
-    """
-    try:
-        return determine_how_target_is_reached(model, src, target, network).network == network
-    except UnreachableError:
         return False
+    if model.scenario.is_external(name) or target.node or name in model.nodes:
+        return False
+    return not is_on_host_network(model, model.tasks[src], target.name)
+
+
+def get_path_network(model: Model, src: str, reach: Reachability) -> str:
+    """Return the network that tells a source's paths to one target apart.
+
+    It is what `determine_how_target_is_reached` takes as the requested network.
+    """
+    return reach.source_network if src in model.containers else reach.network
+
+
+def find_path(
+    model: Model, src: str, target: Target, network: str | None = None
+) -> Reachability | None:
+    """Return how a source reaches a target, if given through `network`, or None if it cannot."""
+    try:
+        return determine_how_target_is_reached(model, src, target, network)
+    except UnreachableError:
+        return None
+
+
+def judge_new_connections(model: Model, src: str, target: Target) -> PathState:
+    """Return what becomes of a new connection to an address, with the networks in `model`."""
+    reach = find_path(model, src, target)
+    if reach is not None:
+        states = {None: PathState.OPEN, "timeout": PathState.SILENT, "refused": PathState.CLOSED}
+        return states[reach.failure]
+    if src in model.tasks:
+        to_node = find_path(model, src, Target(target.node)) if target.node else None
+        if to_node is None or to_node.failure:
+            return PathState.SILENT
+    return PathState.CLOSED
+
+
+def judge_open_connections(model: Model, src: str, target: Target, old: Reachability) -> PathState:
+    """Return what becomes of the connections to an address that were opened along a path.
+
+    `model` has the networks after a `connect` or `disconnect`.
+    """
+    if src in model.containers and not _can_still_send(model, src, target, old.source_network):
+        return PathState.SILENT
+    server = model.containers.get(old.candidates[0]) if old.candidates else None
+    if server is None or not uses_node_address(model, old):
+        return PathState.OPEN
+    if old.network not in (HOST_NETWORK_NAME, server.gateway_network):
+        return PathState.CLOSED  # The port has moved with the default route.
+    # Connections to the own node meet the rules of the bridge on which they now arrive.
+    keeps_network = src in model.containers and old.kind != "own"
+    now = find_path(model, src, target, old.source_network if keeps_network else None)
+    return PathState.SILENT if now is None or now.failure else PathState.OPEN
+
+
+def _can_still_send(model: Model, src: str, target: Target, interface: str) -> bool:
+    """Return whether a container's connections with the address of an interface still work.
+
+    They keep that address, but follow the new routes. The node recognizes them on any of its
+    bridges, whereas a macvlan or ipvlan interface bypasses the node's NAT.
+    """
+    table = get_routing_table(model, model.containers[src])
+    is_to_node = not model.scenario.is_external(target.host)
+    route = table.find_interface(is_to_node=is_to_node)
+    if route is None or interface not in table.interfaces:
+        return False
+    old = model.networks[interface]
+    if not old.driver.publishes_ports or not model.networks[route].driver.has_parent:
+        return True
+    is_to_own_node = target.node == model.containers[src].node.name
+    return not is_to_own_node and not masquerades(old.spec)

@@ -1,4 +1,8 @@
-"""Decides whether a source can reach a target, and through which network and load balancer."""
+"""Decides whether a source can reach a target, and through which network and load balancer.
+
+DNS chooses the address, and the source's `routing_table` the interface. A missing address or route
+is an `UnreachableError`. A path that exists, but on which every connection fails, has an obstacle.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +11,7 @@ from typing import Literal
 
 from netsim.core.errors import NetsimError
 from netsim.network.devices import Nat
-from netsim.network.drivers.bridge import drops_replies_from_other_hosts, get_bridge_gateway_mode
+from netsim.network.drivers.bridge import get_bridge_gateway_mode
 from netsim.network.model.entities import (
     OUTSIDE_ENDPOINT,
     DeployedNetwork,
@@ -18,18 +22,27 @@ from netsim.network.model.entities import (
 from netsim.network.path.attachments import (
     HOST_NETWORK_NAME,
     explain_isolation,
-    find_bridge_to_own_node,
     find_directly_routed_bridge,
     find_externally_reachable_network,
+    find_network_of_name,
     find_port_publishing_network,
     find_published_port,
     is_on_host_network,
     is_vlan_routed,
     networks_of_services,
-    refused_if_bridge_is_routed,
     shared_networks,
     tasks_named,
 )
+from netsim.network.path.obstacles import (
+    Obstacle,
+    Rule,
+    find_closed_port,
+    find_egress_obstacle,
+    find_hairpin_obstacle,
+    find_reply_obstacle,
+    has_lan_address,
+)
+from netsim.network.path.routing_table import get_routing_table
 from netsim.scenario.call_graph import find_endpoint_publishing_port, format_name_with_kind
 from netsim.scenario.engine_versions import get_engine_behavior_value
 from netsim.scenario.problems import find_closest_name, join_quoted
@@ -61,8 +74,7 @@ class Reachability:
             required, or "".
         egress_network: The network through which a container leaves to reach a node's port.
         uses_container_address: Whether the source connects to a bridge address without DNAT.
-        failure: How every connection fails although Docker accepts the configuration. "timeout":
-            the source's bridge drops the replies. "refused": the node's port is closed.
+        obstacle: The rule that makes every connection fail, if there is one.
         external: The name of the external service that is reached, or "".
     """
 
@@ -74,8 +86,18 @@ class Reachability:
     requested_network: str = ""
     egress_network: str = HOST_NETWORK_NAME
     uses_container_address: bool = False
-    failure: Literal["timeout", "refused"] | None = None
+    obstacle: Obstacle | None = None
     external: str = ""
+
+    @property
+    def failure(self) -> Literal["timeout", "refused"] | None:
+        """How every connection fails, or None if connections work."""
+        return None if self.obstacle is None else self.obstacle.effect
+
+    @property
+    def source_network(self) -> str:
+        """The network of the interface through which a container sends."""
+        return self.network if self.egress_network == HOST_NETWORK_NAME else self.egress_network
 
     @property
     def route_kind(self) -> tuple[object, ...]:
@@ -150,44 +172,74 @@ def _resolve_node_port(
     local = [task for task in tasks if task.node.name == node]
     if published is None or (published.mode == "host" and not local):
         raise _port_not_on_node_error(port, node)
-    egress = (
-        _resolve_container_to_underlay(model, model.tasks[src], node, requested_network)
-        if src in model.tasks
-        else None
-    )
-    egress_network = HOST_NETWORK_NAME if egress is None else egress.network
-    is_own_node = node in (src, model.tasks[src].node.name if src in model.tasks else "")
-    failure = egress.failure if egress else None
+    source = model.tasks.get(src)
+    egress = Reachability("loopback", None, ())
+    if source is not None:
+        egress = _resolve_container_to_underlay(model, source, node, requested_network)
+    is_own_node = node == (source.node.name if source else src)
     if published.mode == "ingress":
-        kind, entry_nodes = ("vip", ()) if is_own_node else ("ingress", (node,))
         return Reachability(
-            kind,
+            "vip" if is_own_node else "ingress",
             "ipvs",
             _task_names_newest_first(tasks),
-            entry_nodes,
+            () if is_own_node else (node,),
             model.ingress_network,
-            egress_network=egress_network,
-            failure=failure,
+            egress_network=egress.network,
+            obstacle=egress.obstacle,
         )
-    network = find_port_publishing_network(
+    network = _require_network_of_node_port(
         model, local, requested_network if src == OUTSIDE_ENDPOINT else None
     )
     names = tuple(task.name for task in local)
-    if network is None:
-        raise _no_publishing_network_error(name)
     if is_own_node and network == HOST_NETWORK_NAME:
-        return Reachability(
-            "loopback" if egress is None else egress.kind, None, names, (), egress_network
-        )
+        return replace(egress, candidates=names)
+    obstacle = _find_host_port_obstacle(model, src, egress.network, local[0], network)
     return Reachability(
         "own" if is_own_node else "host",
         None,
         names,
         (),
         network,
-        egress_network=egress_network,
-        failure=failure or refused_if_bridge_is_routed(model, network),
+        egress_network=egress.network,
+        obstacle=egress.obstacle or obstacle,
     )
+
+
+def _require_network_of_node_port(
+    model: Model, tasks: list[Task], requested_network: str | None = None
+) -> str:
+    """Return the network on which the tasks answer at a host-mode port of their node's address."""
+    network = find_port_publishing_network(model, tasks, requested_network)
+    name = tasks[0].endpoint
+    if network is None:
+        raise _no_publishing_network_error(name)
+    if model.networks[network].driver.has_parent:
+        raise UnreachableError(
+            f'the default route of "{name}" is on network "{network}", where Docker publishes no '
+            f'ports; connect to "{name}" itself, or give a bridge network a higher "gw_priority"'
+        )
+    return network
+
+
+def _find_host_port_obstacle(
+    model: Model, src: str, egress_network: str, server: Task, network: str
+) -> Obstacle | None:
+    """Return what stops connections to a port that `network` publishes at a node's address.
+
+    External clients count as hosts on the nodes' LAN, where their load balancer is.
+    """
+    if not model.networks[network].driver.publishes_ports:
+        return None
+    if closed := find_closed_port(model, network):
+        return closed
+    source = model.tasks.get(src)
+    is_own_node = server.node.name == (source.node.name if source else src)
+    if source is not None and is_own_node and egress_network != HOST_NETWORK_NAME:
+        return find_hairpin_obstacle(model, source, egress_network, network)
+    # Without docker-proxy, a node masquerades its own connections with the bridge's address.
+    if is_own_node and not model.scenario.nodes[server.node.group].userland_proxy:
+        return None
+    return find_reply_obstacle(model, server) if has_lan_address(model, egress_network) else None
 
 
 def _resolve_container_to_routed_bridge(
@@ -208,7 +260,8 @@ def _resolve_container_to_routed_bridge(
         or get_engine_behavior_value("isolates_routed_bridges", model.scenario.release(node.group))
     ):
         return None
-    egress = _resolve_container_to_underlay(model, source, node.name)
+    # The address is not on the nodes' LAN, so the default route applies.
+    egress = _resolve_container_to_underlay(model, source, node.name, source.gateway_network)
     return Reachability(
         "own" if node is source.node else "host",
         None,
@@ -216,7 +269,7 @@ def _resolve_container_to_routed_bridge(
         network=network,
         egress_network=egress.network,
         uses_container_address=True,
-        failure=egress.failure,
+        obstacle=egress.obstacle,
     )
 
 
@@ -265,10 +318,14 @@ def _resolve_for_external_client(
     )
     if not uses_node_address(model, local):
         return local
+    obstacle = _find_host_port_obstacle(
+        model, OUTSIDE_ENDPOINT, HOST_NETWORK_NAME, tasks[0], network
+    )
     # Keep the tasks of each node together, in the order in which the nodes first appear.
     order = {node: i for i, node in enumerate(dict.fromkeys(task.node.name for task in tasks))}
     return replace(
         local,
+        obstacle=obstacle,
         candidates=tuple(
             sorted(local.candidates, key=lambda name: order[model.tasks[name].node.name])
         ),
@@ -314,9 +371,11 @@ def _resolve_for_process_on_node(
         if reachability is not None
         else find_externally_reachable_network(model, tasks)
     )
-    if network is not None:
-        return Reachability("host", None, tuple(task.name for task in tasks), (), network)
-    raise _make_no_published_port_error(model, name)
+    if network is None:
+        raise _make_no_published_port_error(model, name)
+    obstacle = _find_host_port_obstacle(model, src, HOST_NETWORK_NAME, tasks[0], network)
+    names = tuple(task.name for task in tasks)
+    return Reachability("host", None, names, (), network, obstacle=obstacle)
 
 
 def _resolve_node_to_routing_mesh(model: Model, tasks: list[Task]) -> Reachability:
@@ -334,19 +393,21 @@ def _resolve_node_to_host_mode_port(model: Model, tasks: list[Task]) -> Reachabi
 
     The packet is translated (DNAT) in the iptables OUTPUT chain and then crosses the bridge.
     """
-    network = find_port_publishing_network(model, tasks)
+    network = _require_network_of_node_port(model, tasks)
     names = tuple(task.name for task in tasks)
     if network == HOST_NETWORK_NAME:
         return Reachability("loopback", None, names)
-    if network is None:
-        raise _no_publishing_network_error(names[0])
-    return Reachability("own", None, names, (), network)
+    node = tasks[0].node.name
+    obstacle = _find_host_port_obstacle(model, node, HOST_NETWORK_NAME, tasks[0], network)
+    return Reachability("own", None, names, (), network, obstacle=obstacle)
 
 
 def _resolve_node_to_local_tasks(model: Model, src: str, tasks: list[Task]) -> Reachability:
     names = tuple(task.name for task in tasks)
     isolation = None
-    for network in filter(None, dict.fromkeys((*tasks[0].networks, tasks[0].gateway_network))):
+    for network in filter(
+        None, dict.fromkeys((*tasks[0].attached_networks, tasks[0].gateway_network))
+    ):
         deployed_network = model.networks[network]
         if network == HOST_NETWORK_NAME:
             return Reachability("loopback", None, names)
@@ -368,8 +429,8 @@ def _resolve_node_to_local_tasks(model: Model, src: str, tasks: list[Task]) -> R
 def _resolve_node_to_localhost(model: Model, src: str, port: int | None) -> Reachability:
     """Work out how a process on the node `src` reaches a published port at 127.0.0.1.
 
-    A routing mesh port is reached through IPVS, and a host-mode port through docker-proxy. A task
-    on the host network is reached directly.
+    A routing mesh port is reached through IPVS, and a host-mode port through docker-proxy or,
+    without it, through DNAT. A task on the host network is reached directly.
     """
     for published in model.ports:
         if published.published != port:
@@ -382,8 +443,10 @@ def _resolve_node_to_localhost(model: Model, src: str, port: int | None) -> Reac
             return Reachability("loopback", None, tuple(task.name for task in tasks))
         if network is not None and model.networks[network].driver.publishes_ports:
             names = tuple(task.name for task in tasks)
-            failure = refused_if_bridge_is_routed(model, network)
-            return Reachability("proxy", None, names, (), network, failure=failure)
+            has_proxy = model.scenario.nodes[model.nodes[src].group].userland_proxy
+            kind = "proxy" if has_proxy else "own"
+            obstacle = find_closed_port(model, network)
+            return Reachability(kind, None, names, (), network, obstacle=obstacle)
     raise (
         _port_not_on_node_error(port, src)
         if port
@@ -394,10 +457,9 @@ def _resolve_node_to_localhost(model: Model, src: str, port: int | None) -> Reac
 def _resolve_container_to_underlay(
     model: Model, source: Task, name: str, requested_network: str | None = None
 ) -> Reachability:
-    """Resolve the path from a container to a node or external host, along its default route."""
-    gateway = requested_network or source.gateway_network
-    if gateway is None and name == source.node.name:
-        gateway = find_bridge_to_own_node(model, source)
+    """Resolve the path from a container to a node or external host, by its routing table."""
+    table = get_routing_table(model, source)
+    gateway = requested_network or table.find_interface(is_to_node=name in model.nodes)
     if gateway is None:
         only = "a loopback interface" if "none" in source.networks else "internal networks"
         raise UnreachableError(
@@ -408,7 +470,10 @@ def _resolve_container_to_underlay(
     if name == source.node.name:
         isolation = deployed_network.driver.host_isolation_reason(deployed_network.spec)
         if isolation is not None:
-            raise UnreachableError(f'network "{gateway}" {isolation}')
+            raise UnreachableError(
+                f'the route from "{source.name}" to its node is on network "{gateway}", and that '
+                f"network {isolation}"
+            )
         if gateway == HOST_NETWORK_NAME:
             return Reachability("loopback", None, (name,))
     elif not is_vlan_routed(model, deployed_network):
@@ -419,11 +484,8 @@ def _resolve_container_to_underlay(
         )
     devices = deployed_network.driver.egress_devices(deployed_network.spec)
     nat = name != source.node.name and any(isinstance(device, Nat) for device in devices)
-    is_dropped = name != source.node.name and drops_replies_from_other_hosts(
-        deployed_network.spec, model.scenario.release(source.node.group)
-    )
-    failure: Literal["timeout"] | None = "timeout" if is_dropped else None
-    return Reachability("nat" if nat else "routed", None, (name,), (), gateway, failure=failure)
+    obstacle = None if name == source.node.name else find_egress_obstacle(model, source, gateway)
+    return Reachability("nat" if nat else "routed", None, (name,), (), gateway, obstacle=obstacle)
 
 
 def _resolve_host_network_task(
@@ -457,34 +519,53 @@ def _resolve_through_shared_network(
         raise UnreachableError(
             f'"{source.name}" and "{name}" have no network in common; attach both to one network'
         )
-    first_reason: str | None = None
-    for network in shared if requested_network is None else [requested_network]:
-        deployed_network = model.networks[network]
-        near = explain_isolation(model, deployed_network, same_node=True)
-        far = explain_isolation(model, deployed_network, same_node=False)
-        # The source's node rarely matters, so thousands of tasks can share one cached result.
-        known = _reachability_cache(model)
-        key = (name, network, use_vip, source.node.name if near != far else "")
-        if key in known:
-            return known[key]
-        attached = [
-            (task, near if task.node is source.node else far)
-            for task in tasks
-            if network in task.networks
-        ]
-        reachable = [task for task, isolation in attached if isolation is None]
-        if reachable or not tasks:
-            return known.setdefault(
-                key,
-                _resolve_vip_or_task_addresses(
-                    model, deployed_network, name, reachable, use_vip=use_vip
-                ),
-            )
-        if attached and first_reason is None:
-            _, isolation = attached[0]
-            first_reason = f'network "{network}" {isolation}'
-    where = "the same node" if tasks[0].node is source.node else "different nodes"
-    raise UnreachableError(f'"{source.name}" and "{name}" are on {where}, and {first_reason}')
+    chosen = requested_network
+    if chosen is None and len(shared) > 1:
+        chosen = find_network_of_name(model, source, name, shared)
+    # If DNS does not know the name, it stands for a configured address, as of a remote macvlan.
+    networks = shared if chosen is None else [chosen]
+    for network in networks:
+        if reachability := _resolve_on_network(model, source, name, network, use_vip=use_vip):
+            return reachability
+    network = networks[0]
+    local = [task for task in tasks if task.node is source.node]
+    if requested_network is not None and local:
+        unanswered = _resolve_vip_or_task_addresses(
+            model, model.networks[network], name, local, use_vip=use_vip
+        )
+        return replace(unanswered, obstacle=Obstacle(Rule.ISOLATED_CONTAINERS, network))
+    isolation = explain_isolation(model, model.networks[network], same_node=bool(local))
+    where = "the same node" if local else "different nodes"
+    reason = f'network "{network}"'
+    if chosen is not None:
+        reason = f'DNS answers only with the address on "{network}". That network'
+    raise UnreachableError(f'"{source.name}" and "{name}" are on {where}, and {reason} {isolation}')
+
+
+def _resolve_on_network(
+    model: Model, source: Task, name: str, network: str, *, use_vip: bool
+) -> Reachability | None:
+    """Return how a container reaches a target on one network, or None if that isolates them."""
+    deployed_network = model.networks[network]
+    near = explain_isolation(model, deployed_network, same_node=True)
+    far = explain_isolation(model, deployed_network, same_node=False)
+    # The source's node rarely matters, so thousands of tasks can share one cached result.
+    known = _reachability_cache(model)
+    key = (name, network, use_vip, source.node.name if near != far else "")
+    if key in known:
+        return known[key]
+    tasks = tasks_named(model, name)
+    reachable = [
+        task
+        for task in tasks
+        if network in task.networks and (near if task.node is source.node else far) is None
+    ]
+    if tasks and not reachable:
+        return None
+    known[key] = _resolve_vip_or_task_addresses(
+        model, deployed_network, name, reachable, use_vip=use_vip
+    )
+    return known[key]
 
 
 @cached_per_model
@@ -529,7 +610,7 @@ def _task_names_newest_first(tasks: list[Task]) -> tuple[str, ...]:
 
 
 def _require_known_name(model: Model, name: str) -> None:
-    if name not in model.services and name not in model.tasks and name not in model.nodes:
+    if name not in model.services and name not in model.nodes and not tasks_named(model, name):
         raise _unknown_name_error(model, name)
 
 

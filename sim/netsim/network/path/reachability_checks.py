@@ -73,9 +73,9 @@ def _sample_sender_per_node(model: Model, source: str) -> list[str]:
     For a service, this is one task per node, because reachability can depend on the node. A single
     task suffices for a service that has a VIP and uses only overlay networks.
     """
-    if source not in model.services:
+    if source not in model.scenario.endpoints:
         return [] if source in model.tasks_without_address else [source]
-    tasks = model.services[source]
+    tasks = model.tasks_of(source)
     by_node: dict[str, str] = {}
     for task in tasks[:1] if _is_overlay_vip_service(model, source) else tasks:
         by_node.setdefault(task.node.name, task.name)

@@ -9,7 +9,9 @@ from functools import partial
 from netsim.network.devices import Host, Nic
 from netsim.network.linux.sysctl import has_tunnel_pmtu_discovery
 from netsim.network.linux.tcp import load_tcp_constants
+from netsim.network.model.bridge_mtus import depends_on_icmp
 from netsim.network.model.entities import (
+    DeployedNetwork,
     Model,
     SwarmNode,
     cached_per_model,
@@ -26,10 +28,10 @@ from netsim.network.path.device_route import (
     list_device_crossings,
     plan_route_through_devices,
 )
+from netsim.network.path.frame_addresses import find_container_addresses
 from netsim.network.path.reachability import Reachability
 from netsim.network.path_builder import TCP_IP_HEADER_BYTES, PathBuilder
 from netsim.network.stage import LinkSpec, PacketPath
-from netsim.network.traffic import TrafficKind
 
 
 def build_request_packet_path(
@@ -66,7 +68,7 @@ def build_reply_packet_path(
     entered the routing mesh, or None if it did not.
     """
     route = plan_route_through_devices(model, reachability, src, dst, entry_node)
-    return _build_path(model, reachability, route.reverse())
+    return _build_path(model, reachability, route.reverse(), is_reply=True)
 
 
 def _build_path(
@@ -75,6 +77,7 @@ def _build_path(
     route: PacketRouteThroughDevices,
     *,
     is_new: bool = False,
+    is_reply: bool = False,
     udp: bool = False,
 ) -> PacketPath:
     """Convert a route of nodes and devices to the list of a packet's processing steps.
@@ -83,12 +86,16 @@ def _build_path(
     """
     network = model.networks[reachability.network]
     visits = route.visits
+    bridge = _find_receiving_bridge(model, reachability, is_reply=is_reply)
     path = PathBuilder(
-        _path_mtu_bytes(model, reachability, visits[0].node, visits[-1].node, route.entry, udp=udp),
+        _path_mtu_bytes(model, reachability, route, bridge, udp=udp),
         udp=udp,
         can_fragment=network.driver.can_fragment(network.spec),
         find_pmtu_black_hole_bytes=partial(pmtu_black_hole_threshold_bytes, network),
     )
+    addresses = find_container_addresses(model, reachability)
+    path.has_container_ips = addresses.source or addresses.target
+    path.has_container_macs = addresses.has_mac and path.has_container_ips
     rtt_ps = model.scenario.get_external_rtt_ps(reachability.external)
     switch = replace(model.switch, external_rtt_ps=rtt_ps)
     for index, visit in enumerate(visits):
@@ -107,9 +114,10 @@ def _build_path(
                 host.forward(path, crossings)
             host.nic.add_link(path, is_to_outside=visits[index + 1].node is None)
             if visits[0].node is None and find_routing_mesh_path_mtu_bytes(model, visit.node):
-                link = path.stages[-1]
-                path.stages[-1] = link._replace(traffic_kind=link.traffic_kind | TrafficKind.ICMP)
+                path.discover_path_mtu_at_last_link()
         else:
+            if visits[0].node is None and bridge and depends_on_icmp(bridge, visit.node):
+                path.discover_path_mtu_at_last_link()
             host.receive(path, crossings, list_device_crossings(visit.balancer, is_new=is_new))
     return path.build()
 
@@ -123,12 +131,41 @@ def is_node_forwarding_packets(model: Model, node: SwarmNode) -> bool:
     )
 
 
+def _find_receiving_bridge(
+    model: Model, reachability: Reachability, *, is_reply: bool
+) -> DeployedNetwork | None:
+    """Return the bridge to which the receiving node forwards a packet from another host, if any."""
+    if reachability.kind in ("nat", "routed"):
+        name = reachability.network if is_reply else HOST_NETWORK_NAME
+    elif reachability.kind == "host":
+        name = reachability.egress_network if is_reply else reachability.network
+    else:
+        return None
+    network = model.networks[name]
+    return network if network.driver.publishes_ports else None
+
+
+def _list_nic_mtus(
+    sender: SwarmNode | None, receiver: SwarmNode | None, bridge: DeployedNetwork | None
+) -> list[int]:
+    """Return the MTUs of the NICs that a sender learns of. `bridge` is behind the receiver's NIC.
+
+    A container on a bridge announces that bridge's MTU, so only a router can report the NIC's.
+    """
+    mtus = [] if sender is None else [sender.nic.mtu]
+    if receiver is None:
+        return mtus
+    has_vpn = sender is not None and sender.vpn is not None
+    if bridge is None or has_vpn or (sender is None and depends_on_icmp(bridge, receiver)):
+        mtus.append(receiver.nic.mtu)
+    return mtus
+
+
 def _path_mtu_bytes(
     model: Model,
     reachability: Reachability,
-    sender: SwarmNode | None,
-    receiver: SwarmNode | None,
-    entry: SwarmNode | None,
+    route: PacketRouteThroughDevices,
+    receiving_bridge: DeployedNetwork | None,
     *,
     udp: bool = False,
 ) -> int:
@@ -137,6 +174,9 @@ def _path_mtu_bytes(
     Both ends announce an MSS, and the smaller one applies (RFC 9293, 3.7.1). The sender also learns
     its local NIC's MTU if the packet is routed there (RFC 1191), or if a tunnel reports it.
     """
+    sender = route.visits[0].node
+    receiver = route.visits[-1].node
+    entry = route.entry
     deployed_network = model.networks[reachability.network]
     kind = reachability.kind
     driver = deployed_network.driver
@@ -151,7 +191,7 @@ def _path_mtu_bytes(
     if sender is None or receiver is None:
         mtus.append(INTERNET_MTU_BYTES)
     if kind in ("nat", "routed", "host"):
-        mtus += [node.nic.mtu for node in nodes]
+        mtus += _list_nic_mtus(sender, receiver, receiving_bridge)
     is_tunneled = entry is None and driver.can_fragment(network)
     if sender and receiver and sender is not receiver and not (is_tunneled or driver.has_parent):
         mtus += filter(None, (node.inter_node_interface_mtu_bytes for node in nodes))

@@ -9,6 +9,7 @@ from netsim.core.time_units import PS_PER_NS
 from netsim.core.units import UnitError
 from netsim.network.model.entities import Model
 from netsim.network.path.dns import compute_dns_lookup_cost, plan_dns_lookup
+from netsim.network.path.obstacles import Obstacle
 from netsim.network.path.reachability import (
     Reachability,
     UnreachableError,
@@ -20,10 +21,20 @@ from netsim.network.path.routes import (
     build_request_packet_path,
 )
 from netsim.network.stage import LinkSpec, PacketPath, StageExecutionContext
+from netsim.scenario.call_graph import format_name_with_kind
 from netsim.scenario.schema.targets import Target
 
 DEFAULT_PAYLOAD_BYTES = 100
 MIN_FRAME_BYTES = 84  # The shortest Ethernet frame, with preamble and inter-frame gap.
+
+
+class BlockedPathError(UnreachableError):
+    """A path exists, but all its connections fail. `reason` names the rule that stops them."""
+
+    def __init__(self, src: str, dst: Target, obstacle: Obstacle) -> None:
+        effect = "time out" if obstacle.effect == "timeout" else "are refused"
+        super().__init__(f'connections from "{src}" to "{dst.label}" {effect}')
+        self.reason = obstacle.explain()
 
 
 def trace(
@@ -50,20 +61,17 @@ def trace(
         raise UnreachableError(
             f'"{dst}" is not a valid target; expected {error.expected}'
         ) from None
-    if src in model.services:
-        tasks = model.services[src]
+    if src in model.scenario.endpoints:
+        tasks = model.tasks_of(src)
         if not tasks:
-            raise UnreachableError(f'service "{src}" has no running task to send the request')
+            sender = format_name_with_kind(model.scenario, src)
+            raise UnreachableError(f"{sender} has no running task to send the request")
         src = tasks[0].name
     reachability = determine_how_target_is_reached(model, src, dst)
     if not reachability.candidates:
         raise UnreachableError(f'"{dst}" has no running task to receive the request')
-    if reachability.failure is not None:
-        effect = "time out" if reachability.failure == "timeout" else "are refused"
-        raise UnreachableError(
-            f'connections from "{src}" to "{dst}" {effect} because of the gateway mode or '
-            "masquerading option of a bridge network"
-        )
+    if reachability.obstacle is not None:
+        raise BlockedPathError(src, dst, reachability.obstacle)
     entry_node = reachability.entry_nodes[0] if reachability.entry_nodes else None
     target = reachability.candidates[0]
     links = build_link_specs_by_resource_name(model)

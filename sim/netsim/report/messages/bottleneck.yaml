@@ -23,6 +23,7 @@ workers: >-
 link: >-
   {{ "network link of the busiest " ~ group | node if group is defined and group else link }}
   ({{ rate_bps | bit_rate }}{% if pps %}, {{ pps | number }} packets/s{% endif %})
+bond_link: "{{ link }} under the hash policy {{ policy }}"
 threads: >-
   CPU of {{ service }} ({{ "single-threaded, so" if threads == 1 else "its threads can use" }} {{ threads | plural("CPU") }} per replica)
 health_check: health check of {{ service }} ({{ timeout_s | duration }} timeout)

@@ -122,6 +122,13 @@ no_masquerade: >-
 routed_port: >-
   network {{ network }} has the gateway mode routed, so its published ports are open at the container's address,
   but not at the node's
+isolated_bridges: >-
+  network {{ network }} reaches the published ports of its own node without docker-proxy, and Docker Engine
+  before 29.0 does not forward packets from one bridge to another
+isolated_containers: network {{ network }} blocks traffic between its containers on one node
+reply_through_lan: >-
+  {{ name }} replies to clients on the nodes' LAN through its interface on network {{ network }}, which
+  bypasses the NAT of its published port
 stale_endpoints: >-
   the names and IP addresses of {{ containers | listed }} stay reserved until you run
   docker network disconnect -f

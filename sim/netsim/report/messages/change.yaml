@@ -217,4 +217,7 @@ no_checksum_offload: >-
   turn off checksum offload on the {{ groups | listed }} nodes (ethtool -K eth0 tx-checksum-ip-generic off)
 ingress_mtu: >-
   recreate the ingress network with an MTU of {{ mtu_bytes }} inside containers
+masquerade: turn on masquerading for network {{ network }}
+leave_network: remove {{ name }} from network {{ network }}
+userland_proxy: turn on dockerd's userland-proxy on the {{ names | listed(limit=3) }} nodes
 gateway_mode: set the gateway mode of network {{ network }} to {{ mode }}

@@ -7,6 +7,9 @@ title: >-
     "addresses.update": "IP addresses during updates",
     "addresses.scale": "IP addresses after scaling",
     "addresses.lost": "IP addresses after faults",
+    "subnet-overlap": "Overlapping subnets",
+    "bridge-mtu": "MTU of a bridge",
+    "memory.proxy": "Memory of docker-proxy (MiB)",
     "arp": "ARP broadcast backlog",
     "aligned-round-robin": "Aligned round robins",
     "uneven-balancing": "Uneven load balancing",
@@ -102,6 +105,12 @@ addresses_node_down: >-
   {{ network }} needs {{ used | number }} IP addresses and has {{ max | number }}. Tasks on a failed
   node keep their addresses, so their replacements need {{ extra_tasks | number }} more.
 fix_subnet: Give network {{ network }} a /{{ prefix_length }} subnet or larger.
+subnet_overlap: >-
+  The subnet {{ subnet }} of network {{ network }} overlaps {{ other_subnet }}, which Docker uses for network {{ other }}.
+  {{ "No task starts on " ~ network ~ "." if is_overlay else "Docker refuses to create " ~ network ~ "." }}
+fix_subnet_overlap: >-
+  Set {{ "the subnet of network " ~ network if network else "swarm.default_addr_pool" }} to
+  {% if subnet %}{{ subnet }}, which is free{% else %}a smaller range{% endif %}.
 fix_address_pool: Set swarm.default_addr_pool_mask_length to {{ prefix_length }}.
 
 # Connections
@@ -300,6 +309,11 @@ node_memory: >-
   {{ max_bytes | bytes }}.
   {%- if used_bytes > max_bytes %} The largest process is OOM-killed (exit code 137).{% endif %}
 fix_node_memory: Add memory or nodes.
+proxy_memory: >-
+  docker-proxy needs {{ used_bytes | bytes }} for the {{ ports | plural("published port") }} of {{ node }}, where the idle
+  containers leave {{ free_bytes | bytes }}.
+fix_proxy_memory: >-
+  Use the host network, or turn off dockerd's userland-proxy (nodes.{{ group }}.userland_proxy: false).
 unknown_memory: >-
   Tasks reserve {{ reserved_bytes | bytes }} on {{ node }}, but its memory size is not set. The
   simulation assumes that they fit. On a real node, some may stay pending.
@@ -425,6 +439,14 @@ path_mtu: >-
   Only packets of up to {{ mtu_bytes }} bytes fit the tunnels of network {{ network }}, but its tasks announce more.
   This works only through ICMP and needs a recent kernel. Each new client pays a round trip for its first large
   request, and such requests hang if ICMP is filtered.
+bridge_mtu: >-
+  Containers on network {{ network }} announce packets of {{ mtu_bytes }} bytes, but at most {{ max_bytes }} reach {{ node }}.
+  {% if is_silent %}The fabric drops larger ones without ICMP, so downloads and large requests from other hosts hang.
+  {%- else %}Downloads and large requests hang if ICMP is filtered, or if they come from a node with a larger MTU.{% endif %}
+fix_bridge_mtu: >-
+  {% if network == "bridge" %}Set "mtu" to {{ mtu_bytes }} in daemon.json
+  {%- else %}Recreate {{ network }} with com.docker.network.driver.mtu={{ mtu_bytes }}{% endif %}
+  ({{ key }} in the scenario).
 
 # Placement
 placement_order: >-

@@ -11,6 +11,7 @@ concurrency_limit: concurrency limit of {{ service }}
 nic_tx: outbound link of {{ node }}
 nic_rx: NIC receive queues of {{ node }}
 switch_port: inbound link of {{ node }}
+bond_link: '{{ "outbound" if is_outbound else "inbound" }} link {{ number }} in the bond of {{ node }}'
 switch_link: >-
   {% if direction == "wan" %}WAN link of site {{ domain }}
   {%- elif direction == "up" %}uplink from rack {{ domain }} to the spine

@@ -25,6 +25,15 @@ throttled: >-
 mesh_traffic: >-
   The routing mesh causes {{ share | percent(2) }} of the traffic on the {{ direction }} link of {{ node }}, by
   forwarding to tasks on other nodes. A port with `mode: host` avoids that.
+bond_link: >-
+  One link of {{ nic }} on {{ node }} is full at {{ rate_bps | bit_rate }} while another has room
+  {%- if runs < total_runs %}, in {{ runs }} of {{ total_runs }} runs{% endif %}. Its hash policy {{ policy }} chooses a link by
+  {% if policy == "layer2" %}the MAC addresses of a frame. `xmit_hash_policy: layer3+4` also separates connections.
+  {%- elif "2+3" in policy %}the MAC and IP addresses of a frame. `xmit_hash_policy: layer3+4` also separates connections.
+  {%- else %}addresses and ports, so a few large connections can share one.{% endif %}
+userland_proxy: >-
+  docker-proxy on {{ node }} takes {{ share | percent(2) }} of the latency of {{ workload }}, because it relays connections to
+  localhost. Connect to the node's own address instead, or set `userland_proxy: false`.
 busy_zone: >-
   The {{ group | node }}s in {{ label }} {{ zone }} average {{ share | percent(2) }} CPU, against {{ other_share | percent(2) }} for the other {{ group | node }}s.
   {% if reason == "spread" %}The spread preference gives each {{ label }} the same number of tasks, but {{ label }} {{ zone }} has only

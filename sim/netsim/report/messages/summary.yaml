@@ -23,6 +23,7 @@ rare_failure: >-
   A lower load may only make this failure rarer, so no load is known to be safe. Remove its cause first.
 no_think_time: >-
   Clients in the "{{ workload }}" workload have no think time, so they send as fast as they can.
-  {% if resource %}They saturate the {{ resource }}, so the current load is the maximum.
+  {% if waits_for_proxy %}docker-proxy limits their throughput.
+  {%- elif resource %}They saturate the {{ resource }}, so the current load is the maximum.
   {%- elif is_delayed %}SYN retransmissions hold them back.
   {%- else %}Nothing is saturated, so more users would raise the throughput.{% endif %}

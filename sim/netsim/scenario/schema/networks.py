@@ -1,9 +1,10 @@
 """Docker networks and published ports."""
 
 import re
-from typing import Annotated, Any
+from typing import Annotated, Any, Self
 
-from pydantic import Field
+from pydantic import Field, model_validator
+from typing_extensions import override
 
 from netsim.scenario.schema.types import (
     DriverOptionValue,
@@ -22,6 +23,8 @@ BUILT_IN_NETWORKS = ("bridge", "host", "none")
 _SHORT_PORT_SYNTAX_PATTERN = re.compile(
     r"(?:(?P<published>\d{1,9}):)?(?P<target>\d{1,9})(?:/(?P<protocol>\w+))?"
 )
+_PORT_RANGES_PATTERN = re.compile(r"(\d{1,9}(-\d{1,9})?:)?\d{1,9}(-\d{1,9})?(/\w+)?")
+MAX_PORT_NUMBER = 65_535
 
 
 class NetworkSpec(SchemaModel):
@@ -107,6 +110,18 @@ class PublishedPortSpec(SchemaModel):
     short_form_json_schema = {"type": ["string", "integer"], "pattern": r"^(\d+:)?\d+(/\w+)?$"}
     expected_description = "a port such as 8080:80 or {published: 8080, target: 80}"
 
+    @property
+    def size(self) -> int:
+        """The number of ports that it stands for."""
+        return 1
+
+    @property
+    def published_ports(self) -> range:
+        """The numbers that clients connect to. It is empty if Docker assigns them."""
+        if self.published is None:
+            return range(0)
+        return range(self.published, self.published + self.size)
+
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
         """Expand `[PUBLISHED:]TARGET[/PROTOCOL]` to a mapping."""
@@ -119,6 +134,58 @@ class PublishedPortSpec(SchemaModel):
             help = _get_port_syntax_hint(str(value))
             raise make_schema_error("BAD_VALUE", expected=cls.expected_description, help=help)
         ports = {key: int(match[key]) for key in ("published", "target") if match[key]}
-        if not all(1 <= port <= 65535 for port in ports.values()):
+        if not all(1 <= port <= MAX_PORT_NUMBER for port in ports.values()):
             raise make_schema_error("OUT_OF_RANGE", expected="port numbers from 1 to 65535")
         return {**ports, "protocol": match["protocol"]} if match["protocol"] else ports
+
+
+class ContainerPortSpec(PublishedPortSpec):
+    """A published port of a container, or a range such as `10000-10999:10000-10999/udp`."""
+
+    count: PortNumber = Field(
+        default=1, description="Number of consecutive ports, from `published` and `target` on."
+    )
+
+    short_form_json_schema = {
+        "type": ["string", "integer"],
+        "pattern": r"^(\d+(-\d+)?:)?\d+(-\d+)?(/\w+)?$",
+    }
+
+    @property
+    @override
+    def size(self) -> int:
+        return self.count
+
+    @classmethod
+    def expand_short_form(cls, value: Any) -> Any:
+        """Also expand `[FIRST-LAST:]FIRST-LAST[/PROTOCOL]` to a mapping."""
+        if not isinstance(value, str) or not _PORT_RANGES_PATTERN.fullmatch(value):
+            return super().expand_short_form(value)
+        ports, slash, protocol = value.partition("/")
+        ranges = [_parse_port_range(text) for text in ports.split(":")]
+        if len(ranges[0]) != len(ranges[-1]):
+            expected = "as many published ports as ports in the container"
+            help = "write two ranges of the same length, as in 8000-8009:80-89"
+            raise make_schema_error("BAD_VALUE", expected=expected, help=help)
+        first_ports = ":".join(str(each.start) for each in ranges)
+        return {
+            **super().expand_short_form(first_ports + slash + protocol),
+            "count": len(ranges[0]),
+        }
+
+    @model_validator(mode="after")
+    def _check_last_port(self) -> Self:
+        if max(self.published or 0, self.target) + self.count - 1 > MAX_PORT_NUMBER:
+            raise make_schema_error("OUT_OF_RANGE", expected="port numbers from 1 to 65535")
+        return self
+
+
+def _parse_port_range(text: str) -> range:
+    first, _, last = text.partition("-")
+    ports = range(int(first), int(last or first) + 1)
+    if not ports:
+        expected = "a range that starts with its lowest port"
+        raise make_schema_error("BAD_VALUE", expected=expected, help=f"write {last}-{first}")
+    if ports[-1] > MAX_PORT_NUMBER:
+        raise make_schema_error("OUT_OF_RANGE", expected="port numbers from 1 to 65535")
+    return ports

@@ -129,7 +129,8 @@ class BondSpec(SchemaModel):
     ] = Field(
         default="layer2",
         description="What `balance` hashes. By default, all traffic to one node takes one link, "
-        "and so does all traffic to external hosts. `layer3+4` separates connections unless they "
+        "and so does all traffic to external hosts, but macvlan containers have MAC addresses of "
+        "their own. `layer3+4` separates connections unless they "
         "are in ESP or a VPN, and `encap3+4` always does. The switch hashes like `layer3+4`.",
     )
     miimon: PositiveDurationPs = Field(
@@ -237,7 +238,9 @@ class NodeGroup(SchemaModel):
         )
     )
     role: Annotated[str, choice("worker", "manager")] = Field(
-        default="worker", description="Role of the nodes in the swarm."
+        default="worker",
+        description="Role of the nodes in the swarm. If no group has managers, the nodes are "
+        "plain Docker hosts.",
     )
     cores: Annotated[int, make_integer_range_parser(1, 1024)] = Field(
         default=4, description="Number of CPU cores (vCPUs) per node."
@@ -316,6 +319,12 @@ class NodeGroup(SchemaModel):
         default=False,
         description="Keep containers running while dockerd restarts. Swarm mode does not allow "
         "this, so it is hypothetical for services.",
+    )
+    userland_proxy: StrictBoolean = Field(
+        default=True,
+        description="dockerd's `userland-proxy`. Each port that a container or a host-mode task "
+        "publishes then has docker-proxy processes, which need memory and relay the connections to "
+        "`localhost`.",
     )
     price: MachinePrice | None = Field(
         default=None,
@@ -624,6 +633,11 @@ class SwarmSpec(SchemaModel):
     )
     default_addr_pool_mask_length: Annotated[int, make_integer_range_parser(8, 30)] = Field(
         default=24, description="Prefix length of the subnets taken from the pools."
+    )
+    bridge_mtu: Mtu | None = Field(
+        default=None,
+        description="MTU of Docker's own bridges in bytes: docker0 (`mtu` in daemon.json) and "
+        "docker_gwbridge (if it was recreated). Default: 1500, whatever the NIC has.",
     )
     tasks: dict[NonEmptyText, tuple[TaskName, ...]] = Field(
         default={},

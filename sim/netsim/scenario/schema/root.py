@@ -403,7 +403,10 @@ class Scenario(SchemaModel):
             limit_bytes = spec.resources.limits.memory or math.inf
             if spec.memory.per_request or spec.memory.base > limit_bytes:
                 return True
-            count = spec.replicas if isinstance(spec, ServiceSpec) and not spec.is_global else 1
+            if isinstance(spec, ServiceSpec):
+                count = 1 if spec.is_global else spec.replicas
+            else:
+                count = spec.count or 1
             total_bytes += spec.memory.base * count
         return any(total_bytes > (group.memory or math.inf) for group in self.nodes.values())
 
@@ -426,6 +429,16 @@ class Scenario(SchemaModel):
             and not self.faults
             and not self._has_jobs_or_autoscaling
         )
+
+    @property
+    def has_swarm(self) -> bool:
+        """Whether the nodes form a swarm. It takes a manager."""
+        return any(group.role == "manager" for group in self.nodes.values())
+
+    @property
+    def has_cluster(self) -> bool:
+        """Whether the nodes know each other, through a swarm or a key-value store."""
+        return self.has_swarm or self.cluster_store is not None
 
     @property
     def price(self) -> Price | None:
@@ -545,6 +558,11 @@ class Scenario(SchemaModel):
             for hypervisor, spec in self.hypervisors.items()
             for node in self.match_nodes(*spec.nodes)
         }
+
+    def list_container_names(self, name: str) -> list[str]:
+        """Return the names of the containers that an entry of `containers` stands for."""
+        count = self.containers[name].count
+        return [name] if count is None else [f"{name}.{k}" for k in range(1, count + 1)]
 
     def list_container_networks(self, name: str) -> tuple[str, ...]:
         """Return a container's networks, followed by those that it connects to during the run."""

@@ -14,7 +14,7 @@ from netsim.scenario.health_commands import (
 from netsim.scenario.schema.attachments import NetworkAttachmentList
 from netsim.scenario.schema.client import UrlRouteName
 from netsim.scenario.schema.distributions import RandomDuration
-from netsim.scenario.schema.networks import PublishedPortSpec
+from netsim.scenario.schema.networks import ContainerPortSpec, PublishedPortSpec
 from netsim.scenario.schema.software import OptionValue, PresetName
 from netsim.scenario.schema.sysctls import Sysctls
 from netsim.scenario.schema.types import (
@@ -682,6 +682,11 @@ class ContainerSpec(SchemaModel):
     node: NonEmptyText = Field(
         description="Node that runs the container: its name, or a group, pattern or label of one."
     )
+    count: Annotated[int, make_integer_range_parser(1, 100_000)] | None = Field(
+        default=None,
+        description="Run this many identical containers, called NAME.1, NAME.2 and so on. As a "
+        "source or target, NAME stands for all of them. Default: one container called NAME.",
+    )
     networks: NetworkAttachmentList = Field(
         default=("bridge",),
         description="Networks to attach to: a list of names, or a mapping from names to "
@@ -692,8 +697,8 @@ class ContainerSpec(SchemaModel):
         description="Containers on the same node that this one can reach by name on the default "
         "bridge.",
     )
-    ports: tuple[PublishedPortSpec, ...] = Field(
-        default=(), description="Ports to publish on the container's node."
+    ports: tuple[ContainerPortSpec, ...] = Field(
+        default=(), description="Ports or ranges of ports to publish on the container's node."
     )
     sysctls: Sysctls = Field(
         default=Sysctls.defaults(),

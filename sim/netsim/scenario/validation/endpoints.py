@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from netsim.scenario.call_graph import format_name_with_kind
 from netsim.scenario.problems import PathTuple, suggest_valid_names
+from netsim.scenario.schema.attachments import get_static_address
 from netsim.scenario.schema.networks import BUILT_IN_NETWORKS
 from netsim.scenario.schema.services import Autoscale, ContainerSpec, EndpointSpec, ServiceSpec
 from netsim.scenario.schema.work import LOCALHOST
@@ -32,6 +33,8 @@ def check_endpoints(collector: ProblemCollector) -> None:
         _check_name_and_networks(collector, path, container, taken.get(name))
         check_one_node(collector, (*path, "node"), container.node)
         _check_container_links(collector, name, container)
+        if container.count is not None:
+            _check_counted_container(collector, name, container)
     taken |= dict.fromkeys(scenario.containers, "already the name of a container")
     taken[LOCALHOST] = "a reserved name"
     for name in filter(taken.__contains__, scenario.external):
@@ -99,6 +102,28 @@ def _check_container_links(
             elif set(container.networks or ["bridge"]).isdisjoint(linked.networks or ["bridge"]):
                 text = f'the linked containers "{name}" and "{link}" have no network in common'
                 collector.report(path, "NO_COMMON_NETWORK", text, "attach both to the same network")
+
+
+def _check_counted_container(
+    collector: ProblemCollector, name: str, container: ContainerSpec
+) -> None:
+    """Report the settings that need a single container, but name one with a `count`."""
+    scenario = collector.scenario
+    help = 'describe that container separately, without "count"'
+    for network in filter(get_static_address, container.networks):
+        path: PathTuple = ("containers", name, "networks", str(network), "ipv4_address")
+        text = 'containers with a "count" cannot share a static address'
+        collector.report(path, "STATIC_ADDRESS", text, help)
+    for other, spec in scenario.containers.items():
+        if name in spec.links:
+            path = ("containers", other, "links", spec.links.index(name))
+            collector.report(
+                path, "BAD_VALUE", f'a link needs one container, not all of "{name}"', help
+            )
+    for index, operation in enumerate(scenario.operations):
+        if name in (operation.connect or operation.disconnect or {}):
+            text = f'"{operation.verb}" needs one container, not all of "{name}"'
+            collector.report(("operations", index, operation.verb, name), "BAD_VALUE", text, help)
 
 
 def _check_job_service(collector: ProblemCollector, name: str, service: ServiceSpec) -> None:
@@ -196,15 +221,18 @@ def _check_container_ports(
         for port in service.ports
         if port.mode == "ingress"
     }
-    first_container: dict[tuple[str, int, str], str] = {}
+    mesh_owners = {key: name for key, name in service_by_port.items() if key[0] in mesh_ports}
+    owners_by_node: dict[str, dict[tuple[int, str], str]] = {}
     for name, container in scenario.containers.items():
+        owners = owners_by_node.setdefault(container.node, dict(mesh_owners))
         for index, port in enumerate(container.ports):
-            if port.published is None:
-                continue
             path = ("containers", name, "ports", index)
-            key = (port.published, port.protocol)
-            owner = first_container.setdefault((container.node, *key), name)
-            if owner != name:
-                _report_port_clash(collector, path, key, owner)
-            elif key in service_by_port and port.published in mesh_ports:
-                _report_port_clash(collector, path, key, service_by_port[key])
+            keys = [(number, port.protocol) for number in port.published_ports]
+            if taken := next((key for key in keys if key in owners), None):
+                _report_port_clash(collector, path, taken, owners[taken])
+            elif keys and (container.count or 1) > 1:
+                text = f"{container.count} containers cannot all publish port {port.published}"
+                help = f'write only "{port.target}" to let Docker choose ports, or remove "count"'
+                collector.report(path, "PORT_CLASH", text, help)
+            for key in keys:
+                owners.setdefault(key, name)

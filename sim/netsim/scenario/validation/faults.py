@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from itertools import chain
 
 from netsim.scenario.fabric_parts import find_fabric_links, list_fabric_links, list_spines
 from netsim.scenario.problems import PathTuple, join_quoted, suggest_valid_names
@@ -74,7 +75,8 @@ def _check_rules_of_kind(collector: ProblemCollector, path: PathTuple, fault: Fa
             collector.report(target_path, "BAD_VALUE", "expected true", "or remove the fault")
         case "kill_task" | "degrade_task":
             scenario = collector.scenario
-            others = tuple(scenario.containers)
+            names = map(scenario.list_container_names, scenario.containers)
+            others = tuple(chain.from_iterable(names))
             if fault.degrade_task:
                 others += (*scenario.external, *scenario.list_external_hosts())
             check_task_target(collector, target_path, fault.target, others)

@@ -178,7 +178,8 @@ def _check_port_is_published(
         return
     port = workload.to.port
     owner = format_name_with_kind(collector.scenario, target)
-    protocols = {entry.protocol for entry in spec.ports if port in (None, entry.published)}
+    entries = [entry for entry in spec.ports if port is None or port in entry.published_ports]
+    protocols = {entry.protocol for entry in entries}
     if protocols and workload.protocol not in protocols:
         text = (
             f'the workload uses {workload.protocol.upper()}, but "{workload.to}" is published as '
@@ -194,6 +195,6 @@ def _check_port_is_published(
     elif not port:
         text = 'traffic from outside needs a port number in "to"'
         collector.report(path, "NOT_PUBLISHED", text, f'write "to: {target}:{published[0]}"')
-    elif port not in published:
+    elif not entries:
         help = f"use port {join_with_conjunction(dict.fromkeys(published), 'or')}"
         collector.report(path, "NOT_PUBLISHED", f"{owner} does not publish port {port}", help)

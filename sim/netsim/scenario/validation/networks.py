@@ -16,22 +16,14 @@ RESERVED_NETWORKS = (*BUILT_IN_NETWORKS, "ingress", "docker_gwbridge")
 def check_networks(collector: ProblemCollector) -> None:
     """Validate a scenario's Docker networks, and report the problems to `collector`.
 
-    The checks cover reserved network names, overlapping subnets, an address pool that is too small,
-    and the rules of each network driver.
+    The checks cover reserved network names, an address pool that is too small, and the rules of
+    each network driver.
     """
-    subnets: dict[str, IPv4Network] = {}
-    for name, network in collector.scenario.networks.items():
+    for name in collector.scenario.networks:
         if name in RESERVED_NETWORKS:
             text = f'the name "{name}" is reserved for a network that Docker creates itself'
             help = "choose another name" + ', and add "ingress: true" to it' * (name == "ingress")
             collector.report(("networks", name), "RESERVED_NAME", text, help, of_key=True)
-        if network.subnet is not None:
-            subnet = IPv4Network(network.subnet)
-            if other := next((n for n, used in subnets.items() if used.overlaps(subnet)), None):
-                text = f'subnet {subnet} overlaps the subnet {subnets[other]} of network "{other}"'
-                help = 'choose another subnet, or remove "subnet" to have one assigned'
-                collector.report(("networks", name, "subnet"), "SUBNET_OVERLAP", text, help)
-            subnets[name] = subnet
     _check_address_pool(collector)
     collector.driver_checker.check()
 

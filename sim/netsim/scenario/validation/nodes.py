@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from netsim.core.formatting import format_count
 from netsim.core.units import format_exact_duration
+from netsim.scenario.schema.events import OPERATIONS_TARGETING_NODES
 from netsim.scenario.schema.nodes import ClusterStore
 from netsim.scenario.validation.collector import ProblemCollector
 
@@ -13,9 +14,7 @@ MAX_NODES = 20_000
 def check_infrastructure(collector: ProblemCollector) -> None:
     """Report problems in a scenario's node groups, hypervisors and other infrastructure."""
     scenario = collector.scenario
-    if scenario.services and all(group.role != "manager" for group in scenario.nodes.values()):
-        text, help = "services need a swarm manager", 'set "role: manager" on a node group'
-        collector.report(("nodes",), "NO_MANAGER", text, help)
+    _check_has_manager(collector)
     if (count := len(scenario.node_names())) > MAX_NODES:
         collector.report_mismatch(("nodes",), "OUT_OF_RANGE", f"at most {MAX_NODES} nodes", count)
     fabric = scenario.fabric
@@ -33,6 +32,29 @@ def check_infrastructure(collector: ProblemCollector) -> None:
         collector.report(("traffic_prices", "between_zones"), "BAD_VALUE", text, help)
     if scenario.cluster_store is not None:
         _check_cluster_store(collector, scenario.cluster_store)
+
+
+def _check_has_manager(collector: ProblemCollector) -> None:
+    """Report what needs a swarm in a scenario of plain Docker hosts."""
+    scenario = collector.scenario
+    help = 'set "role: manager" on a node group'
+    if scenario.services and not scenario.has_swarm:
+        collector.report(("nodes",), "NO_MANAGER", "services need a swarm manager", help)
+    if scenario.services or scenario.has_cluster:
+        return
+    for name, network in scenario.networks.items():
+        if network.driver == "overlay":
+            text = "an overlay network needs a swarm manager"
+            other = f'{help}, or "driver: bridge" on the network'
+            collector.report(("networks", name), "NO_MANAGER", text, other, of_key=True)
+    for index, fault in enumerate(scenario.faults):
+        if str(fault.target) == "leader" or fault.traffic not in (None, "icmp"):
+            text = "this fault needs a swarm, but no node is a manager"
+            collector.report(("faults", index, fault.verb), "NO_MANAGER", text, help)
+    for index, operation in enumerate(scenario.operations):
+        if operation.verb in OPERATIONS_TARGETING_NODES:
+            text = "this operation needs a swarm, but no node is a manager"
+            collector.report(("operations", index, operation.verb), "NO_MANAGER", text, help)
 
 
 def _check_currencies(collector: ProblemCollector) -> None:

@@ -25,6 +25,8 @@ def resolve_host_name(collector: ProblemCollector, path: PathTuple, name: str) -
         check_one_node(collector, path, name)
         return None
     match = TASK_NAME_PATTERN.fullmatch(name)
+    if match and match[1] in scenario.containers:
+        return _resolve_counted_container(collector, path, name, match[1])
     if match is None or match[1] not in scenario.services:
         _report_unknown_host(collector, path, name, names)
         return None
@@ -35,6 +37,18 @@ def resolve_host_name(collector: ProblemCollector, path: PathTuple, name: str) -
         collector.report(path, "UNKNOWN_TASK", text)
         return None
     return match[1]
+
+
+def _resolve_counted_container(
+    collector: ProblemCollector, path: PathTuple, name: str, entry: str
+) -> str | None:
+    """Return the entry of `containers` if it has a container such as `game.2`, or report that."""
+    names = collector.scenario.list_container_names(entry)
+    if name in names:
+        return entry
+    text = f'container "{name}" does not exist'
+    collector.report(path, "UNKNOWN_TASK", text, f'use "{names[-1]}", or raise "count"')
+    return None
 
 
 def check_one_node(collector: ProblemCollector, path: PathTuple, selector: str) -> None:

@@ -74,7 +74,7 @@ def _get_port_publish_modes(spec: EndpointSpec | None, port: int | None) -> set[
     If `port` is None, the result covers all of its published ports.
     """
     ports = spec.ports if spec is not None else ()
-    return {entry.mode for entry in ports if port in (None, entry.published)}
+    return {entry.mode for entry in ports if port is None or port in entry.published_ports}
 
 
 def _iter_unsupported_endpoint_features(scenario: Scenario) -> Iterator[UnsupportedFeature]:

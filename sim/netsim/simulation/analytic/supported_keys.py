@@ -25,11 +25,12 @@ SUPPORTED_FIELDS_BY_SECTION: dict[type, str] = {
     ),
     nodes.SwarmSpec: (
         "engine dispatcher_heartbeat task_history_limit snapshot_interval max_snapshots "
-        "cert_expiry autolock data_path_port default_addr_pool default_addr_pool_mask_length"
+        "cert_expiry autolock data_path_port default_addr_pool default_addr_pool_mask_length "
+        "bridge_mtu"
     ),
     nodes.NodeGroup: (
         "count machine role cores memory sockets profile cpu_model kernel nic hostnames labels "
-        "engine_labels engine live_restore price cpu_baseline resolver"
+        "engine_labels engine live_restore price cpu_baseline resolver userland_proxy"
     ),
     nodes.NicSpec: "name rate mtu rx_queues ring offloads qdisc bond pps",
     nodes.BondSpec: "links mode xmit_hash_policy miimon",

@@ -16,6 +16,7 @@ A node failure moves through the package in this order:
 5. `reporting` says whether the swarm recovered, and how long each step took.
 
 `kv` replaces the managers with an external key-value store, for overlays without swarm mode.
+`plain_hosts` has neither.
 `feedback` measures how the load slows the control plane down. All components draw their random
 numbers from `random_streams`.
 """

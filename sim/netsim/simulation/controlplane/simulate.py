@@ -11,6 +11,7 @@ from netsim.simulation.controlplane.faults.injection import FaultInjector
 from netsim.simulation.controlplane.faults.operations import OperationRunner
 from netsim.simulation.controlplane.faults.power import NodePower
 from netsim.simulation.controlplane.kv.cluster import KvCluster
+from netsim.simulation.controlplane.plain_hosts import PlainHosts
 from netsim.simulation.controlplane.reporting.outcomes import (
     collect_final_services,
     evaluate_recovery_outcomes,
@@ -40,12 +41,17 @@ def build_control_plane(
         replication: The index of the run, which selects its random streams.
         env: The environment, with its clock at the start of the warm-up.
     """
-    cluster_class = SwarmCluster if model.scenario.cluster_store is None else KvCluster
-    swarm = cluster_class(model, seed, replication, env)
+    swarm = _choose_cluster_class(model)(model, seed, replication, env)
     power = NodePower(swarm)
     control = ControlPlane(swarm, FaultInjector(swarm, power), OperationRunner(swarm, power))
     env.process(swarm.poll_failover_recovery())
     return control
+
+
+def _choose_cluster_class(model: Model) -> type[SwarmCluster]:
+    if model.scenario.cluster_store is not None:
+        return KvCluster
+    return SwarmCluster if model.scenario.has_swarm else PlainHosts
 
 
 def collect_control_plane_results(swarm: SwarmCluster) -> dict[str, Any]:

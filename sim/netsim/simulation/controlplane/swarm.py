@@ -63,7 +63,7 @@ class SwarmCluster(SwarmComponent):
 
         # Components start their processes in the order of creation, which affects the results.
         managers = [node.index for node in model.nodes.values() if node.role == "manager"]
-        self.raft = RaftGroup(context, sorted(context.kv_nodes) or managers or [0])
+        self.raft = RaftGroup(context, sorted(context.kv_nodes) or managers)
         self.raft.on_leader_change.append(self.on_leader_change)
         self.sessions = self._create_session_tracker()
 

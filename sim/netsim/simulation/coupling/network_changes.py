@@ -1,26 +1,30 @@
-"""Which network new connections use as containers and services join and leave networks."""
+"""Tells the data plane what becomes of connections as containers and services change networks."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from collections.abc import Collection, Iterable, Iterator
+from dataclasses import dataclass, field, replace
+from functools import partial
 
 import numpy as np
 
 from netsim.core.arrays import Int64Array
 from netsim.network.build import TaskAddedDuringRun, add_container_network
-from netsim.network.model.entities import DEFAULT_BRIDGE_NAME, Model
-from netsim.network.path.attachments import can_publish_ports, shared_networks
+from netsim.network.model.entities import DEFAULT_BRIDGE_NAME, OUTSIDE_ENDPOINT, Model
+from netsim.network.path.attachments import HOST_NETWORK_NAME, shared_networks
 from netsim.network.path.network_choices import (
-    NetworkSelectionMethod,
-    find_default_route_network,
-    get_network_selection_method,
-    initial_networks,
-    is_reachable_through,
+    PathState,
+    find_path,
+    get_path_network,
+    is_chosen_by_dns,
+    judge_new_connections,
+    judge_open_connections,
 )
-from netsim.network.path.reachability import determine_how_target_is_reached
-from netsim.scenario.call_graph import iter_calls
+from netsim.network.path.reachability import Reachability
+from netsim.network.path.routing_table import reattach
+from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.scenario.schema.targets import Target
+from netsim.scenario.schema.work import LOCALHOST
 from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.controlplane.network.reachability import Bools
@@ -49,17 +53,18 @@ class NetworkChoice:
     """Which Docker network one sender currently uses to reach one target, if that can change.
 
     Attributes:
-        name: The container, task or service on whose networks the choice depends.
-        candidates: For a choice by DNS, the networks that can reach the target, in search order.
+        name: The container, task or service that answers.
+        candidates: For a choice by DNS, the networks that can know the name, in search order.
         current: The network in use. None means that the data plane has not been sent a choice.
+        paths: For a choice by routes, the paths that can have open connections, by network.
     """
 
     source: str
     target: Target
-    method: NetworkSelectionMethod
     name: str
     candidates: tuple[str, ...] = ()
     current: str | None = None
+    paths: dict[str, Reachability] = field(default_factory=dict)
 
 
 class ClientNetworkSelector(SwarmComponent):
@@ -75,12 +80,14 @@ class ClientNetworkSelector(SwarmComponent):
         self._is_active = False
         self._service_networks = {n: set(s.networks) for n, s in self.scenario.services.items()}
         self._attached = {
-            name: initial_networks(self.model, name) for name in self.model.containers
+            name: set(task.attached_networks) for name, task in self.model.containers.items()
         }
         # Which nodes have a container's DNS record on a network, if it has ever changed.
         self._has_record: dict[tuple[str, str], Bools] = {}
         self._tasks_by_name: dict[str, list[StoredTask]] = {}  # By service and by task name.
-        self._choices: dict[tuple[str, Target], NetworkChoice] = {}
+        self._choices: dict[tuple[str, Target], NetworkChoice] = {}  # By DNS.
+        self._routed_choices: dict[tuple[str, Target], NetworkChoice] = {}
+        self._changed_containers: set[str] = set()
         self._changed_names: set[str] = set()
         self._disconnect_networks_joined_later()
         self.channel.on_task_start.append(self._on_task_start)
@@ -108,40 +115,56 @@ class ClientNetworkSelector(SwarmComponent):
         self._add_network_choices(self.channel.task_names, [*self.model.containers, *senders])
 
     def _add_network_choices(
-        self, tasks: Iterable[StoredTask], other_sources: Iterable[str] = ()
+        self, tasks: Iterable[StoredTask], other_sources: Collection[str] = ()
     ) -> None:
         """Find the connections of new senders that could move to another Docker network.
 
         The senders are `tasks` and `other_sources`. The tasks are also indexed by name, for DNS.
         """
-        sources = [name for name in other_sources if name not in self.model.services]
+        sources = [name for name in other_sources if name not in self.scenario.endpoints]
+        sources += [name for name in other_sources if name in self.model.containers]
         for task in tasks:
             name = self.channel.task_names[task]
             self._tasks_by_name[name] = [task]
             self._tasks_by_name.setdefault(task.service, []).append(task)
-            if len(task.spec.networks) > 1:
+            calls_node_port = any(call.to.node for _, call in iter_calls(task.spec))
+            sends_load = any(x.from_ in (name, task.service) for x in self.scenario.load.values())
+            if len(task.spec.networks) > 1 or calls_node_port or sends_load:
                 sources.append(name)
         for source, target in _list_client_and_target_pairs(self.model, sources):
             self._add_network_choice(source, target)
 
     def _add_network_choice(self, source: str, target: Target) -> None:
-        model = self.model
-        method = get_network_selection_method(model, source, target)
+        if is_chosen_by_dns(self.model, source, target):
+            self._add_choice_by_dns(source, target)
+            return
         name = target.name
-        name = source if method == NetworkSelectionMethod.DEFAULT_ROUTE else name
-        choice = self._choices.get((source, target)) or NetworkChoice(source, target, method, name)
-        if method == NetworkSelectionMethod.DNS_NAME:
-            shared = shared_networks(model, model.tasks[source], name)
-            if len(shared) > 1:
-                usable = (n for n in shared if is_reachable_through(model, source, target, n))
-                choice.candidates = tuple(usable)
-                self._choices[source, target] = choice
-                self._schedule_dns_resolution(source)
-        elif method != NetworkSelectionMethod.FIXED and choice.current is None:
-            choice.current = determine_how_target_is_reached(model, source, target).network
-            is_outbound = method == NetworkSelectionMethod.DEFAULT_ROUTE
-            if is_outbound or model.networks[choice.current].driver.publishes_ports:
-                self._choices[source, target] = choice
+        if name == LOCALHOST:
+            name = resolve_target_to_endpoint(self.scenario, target, source)
+        if source in self.model.containers or name in self.model.containers:
+            self._add_choice_by_routes(source, target, name)
+
+    def _add_choice_by_dns(self, source: str, target: Target) -> None:
+        model = self.model
+        shared = shared_networks(model, model.tasks[source], target.name)
+        if len(shared) < 2:
+            return
+        new = NetworkChoice(source, target, target.name)
+        choice = self._choices.setdefault((source, target), new)
+        # A network without DNS is used only if no other has the name.
+        shared.sort(key=lambda name: not model.networks[name].driver.has_dns)
+        choice.candidates = tuple(name for name in shared if find_path(model, source, target, name))
+        self._schedule_dns_resolution(source)
+
+    def _add_choice_by_routes(self, source: str, target: Target, name: str) -> None:
+        first = find_path(self.model, source, target)
+        if first is None or (source, target) in self._routed_choices:
+            return
+        network = get_path_network(self.model, source, first)
+        choice = NetworkChoice(source, target, name, current=network, paths={network: first})
+        self._routed_choices[source, target] = choice
+        if name in self._changed_containers:  # The source is a new task.
+            self.env.call_later(0, partial(self._follow_routes, [choice]), AFTER_OTHER_EVENTS)
 
     def _on_task_start(self, task: StoredTask, _: TaskAddedDuringRun) -> None:
         networks = self._service_networks[task.service]
@@ -166,26 +189,54 @@ class ClientNetworkSelector(SwarmComponent):
         self._attached[name] = after
         self._schedule_dns_resolution(name)
         if after != before:
-            for choice in self._choices.values():
-                if choice.name == name and choice.method != NetworkSelectionMethod.DNS_NAME:
-                    self._follow_default_route(choice)
+            self._changed_containers.add(name)
+            choices = self._routed_choices.values()
+            self._follow_routes([each for each in choices if name in (each.source, each.name)])
 
-    def _follow_default_route(self, choice: NetworkChoice) -> None:
-        """Move outbound traffic or published ports to the network of a container's default route.
+    def _follow_routes(self, choices: list[NetworkChoice]) -> None:
+        """Apply the containers' present routing tables to open and to new connections."""
+        if not choices:
+            return
+        changed = {
+            name: reattach(self.model, self.model.containers[name], self._attached[name])
+            for name in self._changed_containers
+        }
+        model = replace(
+            self.model, tasks=self.model.tasks | changed, containers=self.model.containers | changed
+        )
+        for choice in choices:
+            self._break_open_connections(model, choice)
+            self._route_new_connections(model, choice)
 
-        If that network cannot carry the traffic, outbound traffic stays on its current network, and
-        published ports become unpublished.
+    def _break_open_connections(self, model: Model, choice: NetworkChoice) -> None:
+        for network, path in list(choice.paths.items()):
+            state = judge_open_connections(model, choice.source, choice.target, path)
+            if state != PathState.OPEN:
+                self._send(CommandKind.PATH_STATE, choice, network, state)
+                del choice.paths[network]
+
+    def _route_new_connections(self, model: Model, choice: NetworkChoice) -> None:
+        source = choice.source
+        state = judge_new_connections(model, source, choice.target)
+        path = find_path(model, source, choice.target)
+        if path is not None and self._has_path_per_network(source):
+            network = get_path_network(model, source, path)
+            if find_path(self.model, source, choice.target, network):
+                self._switch_network(choice, network)
+        assert choice.current is not None
+        if path is not None and state == PathState.OPEN:
+            choice.paths[choice.current] = path
+        self._send(CommandKind.PATH_STATE, choice, choice.current, state)
+
+    def _has_path_per_network(self, source: str) -> bool:
+        """Return whether a sender's packets follow a change of network.
+
+        The others keep the stages of their first path, because only the target's bridge differs.
         """
-        is_port = choice.method == NetworkSelectionMethod.PUBLISHED_PORT
-        route = find_default_route_network(self.model, choice.name, self._attached[choice.name])
-        if (
-            route is not None
-            and (not is_port or can_publish_ports(self.model, route))
-            and is_reachable_through(self.model, choice.source, choice.target, route)
-        ):
-            self._switch_network(choice, route)
-        elif is_port:
-            self._switch_network(choice, "")
+        container = self.model.containers.get(source)
+        if container is None:
+            return source == OUTSIDE_ENDPOINT
+        return HOST_NETWORK_NAME not in container.networks
 
     def _on_dns_record(self, command: DataPlaneCommand) -> None:
         has_record = self._get_nodes_with_dns_record(command.subject, command.network)
@@ -195,7 +246,7 @@ class ClientNetworkSelector(SwarmComponent):
 
     def _get_nodes_with_dns_record(self, container: str, network: str) -> Bools:
         if (container, network) not in self._has_record:
-            is_initial = network in initial_networks(self.model, container)
+            is_initial = network in self.model.containers[container].attached_networks
             self._has_record[container, network] = np.full(len(self.model.nodes), is_initial)
         return self._has_record[container, network]
 
@@ -215,8 +266,7 @@ class ClientNetworkSelector(SwarmComponent):
     def _resolve_changed_names(self) -> None:
         names, self._changed_names = self._changed_names, set()
         for choice in self._choices.values():
-            is_affected = choice.source in names or choice.name in names
-            if is_affected and choice.method == NetworkSelectionMethod.DNS_NAME:
+            if choice.source in names or choice.name in names:
                 usable = (n for n in choice.candidates if self._can_resolve(choice, n))
                 if network := next(usable, None):
                     self._switch_network(choice, network)
@@ -233,8 +283,9 @@ class ClientNetworkSelector(SwarmComponent):
             node = self.model.tasks[choice.source].node.index
         else:
             return False
-        if choice.name in self.model.containers:
-            return bool(self._get_nodes_with_dns_record(choice.name, network)[node])
+        if choice.name in self.model.containers or choice.name in self.scenario.containers:
+            names = (task.name for task in self.model.tasks_of(choice.name))
+            return any(self._get_nodes_with_dns_record(name, network)[node] for name in names)
         return any(
             network in task.spec.networks and self.views.has_backend(node, task)
             for task in reversed(self._tasks_by_name.get(choice.name, ()))
@@ -243,12 +294,11 @@ class ClientNetworkSelector(SwarmComponent):
     def _switch_network(self, choice: NetworkChoice, network: str) -> None:
         if network != choice.current:
             choice.current = network
-            self.channel.send(
-                DataPlaneCommand(
-                    CommandKind.CHANGE_CLIENT_NETWORK,
-                    choice.source,
-                    self.env.now_ps,
-                    groups=((str(choice.target),),),
-                    network=network,
-                )
-            )
+            self._send(CommandKind.CHANGE_CLIENT_NETWORK, choice, network)
+
+    def _send(self, kind: CommandKind, choice: NetworkChoice, network: str, value: int = 0) -> None:
+        groups = ((str(choice.target),),)
+        now_ps = self.env.now_ps
+        self.channel.send(
+            DataPlaneCommand(kind, choice.source, now_ps, value, groups=groups, network=network)
+        )

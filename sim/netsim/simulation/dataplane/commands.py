@@ -91,8 +91,9 @@ class CommandKind(IntEnum):
     NETWORK_CONNECT = 40
     NETWORK_DISCONNECT = 41
     # New connections from `subject` to the target in `groups` use `network`, starting with the
-    # next DNS answer. If `network` is empty, the target's published ports refuse connections.
+    # next DNS answer.
     CHANGE_CLIENT_NETWORK = 42
+    PATH_STATE = 45  # Names a path in the same way. `value` is its new `PathState`.
 
     # The task `subject` is the primary of the replica set in `groups`. If `value` is 0, it has
     # stepped down and the set has no primary.

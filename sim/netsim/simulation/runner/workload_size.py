@@ -140,17 +140,14 @@ def _count_connections(model: Model, calls: _EndpointPairTraffic) -> CountsByWor
     packet routes.
     """
     scenario = model.scenario
-    tasks = len(model.services.get(calls.source, ())) or 1
+    tasks = len(model.tasks_of(calls.source)) or 1
     clients = (
         tasks
-        if calls.source in model.services or calls.source in model.containers
+        if model.tasks_of(calls.source) or calls.source in model.services
         else len(model.nodes)
     )
     backends = (
-        len(
-            model.services.get(resolve_target_to_endpoint(scenario, calls.target, calls.source), ())
-        )
-        or 1
+        len(model.tasks_of(resolve_target_to_endpoint(scenario, calls.target, calls.source))) or 1
     )
     is_short_lived = not calls.connection.max_kept_connections and not calls.is_datagram
     opened = (
@@ -256,9 +253,7 @@ def _estimate_request_rate(model: Model, load: WorkloadSpec) -> float:
     for stage in traced["reply"]:
         if stage["resource"] not in (None, "-"):
             ns_by_resource[stage["resource"]] += stage["ns"]
-    backends = (
-        len(model.services.get(resolve_target_to_endpoint(scenario, load.to, load.from_), ())) or 1
-    )
+    backends = len(model.tasks_of(resolve_target_to_endpoint(scenario, load.to, load.from_))) or 1
     max_rate = backends * NS_PER_S / max([1e-3, *ns_by_resource.values()])
     return float(min((load.users or 0) / max(cycle_s, 1e-9), max_rate))
 
@@ -273,7 +268,7 @@ def _compute_mean_rate(arrivals: ArrivalRate, start_ps: int, end_ps: int) -> flo
 
 def _estimate_skb_bytes(model: Model, load: WorkloadSpec) -> float:
     """Estimate the size of a bulk transfer's packet buffers (skbs). Without GRO it is smaller."""
-    source = model.services[load.from_][0].name if model.services.get(load.from_) else load.from_
+    source = next((task.name for task in model.tasks_of(load.from_)), load.from_)
     try:
         reached = determine_how_target_is_reached(model, source, load.to)
         via = reached.entry_nodes[0] if reached.entry_nodes else None

@@ -38,7 +38,7 @@ def list_delays(trial: TrialMeasurements) -> list[Delay]:
     limits = (x for x in parse_thresholds(trial.scenario) if x.limits_latency and "<" in x.op)
     for limit in (each for each in limits if not each.relative):
         for name in limit.filter_matching_names(trial.scenario.load):
-            parts = _split_latency_s(trial, name, limit.detail)
+            parts = split_latency_s(trial, name, limit.detail)
             if (total_s := sum(parts.values())) > limit.limit:
                 delays += [Delay(name, limit.detail, *x, total_s) for x in parts.most_common()]
     return [x for x in delays if x.component != "other" and x.time_s >= MIN_DELAY_SHARE * x.total_s]
@@ -49,7 +49,7 @@ def list_largest_delays(trial: TrialMeasurements) -> list[Delay]:
     return [own[0] for own in group_by_key((x.workload, x) for x in list_delays(trial)).values()]
 
 
-def _split_latency_s(trial: TrialMeasurements, workload: str, statistic: str) -> Counter[str]:
+def split_latency_s(trial: TrialMeasurements, workload: str, statistic: str) -> Counter[str]:
     """Return the seconds by component, as a mean over the runs. Deciles stand for a mean."""
     deciles = [0.05 + index / 10 for index in range(10)]
     quantiles = {"max": [1.0], "min": [0.0]}.get(statistic, deciles)

@@ -53,6 +53,10 @@ def find_node_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
             pps=node.nic.pps,
             group=group if len({owners[x] for x in busiest.tied}) > 1 else None,
         )
+        bond = node.nic.bond
+        if bond is not None and bond.mode == "balance":
+            policy = bond.xmit_hash_policy
+            description = message("bottleneck.bond_link", link=description, policy=policy)
         yield BottleneckCandidate(
             "link",
             group,

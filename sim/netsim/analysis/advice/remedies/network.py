@@ -16,6 +16,7 @@ from netsim.analysis.advice.change import (
 from netsim.analysis.advice.diagnosis import Diagnosis
 from netsim.core.messages import Message, message
 from netsim.core.units import BIT_RATE_UNITS
+from netsim.network.model.bridge_mtus import list_oversize_bridges
 from netsim.network.model.mtu_checks import iter_largest_packet_per_network, largest_fitting_mtu
 from netsim.network.path.blockages import list_traffic_blockages
 from netsim.scenario.overrides import to_yaml_text
@@ -148,6 +149,11 @@ def propose_fitting_mtu(cause: Diagnosis) -> Iterator[ScenarioChange]:
             changes.append(
                 ScenarioChange.from_keys_and_value([("networks", name, "mtu")], mtu, step)
             )
+    # docker0 and docker_gwbridge share one key.
+    for path, bridge in {x.key_path: x for x in list_oversize_bridges(cause.model)}.items():
+        mtu = bridge.node.effective_mtu_bytes
+        step = message("change.mtu", network=bridge.network.name, mtu=mtu)
+        changes.append(ScenarioChange.from_keys_and_value([path], mtu, step))
     if changes:
         yield join_changes(changes)
 

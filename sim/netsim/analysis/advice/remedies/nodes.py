@@ -18,6 +18,8 @@ from netsim.analysis.advice.change import (
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.demand import compute_min_cpus
+from netsim.network.model.problems import ModelProblems
+from netsim.network.model.subnets import create_networks_with_subnets, find_free_subnet
 from netsim.scenario.fabric_parts import find_fabric_links
 from netsim.scenario.fan_out import list_used_endpoints
 from netsim.scenario.peaks import get_peak_rates
@@ -120,7 +122,12 @@ def propose_larger_subnet(scenario: Scenario, where: str) -> Iterator[ScenarioCh
         return
     default = f"10.250.0.0/{scenario.swarm.default_addr_pool_mask_length}"
     old = IPv4Network(default if network.subnet is None else network.subnet)
-    for new in (old.supernet(bits) for bits in (1, 2, 4) if old.prefixlen - bits >= 8):
+    others = create_networks_with_subnets(scenario, ModelProblems(scenario))
+    del others[where]
+    for wider in (old.supernet(bits) for bits in (1, 2, 4) if old.prefixlen - bits >= 8):
+        new = wider
+        if any(x.subnet and wider.overlaps(IPv4Network(x.subnet)) for x in others.values()):
+            new = IPv4Network(find_free_subnet(others, wider.prefixlen) or wider)
         step = message("change.subnet", network=where, old=old.prefixlen, new=new.prefixlen)
         yield ScenarioChange.from_keys_and_value([("networks", where, "subnet")], str(new), step)
 

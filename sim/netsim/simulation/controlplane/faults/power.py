@@ -114,7 +114,7 @@ class NodePower(SwarmComponent):
         if is_reboot or not self._has_live_restore(node):
             stops += swarm.agents.shut_down_containers(node)
             stops += swarm.standalone.stop_all_on_node(node)
-        if self.underlay.is_daemon_active_in_swarm(node):
+        if self.scenario.has_cluster and self.underlay.is_daemon_active_in_swarm(node):
             leave_ps = swarm.members.leave_cluster(node)
             swarm.membership.resume_gossip()
             yield self.env.timeout_ps(leave_ps)
@@ -219,7 +219,7 @@ class NodePower(SwarmComponent):
         swarm.on_connectivity_change()
 
     def _find_rejoin_error(self, node: int, *, has_unlock_key: bool) -> str | None:
-        if self.scenario.cluster_store is not None:
+        if not self.scenario.has_swarm:
             return None
         if self.scenario.swarm.autolock and node in self.swarm.raft.peers and not has_unlock_key:
             return "locked"

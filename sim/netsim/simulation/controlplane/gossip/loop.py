@@ -42,7 +42,7 @@ class MembershipLoop(SwarmComponent):
 
     def resume_gossip(self) -> None:
         """Resume the memberlist simulation, which runs until all nodes agree on who is alive."""
-        if not self.is_running:
+        if self.scenario.has_cluster and not self.is_running:
             self.is_running = True
             self.members.fast_forward_timers(self.env.now_ps - self._asleep_since_ps)
             self.env.process(self._run())

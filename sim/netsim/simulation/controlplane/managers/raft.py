@@ -119,7 +119,7 @@ class RaftPeer:
 class RaftGroup(SwarmComponent):
     """The Raft cluster of all managers, which elects a leader and commits changes.
 
-    A leader is already elected when the simulation starts.
+    A leader is already elected when the simulation starts. Plain hosts have an empty group.
 
     Attributes:
         peers: The members, by node index.
@@ -141,6 +141,8 @@ class RaftGroup(SwarmComponent):
         self.on_leader_change: list[Callable[[int | None], None]] = []
         for node in members:
             self.add_member(node)
+        if not members:
+            return
         leader = draw_first_leader(self.rng, members)
         for peer in self.peers.values():
             peer.change_role(ROLE_FOLLOWER, 1, leader)

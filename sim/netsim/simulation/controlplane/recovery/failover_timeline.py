@@ -172,6 +172,14 @@ class FailoverTimeline(SwarmComponent):
                 if record.nodes_returned == record.failed_nodes:
                     record.record_milestone("node_back_s", self.env.now_ps)
 
+    def on_host_back(self, node: int) -> None:
+        """Record that a host without a swarm is up again. No manager has marked it Down."""
+        for record in self.records:
+            if node in record.failed_nodes:
+                record.nodes_returned.add(node)
+                if record.nodes_returned == record.failed_nodes:
+                    record.record_milestone("node_back_s", self.env.now_ps)
+
     def on_node_registered(self, node: int) -> None:
         """Count a node's tasks as replicas again after its new dockerd has reported them."""
         for record in self.records:

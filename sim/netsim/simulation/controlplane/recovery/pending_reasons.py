@@ -142,7 +142,7 @@ class MissingTaskCauseTracker(SwarmComponent):
         peers = self.raft.peers
         manager = self.raft.find_best_connected_peer()
         connected = 0 if manager is None else self.raft.count_connected_peers(manager)
-        if connected >= self.raft.quorum_size:
+        if not peers or connected >= self.raft.quorum_size:
             return None
         rejoin_errors = Counter(self.underlay.rejoin_errors.get(node) for node in peers)
         reason = message(

@@ -314,7 +314,8 @@ def _list_serving_nodes(swarm: SwarmCluster, service: str) -> list[int]:
 
 
 def _has_unreachable_node(swarm: SwarmCluster, nodes: frozenset[int]) -> bool:
-    return not swarm.raft.find_reachable_nodes()[list(nodes)].all()
+    is_watched = swarm.scenario.has_cluster
+    return is_watched and not swarm.raft.find_reachable_nodes()[list(nodes)].all()
 
 
 def _has_caused_quorum_loss(swarm: SwarmCluster, record: FailoverRecord) -> bool:

@@ -12,6 +12,7 @@ from itertools import product
 
 from netsim.network.build import add_container_network
 from netsim.network.path.dns import is_resolved_by_name
+from netsim.network.path.network_choices import PathState
 from netsim.network.path.reachability import uses_node_address
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
@@ -32,6 +33,11 @@ DISCONNECT_FLAG_BY_COMMAND = {
     CommandKind.FDB_ENTRY_REMOVE: DisconnectFlag.FDB_ENTRY,
 }
 DNS_AND_FDB_REMOVAL_COMMANDS = (CommandKind.DNS_RECORD_REMOVE, CommandKind.FDB_ENTRY_REMOVE)
+DISCONNECT_FLAG_BY_PATH_STATE = {
+    PathState.OPEN: 0,
+    PathState.SILENT: DisconnectFlag.NO_ROUTE,
+    PathState.CLOSED: DisconnectFlag.PUBLISHED_PORT,
+}
 
 
 def _get_reach(plane: DataPlaneState, client: SimulatedClient, network: str) -> tables.Reach:
@@ -66,21 +72,16 @@ def _iter_affected_clients(
             reach = _get_reach(plane, client, network)
             if is_source:
                 yield client, reach, DisconnectFlag.CLIENT_ENDPOINT
-            else:
-                yield client, reach, _get_target_disconnect_flag(client, network)
+            elif _uses_container_address(client, network):
+                yield client, reach, DisconnectFlag.TARGET_ENDPOINT
 
 
-def _get_target_disconnect_flag(client: SimulatedClient, network: str) -> int:
-    """Return the `DisconnectFlag` that a caller gets when its target leaves a Docker network.
+def _uses_container_address(client: SimulatedClient, network: str) -> bool:
+    """Return whether a caller loses its target's address when the target leaves a network.
 
-    A caller that uses a published port finds that port closed, because the node is still reachable.
-    Any other caller gets no reply at all.
+    A caller of a published port still reaches the node, and `PATH_STATE` says what happens there.
     """
-    return (
-        DisconnectFlag.PUBLISHED_PORT
-        if uses_node_address(client.model, client.get_reachability(network))
-        else DisconnectFlag.TARGET_ENDPOINT
-    )
+    return not uses_node_address(client.model, client.get_reachability(network))
 
 
 def copy_new_clients_to_tables(plane: DataPlaneState) -> None:
@@ -96,10 +97,10 @@ def copy_new_clients_to_tables(plane: DataPlaneState) -> None:
         target = client.target.host
         missing = plane.missing_endpoint_state
         flags = missing.get((client.source, network, ""), 0)
-        if target != client.source:
+        if target != client.source and _uses_container_address(client, network):
             flags |= missing.get((target, network, client.node), 0)
             if missing.get((target, network, "")):
-                flags |= _get_target_disconnect_flag(client, network)
+                flags |= DisconnectFlag.TARGET_ENDPOINT
         memory.run.reaches[ReachId(row)].disconnect_flags |= flags
         for address, holders in memory.builder.address_holders.items():
             invalidate_cached_routes(memory, row, address, holders)
@@ -161,26 +162,36 @@ def _switch_client_network(plane: DataPlaneState, command: DataPlaneCommand) -> 
     """
     builder = plane.memory.builder
     new = command.network
-    for client in builder.client_ids:
-        if client.source != command.subject or str(client.target) not in command.groups[0]:
-            continue
-        if new and new not in client.networks:
+    for client in _list_clients_of_path(plane, command):
+        if new not in client.networks:
             builder.add_client_network(client, new)
             copy_new_clients_to_tables(plane)
         row = plane.memory.run.clients[builder.client_ids[client]]
-        _, old = builder.client_and_network_by_reach[row.resolver.next_reach_id]
-        port = (
-            DisconnectFlag.PUBLISHED_PORT
-            if _get_target_disconnect_flag(client, old) == DisconnectFlag.PUBLISHED_PORT
-            else 0
-        )
-        _get_reach(plane, client, old).disconnect_flags |= port
-        if new:
-            _get_reach(plane, client, new).disconnect_flags &= ~port
-            row.resolver.next_reach_id = builder.reach_ids[client, new]
-            if not is_resolved_by_name(client.get_reachability(new)):
-                use_next_reach(plane.memory.run, row)
-    plane.memory.call(break_connections_on_network_disconnect)
+        row.resolver.next_reach_id = builder.reach_ids[client, new]
+        if not is_resolved_by_name(client.get_reachability(new)):
+            use_next_reach(plane.memory.run, row)
+
+
+@register_handler(CommandKind.PATH_STATE)
+def _set_path_state(plane: DataPlaneState, command: DataPlaneCommand) -> None:
+    """Let a path carry connections, or break those that it has and fail new ones."""
+    flag = DISCONNECT_FLAG_BY_PATH_STATE[PathState(command.value)]
+    for client in _list_clients_of_path(plane, command):
+        if command.network in client.networks:
+            reach = _get_reach(plane, client, command.network)
+            reach.disconnect_flags = reach.disconnect_flags & ~DisconnectFlag.PATH_MASK | flag
+    if flag:
+        plane.memory.call(break_connections_on_network_disconnect)
+
+
+def _list_clients_of_path(
+    plane: DataPlaneState, command: DataPlaneCommand
+) -> list[SimulatedClient]:
+    return [
+        client
+        for client in plane.memory.builder.client_ids
+        if client.source == command.subject and str(client.target) in command.groups[0]
+    ]
 
 
 @register_handler(*DISCONNECT_FLAG_BY_COMMAND)

@@ -107,7 +107,8 @@ class BackendSet:
         network = self.reach.network if self.reach.kind == "direct" else None
         with suppress(UnreachableError):
             reach = determine_how_target_is_reached(view, self.source, self.target, network)
-            return reach.kind == self.reach.kind and task.name in reach.candidates
+            is_alike = reach.kind == self.reach.kind and reach.obstacle == self.reach.obstacle
+            return is_alike and task.name in reach.candidates
         return False
 
     def _find_insertion_index(self, model: Model, task: Task) -> int:

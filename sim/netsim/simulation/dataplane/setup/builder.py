@@ -7,6 +7,7 @@ from itertools import islice
 from weakref import proxy
 
 from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.network.model.bridge_mtus import list_oversize_bridges
 from netsim.network.model.mtu_checks import find_routing_mesh_path_mtu_bytes
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet
@@ -35,8 +36,9 @@ class TableBuilder(ClientRowBuilder):
         super().__init__(topology)
         self.max_calls_per_request = 1
         self.path_mtu_cache_size = 0
-        if find_routing_mesh_path_mtu_bytes(topology.model):
-            pairs = topology.model.outside.clients * len(self.node_ids)
+        model = topology.model
+        if find_routing_mesh_path_mtu_bytes(model) or list_oversize_bridges(model):
+            pairs = model.outside.clients * len(self.node_ids)
             self.path_mtu_cache_size = min(pairs, MAX_PATH_MTU_CACHE_ENTRIES)
         self.path_mtu_cache_offset = self.int_lists.add([0] * (2 * self.path_mtu_cache_size))
         self._add_new_resources()

@@ -15,6 +15,7 @@ from netsim.network.path.dns import (
     compute_dns_lookup_cost,
     load_dns_constants,
 )
+from netsim.network.path.frame_addresses import find_container_addresses
 from netsim.network.path.reachability import Reachability, uses_node_address
 from netsim.scenario.call_graph import (
     has_custom_backend_selection,
@@ -113,6 +114,7 @@ def build_target_fields(
         dns_mode = tables.DNS_MODE_API_DISCOVERY
     elif client.dns_lookup:
         dns_mode = tables.DNS_MODE_VIP if balanced else tables.DNS_MODE_ROUND_ROBIN
+    addresses = find_container_addresses(model, reach)
     is_mesh = balanced and reach.network == model.ingress_network
     return fields | {
         "ipvs_mode": tables.IPVS_MODE_ROUTING_MESH if is_mesh else balanced,
@@ -125,6 +127,8 @@ def build_target_fields(
             model.get_namespace_settings(client.source), is_loopback=reach.kind == "loopback"
         ),
         "connects_to_node_address": uses_node_address(model, reach),
+        "has_own_source_address": addresses.source,
+        "has_own_target_address": addresses.target,
     }
 
 

@@ -28,6 +28,8 @@ class Reach(Row):
     destination_hashes_offset: int  # For each ingress node, the key of its virtual service.
     disconnect_flags: int  # See `opcodes.DisconnectFlag`.
     connects_to_node_address: int  # If so, the node refuses SYNs when the task is gone.
+    has_own_source_address: int  # Whether frames carry the client's address, and not its node's.
+    has_own_target_address: int  # Likewise for the server.
     reuses_time_wait: int  # Whether tcp_tw_reuse applies to its connections.
     dns_mode: int  # What the destination's name resolves to on this network: a `DNS_MODE_*`.
     # The DNS records or host ports to choose from. Static: `NULL_ROW_INDEX`.

@@ -13,10 +13,6 @@ from netsim.simulation.dataplane.handlers.devices.drops import (
     note_drop,
 )
 from netsim.simulation.dataplane.handlers.devices.link_queue import dequeue_transmitted_skbs
-from netsim.simulation.dataplane.handlers.devices.mesh_mtu import (
-    SKB_FITS_PATH_MTU,
-    discover_path_mtu,
-)
 from netsim.simulation.dataplane.handlers.devices.nic_tx import (
     count_fragments_per_packet,
     count_wire_bytes,
@@ -24,6 +20,10 @@ from netsim.simulation.dataplane.handlers.devices.nic_tx import (
     select_flow_link_id,
     select_link_id,
     serialize,
+)
+from netsim.simulation.dataplane.handlers.devices.path_mtu import (
+    SKB_FITS_PATH_MTU,
+    discover_path_mtu,
 )
 from netsim.simulation.dataplane.handlers.devices.skb import (
     add_elapsed_time_to_skb_latency,

@@ -22,7 +22,7 @@ from netsim.network.linux.conntrack.layout import (
     SERVER_NAMESPACE_INDEX,
     conntrack_state_at,
 )
-from netsim.network.linux.flow_hash import pack_host_hashes
+from netsim.network.linux.flow_hash import add_container_hash, pack_host_hashes
 from netsim.simulation.dataplane.handlers.devices.namespaces import (
     HOST_NAMESPACE,
     get_node_namespace_id,
@@ -356,3 +356,20 @@ def create_connection_routes(
     return instantiate_connection_routes(
         run, reach, get_ingress_node(run, reach, ingress_node_index), target
     )
+
+
+def hash_addresses(run: RunState, reach: Reach, routes_id: ConnectionRoutesId) -> int:
+    """Return the bits of a new connection's flow hash that depend on its frames' addresses."""
+    routes = run.connection_routes_table[routes_id]
+    if not (reach.has_own_source_address or reach.has_own_target_address):
+        return routes.host_hashes
+    # Containers are numbered after the nodes.
+    source = int(reach.node_id)
+    if reach.has_own_source_address:
+        source = run.nodes.rows + reach.server_id
+    target = -1
+    if reach.has_own_target_address:
+        target = run.nodes.rows + routes.server_id
+    elif routes.server_id != NULL_ROW_INDEX:
+        target = int(run.servers[routes.server_id].node_id)
+    return add_container_hash(routes.host_hashes, run.random_key, source, target)

@@ -53,9 +53,12 @@ class DisconnectFlag:
     CLIENT_ENDPOINT, TARGET_ENDPOINT = 1, 2  # The endpoint of the client or of the target.
     DNS_RECORD, FDB_ENTRY = 4, 8  # The target's DNS record or FDB entry on the client's node.
     PUBLISHED_PORT = 16  # The published port. Its node then replies to all packets with RST.
-    # These two follow from a bridge's options, and last for the whole run.
-    REPLIES_DROPPED, HOST_PORT_CLOSED = 32, 64
-    PACKET_BLOCKING_MASK = CLIENT_ENDPOINT | TARGET_ENDPOINT | FDB_ENTRY | REPLIES_DROPPED
+    REPLIES_DROPPED, HOST_PORT_CLOSED = 32, 64  # These two are the effects of an `Obstacle`.
+    NO_ROUTE = 128  # The routing table of either end has changed.
+    PATH_MASK = PUBLISHED_PORT | REPLIES_DROPPED | HOST_PORT_CLOSED | NO_ROUTE
+    PACKET_BLOCKING_MASK = (
+        CLIENT_ENDPOINT | TARGET_ENDPOINT | FDB_ENTRY | REPLIES_DROPPED | NO_ROUTE
+    )
     DNS_BLOCKING_MASK = CLIENT_ENDPOINT | DNS_RECORD
 
 

@@ -13,6 +13,7 @@ from netsim.simulation.dataplane.handlers.devices.drops import note_connection_d
 from netsim.simulation.dataplane.handlers.devices.external_lb import choose_ingress_node
 from netsim.simulation.dataplane.handlers.devices.routing import (
     find_or_create_connection_routes,
+    hash_addresses,
     is_route_missing,
 )
 from netsim.simulation.dataplane.handlers.devices.vip_outage import note_reply_through_vip
@@ -107,7 +108,7 @@ def open_socket(
         external_host_index=machine_index + (seed & 0xFFFFFFFF),
         connection_routes_id=routes_id,
         flow_id=flow_id,
-        flow_hash=run.connection_routes_table[routes_id].host_hashes
+        flow_hash=hash_addresses(run, reach, routes_id)
         | int(uniform(seed, number) * (1 << PORT_HASH_BITS)),
         reference_count=1,
         last_used_ps=run.now_ps,

@@ -1,8 +1,9 @@
-"""Path MTU discovery of external clients whose requests cross a tunnel of the routing mesh.
+"""Path MTU discovery of external hosts that send to a container.
 
-The task announces an MSS that is too large for the tunnel. The entry node drops the client's first
-full segments and returns an ICMP error, and the client sends smaller ones. Routes always have the
-smaller MSS, so the segments are held at the entry node for that round trip instead.
+The container announces an MSS that is too large for its node's NIC, or for a tunnel of the routing
+mesh. The last router or the entry node drops the first full segments and returns an ICMP error, and
+the host sends smaller ones. Routes always have the smaller MSS, so the segments are held at that
+place for a round trip instead.
 """
 
 from netsim.core.jit.records import view_as_int64_array
@@ -29,9 +30,9 @@ SKB_FITS_PATH_MTU = -1
 
 
 def discover_path_mtu(run: RunState, skb_id: SkbId, hop_id: HopId, node_id: NodeId) -> int:
-    """Simulate path MTU discovery for an external client's data at the ingress node `node_id`.
+    """Simulate path MTU discovery for an external host's data at the node `node_id`.
 
-    If the data is too large for the node's overlay tunnel and the client has not cached the path
+    If the data is too large for the node's NIC or tunnel and the client has not cached the path
     MTU, the packet buffer (skb) is delayed by one round trip. This stands for the ICMP error and
     the retransmission. If the node's ICMP errors are blocked, the skb is lost.
 
