@@ -13,7 +13,7 @@ from validation.swarm_lab.sequences.replay import SEED_COUNT, Replay, read_group
 
 def record(path: Path, seed: int) -> None:
     """Run the sequences of a seed on a new swarm, and append them to a recording."""
-    script = Path(__file__).with_name("daemons.sh")
+    script = Path(__file__).parents[1] / "daemons.sh"
     recorder = [sys.executable, "-m", f"{__package__}.record", str(seed)]
     with path.open("a") as file:
         result = subprocess.run(

@@ -6,6 +6,7 @@
 # node-1 is the manager. Each node has its own network namespace, one CPU, the BusyBox image `app`, and
 # the socket $NODES_DIR/node-N/docker.sock. Everything ends with the command. The Debian packages of
 # ENGINE_SUITE (default: sid) are unpacked into $LAB once. Needs root, apt lists and iproute2.
+# DOCKERD_FLAGS replaces the daemons' option --iptables=false.
 set -eu
 LAB=${LAB:-${TMPDIR:-/tmp}/swarm-lab}
 ENGINE=$LAB/${ENGINE_SUITE:-sid}
@@ -47,7 +48,7 @@ run_daemon() {  # NODE, in the namespaces of that node
   pivot_root . mnt
   busybox umount -l /mnt
   export DOCKER_SERVICE_PREFER_OFFLINE_IMAGE=1  # Otherwise each task first waits for a registry.
-  exec dockerd --iptables=false --add-runtime crun=/usr/bin/crun --default-runtime crun --cgroup-parent "/${NODES_DIR##*/}"
+  exec dockerd ${DOCKERD_FLAGS---iptables=false} --add-runtime crun=/usr/bin/crun --default-runtime crun --cgroup-parent "/${NODES_DIR##*/}"
 }
 
 boot() {  # NODE
