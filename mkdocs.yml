@@ -61,6 +61,7 @@ nav:
       - howto/several-stacks.md
       - howto/dockerfiles.md
       - howto/firewall.md
+      - howto/routes.md
       - howto/vpn.md
       - howto/compare.md
       - howto/sweep.md
