@@ -7,6 +7,7 @@ from typing import NamedTuple
 from netsim.analysis.result_base import get_hostnames
 from netsim.network.demand import ResourceDemand, compute_demand
 from netsim.network.model.entities import Model
+from netsim.network.model.names import find_owner
 from netsim.network.model.placement import EQUAL_UTILIZATION_RATIO
 from netsim.scenario.load_factor import list_counted_workloads
 
@@ -43,7 +44,7 @@ def estimate_capacity(model: Model) -> FirstEstimate | None:
         for x in demand.resources
         if x.utilization * EQUAL_UTILIZATION_RATIO >= busiest.utilization
     )
-    nodes = [model.nodes.get(x.name.partition("/")[0]) for x in tied if x.kind == busiest.kind]
+    nodes = [find_owner(model, x.name).node for x in tied if x.kind == busiest.kind]
     groups = [node.group if node else None for node in nodes]
     group = groups[0] if groups[0] in groups[1:] else None
     return FirstEstimate(rps, busiest, get_hostnames(scenario), group)

@@ -9,6 +9,7 @@ from itertools import islice
 from netsim.core.stats.intervals import CONFIDENCE_LEVEL
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits import check_limits
+from netsim.network.model.names import parse_resource_name, parse_task_name
 from netsim.results.findings import collect_findings
 from netsim.results.measured_load import warn_if_latency_far_from_measured
 from netsim.results.metrics.burst_credit import compute_nic_burst_credit_metrics
@@ -133,8 +134,7 @@ def _add_source_position_to_bottleneck(metrics: RunMetrics) -> Bottleneck:
     group = resource.node.rpartition("-")[0]
     key: tuple[str, ...]
     if resource.kind in _KEY_BY_TASK_RESOURCE_KIND:
-        task = name.rpartition("/")[0]
-        endpoint = task.rpartition(".")[0] or task  # A single container has no number.
+        endpoint = parse_task_name(parse_resource_name(name).place).endpoint
         owner = ("containers" if endpoint in scenario.containers else "services", endpoint)
         key = (*owner, *_KEY_BY_TASK_RESOURCE_KIND[resource.kind])
     elif group not in scenario.nodes:

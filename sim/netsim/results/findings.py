@@ -112,7 +112,7 @@ def _is_limit_warning_redundant(limit: Limit, scenario: Scenario) -> bool:
                 for rule in scenario.ignore_rules
             )
         )
-    return limit.detail.code == "limit.single_switch"
+    return (limit.id, limit.where) == ("single-point.switch", "switch")
 
 
 def convert_limit_to_finding(limit: Limit, scenario: Scenario) -> Finding:

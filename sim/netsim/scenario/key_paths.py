@@ -42,6 +42,12 @@ def parse_key_path(text: str) -> PathTuple:
     )
 
 
+def split_last_key(text: str) -> tuple[str, str]:
+    """Split a path into that of the enclosing mapping and the rest, such as `ports[0]`."""
+    parent, _, key = text.rpartition(".")
+    return parent, key
+
+
 def apply_overrides(tree: YamlNode, overrides: Overrides, problems: list[Problem]) -> None:
     """Write overrides into the tree: first the additions, then the replacements.
 

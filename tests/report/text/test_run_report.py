@@ -18,7 +18,7 @@ from netsim.report.text.layout import format_table
 from netsim.report.text.markdown import render_run_markdown
 from netsim.report.text.sections import Length, TextSection, TextTable
 from netsim.report.text.terminal import render_run
-from netsim.results.schema.summary import Capacity, ResourceLimit
+from netsim.results.schema.summary import BottleneckPart, Capacity, ResourceLimit
 from tests.report.text import sample_results as samples
 from tests.report.text.sample_results import make_result, make_threshold
 
@@ -256,10 +256,16 @@ def test_part_of_a_joint_bottleneck_is_not_the_next_limit() -> None:
     link = message("resource.nic_tx", node="a-1")
     limits = [ResourceLimit(resource="a-2/eth0.tx", kind="link", owner="a", factor=2.1)]
 
-    for name, is_named in (
-        (cpu, True),
-        (message("bottleneck.together", limits=[cpu, link]), False),
+    for name, names, is_named in (
+        (cpu, [cpu], True),
+        (message("bottleneck.together", limits=[cpu, link]), [cpu, link], False),
     ):
-        cause = Cause(code="cpu", where="a", message=name)
-        capacity = Capacity(factor=Estimate(2), rps=Estimate(200), cause=cause, limits=limits)
+        parts = [BottleneckPart(cause=Cause(code="cpu", where="a", message=x)) for x in names]
+        capacity = Capacity(
+            factor=Estimate(2),
+            rps=Estimate(200),
+            cause=Cause(code="cpu", where="a", message=name),
+            bottlenecks=parts,
+            limits=limits,
+        )
         assert bool(describe_next_limit(capacity)) is is_named

@@ -20,7 +20,7 @@ from netsim.network.limits.cpu_limits import find_smallest_node
 from netsim.network.model.entities import Model
 from netsim.network.model.ranking import meets_constraints
 from netsim.scenario.instance_types import load_machine_catalog
-from netsim.scenario.key_paths import parse_key_path
+from netsim.scenario.key_paths import parse_key_path, split_last_key
 from netsim.scenario.loader import override_input, parse_input
 from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import PathTuple, ScenarioError, format_key_path
@@ -144,12 +144,19 @@ class ScenarioChange(NamedTuple):
         has_new_pool = any("connection" in path for path in self.values_by_key_path)
         return apply_connection_limits(changed) if has_new_pool else changed
 
+    @property
+    def adds_nodes(self) -> bool:
+        """Whether it grows a node group."""
+        return any(
+            path[0] == "nodes" and path[2:] == ("count",) for path in self.values_by_key_path
+        )
+
     def expand_short_forms(self, scenario: Scenario) -> ScenarioChange:
         """Return the change with options that also work below a short form such as `retries: 2`."""
         overrides = dict[str, str]()
         sections = dict[str, dict[str, Any]]()
         for name, text in self.cli_overrides.items():
-            parent, _, key = name.rpartition(".")
+            parent, key = split_last_key(name)
             path = parse_key_path(parent)
             original = scenario.get_input_at(path)
             if original is None or isinstance(original, dict | list):

@@ -17,7 +17,8 @@ from netsim.network.model.entities import Model, SwarmNode
 from netsim.results.schema.causes import ExplainedEvent
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.scenario.call_graph import iter_callers, resolve_target_to_endpoint
-from netsim.scenario.problems import PathTuple
+from netsim.scenario.key_paths import parse_key_path
+from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import list_targets
@@ -188,5 +189,5 @@ def iter_phase_settings(event: ExplainedEvent) -> Iterator[tuple[str, str]]:
     """Yield the setting behind the longest phase of an outage, and its service if it has one."""
     setting = event.longest_phase.setting if event.longest_phase else None
     if setting:
-        section, name, *keys = setting.split(".")
-        yield (".".join(keys), name) if section == "services" else (setting, "")
+        section, name, *keys = parse_key_path(setting)
+        yield (format_key_path(keys), str(name)) if section == "services" else (setting, "")

@@ -17,6 +17,7 @@ from netsim.core.criteria import BUSY_UTILIZATION, MIN_THROTTLED_FRACTION
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.network.limits.alignment import ROUND_ROBINS
+from netsim.network.model.names import parse_resource_name
 from netsim.results.metrics.node_groups import explain_busiest_nodes
 from netsim.results.metrics.resources import RESOURCE_KIND_NODE_CPU
 from netsim.results.schema.summary import Slowdown
@@ -58,13 +59,13 @@ def _explain_hot_tasks(trial: TrialMeasurements) -> Iterator[Slowdown]:
     """Yield the service of the busiest resource, if most of its tasks are far less busy."""
     busiest = trial.metrics.bottleneck
     resources = trial.metrics.resources
-    name, _, kind = (busiest.resource or "").partition("/")
+    name = parse_resource_name(busiest.resource or "")
     is_full = (busiest.utilization.value or 0) >= BUSY_UTILIZATION
-    task = trial.model.tasks.get(name)
+    task = trial.model.tasks.get(name.place)
     if not (task and is_full) or trial.scenario.has_planned_events:
         return
     peers = trial.model.tasks_of(task.endpoint)
-    share = fmean(resources.get_utilization(f"{each.name}/{kind}") for each in peers)
+    share = fmean(resources.get_utilization(f"{each.name}/{name.device}") for each in peers)
     is_explained = any(each.where == task.endpoint for each in _explain_imbalance(trial))
     if share < BUSY_UTILIZATION / 2 and not is_explained:
         text = message("slowdown.hot_tasks", service=task.endpoint, tasks=len(peers), share=share)

@@ -11,6 +11,7 @@ from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMe
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.core.criteria import BUSY_UTILIZATION
 from netsim.network.demand import compute_demand
+from netsim.network.model.names import parse_resource_name
 
 #: The kind of bottleneck for each kind of resource in the demand model, where the names differ.
 _BOTTLENECK_BY_RESOURCE_KIND = {"nic_tx": "link", "switch": "link"}
@@ -44,7 +45,7 @@ class Trial(TrialMeasurements):
         for name, node in model.nodes.items():
             owners |= dict.fromkeys((name, *node.switch_port_names_per_link), node.group)
         for name, kind, utilization in compute_demand(model).resources:
-            owner = owners.get(name) or owners.get(name.partition("/")[0], name)
+            owner = owners.get(name) or owners.get(parse_resource_name(name).place, name)
             owner = "fabric" if kind == "switch" and name not in owners else owner
             demands.setdefault((_BOTTLENECK_BY_RESOURCE_KIND.get(kind, kind), owner), utilization)
         return demands

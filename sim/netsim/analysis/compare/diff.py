@@ -13,6 +13,7 @@ from netsim.analysis.compare.result import (
     MAX_NEGLIGIBLE_RELATIVE_CHANGE,
     MIN_RELATIVE_CHANGE_TO_HIGHLIGHT,
     SIGNIFICANCE_LEVEL,
+    ChangeSection,
     ChangeVerdict,
     ComparisonData,
     InputChange,
@@ -64,6 +65,7 @@ class _MetricSamplePair(NamedTuple):
     can_be_regression: bool = True
     clear_difference: float | None = None
     quantity: str = ""
+    section: ChangeSection = "workloads"
 
 
 def compare_results(
@@ -174,7 +176,9 @@ def _pair_failover_times_across_results(
             time_b = getattr(second, field)
             if first.fault == second.fault and time_a is not None and time_b is not None:
                 metric = f"failover.{field.removesuffix('_s')}" + (f"[{index}]" if index else "")
-                yield _MetricSamplePair(metric, "s", time_a.samples, time_b.samples)
+                yield _MetricSamplePair(
+                    metric, "s", time_a.samples, time_b.samples, section="events"
+                )
 
 
 def _pair_utilizations_across_results(a: ResultData, b: ResultData) -> Iterator[_MetricSamplePair]:
@@ -187,8 +191,7 @@ def _pair_utilizations_across_results(a: ResultData, b: ResultData) -> Iterator[
     for path in a.samples:
         if path not in b.samples:
             continue
-        section, _, rest = path.partition(".")
-        name, _, metric = rest.rpartition(".")
+        section, name, metric = _parse_sample_path(path)
         if section == "nodes" or (section, metric) == ("resources", "utilization"):
             yield _MetricSamplePair(
                 path,
@@ -197,13 +200,22 @@ def _pair_utilizations_across_results(a: ResultData, b: ResultData) -> Iterator[
                 b.samples[path],
                 can_be_regression=False,
                 quantity=metric,
+                section="utilization",
             )
         group, _, _ = name.rpartition("-")
         if (section, metric) == ("nodes", "cpu") and group in groups:
             cpu_paths_by_group[group].append(path)
     for group, paths in cpu_paths_by_group.items():
         means = _average_by_run(a, paths), _average_by_run(b, paths)
-        yield _MetricSamplePair(f"nodes.{group}-*.cpu", "share", *means, quantity="cpu")
+        yield _MetricSamplePair(
+            f"nodes.{group}-*.cpu", "share", *means, quantity="cpu", section="utilization"
+        )
+
+
+def _parse_sample_path(path: str) -> tuple[str, str, str]:
+    """Split a key of a result's `samples` into its section, the owner and the last part."""
+    section, *owner, last = path.split(".")
+    return section, ".".join(owner), last
 
 
 def _average_by_run(result: ResultData, paths: Sequence[str]) -> PerRunValues:
@@ -233,6 +245,7 @@ def _run_significance_tests(
         metric = MetricChange(
             metric=pair.metric,
             unit=pair.unit,
+            section=pair.section,
             quantity=pair.quantity,
             a=test.baseline_mean,
             b=test.candidate_mean,
@@ -320,11 +333,9 @@ def _get_change_sort_key(metric: MetricChange) -> tuple[bool, int, int, float, s
     Workload metrics come first, then failover times, then utilization. Minor changes come last.
     The max load leads the metrics with its verdict.
     """
-    section = {"failure_matrix": 1, "failover": 1, "nodes": 2, "resources": 2}.get(
-        metric.metric.partition(".")[0], 0
-    )
+    section = {"events": 1, "utilization": 2}.get(metric.section, 0)
     severity = get_args(ChangeVerdict).index(metric.verdict)
-    size = math.inf if metric.metric == MAX_LOAD_METRIC_NAME else metric.effect_size
+    size = math.inf if metric.section == "max_load" else metric.effect_size
     return is_minor_change(metric), section, severity, -size, metric.metric
 
 

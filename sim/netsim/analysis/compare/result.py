@@ -32,6 +32,10 @@ class InputChange(AnalysisModel):
     b: str | None
 
 
+#: What a metric is about: the max load, a workload, a failure or a resource.
+ChangeSection = Literal["max_load", "workloads", "events", "utilization"]
+
+
 class MetricChange(AnalysisModel):
     """The change of one metric from the first result to the second.
 
@@ -46,6 +50,7 @@ class MetricChange(AnalysisModel):
         verdict: "worse" or "better" ("changed" unless `can_be_regression`) if the change is
             significant and larger than 1%, or too large to be noise;
             "same" if its whole interval is within 1%; otherwise "unclear".
+        section: What the metric is about.
         quantity: What is measured, without its owner, such as `latency.p99`.
         higher_is_worse: Whether an increase is a regression.
         can_be_regression: Whether the metric can be a regression. The utilization of a single node
@@ -60,6 +65,7 @@ class MetricChange(AnalysisModel):
     relative: Estimate
     p_adjusted: RoundedFloat | None = None
     verdict: ChangeVerdict = "unclear"
+    section: ChangeSection = Field(default="workloads", exclude=True)
     quantity: str = Field(default="", exclude=True)
     higher_is_worse: bool = Field(default=True, exclude=True)
     can_be_regression: bool = Field(default=True, exclude=True)

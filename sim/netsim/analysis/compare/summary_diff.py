@@ -10,7 +10,7 @@ import math
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 
-from netsim.analysis.compare.result import ChangeVerdict, MetricChange
+from netsim.analysis.compare.result import ChangeSection, ChangeVerdict, MetricChange
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate
@@ -53,7 +53,7 @@ def list_summary_changes(a: Summary, b: Summary) -> Iterator[MetricChange]:
             after, before, MIN_CAPACITY_CHANGE_FACTOR, CONCLUSIVE_CAPACITY_CHANGE_FACTOR
         )
         yield _build_metric_change(
-            MAX_LOAD_METRIC_NAME, "/s", before, after, verdict, higher_is_worse=False
+            MAX_LOAD_METRIC_NAME, "/s", before, after, verdict, section="max_load"
         )
     for case, *sides in _pair_failure_cases(a, b):
         rows_a, rows_b = ([row for row in rows if row.method != "screened"] for rows in sides)
@@ -175,7 +175,7 @@ def _build_metric_change(
     after: Estimate,
     verdict: ChangeVerdict,
     *,
-    higher_is_worse: bool = True,
+    section: ChangeSection = "events",
 ) -> MetricChange:
     old = before.value or 0.0
     new = after.value or 0.0
@@ -188,7 +188,8 @@ def _build_metric_change(
         difference=Estimate(new - old),
         relative=Estimate(new / old - 1 if old else None),
         verdict="same" if old == new else verdict,
-        higher_is_worse=higher_is_worse,
+        section=section,
+        higher_is_worse=section != "max_load",
     )
 
 

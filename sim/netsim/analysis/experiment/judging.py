@@ -36,6 +36,7 @@ from netsim.results.thresholds.baseline import BaselineAndCurrentSamples
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
 from netsim.results.thresholds.judge import judge, select_reported
 from netsim.results.thresholds.verdict import build_condition_verdict
+from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.thresholds import parse_thresholds
 
@@ -194,5 +195,5 @@ def _reject_unplaced_tasks(experiment: Experiment, error: ScenarioError) -> Evid
     paths = [problem.path for problem in error.problems if problem.code == "NO_SUITABLE_NODE"]
     if not paths:
         return None
-    obstacles = [("no_suitable_node", path.split(".")[1]) for path in paths]
+    obstacles = [("no_suitable_node", str(parse_key_path(path)[1])) for path in paths]
     return reject(experiment, describe_invalid_scenario(error), obstacles)

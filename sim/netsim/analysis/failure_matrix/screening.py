@@ -35,6 +35,7 @@ from netsim.network.limits.updates import (
 from netsim.network.model.cpu_load import Placement
 from netsim.network.model.entities import Model, PlacedService
 from netsim.network.model.links import iter_link_groups
+from netsim.network.model.names import find_owner
 from netsim.network.model.rescheduling import Move, Rescheduler
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.results.schema.failovers import RecoveryState
@@ -402,11 +403,10 @@ class Screener:
 
     def may_wait_for(self, workload: str, resource: str) -> bool:
         """Return whether the requests of a workload can need a resource."""
-        owner = resource.partition("/")[0]
-        if owner in self.model.nodes:
-            users = set(self._scheduler.services_by_node[owner])
-        else:
-            users = {owner, owner.rpartition(".")[0]} & self._scenario.endpoints.keys()
+        owner = find_owner(self.model, resource)
+        users = {owner.endpoint} if owner.endpoint else set()
+        if owner.node:
+            users = set(self._scheduler.services_by_node[owner.node.name])
         return not users or not users.isdisjoint(list_awaited_endpoints(self._scenario, workload))
 
     def measure_imbalance(self, placement: Placement) -> Imbalance:
@@ -526,7 +526,7 @@ def _find_task_peaks(model: Model, demand: Demand) -> dict[str, PeakDemand]:
     """Return the busiest resource of the tasks of each service."""
     peaks: dict[str, PeakDemand] = {}
     for each in demand.resources:  # The busiest come first.
-        task = model.tasks.get(each.name.rpartition("/")[0])
+        task = find_owner(model, each.name).task
         if task and each.kind in TASK_RESOURCE_KINDS and task.endpoint not in peaks:
             peaks[task.endpoint] = PeakDemand(each.utilization, f"{task.endpoint}/{each.kind}")
     return peaks
@@ -549,7 +549,7 @@ def _estimate_election_s(case: Case) -> float:
 
 def _name_resource(model: Model, demand: ResourceDemand) -> str:
     """Name a task's resource after its service, because the replicas are alike."""
-    task = model.tasks.get(demand.name.rpartition("/")[0])
+    task = find_owner(model, demand.name).task
     return f"{task.endpoint}/{demand.kind}" if task else demand.name
 
 

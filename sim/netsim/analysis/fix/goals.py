@@ -168,7 +168,9 @@ def describe_assessment(assessment: Assessment | None) -> GoalFigures:
             runs=assessment.evidence.runs,
         )
     if not isinstance(assessment, Violations):
-        return GoalFigures(status="inconclusive", reason=message("fix.not_simulated"))
+        return GoalFigures(
+            status="inconclusive", reason=message("fix.not_simulated"), is_measured=False
+        )
     if not assessment.evidence:  # All crashes were accepted.
         return GoalFigures(status="pass")
     unmet = assessment.unmet

@@ -43,6 +43,7 @@ class GoalFigures(AnalysisModel):
         reason: Why the goal is not met, unless a check explains it.
         services: The services that the causes name.
         runs: The number of runs.
+        is_measured: Whether the experiment could be simulated.
     """
 
     status: Status
@@ -53,11 +54,7 @@ class GoalFigures(AnalysisModel):
     reason: Message | None = None
     services: tuple[str, ...] = ()
     runs: int = 0
-
-    @property
-    def is_measured(self) -> bool:
-        """Whether the experiment could be simulated."""
-        return self.reason is None or self.reason.code != "fix.not_simulated"
+    is_measured: bool = Field(default=True, exclude=True)
 
 
 class Alternative(AnalysisModel):

@@ -63,8 +63,8 @@ def load_machine_types(
         for name, properties in load_machine_catalog().items()
         if "superseded_by" not in properties
     }
-    providers = sorted({name.partition("/")[0] for name, spec in current.items() if spec.price})
-    provider, _, _ = (group.machine or "").partition("/")
+    providers = sorted({_parse_provider(name) for name, spec in current.items() if spec.price})
+    provider = _parse_provider(group.machine or "")
     if catalog is None and provider in providers:
         catalog = provider
     notes = []
@@ -118,3 +118,8 @@ def _read_catalog_file(file: str) -> dict[str, NodeGroup]:
     if problems:
         raise ScenarioError(sorted(problems, key=lambda each: (each.line, each.col)))
     return specs
+
+
+def _parse_provider(machine: str) -> str:
+    """Return the first part of a machine's name, which has the form `PROVIDER/TYPE`."""
+    return machine.partition("/")[0]

@@ -165,7 +165,7 @@ class Forecaster:
         for step in self._iter_later_steps(base, max_load, today, months):
             steps = (*self.forecast.steps, step)
             self.forecast = self.forecast.model_copy(update={"steps": steps})
-            if any(each.code in ("change.nodes", "change.managers") for each in step.changes):
+            if step.adds_nodes:
                 planner.notes.append(message("analysis.rebalance"))
         if today.status != "pass":
             planner.status = today.status
@@ -383,6 +383,7 @@ class Forecaster:
             month=max(0, first_month - 1),
             last_month=last_month,
             status=runs[reported_month].status,
+            adds_nodes=any(each.adds_nodes for each in changes),
             changes=join_changes(changes).instructions if changes else (),
             notes=join_changes(changes).list_notes() if changes else (),
             set=overrides,

@@ -27,6 +27,7 @@ from netsim.results.schema.summary import AssumedInput, CapacityRange, FactValue
 from netsim.scenario.assumed_values import replace_assumed_values
 from netsim.scenario.assumptions import Assumption, Guess
 from netsim.scenario.call_graph import iter_endpoint_calls, transform_calls, transform_endpoints
+from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.root import Scenario
@@ -185,7 +186,7 @@ def _list_startups(scenario: Scenario) -> list[Assumption]:
     """Return the startups that a preset assumes because the program's real one is not known."""
     return [
         Assumption(
-            (*scenario.get_endpoint_path(preset.endpoint), *each.key.split(".")),
+            (*scenario.get_endpoint_path(preset.endpoint), *parse_key_path(each.key)),
             each.value,
             each.value,
             each.value,

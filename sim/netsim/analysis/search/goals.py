@@ -83,8 +83,8 @@ def must_survive_spine(scenario: Scenario, *, is_requested: bool) -> bool:
     """
     if is_requested and not scenario.fabric.leaf_spine:
         raise EngineError('--spine-down needs spines: add "fabric.leaf_spine" to the scenario')
-    rows = (x.name for x in parse_thresholds(scenario) if x.kind == "failure_matrix")
-    return is_requested or any(name.partition(".")[0] == "spine" for name in rows)
+    kinds = (x.case_kind for x in parse_thresholds(scenario) if x.kind == "failure_matrix")
+    return is_requested or "spine" in kinds
 
 
 def verify(runner: Runner, base: Experiment, rule: StoppingRule, goal: NPlus) -> list[Evidence]:

@@ -16,6 +16,7 @@ from netsim.core.grouping import group_by_key
 from netsim.network.demand import compute_demand
 from netsim.network.demand.ranking import Saturation, find_saturations
 from netsim.network.model.entities import Model
+from netsim.network.model.names import find_owner, parse_resource_name
 from netsim.results.schema.summary import ResourceLimit
 
 #: A swarm with hundreds of services has as many worker pools, which would hide all other limits.
@@ -134,5 +135,6 @@ def _list_factors_after_crashes(
 
 
 def _is_lost(model: Model, case: Case, saturation: Saturation) -> bool:
-    parts = saturation.resource.split("/")
-    return case.subject in (model.tasks[x].node.name if x in model.tasks else x for x in parts)
+    task = find_owner(model, saturation.resource).task
+    site = task.node.name if task else parse_resource_name(saturation.resource).site
+    return case.subject == site

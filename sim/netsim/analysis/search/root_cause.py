@@ -17,6 +17,7 @@ from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.search.capacity import MaxLoad
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.messages import Message
+from netsim.network.model.names import parse_resource_name
 from netsim.results.impact.health_checks import list_unhealthy_services
 from netsim.results.impact.outcome import is_missed
 from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS, HARDWARE_RESOURCE_KINDS
@@ -256,8 +257,11 @@ def find_resource_behind_worst_check(outcome: Evidence) -> str | None:
     check = outcome.worst_check
     if check is None:
         return trial.metrics.bottleneck.resource
-    workload = check.worst_match or check.text.partition(".")[0]
-    if workload not in trial.scenario.load:
+    workload = check.worst_match
+    # A check of capacity is about a resource, even if that belongs to a workload.
+    if not workload and check.place and check.is_at("workload") and check.kind != "capacity":
+        workload = check.place.name
+    if workload is None or workload not in trial.scenario.load:
         return trial.metrics.bottleneck.resource
     resources = trial.metrics.resources
     unrelated = _find_unrelated_resources(trial, workload)
@@ -265,7 +269,7 @@ def find_resource_behind_worst_check(outcome: Evidence) -> str | None:
         name
         for name in takewhile(resources.get_utilization, resources)
         if resources.get_kind(name) in BOTTLENECK_RESOURCE_KINDS
-        and unrelated.isdisjoint((name, name.rpartition("/")[0]))
+        and unrelated.isdisjoint((name, parse_resource_name(name).place))
     )
 
     def weigh(name: str) -> float:

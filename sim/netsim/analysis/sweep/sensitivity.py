@@ -152,7 +152,8 @@ def rank_parameters_by_influence(
     Raises:
         EngineError: The metric does not exist, or some point has no value for it.
     """
-    names = [name for name in sweep.metric_names if not name.endswith((".low", ".high"))]
+    ends = {f"{name}.{end}" for name in sweep.metric_names for end in ("low", "high")}
+    names = [name for name in sweep.metric_names if name not in ends]
     metric = request.metric or next(
         (name for name in names if name.endswith(P99_METRIC_SUFFIX)), None
     )

@@ -7,6 +7,7 @@ from collections import defaultdict
 from netsim.analysis.sweep.quantity import to_base_unit
 from netsim.analysis.sweep.result import PRICE_METRIC, VARIANT_PARAMETER, SweepData, SweepPoint
 from netsim.analysis.sweep.spec import ADD_PREFIX
+from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.version_text import is_version_path
 
 #: Workload keys that set the demand. All other keys are choices, like the node count.
@@ -65,5 +66,5 @@ def find_cheapest_passing_point_per_load(sweep: SweepData) -> list[SweepPoint | 
 
 
 def _is_offered_load_setting(path: str) -> bool:
-    keys = path.removeprefix(ADD_PREFIX).split(".")
+    keys = parse_key_path(path.removeprefix(ADD_PREFIX))
     return keys[0] == "load" and (len(keys) <= 2 or keys[2] in LOAD_DEFINING_WORKLOAD_KEYS)

@@ -20,6 +20,7 @@ from netsim.analysis.sweep.result import (
 from netsim.core.grouping import group_by_key
 from netsim.core.metrics import METRICS
 from netsim.scenario.engine_versions import sort_releases
+from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.version_text import is_version_path
 
 P99_METRIC_SUFFIX = ".latency.p99"
@@ -61,7 +62,7 @@ class SweepLoadCurve:
     @property
     def unit(self) -> str:
         """The unit of `loads`: "users" or "/s"."""
-        return "users" if self.path.endswith(".users") else "/s"
+        return "users" if parse_key_path(self.path)[-1] == "users" else "/s"
 
 
 @dataclass(frozen=True, slots=True)
@@ -150,7 +151,7 @@ def build_load_curves(sweep: SweepData) -> list[SweepLoadCurve]:
     curves = []
     changing = sweep.changing_parameters
     for path in changing:
-        keys = path.split(".")
+        keys = parse_key_path(path)
         if len(keys) != 3 or keys[0] != "load" or keys[2] not in ("rate", "users"):
             continue
         groups = defaultdict(list)
@@ -159,7 +160,7 @@ def build_load_curves(sweep: SweepData) -> list[SweepLoadCurve]:
                 fixed = tuple((other, point.values[other]) for other in changing if other != path)
                 groups[fixed].append((load, point))
         candidates = [
-            _build_load_curve(keys[1], path, dict(fixed), dict(points))
+            _build_load_curve(str(keys[1]), path, dict(fixed), dict(points))
             for fixed, points in groups.items()
             if len(points) >= 3
         ]

@@ -15,6 +15,7 @@ from netsim.core.errors import NetsimError
 from netsim.core.time_units import PS_PER_S
 from netsim.network.drivers.overlay import is_encrypted
 from netsim.scenario.instance_types import load_machine_catalog
+from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.load_factor import compute_load_factor_for_rate
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
@@ -88,7 +89,7 @@ class Control:
     @property
     def section(self) -> str:
         """The top-level key of the scenario, such as `services`."""
-        return self.path.partition(".")[0]
+        return str(parse_key_path(self.path)[0])
 
     @property
     def is_integer(self) -> bool:

@@ -10,6 +10,7 @@ from netsim.network.demand.compute import compute_demand
 from netsim.network.demand.times import ResponseTimes
 from netsim.network.demand.usage import ASYMPTOTIC_LOAD_FACTOR, TABLE_KINDS, Usage
 from netsim.network.model.entities import Model
+from netsim.network.model.names import parse_resource_name
 
 
 class Saturation(NamedTuple):
@@ -45,7 +46,7 @@ def find_saturations(model: Model, swarm: Model) -> dict[tuple[str, str], Satura
         if key not in found or factor < found[key].factor:
             found[key] = Saturation(factor, name)
     for (kind, owner), each in found.items():
-        place = each.resource.partition("/")[0]
+        place = parse_resource_name(each.resource).place
         if place in swarm.tasks:
             found[kind, owner] = each._replace(service=owner)
         elif kind in ("cpu", "cpu_credits"):
@@ -60,10 +61,11 @@ def find_saturations(model: Model, swarm: Model) -> dict[tuple[str, str], Satura
 
 
 def _find_owner(model: Model, resource: str) -> str:
-    place = resource.removeprefix("switch/").partition("/")[0]
+    name = parse_resource_name(resource)
+    place = name.site
     if task := model.tasks.get(place):
         return task.endpoint
-    if resource.startswith("switch/") and place not in model.nodes:
+    if name.port and place not in model.nodes:
         if re.search(r"\.wan\d*$", place):
             return "wan"
         return "spine" if "." in place else place

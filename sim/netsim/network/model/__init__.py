@@ -5,5 +5,5 @@ Read `entities` first: it defines `Model`. `netsim.network.build` fills it in us
 `addresses`, and collects errors in `problems`. `fabric` has the racks and sites, and `mtu_checks`
 finds packets that are too large. `rescheduling` moves the tasks of lost nodes.
 `swarm_constants` and `gossip_load` hold the control plane's timings and idle traffic, and
-`resource_labels` gives resources readable names.
+`resource_labels` gives resources readable names. `names` finds the owner of a resource.
 """

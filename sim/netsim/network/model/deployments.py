@@ -18,6 +18,7 @@ from typing import NamedTuple
 
 from netsim.network.model.batches import place_batch
 from netsim.network.model.entities import SwarmNode
+from netsim.network.model.names import parse_task_name
 from netsim.network.model.ranking import TaskPlacementRanker, host_mode_ports, meets_constraints
 from netsim.scenario.schema.root import Scenario
 
@@ -170,5 +171,5 @@ def find_listed_tasks(
     by_name = {node.hostname: node for node in nodes} | {node.name: node for node in nodes}
     if listed.keys() - by_name.keys() or len({by_name[x].name for x in listed}) != len(nodes):
         return {}
-    tasks = ((task.rpartition("."), host) for host in listed for task in listed[host])
-    return dict(sorted({(name, int(slot)): by_name[x] for (name, _, slot), x in tasks}.items()))
+    tasks = ((parse_task_name(task), host) for host in listed for task in listed[host])
+    return dict(sorted({(name, int(slot)): by_name[x] for (name, slot), x in tasks}.items()))

@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from netsim.network.model.cpu_load import CpuLoad, estimate_cpu_shares
 from netsim.network.model.deployments import Deployment, Deployments, get_deployments
 from netsim.network.model.entities import SwarmNode
+from netsim.network.model.names import parse_task_name
 from netsim.network.model.problems import ModelProblems
 from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.scenario.problems import join_quoted
@@ -84,7 +85,7 @@ def _sort_callers_first(scenario: Scenario) -> list[str]:
     }
     called = {name for names in callees.values() for name in names}
     loaded = {resolve_target_to_endpoint(scenario, load.to) for load in scenario.load.values()}
-    loaded |= {load.from_.partition(".")[0] for load in scenario.load.values()}
+    loaded |= {parse_task_name(load.from_).endpoint for load in scenario.load.values()}
 
     def rank(name: str) -> tuple[object, ...]:
         is_published = bool(scenario.services[name].ports)

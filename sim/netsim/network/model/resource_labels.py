@@ -11,6 +11,7 @@ from netsim.network.devices.switch import (
     DIRECTION_UPLINK,
     DIRECTION_WAN,
 )
+from netsim.network.model.names import parse_resource_name
 
 _SWITCH_LINK_PATTERN = re.compile(
     rf"switch/(?P<domain>.+)\."
@@ -37,13 +38,13 @@ def resource_label(name: str) -> Message:
         A noun phrase without an article. The tasks of a service share one label, and so do the
         receive queues of a node. A name of unknown form is its own label.
     """
-    owner, _, device = name.partition("/")
+    owner, device, port, lane = parse_resource_name(name)
     if name == BACKPLANE_RESOURCE_NAME:
         return message("resource.backplane")
     if link := _SWITCH_LINK_PATTERN.fullmatch(name):
         return message("resource.switch_link", domain=link["domain"], direction=link["direction"])
-    if owner == "switch":
-        return _label_link(*device.split("/", 1), is_outbound=False)
+    if port is not None:
+        return _label_link(port, lane, is_outbound=False)
     if cpu := re.fullmatch(r"cpu(\d*)", device):
         return message("resource.cpu", node=owner, core=cpu[1])
     if queue := re.search(r"\.tx(\d*)$", device):

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from netsim.analysis.compare.result import ComparisonData, MetricChange
-from netsim.analysis.compare.summary_diff import MAX_LOAD_METRIC_NAME
 from netsim.core.formatting import format_quantity, format_signed_percent
 from netsim.report.html import charts
 from netsim.report.html.network_layers import sum_latency_by_component
@@ -43,7 +42,7 @@ def render_comparison(comparison: ComparisonData) -> str:
     # After the max load come the metrics with a threshold, and then the default percentile.
     judged.sort(
         key=lambda change: (
-            change.metric != MAX_LOAD_METRIC_NAME,
+            change.section != "max_load",
             not _is_limited(change, after),
             change.quantity != "latency.p99",
         )

@@ -11,6 +11,7 @@ from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message
 from netsim.core.stats.intervals import round_for_output
 from netsim.network.limits.base import Limit
+from netsim.network.model.names import parse_resource_name
 from netsim.report.presentation.capacity import find_main_service
 from netsim.results.result import ResultData
 from netsim.results.schema.network import (
@@ -192,7 +193,7 @@ class NetworkMap:
         name = result.bottleneck.resource or ""
         busy = result.network.bottleneck_utilization
         if busy is None:
-            where = name.rpartition("/")[0]
+            where = parse_resource_name(name).place
             limits = (each for each in result.limits if each.where == where and each.max)
             factor = 1 + (result.bottleneck.headroom.value or 0)
             self.limit = min(limits, key=lambda each: abs(each.usage * factor - 1), default=None)

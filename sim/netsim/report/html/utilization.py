@@ -6,6 +6,7 @@ from collections import Counter, defaultdict
 from typing import NamedTuple
 
 from netsim.core.formatting import format_percent
+from netsim.network.model.names import parse_resource_name, parse_task_name
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.report.presentation.capacity import list_bottleneck_names
@@ -100,8 +101,7 @@ def _find_tightest_task_limits(result: ResultData) -> dict[str, tuple[str, float
     unlimited = {each.name for each in result.setup.services if each.workers >= UNLIMITED_WORKERS}
     limits: dict[str, tuple[str, float]] = {}
     for name, kind, busy in result.all_resources.iter_rows("resource", "kind", "utilization"):
-        task = name.rpartition("/")[0]
-        service = task.rpartition(".")[0] or task
+        service = parse_task_name(parse_resource_name(name).place).endpoint
         if kind in _LABEL_BY_TASK_LIMIT and not (kind == "workers" and service in unlimited):
             limits.setdefault(service, (_LABEL_BY_TASK_LIMIT[kind], busy or 0.0))
     return limits
@@ -131,8 +131,8 @@ def _group_worker_pools_by_service(result: ResultData) -> dict[str, dict[str, st
     pools: dict[str, dict[str, str]] = defaultdict(dict)
     for name, kind, node in result.all_resources.iter_rows("resource", "kind", "node"):
         if kind == "workers":
-            task = name.removesuffix("/workers")
-            service = task.rpartition(".")[0]
+            task = parse_resource_name(name).place
+            service = parse_task_name(task).endpoint
             pools[service if service in services else task][name] = node
     return pools
 

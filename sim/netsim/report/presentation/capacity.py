@@ -7,6 +7,7 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
+from netsim.core.cause import CauseCode
 from netsim.core.criteria import MIN_THROTTLED_FRACTION
 from netsim.core.formatting import (
     format_bit_rate,
@@ -17,7 +18,7 @@ from netsim.core.formatting import (
     join_with_conjunction,
 )
 from netsim.core.grouping import group_by_key
-from netsim.core.messages import Message
+from netsim.network.model.names import parse_resource_name
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.report.presentation.causes import describe_failures_without_event, has_negligible_errors
@@ -44,6 +45,14 @@ MAX_UTILIZATION_FAR_FROM_LIMIT = 0.3
 MEASURED_OVERLOAD_MESSAGE_CODES = ("overload.threshold", "overload.errors")
 _SATURATED_TEXT = "the bottleneck is saturated, so requests queue up"
 _QUEUEING_TEXT = "requests queue up and latency keeps rising"
+# These messages repeat the bottleneck, or have a growth rate that is valid for only one trial.
+_EXCESS_TEXT_BY_LIMIT_CODE = {
+    "implicit.saturated": _SATURATED_TEXT,
+    "implicit.saturated_in_some_runs": _SATURATED_TEXT,
+    "implicit.excess_demand": _SATURATED_TEXT,
+    "overload.saturated": _SATURATED_TEXT,
+    "implicit.piles_up": _QUEUEING_TEXT,
+}
 # This note comes first, because it can change the max load severalfold.
 _ASSUMED_CLIENT_CODE = "summary.assumed_client"
 _METHOD_NOTE_CODES = ("summary.coarse_search", "summary.at_peak")
@@ -156,18 +165,21 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
             throttled = service.throttled.value if service else None
             if throttled and throttled >= MIN_THROTTLED_FRACTION:
                 detail = f"throttled in {format_percent(throttled, 2)} of CFS periods at {load}"
-        return KeyFigure("Bottleneck", render(name), _qualify_table_usage(summary, name, detail))
+        if summary.capacity.cause.code == CauseCode.CONNTRACK:
+            detail = _qualify_table_usage(summary, detail)
+        return KeyFigure("Bottleneck", render(name), detail)
     always_fails = summary.capacity is not None and summary.capacity.factor.value == 0
     if busiest.resource is None or not result.workload_metrics or always_fails:
         return None
     detail = f"{format_percent(busiest.utilization.value, 2)} utilized"
-    name = resource_label(busiest.resource)
-    return KeyFigure("Busiest resource", render(name), _qualify_table_usage(summary, name, detail))
+    if parse_resource_name(busiest.resource).device == "conntrack":
+        detail = _qualify_table_usage(summary, detail)
+    return KeyFigure("Busiest resource", render(resource_label(busiest.resource)), detail)
 
 
-def _qualify_table_usage(summary: Summary, resource: Message, detail: str) -> str:
+def _qualify_table_usage(summary: Summary, detail: str) -> str:
     """Mark the usage of a conntrack table as a calculated mean, which a run can exceed."""
-    if resource.code != "bottleneck.conntrack" or not detail:
+    if not detail:
         return detail
     if any(each.code == "conntrack" and each.share for each in summary.causes):
         return f"{detail} if evenly balanced (calculated); the fullest table overflowed"
@@ -184,7 +196,7 @@ def find_main_service(result: ResultData) -> str | None:
     """Return the service that owns the busiest resource, or uses most of that link or node."""
     name = result.bottleneck.resource or ""
     network = result.network
-    place = name.rpartition("/")[0]
+    place = parse_resource_name(name).place
     usage = defaultdict[str, float](float)
     if link := next((each for each in network.links if each.link == name), None):
         return max(link.traffic, key=lambda each: each.share).service if link.traffic else None
@@ -205,15 +217,14 @@ def list_slowdowns(result: ResultData) -> Iterator[str]:
     unbalanced one that has.
     """
     names = {*list_bottleneck_names(result.summary), find_main_service(result)}
+    slowdowns = result.summary.slowdowns
+    imbalances = [each for each in slowdowns if each.code == "slowdown.imbalance"]
     # If few tasks of a caller have requests, so have few of their connections.
-    uneven = names & {x.where for x in result.summary.slowdowns if x.code == "slowdown.imbalance"}
+    uneven = names & {each.where for each in imbalances}
     names |= {x.name for x in result.setup.services if not uneven.isdisjoint(x.callees)}
-    kinds = group_by_key(
-        ((x.code, x.code == "slowdown.imbalance" and x.where not in names), x)
-        for x in result.summary.slowdowns
-    )
-    for (code, is_detail), same in kinds.items():
-        count = 1 if code == "slowdown.imbalance" else MAX_SLOWDOWNS_PER_KIND
+    kinds = group_by_key(((x.code, x in imbalances and x.where not in names), x) for x in slowdowns)
+    for (_, is_detail), same in kinds.items():
+        count = 1 if same[0] in imbalances else MAX_SLOWDOWNS_PER_KIND
         sentences = [*map(render, same[:count])]
         if others := dict.fromkeys(each.where for each in same[count:]):
             sentences.append(f"The same applies to {join_with_conjunction(others, limit=4)}.")
@@ -295,7 +306,7 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
 
 def _iter_max_load_notes(result: ResultData, capacity: Capacity) -> Iterator[str]:
     """Yield sentences on what happens at and above the max load."""
-    if capacity.cause and capacity.cause.message.code == "bottleneck.together":
+    if len(capacity.bottlenecks) > 1:
         yield "The bottlenecks appear at about the same load, so you need to fix each of them."
     if not capacity.factor.value:
         return
@@ -336,16 +347,10 @@ def _describe_excess_load(capacity: Capacity) -> str | None:
     if limit is None:
         code = capacity.cause.message.code if capacity.cause else ""
         return _EXHAUSTION_TEXT_BY_BOTTLENECK_CODE.get(code)
-    # These messages repeat the bottleneck, or have a growth rate that is valid for only one trial.
-    if limit.code == "implicit.piles_up" and place and place.kind == "queue":
+    text = _EXCESS_TEXT_BY_LIMIT_CODE.get(limit.code)
+    if text == _QUEUEING_TEXT and place and place.kind == "queue":
         return f'the backlog in the "{place.name}" queue keeps growing'
-    if limit.code.startswith(
-        ("implicit.saturated", "implicit.excess_demand", "overload.saturated")
-    ):
-        return _SATURATED_TEXT
-    if limit.code == "implicit.piles_up":
-        return _QUEUEING_TEXT
-    return render(limit)
+    return text or render(limit)
 
 
 def list_assumption_notes(result: ResultData) -> Iterator[str]:

@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Container, Iterator, Sequence
 
+from netsim.core.cause import CauseCode
 from netsim.core.criteria import MAX_NEGLIGIBLE_FAILURES
 from netsim.core.formatting import (
     format_count,
     format_number,
     join_with_conjunction,
 )
+from netsim.network.model.names import parse_task_name
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.report.presentation.causes import describe_causes
@@ -468,7 +470,8 @@ def _describe_cause(row: FailureImpact) -> str:
     if row.cause is None:
         return ""
     text = describe_causes(row)
-    if row.cause.message.code == "impact.degraded_external" and text == render(row.cause.message):
+    is_the_outage = row.kind == "external" and row.cause.code == CauseCode.DEGRADED_TASK
+    if is_the_outage and text == render(row.cause.message):
         return ""  # It would only repeat the event.
     if row.kind == "update" and row.outcome == "not_recovered" and not row.errors_by_cause:
         sentence = to_sentence(text)  # The text already names the update.
@@ -581,7 +584,7 @@ def list_senders_on_lost_nodes(result: ResultData) -> list[str]:
     # The first path of a workload starts at its clients. The others are the calls that follow.
     first_paths = {path.workload: path for path in reversed(result.paths)}
     workloads = first_paths.keys() & result.summary.load_workloads
-    senders = (first_paths[name].source.partition(".")[0] for name in workloads)
+    senders = (parse_task_name(first_paths[name].source).endpoint for name in workloads)
     return sorted(lost.intersection(senders))
 
 

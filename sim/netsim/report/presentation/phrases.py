@@ -11,6 +11,11 @@ def to_sentence(clause: str) -> str:
     return f"{clause[:1].upper()}{clause[1:]}."
 
 
+def drop_period(sentence: str) -> str:
+    """Return a sentence without its final period, for a table cell or a longer sentence."""
+    return sentence.removesuffix(".")
+
+
 def join_range(low: str, high: str) -> str:
     """Join two formatted quantities, and write a common unit only once: `311 to 363 ms`."""
     number, _, unit = low.partition(" ")

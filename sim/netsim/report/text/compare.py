@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from netsim.analysis.compare.diff import is_minor_change
 from netsim.analysis.compare.result import ComparisonData, InputChange, MetricChange
-from netsim.analysis.compare.summary_diff import MAX_LOAD_METRIC_NAME, list_new_findings
+from netsim.analysis.compare.summary_diff import list_new_findings
 from netsim.core.formatting import (
     MISSING_VALUE_TEXT,
     format_count,
@@ -147,7 +147,7 @@ def list_notes(comparison: ComparisonData) -> list[str]:
 def label_metric(change: MetricChange) -> str:
     """Return a metric's name for people, such as `p99 latency of users`."""
     owner, _, name = change.metric.partition(".")
-    if change.metric == MAX_LOAD_METRIC_NAME:
+    if change.section == "max_load":
         return "max load"
     if owner == "failure_matrix":
         case, _, name = name.rpartition(".")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from netsim.analysis.first_estimate import FirstEstimate
 from netsim.core.formatting import format_group_node, format_rps
+from netsim.network.model.names import parse_resource_name
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.report.text.layout import wrap
@@ -11,9 +12,12 @@ from netsim.report.text.layout import wrap
 
 def render_estimate(estimate: FirstEstimate) -> str:
     """Return one paragraph with the expected bottleneck and the load that fills it."""
-    name = "/".join(estimate.hostnames.get(x, x) for x in estimate.busiest.name.split("/"))
+    name = estimate.busiest.name
+    parts = parse_resource_name(name)
     if estimate.group:
-        name = f"the busiest {format_group_node(estimate.group)}/{name.partition('/')[2]}"
+        name = f"the busiest {format_group_node(estimate.group)}/{parts.device}"
+    elif hostname := estimate.hostnames.get(parts.site):
+        name = parts.rename_site(hostname)
     full_rps = estimate.load_rps / estimate.busiest.utilization
     text = (
         f"with even balancing, the {render(resource_label(name))} is full at about "

@@ -31,7 +31,7 @@ from netsim.report.presentation.failure_matrix import (
     list_distinct_rows,
 )
 from netsim.report.presentation.guesses import describe_fact, format_confirmation, state_fact
-from netsim.report.presentation.phrases import to_sentence
+from netsim.report.presentation.phrases import drop_period, to_sentence
 from netsim.report.text.layout import format_diff, format_section, format_table, wrap
 from netsim.report.text.page import format_command_output, format_notes, replace_node_names
 from netsim.results.schema.failure_matrix import FailureImpact
@@ -181,7 +181,7 @@ def _format_remaining_failures(fix: FixData, *, verbose: bool) -> str:
     shown = harmful if verbose else harmful[:MAX_MATRIX_ROWS_SHOWN]
     rows = [
         (
-            to_sentence(format_failure_condition(row)).removesuffix("."),
+            drop_period(to_sentence(format_failure_condition(row))),
             _format_failed_requests(row),
             describe_outcome(row)[0],
         )

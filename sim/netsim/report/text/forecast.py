@@ -10,7 +10,7 @@ from netsim.core.formatting import format_count, format_percent, format_rps, joi
 from netsim.core.prices import HOURS_PER_MONTH, format_monthly_cost
 from netsim.report.messages import render
 from netsim.report.presentation.limits import format_factor, label_limit
-from netsim.report.presentation.phrases import format_max_load, to_sentence
+from netsim.report.presentation.phrases import drop_period, format_max_load, to_sentence
 from netsim.report.presentation.view import Verdict
 from netsim.report.text.layout import format_section, format_table, wrap
 from netsim.report.text.page import (
@@ -182,7 +182,7 @@ class ForecastText:
             self._format_cost(step),
             self._format_load(step.capacity),
             "-" if step.last_month is None else f"month {step.last_month}",
-            self._rename(render(limit)).removesuffix(".") if limit else "none found",
+            drop_period(self._rename(render(limit))) if limit else "none found",
         )
 
     def _format_load(self, runway: Runway) -> str:

@@ -18,7 +18,7 @@ from netsim.core.formatting import (
 from netsim.core.prices import HOURS_PER_MONTH, format_monthly_cost
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
-from netsim.report.presentation.phrases import to_sentence
+from netsim.report.presentation.phrases import drop_period, to_sentence
 from netsim.report.text.forecast import ForecastText, name_tolerated_failures
 from netsim.report.text.layout import format_diff, format_section, format_table, wrap
 from netsim.report.text.page import (
@@ -284,7 +284,7 @@ def _explain_plan_point_pass_or_fail(plan: PlanData, point: PlanPoint) -> tuple[
     threshold = point.worst_threshold
     if point.reason is not None:
         return replace_node_names(
-            render(point.reason).removesuffix("."), plan.hostnames | point.hostnames
+            drop_period(render(point.reason)), plan.hostnames | point.hostnames
         ), ""
     if threshold is None:
         return MISSING_VALUE_TEXT, ""

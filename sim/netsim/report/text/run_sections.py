@@ -17,6 +17,7 @@ from netsim.core.formatting import (
     join_with_conjunction,
 )
 from netsim.core.grouping import group_by_key
+from netsim.network.model.names import parse_task_name
 from netsim.report.messages import render
 from netsim.report.presentation.capacity import list_bottleneck_names
 from netsim.report.presentation.causes import has_negligible_errors
@@ -381,7 +382,8 @@ def list_session_tables(result: ResultData) -> Iterator[SectionContentBlock]:
         peak = f"{format_number(each.peak_reconnects_per_s.value)}/s"
         rows.append((name, f"{each.sessions:,}", connected, lost, *lengths, peak))
         by_service = group_by_key(
-            (task.partition(".")[0], count) for task, count in each.connections_by_task.items()
+            (parse_task_name(task).endpoint, count)
+            for task, count in each.connections_by_task.items()
         )
         for service, counts in by_service.items():
             counts.sort(reverse=True)

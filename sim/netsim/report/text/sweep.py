@@ -299,11 +299,15 @@ def _choose_metric_columns(sweep: SweepData, *, verbose: bool) -> dict[str, str]
     ]
     titles = {PRICE_METRIC: "Cost/month"} if PRICE_METRIC in known else {}
     columns = dict(_VERBOSE_COLUMN_TITLE_BY_METRIC_SUFFIX if verbose else {})
-    limited = re.findall(r"\.latency\.\w+", " ".join(x for p in sweep.points for x in p.thresholds))
-    limited = [x for x in dict.fromkeys(limited) if any(name.endswith(x) for name in known)]
+    thresholds = " ".join(text for point in sweep.points for text in point.thresholds)
+    limited = {
+        match[0]: match["statistic"]
+        for match in re.finditer(r"\.latency\.(?P<statistic>\w+)", thresholds)
+        if any(name.endswith(match[0]) for name in known)
+    }
     for suffix, title in _COLUMN_TITLE_BY_METRIC_SUFFIX.items():
         is_replaced = suffix == P99_METRIC_SUFFIX and limited
-        columns |= {x: x.rpartition(".")[2] for x in limited} if is_replaced else {suffix: title}
+        columns |= limited if is_replaced else {suffix: title}
     for suffix, title in columns.items():
         names = [
             name for name in known if name.endswith(suffix) and not name.startswith("services.")

@@ -13,6 +13,7 @@ from netsim.core.arrays import Float64Array
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.grouping import group_by_key, sum_by_key
 from netsim.core.messages import Message, message
+from netsim.network.model.names import parse_resource_name
 from netsim.results.impact.history import History
 from netsim.results.records.failures import FailedRequests
 from netsim.results.records.run_record import RunRecord
@@ -129,8 +130,10 @@ def _move_to_zone(loss: Loss, zone: str) -> Loss:
 def _identify_apart_from_node(cause: Cause) -> tuple[str, str]:
     if cause.code == CauseCode.UNDETECTED_NODE:  # Chance decides which balancer loses more.
         return cause.code, ""
+    link = parse_resource_name(cause.link) if cause.link else None
+    is_at_link = link is not None and cause.where in (link.place, link.port)
     params = cause.message.params
-    is_on_node = cause.where in (params.get("node"), *str(cause.link).split("/"))
+    is_on_node = is_at_link or cause.where == params.get("node")
     return cause.code, cause.message.code if is_on_node else cause.where
 
 

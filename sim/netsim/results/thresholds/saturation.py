@@ -11,6 +11,7 @@ from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.network.demand import ResourceDemand, find_limiting_resources
 from netsim.network.model.entities import Model
+from netsim.network.model.names import find_owner
 from netsim.results.metrics.cpu_credits import compute_cpu_credit_burn_ratios
 from netsim.results.metrics.periods import MIN_CALM_PERIOD_PS
 from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS
@@ -76,7 +77,7 @@ def _judge_demand(metrics: RunMetrics) -> Iterator[ThresholdResult]:
                 message("implicit.capacity"),
                 message("implicit.excess_demand", resource=name, demand=demand),
                 margin=compute_margin(demand, "<", SATURATED_UTILIZATION),
-                place=_find_owner(model, name),
+                place=_find_place(model, name),
                 resource=name,
             )
 
@@ -90,17 +91,16 @@ def _find_limiting(
     return [*find_limiting_resources(replace(model, scenario=scenario), rates)[:1]] if rates else []
 
 
-def _find_owner(model: Model, resource: str) -> Place | None:
+def _find_place(model: Model, resource: str) -> Place | None:
     """Return the workload or service of a resource. Those of nodes and the fabric have none."""
-    owner = resource.partition("/")[0]
-    if owner in model.scenario.load:
-        return Place("workload", owner)
-    name = owner if owner in model.scenario.endpoints else owner.rpartition(".")[0]
-    return Place("service", name) if name in model.scenario.endpoints else None
+    owner = find_owner(model, resource)
+    if owner.workload:
+        return Place("workload", owner.workload)
+    return Place("service", owner.endpoint) if owner.endpoint else None
 
 
 def _belongs_to(model: Model, resource: str, endpoints: set[str]) -> bool:
-    task = model.tasks.get(resource.rpartition("/")[0])
+    task = find_owner(model, resource).task
     return task is not None and task.endpoint in endpoints
 
 
@@ -108,7 +108,7 @@ def _find_relieved_services(metrics: RunMetrics, busiest_first: list[str]) -> se
     """Return the services that may be full, because their only caller then prefers another one."""
     relieved: set[str] = set()
     for group in list_least_loaded_groups(metrics.model.scenario):
-        tasks = (metrics.model.tasks.get(x.rpartition("/")[0]) for x in busiest_first)
+        tasks = (find_owner(metrics.model, x).task for x in busiest_first)
         ranked = list(dict.fromkeys(x.endpoint for x in tasks if x and x.endpoint in group))
         relieved.update(ranked[: len(group) - 1])
     return relieved
@@ -158,7 +158,7 @@ def _judge_utilization(metrics: RunMetrics) -> Iterator[ThresholdResult]:
                 reason if (high or 0) >= SATURATED_UTILIZATION else None,
                 "inconclusive",
                 margin=compute_margin(mean, "<", SATURATED_UTILIZATION),
-                place=_find_owner(model, name),
+                place=_find_place(model, name),
                 resource=name,
             )
 

@@ -18,6 +18,7 @@ from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.sysctl import get_tcp_window_limits
 from netsim.network.model.entities import Model
+from netsim.network.model.names import parse_resource_name
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.results.records.run_record import (
     RequestOutcome,
@@ -367,7 +368,7 @@ def _build_resource_records(
 
 
 def _is_cpu_resource(resource: str) -> bool:
-    return resource.rsplit("/", 1)[-1].startswith("cpu")
+    return parse_resource_name(resource).device.startswith("cpu")
 
 
 def _find_cores_saturated_after_loss(
@@ -385,7 +386,9 @@ def _find_cores_saturated_after_loss(
     return [
         name
         for name in load
-        if _is_cpu_resource(name) and not name.endswith("/cpu") and load[name] > WARNING_UTILIZATION
+        if _is_cpu_resource(name)
+        and parse_resource_name(name).device != "cpu"
+        and load[name] > WARNING_UTILIZATION
     ]
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.messages import message
 from netsim.network.model.entities import Model
+from netsim.network.model.names import parse_task_name
 from netsim.network.model.swarm_constants import SwarmConstants, load_swarm_constants
 from netsim.simulation.controlplane.agents.agent import Agents
 from netsim.simulation.controlplane.agents.memory import OomKiller
@@ -144,7 +145,7 @@ class SwarmCluster(SwarmComponent):
             service.job.highest_used_slot = len(tasks)
         elif not spec.is_global:
             for task_name in self.model.tasks_without_address:
-                service_name, _, slot = task_name.rpartition(".")
+                service_name, slot = parse_task_name(task_name)
                 if service_name == name:
                     self.tasks.create_task(service, int(slot))
 

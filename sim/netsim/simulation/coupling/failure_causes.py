@@ -33,6 +33,7 @@ class CauseRefiner:
         self._blocked: dict[str, tuple[int, Cause]] = {}
         self._scalings_to_zero: list[tuple[str, int]] = []
         self._rules: list[tuple[Collection[str], Cause]] = []
+        self._gossip_rules: list[Cause] = []
         if swarm is None:
             return
         for record in swarm.failovers.records:
@@ -41,10 +42,9 @@ class CauseRefiner:
             if record.replicas == 0:
                 self._scalings_to_zero.append((record.target, record.at_ps))
             if rule := record.blocked_traffic_cause:
-                nodes = rule.message.params.get("nodes")
-                self._rules.append(
-                    (list(map(str, nodes)) if isinstance(nodes, tuple) else [rule.where], rule)
-                )
+                self._rules.append((record.blocked_nodes or [rule.where], rule))
+                if record.blocked_traffic == "gossip":
+                    self._gossip_rules.append(rule)
 
     def refine(self, history: TaskHistory, failure: NamedFailure) -> Cause:
         """Return the cause of a failure, with the reason behind it if that is known."""
@@ -54,13 +54,8 @@ class CauseRefiner:
             return self._find_rule(failure.nodes) or cause
         if cause.code == CauseCode.NO_BACKEND:
             if life.stopped_ps == NEVER:  # The task ran, but the news did not reach the caller.
-                rules = (
-                    rule
-                    for _, rule in self._rules
-                    if rule.message.params.get("traffic") == "gossip"
-                )
-                if rule := next(rules, None):
-                    return rule
+                if self._gossip_rules:
+                    return self._gossip_rules[0]
             elif history.count_serving(cause.where, life.stopped_ps) == 0:
                 text = message("impact.no_task", service=cause.where)
                 cause = Cause(code=CauseCode.SINGLE_REPLICA, where=cause.where, message=text)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from functools import cache
 from typing import Any
 
@@ -14,6 +14,7 @@ from netsim.analysis.advice.catalog import ChangeKind, load_change_catalog
 from netsim.analysis.advice.change import ScenarioChange, propose_settings
 from netsim.analysis.advice.diagnosis import Diagnosis
 from netsim.core.messages import Message
+from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.safety import is_assumed_service
 from netsim.scenario.schema.work import CallSpec
@@ -29,7 +30,7 @@ def propose_from_table(code: str, cause: Diagnosis) -> Iterator[ScenarioChange]:
         applies = all(_read(spec, key) for key in kind.requires)
         if applies and not any(_read(spec, key) for key in kind.unless):
             own = dict(_iter_new_values(kind, spec))
-            values |= {(*path, *key.split(".")): value for key, value in own.items()}
+            values |= {(*path, *parse_key_path(key)): value for key, value in own.items()}
             shown |= own
     names = list(dict.fromkeys(str(path[1]) for path in values))
     callees = {
@@ -75,8 +76,9 @@ def _list_owners(cause: Diagnosis, scope: str) -> Mapping[PathTuple, BaseModel]:
 def _iter_new_values(kind: ChangeKind, spec: BaseModel) -> Iterator[tuple[str, Any]]:
     """Yield the keys whose value differs from the table's, or is on the wrong side of it."""
     for key, value in {**kind.set, **kind.at_least, **kind.at_most}.items():
-        section, _, name = key.rpartition(".")
-        if (parent := _read(spec, section) if section else spec) is None:
+        *section, name = map(str, parse_key_path(key))
+        parent = _read_path(spec, section)
+        if parent is None:
             continue
         old = getattr(parent, name)
         new: Any = (
@@ -94,8 +96,12 @@ def _iter_new_values(kind: ChangeKind, spec: BaseModel) -> Iterator[tuple[str, A
 
 
 def _read(spec: Any, key: str) -> Any:
-    for name in key.split("."):
-        spec = getattr(spec, name, None)
+    return _read_path(spec, parse_key_path(key))
+
+
+def _read_path(spec: Any, path: Iterable[str | int]) -> Any:
+    for name in path:
+        spec = getattr(spec, str(name), None)
     return spec
 
 

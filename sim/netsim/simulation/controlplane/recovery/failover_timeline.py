@@ -44,6 +44,8 @@ class FailoverRecord:
         fault_ended_at_ps: When the fault ended.
         cause: Why the operation was refused or rolled back, or what lasting damage it did.
         blocked_traffic_cause: What a firewall rule or a VPN restart drops, if the swarm needs it.
+        blocked_traffic: The kind of traffic that such a firewall rule drops, such as `gossip`.
+        blocked_nodes: The nodes that have that rule.
         max_task_id_before_fault: The highest task ID before the event.
         milestone_times_s: The time from the event to each milestone reached, by name.
         nodes_marked_down: The failed nodes that the managers have marked Down.
@@ -71,6 +73,8 @@ class FailoverRecord:
     fault_ended_at_ps: int | None = None
     cause: Cause | None = None
     blocked_traffic_cause: Cause | None = None
+    blocked_traffic: str | None = None
+    blocked_nodes: tuple[str, ...] = ()
     max_task_id_before_fault: int = 0
     milestone_times_s: dict[str, float] = field(default_factory=dict)
     nodes_marked_down: set[int] = field(default_factory=set)

@@ -8,6 +8,7 @@ from itertools import groupby
 from typing import NamedTuple
 
 from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.network.model.names import parse_task_name
 from netsim.network.stage import StageExecutionContext
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.scenario.schema.load import WorkloadSpec
@@ -87,9 +88,8 @@ class RowNames:
         backend = server or servers.get(next(iter(client.get_backends(network).names), ""))
         callee = backend.task.endpoint if backend else client.target.name
         if routes_id != NULL_ROW_INDEX and routes.external_host_id != NULL_ROW_INDEX:
-            callee = list(self._builder.external_host_ids)[routes.external_host_id].rpartition(".")[
-                0
-            ]
+            host = list(self._builder.external_host_ids)[routes.external_host_id]
+            callee = parse_task_name(host).endpoint
         is_call = client.source in servers and not isinstance(client.spec, WorkloadSpec)
         caller = servers[client.source].task.endpoint if is_call else workload
         return Call(client, caller, callee, server, entry_node)

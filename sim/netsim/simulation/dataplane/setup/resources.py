@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from netsim.network.model.entities import Model, SwarmNode
 from netsim.network.model.fabric import iter_bond_and_ecmp_link_groups
+from netsim.network.model.names import parse_resource_name
 from netsim.network.path.routes import build_link_specs_by_resource_name
 
 
@@ -73,12 +74,8 @@ class ResourceInventory:
             self._add_node(node, pinned_core_counts)
         self.links = build_link_specs_by_resource_name(model)
         for name in self.links:
-            is_switch_port = name.startswith(
-                "switch/"
-            )  # A port belongs to the node that it leads to.
-            self.add(
-                name, "switch" if is_switch_port else "nic_tx", name.split("/")[is_switch_port]
-            )
+            parts = parse_resource_name(name)
+            self.add(name, "switch" if parts.port else "nic_tx", parts.site)
         self.switch_buffers = [
             SwitchBufferSpec(*values)
             for values in model.switch.find_shared_buffers(model.nodes.values()).values()

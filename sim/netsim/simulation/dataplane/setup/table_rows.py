@@ -11,6 +11,7 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.max_connections import find_connection_cap
 from netsim.network.model.entities import Task
+from netsim.network.model.names import parse_task_name
 from netsim.scenario.schema.call_limits import CallLimit
 from netsim.scenario.schema.distributions import ZERO_DURATION, Distribution
 from netsim.scenario.schema.external import ExternalSpec
@@ -169,7 +170,8 @@ class TableRows:
             table.add_namespace, table.add_node(), gateway.port_count, has_ipvs=False
         )
         ids: list[int] = []
-        for name in ("outside", *(host.rpartition(".")[0] for host in self.external_host_ids)):
+        externals = [parse_task_name(host).endpoint for host in self.external_host_ids]
+        for name in ("outside", *externals):
             shared = add_range() if scenario.is_on_internet(name) else 0
             ids += (
                 add_range() if shared and gateway.ports_per_node else shared for _ in self.node_ids
