@@ -17,7 +17,7 @@ from netsim.results.impact.outcome import (
     classify,
     measure_client_impact,
 )
-from netsim.results.records.accounts import BACKGROUND_KINDS, Account, Place
+from netsim.results.records.accounts import BACKGROUND_KINDS, Account
 from netsim.results.records.run_record import QueueRecord, RecoveryOutcome, RunRecord
 from netsim.results.schema.failovers import RecoveryState
 from netsim.results.schema.outcome import (
@@ -25,6 +25,7 @@ from netsim.results.schema.outcome import (
     RECOVERY_STATES_WORST_FIRST,
     Outcome,
 )
+from netsim.results.schema.place import Place
 from netsim.results.schema.thresholds import CheckKind, Status, ThresholdResult
 from netsim.results.thresholds.verdict import build_condition_verdict
 

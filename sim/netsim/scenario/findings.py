@@ -110,6 +110,8 @@ class Finding(BaseModel):
     remedy: Message | None = Field(
         default=None, description="The message behind `fix`. Null if the fix is a general one."
     )
+    #: The proxy, if the finding is that it forwards nothing. An overload behind it would be missed.
+    proxy_without_calls: str | None = Field(default=None, exclude=True)
 
     @field_serializer("text")
     def _render_text(self, text: str, info: SerializationInfo) -> str:

@@ -38,4 +38,5 @@ def find_uncalled_upstreams(
                 else message("scenario.proxy_without_calls", proxy=proxy, services=names)
             )
             fix = message("scenario.fix_upstreams", proxy=proxy)
-            yield make_finding("upstream-never-called", idle[0].location, detail, fix)
+            finding = make_finding("upstream-never-called", idle[0].location, detail, fix)
+            yield finding.model_copy(update={"proxy_without_calls": None if has_calls else proxy})

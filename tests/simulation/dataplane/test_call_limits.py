@@ -15,8 +15,8 @@ from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.demand import compute_demand
-from netsim.results.records.accounts import Place
 from netsim.results.records.run_record import RequestLog, RequestOutcome, RunRecord
+from netsim.results.schema.place import Place
 from netsim.scenario import Scenario
 from netsim.scenario.problems import ScenarioError
 from tests.helpers import simulate_data_plane

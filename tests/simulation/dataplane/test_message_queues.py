@@ -9,8 +9,8 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.results.records.accounts import Place
 from netsim.results.records.run_record import RunRecord
+from netsim.results.schema.place import Place
 from netsim.scenario import Scenario
 from netsim.scenario.problems import ScenarioError
 from netsim.simulation.run import simulate

@@ -12,7 +12,7 @@ from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.messages import Message, message
 from netsim.network.limits import connections, dns, egress, max_connections
 from netsim.network.limits.base import LimitCheckFunction
-from netsim.results.records.accounts import Place
+from netsim.results.schema.place import Place
 from netsim.results.schema.thresholds import ThresholdResult
 
 # Above this utilization, latency is mostly queueing, so it predicts when a threshold will fail.

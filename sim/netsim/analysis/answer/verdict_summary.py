@@ -29,7 +29,7 @@ from netsim.results.impact.health_checks import (
     explain_health_check_timeouts,
     list_unhealthy_services,
 )
-from netsim.results.records.accounts import Place
+from netsim.results.schema.place import Place
 from netsim.results.schema.summary import Summary
 from netsim.scenario.load_factor import list_counted_workloads, list_request_workloads
 from netsim.scenario.peaks import get_peak_rates, has_constant_load

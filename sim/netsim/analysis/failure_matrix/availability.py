@@ -21,9 +21,9 @@ from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.results.impact.recovery import get_fault_and_next_fault_times_ps, get_recovery
-from netsim.results.records.accounts import Place
 from netsim.results.schema.availability import Availability, BudgetUse
 from netsim.results.schema.outcome import Outcome
+from netsim.results.schema.place import Place
 from netsim.scenario.load_factor import list_request_workloads
 from netsim.scenario.open_load import list_awaited_endpoints
 from netsim.scenario.schema.availability import AvailabilitySpec

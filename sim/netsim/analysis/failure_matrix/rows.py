@@ -23,7 +23,7 @@ from netsim.results.impact.history import MIN_REQUESTS_PER_ERROR_RATE_WINDOW, Hi
 from netsim.results.impact.outcome import Circumstances, ClientImpact, classify, is_negligible
 from netsim.results.impact.recovery import get_fault_and_next_fault_times_ps
 from netsim.results.metrics.failovers import summarize_event
-from netsim.results.records.accounts import WORK_KINDS, Place
+from netsim.results.records.accounts import WORK_KINDS
 from netsim.results.records.run_record import RecoveryOutcome
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.causes import ErrorsByCause, EventCauses, ExplainedEvent
@@ -31,6 +31,7 @@ from netsim.results.schema.failovers import JobImpact
 from netsim.results.schema.failure_matrix import (
     FailureImpact,
 )
+from netsim.results.schema.place import Place
 
 ERROR_RATE_TIMELINE_STEP_COUNT = 40
 #: With too few runs for a t interval, one run is assumed to be within this factor of the mean.

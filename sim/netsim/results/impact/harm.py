@@ -40,8 +40,8 @@ from netsim.results.impact.sessions import (
     explain_session_disconnections,
     measure_session_disconnections,
 )
-from netsim.results.records.accounts import Place
 from netsim.results.records.run_record import RunRecord
+from netsim.results.schema.place import Place
 
 #: A place that loses more than this fraction of its work is not expected to recover by itself.
 _SEVERE_ERROR_RATE = 0.5

@@ -33,7 +33,7 @@ from netsim.results.impact.recovery import (
     get_swarm_recovery_time_ps,
 )
 from netsim.results.impact.sessions import SessionDisconnections, measure_session_disconnections
-from netsim.results.records.accounts import WORK_KINDS, Place
+from netsim.results.records.accounts import WORK_KINDS
 from netsim.results.records.run_record import (
     JobInterruption,
     RecordedEvent,
@@ -44,6 +44,7 @@ from netsim.results.records.run_record import (
 from netsim.results.schema.failovers import RecoveryState
 from netsim.results.schema.failure_matrix import MatrixMethod
 from netsim.results.schema.outcome import RECOVERY_STATES_WORST_FIRST, MatrixOutcome, Outcome
+from netsim.results.schema.place import Place
 from netsim.results.schema.thresholds import Status, ThresholdResult, combine_statuses
 
 _OUTCOME_BY_CAUSE = {

@@ -26,7 +26,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.results.impact.causes import Loss, find_cause_of_waiting, list_losses
 from netsim.results.impact.history import MIN_STALL_TO_LATENCY_RATIO, History
 from netsim.results.impact.jobs import is_backlog_unaffected
-from netsim.results.records.accounts import BACKGROUND_KINDS, Place
+from netsim.results.records.accounts import BACKGROUND_KINDS
 from netsim.results.records.latency import measure_max_latency_ps
 from netsim.results.records.run_record import (
     NEVER_FINISHED_COLUMN,
@@ -34,6 +34,7 @@ from netsim.results.records.run_record import (
     RunRecord,
     get_milestone_s,
 )
+from netsim.results.schema.place import Place
 
 #: The state of the clients is judged from the end of the observation: from this much time, or from
 #: this many requests if that is longer. Outages that are this far apart count as separate.

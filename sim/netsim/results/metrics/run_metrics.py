@@ -17,9 +17,10 @@ from netsim.results.metrics.resources import (
     find_bottleneck,
 )
 from netsim.results.metrics.workloads import compute_workload_metrics
-from netsim.results.records.accounts import Account, Place
+from netsim.results.records.accounts import Account
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failovers import FailoverMetrics
+from netsim.results.schema.place import Place
 from netsim.results.schema.resources import Bottleneck, NodeMetrics
 from netsim.results.schema.workloads import WorkloadMetrics
 

@@ -22,6 +22,7 @@ class FailedRequests(NamedTuple):
         client_setting: If a caller lagged behind the swarm, the scenario key that controls that.
         is_per_connection: Whether they found a kept connection of a call dead, or replaced it.
             That happens once for each connection, whatever the load is.
+        is_resolver_full: Whether the embedded DNS server had too many queries in progress.
     """
 
     workload: str
@@ -31,3 +32,4 @@ class FailedRequests(NamedTuple):
     samples: tuple[SampleRequest, ...]
     client_setting: str | None = None
     is_per_connection: bool = False
+    is_resolver_full: bool = False

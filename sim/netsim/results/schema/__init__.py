@@ -6,7 +6,7 @@
 2. `summary`: the verdict, the capacity and the recommendations. `failure_matrix` is part of it,
    and `outcome` names how its events end.
 3. `workloads`, `resources`, `network`, `failovers` and `services`: the measured metrics.
-4. `thresholds`: the verdict on each threshold.
+4. `thresholds`: the verdict on each threshold, and the `place` that it is about.
 5. `setup` and `manifest`: what was simulated, and how.
 
 Field descriptions are the reference documentation of the file format.

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from netsim.core.cause import Cause
 from netsim.core.stats.intervals import RoundedFloat
-from netsim.results.records.accounts import Place
 from netsim.results.schema.base import ResultModel
 from netsim.results.schema.phases import LongestPhase, Phase
+from netsim.results.schema.place import Place
 
 
 class SampleHop(ResultModel):

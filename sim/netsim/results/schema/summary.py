@@ -9,11 +9,11 @@ from pydantic import Field
 from netsim.core.cause import Cause
 from netsim.core.messages import Message
 from netsim.core.stats.intervals import Estimate, RoundedFloat
-from netsim.results.records.accounts import Place
 from netsim.results.schema.availability import Availability
 from netsim.results.schema.base import ResultModel
 from netsim.results.schema.failovers import JobImpact, RecoveryState
 from netsim.results.schema.failure_matrix import FailureCase, FailureImpact
+from netsim.results.schema.place import Place
 from netsim.results.schema.sessions import SessionImpact
 from netsim.results.schema.thresholds import OverallResult, ThresholdResult
 from netsim.scenario.assumptions import GuessKind

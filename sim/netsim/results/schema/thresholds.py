@@ -7,8 +7,8 @@ from typing import Literal
 
 from netsim.core.messages import Message
 from netsim.core.stats.intervals import Estimate, RoundedFloat
-from netsim.results.records.accounts import Place
 from netsim.results.schema.base import ResultModel
+from netsim.results.schema.place import Place
 
 Status = Literal["pass", "fail", "inconclusive"]
 STATUSES_WORST_FIRST: tuple[Status, ...] = ("fail", "inconclusive", "pass")

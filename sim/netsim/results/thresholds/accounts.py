@@ -14,8 +14,9 @@ from netsim.core.stats.intervals import estimate_mean
 from netsim.results.metrics.backlog import measure_backlog_growth
 from netsim.results.metrics.periods import Period
 from netsim.results.metrics.run_metrics import RunMetrics
-from netsim.results.records.accounts import Account, Place
+from netsim.results.records.accounts import Account
 from netsim.results.records.latency import compute_mean_latency_ps
+from netsim.results.schema.place import Place
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.verdict import (
     build_condition_verdict,

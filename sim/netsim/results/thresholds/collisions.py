@@ -13,7 +13,7 @@ from netsim.network.flows import Flow, list_flows
 from netsim.network.model.entities import Model
 from netsim.results.metrics.periods import MIN_CALM_PERIOD_PS
 from netsim.results.metrics.run_metrics import RunMetrics
-from netsim.results.records.accounts import Place
+from netsim.results.schema.place import Place
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.verdict import build_condition_verdict, compute_margin
 from netsim.scenario.call_graph import iter_endpoint_calls

@@ -31,8 +31,9 @@ from netsim.results.impact.health_checks import list_unhealthy_services
 from netsim.results.measured_load import explain_possible_overload
 from netsim.results.metrics.failovers import is_superseded
 from netsim.results.metrics.run_metrics import RunMetrics
-from netsim.results.records.accounts import BACKGROUND_KINDS, Place
+from netsim.results.records.accounts import BACKGROUND_KINDS
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord
+from netsim.results.schema.place import Place
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds.accounts import is_error_burst, judge_backlog, judge_calm_errors
 from netsim.results.thresholds.recovery import judge_recovery
@@ -300,8 +301,7 @@ def _judge_model_validity(
 ) -> Iterator[ThresholdResult]:
     """Yield an inconclusive verdict for each gap in the inputs that could hide an overload."""
     for finding in findings:
-        if finding.detail.code == "scenario.proxy_without_calls":
-            proxy = finding.detail.params["proxy"]
+        if proxy := finding.proxy_without_calls:
             condition = message("implicit.forwards", proxy=proxy)
             reason = message("implicit.no_calls")
             yield build_condition_verdict(

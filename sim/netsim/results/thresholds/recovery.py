@@ -13,8 +13,8 @@ from netsim.core.messages import message
 from netsim.results.impact.recovery import get_recovery, get_swarm_recovery_time_ps
 from netsim.results.metrics.periods import MIN_CALM_PERIOD_PS
 from netsim.results.metrics.run_metrics import RunMetrics
-from netsim.results.records.accounts import Place
 from netsim.results.schema.failovers import FailoverMetrics
+from netsim.results.schema.place import Place
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.verdict import build_condition_verdict
 

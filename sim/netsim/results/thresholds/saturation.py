@@ -16,7 +16,7 @@ from netsim.results.metrics.cpu_credits import compute_cpu_credit_burn_ratios
 from netsim.results.metrics.periods import MIN_CALM_PERIOD_PS
 from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS
 from netsim.results.metrics.run_metrics import RunMetrics
-from netsim.results.records.accounts import Place
+from netsim.results.schema.place import Place
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.collisions import judge_collisions
 from netsim.results.thresholds.verdict import (

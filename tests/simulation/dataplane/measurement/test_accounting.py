@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from netsim.network.build import build_model
-from netsim.results.records.accounts import Place
+from netsim.results.schema.place import Place
 from netsim.simulation.run import SimulationRun
 from tests.helpers import load_scenario_text
 

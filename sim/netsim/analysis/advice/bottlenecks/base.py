@@ -14,9 +14,10 @@ from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.results.metrics.run_metrics import RunMetrics, compute_run_metrics
-from netsim.results.records.accounts import ConnectionUsage, Place
+from netsim.results.records.accounts import ConnectionUsage
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
+from netsim.results.schema.place import Place
 from netsim.results.schema.summary import BottleneckPart
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.client import ClientSpec

@@ -169,8 +169,7 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
             yield candidate
             # Bursts exceed a limit before the mean rate does, and a run shows that.
             if any(
-                (code == "dns" and x.cause.message.code == "impact.resolver_limit")
-                or code == "conntrack" == x.cause.code
+                (code == "dns" and x.is_resolver_full) or code == "conntrack" == x.cause.code
                 for run in trial.records
                 for x in run.failures
             ):

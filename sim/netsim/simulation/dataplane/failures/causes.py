@@ -77,6 +77,7 @@ class NamedFailure(NamedTuple):
         nodes: The nodes between which traffic was blocked, if that is the cause.
         client_setting: See `FailedRequests`.
         is_per_connection: Likewise.
+        is_resolver_full: Likewise.
     """
 
     workload: str
@@ -86,6 +87,7 @@ class NamedFailure(NamedTuple):
     nodes: tuple[str, ...] = ()
     client_setting: str | None = None
     is_per_connection: bool = False
+    is_resolver_full: bool = False
 
 
 def _cause(code: CauseCode, where: str, text: Message, link: str | None = None) -> Cause:
@@ -170,7 +172,8 @@ class Failure:
         nodes: tuple[str, ...] = ()
         if row.reason == Reason.BLOCKED:
             nodes = tuple(each for each in (self.node, *call.nodes) if each)
-        return NamedFailure(self.workload, cause, queue, nodes=nodes)
+        is_full = row.reason == Reason.RESOLVER_LIMIT and cause.code == CauseCode.DNS
+        return NamedFailure(self.workload, cause, queue, nodes=nodes, is_resolver_full=is_full)
 
     def _find_frozen_node(self) -> str:
         if self.row.reason not in _FREEZE_SYMPTOMS:

@@ -128,6 +128,7 @@ class FailureLog:
                     samples,
                     named.client_setting,
                     named.is_per_connection,
+                    named.is_resolver_full,
                 )
             )
         return records

@@ -13,7 +13,8 @@ from netsim.core.arrays import Int64Array
 from netsim.core.grouping import group_by_key
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.time_units import PS_PER_S
-from netsim.results.records.accounts import Account, ConnectionUsage, Place
+from netsim.results.records.accounts import Account, ConnectionUsage
+from netsim.results.schema.place import Place
 from netsim.scenario.call_graph import iter_endpoint_calls, resolve_target_to_endpoint
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.control.redelivery import Redelivery
