@@ -11,7 +11,8 @@ from jinja2 import meta
 import netsim
 from netsim.analysis.advice.catalog import load_change_catalog
 from netsim.core.data_files import load_data_table
-from netsim.report.messages import create_environment, load_catalog
+from netsim.core.messages import message
+from netsim.report.messages import create_environment, load_catalog, render
 
 PACKAGE = Path(netsim.__file__).parent
 GROUPS = sorted(path.stem for path in (PACKAGE / "report" / "messages").glob("*.yaml"))
@@ -59,3 +60,14 @@ def test_every_template_is_used(calls, variables) -> None:
     used |= set(load_data_table("changes.yaml")["reasons"].values())
 
     assert sorted(set(variables) - used) == []
+
+
+@pytest.mark.parametrize("group", ["cause", "new_group"])
+def test_message_without_wording_names_the_file_and_the_entry(group: str) -> None:
+    with pytest.raises(LookupError, match=rf'"disk_full" to netsim/report/messages/{group}\.yaml'):
+        render(message(f"{group}.disk_full"))
+
+
+def test_missing_parameter_is_named_with_its_message() -> None:
+    with pytest.raises(LookupError, match=r"\"jobs\.lost\".*'service'"):
+        render(message("jobs.lost"))

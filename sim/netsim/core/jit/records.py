@@ -9,6 +9,7 @@ Rows move only when the array is reallocated, which happens between events.
 from __future__ import annotations
 
 import ctypes
+import inspect
 import sys
 from collections.abc import Callable, Iterable
 from functools import cache, lru_cache
@@ -89,7 +90,7 @@ class Row:
 
     def __init_subclass__(cls, *, line: bool = True, behind: int = 0) -> None:
         field_types = {
-            name: _resolve_field_type(owner, annotation)
+            name: _resolve_field_type(owner, name, annotation)
             for owner in reversed(cls.__mro__)
             if issubclass(owner, Row) and owner is not Row
             for name, annotation in owner.__annotations__.items()
@@ -152,17 +153,41 @@ def list_table_fields(row_class: type[Row]) -> dict[str, tuple[int, Any]]:
     }
 
 
-def _resolve_field_type(owner: type, annotation: Any) -> type[Row] | None:
+def _resolve_field_type(owner: type, name: str, annotation: Any) -> type[Row] | None:
     """Return the `Row` subclass that the type annotation of a struct field refers to.
 
     Return None for an integer field. `owner` is the class that declares the field.
+
+    Raises:
+        CompileError: The field is neither an integer nor a struct.
     """
     field_type = (
         eval(annotation, vars(sys.modules[owner.__module__]))
         if isinstance(annotation, str) and annotation != "int"
         else annotation
     )
-    return None if field_type in ("int", Any, IdT) or issubclass(field_type, int) else field_type
+    if field_type in ("int", Any, IdT):
+        return None
+    if isinstance(field_type, type) and issubclass(field_type, int):
+        return None
+    if isinstance(field_type, type) and issubclass(field_type, Row):
+        return field_type
+    type_name = getattr(field_type, "__name__", field_type)
+    raise CompileError(
+        f"{_locate_field(owner, name)}: the field {owner.__name__}.{name} has the type "
+        f"{type_name}, but a row holds only integers and other rows. Store a scaled integer, or "
+        'see "Keep a float in a row" in docs/internals/extending.md'
+    )
+
+
+def _locate_field(owner: type, name: str) -> str:
+    """Return `FILE:LINE` of a field's declaration, or the module if its source is not available."""
+    try:
+        lines, first = inspect.getsourcelines(owner)
+    except (OSError, TypeError):
+        return owner.__module__
+    declarations = (n for n, line in enumerate(lines) if line.lstrip().startswith(f"{name}:"))
+    return f"{inspect.getsourcefile(owner)}:{first + next(declarations, 0)}"
 
 
 class LinkedQueueHeadAndTail(Row, line=False):

@@ -43,11 +43,21 @@ def render(message: Message) -> str:
     """Return a message in English, as plain text that still has to be escaped for HTML.
 
     A message that was read from a file keeps the text that it was stored with.
+
+    Raises:
+        LookupError: The catalog lacks the message, or its template needs another parameter.
     """
     if message.text:
         return message.text
     params = {name: _render_param(value) for name, value in message.params.items()}
-    return create_environment().get_template(message.code).render(params)
+    template = create_environment().get_template(message.code)
+    try:
+        return template.render(params)
+    except jinja2.UndefinedError as error:
+        raise LookupError(
+            f'the wording of the message "{message.code}" needs a parameter that message() did not '
+            f"get: {error}"
+        ) from error
 
 
 def _render_param(value: Param) -> object:
@@ -71,7 +81,13 @@ def create_environment() -> jinja2.Environment:
 
 def _get_template_source(code: str) -> str:
     group, _, name = code.partition(".")
-    return load_catalog(group)[name]
+    try:
+        return load_catalog(group)[name]
+    except (FileNotFoundError, KeyError):
+        raise LookupError(
+            f'the message "{code}" has no wording: add the entry "{name}" to '
+            f"netsim/report/messages/{group}.yaml"
+        ) from None
 
 
 @cache
