@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from functools import cache
+from pathlib import Path
 
 import pytest
 
@@ -20,9 +20,9 @@ load: {users: {from: outside, to: "web:80", rate: 10/s}}
 """
 
 
-@cache
-def get_model() -> Model:
-    return build_model(load_scenario_text(SCENARIO))
+@pytest.fixture
+def model(tmp_path: Path) -> Model:
+    return build_model(load_scenario_text(SCENARIO, tmp_path))
 
 
 @pytest.mark.parametrize(
@@ -37,15 +37,13 @@ def get_model() -> Model:
         ("switch/m-1", (None, None, None, None)),
     ],
 )
-def test_owner(resource: str, expected: tuple[str | None, ...]) -> None:
-    task, endpoint, workload, node = find_owner(get_model(), resource)
+def test_owner(model: Model, resource: str, expected: tuple[str | None, ...]) -> None:
+    task, endpoint, workload, node = find_owner(model, resource)
 
     assert (task and task.name, endpoint, workload, node and node.name) == expected
 
 
-def test_every_resource_of_a_model_has_a_known_site() -> None:
-    model = get_model()
-
+def test_every_resource_of_a_model_has_a_known_site(model: Model) -> None:
     sites = {parse_resource_name(name).site for name in list_resource_names(model)}
 
     assert {"m-1", "web.1", "web.2", "db"} <= sites <= {*model.nodes, *model.tasks, "outside"}
