@@ -52,15 +52,10 @@ def build_failure_matrix_row(
     if not event.errors_by_cause or is_harmless:
         cause = ending.outcome_cause or next(iter(event.other_causes), None)
         fields |= dict(EventCauses.without_failures(cause, None))
-    fields["outcome_cause"] = ending.outcome_cause
-    fields |= _describe_timeline(runs, fields["errors_by_cause"])
+    fields |= ending.to_row_fields() | _describe_timeline(runs, fields["errors_by_cause"])
     return FailureImpact(
         **dict(case.description),
         **fields,
-        result=ending.result,
-        outcome=ending.outcome,
-        is_ongoing=ending.is_ongoing,
-        may_be_overloaded=ending.may_be_overloaded,
         method=known.method,
         has_few_requests=known.coverage == "none",
         errors_for_s=_estimate_outage_s(runs),
@@ -81,7 +76,7 @@ def build_screened_row(case: Case, prediction: Prediction, known: Circumstances)
     causes = EventCauses.without_failures(prediction.cause, None)
     return FailureImpact(
         **dict(case.description),
-        **dict(causes) | classify([expected], known)._asdict(),
+        **dict(causes) | classify([expected], known).to_row_fields(),
         method="screened",
         errors_for_s=unknown,
         failed=unknown,

@@ -16,7 +16,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from statistics import fmean
-from typing import Literal, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.criteria import MAX_NEGLIGIBLE_FAILURES
@@ -151,6 +151,12 @@ class Ending(NamedTuple):
     def outcome(self) -> MatrixOutcome:
         """The coarse form of `result`."""
         return self.result.summarize(self.state)
+
+    def to_row_fields(self) -> dict[str, Any]:
+        """Return the fields of a `FailureImpact` that say how its event ends."""
+        fields = self._asdict()
+        del fields["state"]
+        return fields | {"outcome": self.outcome}
 
 
 def measure_client_impact(record: RunRecord, index: int, scale: Scale = UNSCALED) -> ClientImpact:
