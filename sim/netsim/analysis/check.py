@@ -12,7 +12,7 @@ from netsim.network.build import build_model
 from netsim.network.limits import Limit, check_limits
 from netsim.network.model.required_ports import RequiredPort, list_required_ports
 from netsim.results.findings import collect_findings
-from netsim.scenario.findings import FINDING_WILL_NOT_DEPLOY, Finding
+from netsim.scenario.findings import FINDING_PROXY_CANNOT_START, FINDING_WILL_NOT_DEPLOY, Finding
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.schema.root import Scenario
@@ -54,10 +54,9 @@ class CheckData(AnalysisModel):
     @computed_field  # type: ignore[prop-decorator]
     @property
     def valid(self) -> bool:
-        """Whether the scenario loads and `docker stack deploy` accepts its stack files."""
-        return not self.problems and all(
-            item.code != FINDING_WILL_NOT_DEPLOY for item in self.findings
-        )
+        """Whether the scenario loads, Docker accepts its stack files and their proxies start."""
+        fatal = (FINDING_WILL_NOT_DEPLOY, FINDING_PROXY_CANNOT_START)
+        return not self.problems and all(item.code not in fatal for item in self.findings)
 
     @property
     def exceeded(self) -> list[Limit]:

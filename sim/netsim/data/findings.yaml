@@ -6,6 +6,7 @@
 #   severity  error, warning (the default) or note. An exceeded hard limit is always an error.
 #   why       What happens, and when.
 #   fix       What to do. It is used for findings that have no more specific fix.
+#   quotes_repeats  Findings about several services are merged. With this, each keeps its own text.
 #   messages  For simulation warnings: the codes of the messages that the engines emit.
 
 stack:
@@ -21,6 +22,7 @@ stack:
     fix: Correct the line, and confirm with `docker stack config -c FILE`.
   image-contents:
     title: What the image runs
+    quotes_repeats: true
     severity: note
     why: netsim followed the service to its Dockerfile and startup scripts. The note lists each fact that the simulation uses, with its file and line.
     fix: If a fact is wrong, set `dockerfile`, `software` or `software_options` under the service's `x-netsim`.
@@ -129,8 +131,18 @@ stack:
     fix: Name the network in the label traefik.swarm.network, or in Traefik's provider settings.
   shared-client-limit:
     title: Clients share a limit per address
-    why: The routing mesh replaces each client's address with the entry node's. A proxy's limit per address then applies to all clients of that node together.
-    fix: Publish the proxy's port in host mode, which keeps the clients' addresses.
+    why: The routing mesh replaces each client's address with the entry node's, and a proxy in front replaces it with its own. A limit per address then applies to all those clients together.
+    fix: Publish the proxy's port in host mode, which keeps the clients' addresses. Behind another proxy, take the address from X-Forwarded-For.
+  proxy-cannot-start:
+    title: Proxy cannot start
+    severity: error
+    why: Traefik exits if it gets an option of another major version, and `traefik healthcheck` fails without the ping option. Swarm then restarts the task forever. netsim simulates the proxy without tasks, and `netsim check` exits with code 3.
+    fix: Correct the option or the health check.
+  request-path:
+    title: Where the requests go
+    severity: note
+    why: A stack file does not say which services users call. netsim decides that from the configuration, the addresses in settings, the images and the names, in this order. Webhooks, consoles, exporters and telemetry collectors get no requests.
+    fix: "Add `x-netsim: {role: app}` to a service that users call, or `role: tool` to one that they do not."
   exposed-port:
     title: Internal service is published
     why: A published port is open on every node, and Docker's rules bypass host firewalls such as ufw.

@@ -41,6 +41,9 @@ shells:
 helpers: 'echo|printf|set|unset|trap|wait|sleep|tail|cat|tee|kill|rm|cp|mv|ln|ls|mkdir|touch|chown|chmod|sed|grep|date|read|break|continue|umask|ulimit|envsubst|curl|wget|nc|command|which|pm2 logs|nginx -[st]'
 # Commands that return at once and leave a server running.
 daemons: 'service \S+ start|pm2 start|nginx$|crond?$|(php-fpm\S*|gunicorn|uwsgi|redis-server|celery)( \S+)* (-D|--daemon\S*|--detach)|php\S*-fpm start'
+# The clients and the servers in the images of data stores.
+store_clients: 'psql|pg_(dump|dumpall|restore|isready)|createdb|mysql(dump|admin)?|mariadb(-dump|-admin)?|mongo(sh|dump|restore|import)?|(redis|valkey)-(cli|benchmark)|clickhouse[- ]client|cqlsh|sqlcmd|influx|etcdctl|mc|rabbitmq(ctl|admin)|kafka-(topics|configs|acls|console-\w+)(\.sh)?|rpk topic|cockroach (init|sql)|cypher-shell|curl'
+store_servers: '[\w-]*(server|entrypoint|start|sentinel)[\w.-]*|run(\.sh)?|postgres|pg_ctl|patroni|mysqld(_safe)?|mariadbd|mongo[ds]|clickhouse server|cassandra|sqlservr|influxd|etcd|minio|(rpk )?redpanda|cockroach start\S*|neo4j|elasticsearch'
 # Of several processes in a container, the first program or role in this list is simulated.
 importance: [app, node, python-server, python, proxy, worker, php, unknown, other, scheduler]
 # The command that a call in a Python script amounts to.

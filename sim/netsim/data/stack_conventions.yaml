@@ -17,10 +17,14 @@ other_ports:
 # Regular expressions for whole words in the name of a service or an image.
 words:
   web: 'web\w*|\w*app|\w*api|front\w*|backend|server|site|www|ui|http'
+  # Even with the mounts of a tool, these serve users.
+  site: 'web|webapp|app|api|front\w*|backend|server|site|www|hub|\w*hub'
   # These serve pages, and leave the data stores to a backend.
   frontend: 'front\w*|ui|client|ssr|spa|landing|docs|static|website|storybook'
   # Programs for operators, and servers of other protocols than HTTP.
-  operations: 'sshd?|openssh|bastion|s?ftpd?|vsftpd|smtp\w*|postfix|dovecot|mail(hog|pit|dev|catcher|server)|(open)?vpn|coturn|flower|bull-?board|rq-dashboard|asynqmon|pgweb|pghero|dbgate|cloudbeaver|akhq|cerebro|swagger(-ui)?|metabase|autoheal|crowdsec|error-pages|grafana|kibana|prometheus|alertmanager|portainer|adminer|pgadmin\d?|phpmyadmin|monitor(ing)?|jaeger|loki'
+  operations: 'sshd?|openssh|bastion|s?ftpd?|vsftpd|smtp\w*|postfix|dovecot|mail(hog|pit|dev|catcher|server)|(open)?vpn|coturn|flower|bull-?board|rq-dashboard|asynqmon|pgweb|pghero|dbgate|cloudbeaver|akhq|cerebro|swagger(-ui)?|metabase|autoheal|crowdsec|error-pages|grafana|kibana|prometheus|alertmanager|portainer|adminer|pgadmin\d?|phpmyadmin|monitor(ing)?|jaeger|loki|webhooks?|deploy|deployer|deployment|autoscaler|updater|console|cadvisor|exporter|metrics|telemetry|otel\w*|collector|visuali[sz]er|viz|bullmq-dashboard|(temporal|kafka|redis|mongo|db|registry|nats|minio|queue|traefik|swarm|docker)[-_](ui|gui|admin|web|dashboard)'
+  # An application does not wait for these, even if it has their address.
+  asynchronous: 'smtp\w*|postfix|mail(hog|pit|dev|catcher|server)|metrics|telemetry|otel\w*|collector|jaeger|loki|monitor(ing)?|exporter|s?ftpd?'
   one_shot: 'migrat(e|ions?|or|er)|init(db)?|seed(er|s)?|setup|bootstrap|createbuckets?|collectstatic|flyway|liquibase|dbmate|mc'
   # A second copy would repeat their work, or take over their session.
   singleton: '(celery)?beat|scheduler?|cron\w*|ofelia|clock|(discord|telegram|tg|slack|cert)?bot|backups?|poller|watcher|sync|indexer'
@@ -41,7 +45,10 @@ patterns:
   # Variables with the application's own address, or with one that no request waits for.
   unused_address: '^(app_|backend_|server_)?api_|public|external_ur|site|docs|test|sentry|otel|telemetry|migrat|shadow|direct_|backup'
   env_template: '[._-](example|sample|template|dist|tmpl)\b|^(example|sample|template)(?=\.)'
+  # The name of an image that uses a data store and is none, such as kafka-consumer.
+  store_client_image: '[-_](api|app|service|web|ui|client|consumer|producer|worker|listener|publisher|subscriber|sync|loader|bridge|demo|example)s?$'
   # Paths of mounts.
+  host_source: 'docker\.sock$|^/(proc|sys|var/lib/docker(/containers)?)?/?$(?<=.)'
   data_file: '\.(db|sqlite3?|duckdb|rdb|aof)$|acme\.json$'
   config_target: '\.\w{2,10}$|initdb\.d|\.d/?$|file$|^/(etc|host|rootfs|proc|sys|dev|run|var/run)\b'
   config_folder: './(conf|configs?|configuration|settings|etc|scripts|templates|provisioning)/?$'

@@ -9,6 +9,7 @@ from netsim.network.limits import Limit, check_limits
 from netsim.network.model.entities import Model
 from netsim.network.model.required_ports import list_required_ports
 from netsim.results.docker_releases import list_docker_bug_findings
+from netsim.results.merged_findings import merge_findings
 from netsim.scenario.call_graph import iter_clients
 from netsim.scenario.findings import Finding, load_finding_kinds, make_finding
 from netsim.scenario.ignore_rules import drop_ignored_findings
@@ -36,6 +37,7 @@ def collect_findings(model: Model, warnings: Iterable[Message] = ()) -> list[Fin
 
     They come from the input files, the capacity limits and the simulation. Those that match the
     scenario's ignore rules are dropped, except for a limit that keeps the swarm from starting.
+    Findings that say the same are merged.
 
     Args:
         model: The model whose scenario and limits are reported.
@@ -54,7 +56,7 @@ def collect_findings(model: Model, warnings: Iterable[Message] = ()) -> list[Fin
         *convert_warnings_to_findings(warnings, scenario),
     ]
     findings += drop_ignored_findings(others, scenario.ignore_rules)
-    return sorted(findings, key=lambda finding: finding.rank)
+    return merge_findings(sorted(findings, key=lambda finding: finding.rank))
 
 
 def _list_firewall_findings(model: Model) -> list[Finding]:

@@ -7,14 +7,15 @@ of codes.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from functools import cache
 from typing import Literal, NamedTuple, get_args
 
 from pydantic import BaseModel, ConfigDict, Field, SerializationInfo, field_serializer
 
 from netsim.core.data_files import load_data_table
-from netsim.core.messages import Message
+from netsim.core.grouping import group_by_key
+from netsim.core.messages import Message, message
 from netsim.scenario.engine_defects import EngineDefect, load_engine_defects
 from netsim.scenario.yaml_tree import YamlNode
 
@@ -34,8 +35,14 @@ SourceLocation = YamlNode | tuple[str, int]
 FINDING_REFUSED_BY_DOCKER = "deploy-error"
 #: Code of the one finding that summarizes all `FINDING_REFUSED_BY_DOCKER` findings.
 FINDING_WILL_NOT_DEPLOY = "stack-rejected"
+#: Code of a finding about a proxy that exits at once or never becomes healthy.
+FINDING_PROXY_CANNOT_START = "proxy-cannot-start"
+#: Code of the note that says where netsim sends the requests of a stack file's users.
+FINDING_REQUEST_PATH = "request-path"
 #: The message parameters that name what a finding is about, in order of preference.
 _FINDING_SUBJECT_PARAMETER_NAMES = ("service", "caller", "services", "workload")
+#: The parameters that change what a message says. Other names and numbers are only its details.
+_ESSENTIAL_PARAMETER_NAMES = ("key", "outcome", "cause", "name", "role", "front")
 
 
 class FindingKind(NamedTuple):
@@ -48,6 +55,7 @@ class FindingKind(NamedTuple):
         fix: What to do, for findings that have no more specific fix.
         severity: "error", "warning" or "note".
         messages: For a simulation warning, the codes of the messages that the engines emit.
+        quotes_repeats: Whether merged findings keep their own texts, because each has other facts.
     """
 
     group: FindingGroup
@@ -56,6 +64,7 @@ class FindingKind(NamedTuple):
     fix: str
     severity: Severity = "warning"
     messages: Sequence[str] = ()
+    quotes_repeats: bool = False
 
 
 @cache
@@ -112,16 +121,61 @@ class Finding(BaseModel):
     )
     #: The proxy, if the finding is that it forwards nothing. An overload behind it would be missed.
     proxy_without_calls: str | None = Field(default=None, exclude=True)
+    repeats: tuple[Finding, ...] = Field(
+        default=(),
+        description="The findings that this one stands for: the same problem in other places, and "
+        "other symptoms of it. `subjects`, `text` and `fix` cover them.",
+    )
 
     @field_serializer("text")
     def _render_text(self, text: str, info: SerializationInfo) -> str:
-        return info.context(self.detail) if callable(info.context) else text
+        return info.context(self.full_detail) if callable(info.context) else text
 
     @field_serializer("fix")
     def _render_fix(self, fix: str, info: SerializationInfo) -> str:
         if not callable(info.context):
             return fix
-        return info.context(self.remedy) if self.remedy else self.kind.fix
+        remedy = self.full_remedy
+        return info.context(remedy) if remedy else self.kind.fix
+
+    @property
+    def _likes(self) -> list[Finding]:
+        """The repeats that are the same problem, not another symptom of it."""
+        return [each for each in self.repeats if each.code == self.code]
+
+    def list_places(self) -> list[Finding]:
+        """Return one finding for each place that has this problem, without repeats."""
+        subjects = _list_subjects(self.detail) if self._likes else self.subjects
+        return [self.model_copy(update={"repeats": (), "subjects": subjects}), *self._likes]
+
+    def _group_by_statement(self) -> list[list[Finding]]:
+        """Group the places at which the message says the same, apart from names and numbers."""
+        places = self.list_places()
+        if self.kind.quotes_repeats:
+            return [[each] for each in places]
+        return list(group_by_key((_identify_statement(each), each) for each in places).values())
+
+    @property
+    def full_detail(self) -> Message:
+        """`detail`, followed by what the repeats add to it."""
+        if not self._likes:
+            return self.detail
+        sentences = [each for same in self._group_by_statement() for each in _summarize(same)]
+        return message("merged.sentences", sentences=sentences)
+
+    @property
+    def full_remedy(self) -> Message | None:
+        """`remedy`, followed by one example of each other remedy that the repeats need."""
+        if not any(each.remedy for each in self._likes):
+            return self.remedy
+        examples: dict[Message, None] = {}
+        has_more = False
+        for same in self._group_by_statement():
+            remedies = dict.fromkeys(each.remedy for each in same if each.remedy)
+            for first, *others in group_by_key((each.code, each) for each in remedies).values():
+                examples[first] = None
+                has_more |= bool(others)
+        return message("merged.fix", examples=list(examples), has_more=has_more)
 
     @property
     def kind(self) -> FindingKind:
@@ -134,7 +188,8 @@ class Finding(BaseModel):
 
         Unlike line numbers, these pairs still identify the finding after the file has been edited.
         """
-        return frozenset((self.code, subject) for subject in self.subjects or ("",))
+        own = frozenset((self.code, subject) for subject in self.subjects or ("",))
+        return own.union(*(each.keys for each in self.repeats))
 
     @property
     def rank(self) -> tuple[int, bool]:
@@ -150,16 +205,45 @@ def make_finding(
     The services or other objects that it is about are taken from the parameters of `detail`.
     """
     file, line = location if isinstance(location, tuple) else (location.file, location.line)
-    named = next(filter(None, map(detail.params.get, _FINDING_SUBJECT_PARAMETER_NAMES)), ())
     return Finding(
         code=code,
         severity=get_finding_kind(code).severity,
         file=file,
         line=line,
-        subjects=tuple(map(str, named if isinstance(named, tuple) else (named,))),
+        subjects=_list_subjects(detail),
         detail=detail,
         remedy=fix,
     )
+
+
+def _identify_statement(finding: Finding) -> Hashable:
+    essentials = [
+        (name, value)
+        for name, value in finding.detail.params.items()
+        if name in _ESSENTIAL_PARAMETER_NAMES or name.startswith("is_")
+    ]
+    return finding.detail.code, *essentials
+
+
+def _summarize(findings: Sequence[Finding]) -> list[Message]:
+    """Return the message of the first of several like findings, and where else it applies."""
+    first, *others = findings
+    if not others:
+        return [first.detail]
+    if first.code == FINDING_REFUSED_BY_DOCKER:
+        lines = sorted({each.line for each in others})
+        return [first.detail, message("merged.lines", lines=lines)]
+    subjects = dict.fromkeys(name for each in others for name in each.subjects)
+    services = [name for name in subjects if name not in first.subjects]
+    if not services:
+        return list(dict.fromkeys(each.detail for each in findings))
+    nodes = {each.detail.params.get("node") or each.detail.params.get("nodes") for each in findings}
+    return [first.detail, message("merged.services", services=services, nodes=len(nodes))]
+
+
+def _list_subjects(detail: Message) -> tuple[str, ...]:
+    named = next(filter(None, map(detail.params.get, _FINDING_SUBJECT_PARAMETER_NAMES)), ())
+    return tuple(map(str, named if isinstance(named, tuple) else (named,)))
 
 
 def find_new_findings(before: Sequence[Finding], after: Iterable[Finding]) -> list[Finding]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from netsim.core.messages import Message, message
 from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME
+from netsim.scenario.findings import FINDING_PROXY_CANNOT_START
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import Image
@@ -44,6 +45,7 @@ def can_add_copies(scenario: Scenario, name: str) -> bool:
     """Return whether a service can get more replicas, or `start-first` updates."""
     return not (
         is_assumed_service(name)
+        or any((FINDING_PROXY_CANNOT_START, name) in each.keys for each in scenario.findings)
         or is_singleton(scenario, name)
         or is_data_store(scenario, name)
         or get_storage(scenario, name) in NODE_BOUND_STORAGE

@@ -9,7 +9,6 @@ import pytest
 import netsim
 from netsim.analysis.compare.run import _align_assumed_clients
 from netsim.analysis.loading import loads
-from netsim.scenario.call_graph import list_route_handlers
 from tests.importers.stack.helpers import list_entry_points, write_services
 
 WEB = "web: {image: example/web, ports: ['80:8000']}"
@@ -34,18 +33,6 @@ def test_entry_points(services: list[str], expected: str, tmp_path: Path) -> Non
     assert list_entry_points(netsim.load(write_services(tmp_path, *services))) == set(
         expected.split()
     )
-
-
-def test_dashboard_gets_almost_no_traffic(tmp_path: Path) -> None:
-    backends = (f"{name}: {{image: {name}, {ROUTER}}}" for name in ("shop", "grafana"))
-    stack = write_services(tmp_path, "lb: {image: traefik, ports: ['80:80']}", *backends)
-
-    handlers = list_route_handlers(netsim.load(stack).services["lb"])
-
-    assert {each.calls[0].to.name: each.share for each in handlers} == {
-        "shop": 0.99,
-        "grafana": 0.01,
-    }
 
 
 def test_env_template_shows_calls_but_no_secrets(tmp_path: Path) -> None:

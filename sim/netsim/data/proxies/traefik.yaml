@@ -10,6 +10,22 @@ mounts: '^/etc/traefik$|\.(toml|ya?ml)$|dynamic$'
 variable: '\{\{ *env +["`](?P<name>\w+)["`] *\}\}'
 environment: 'TRAEFIK_(PROVIDERS|ENTRYPOINTS|SERVERSTRANSPORT|EXPERIMENTAL)_'
 
+# The images whose tag is Traefik's version.
+official_image: '(docker\.io/)?(library/)?traefik(:latest|:v?\d[\w.-]*(@\S+)?)?'
+# The options with which the major versions from `since` to `until` exit. Measured on 3.7.1, and
+# documented for version 2. An unknown flag has no effect if there is a configuration file.
+rejected:
+  swarm_mode: {since: 3, options: 'providers\.docker\.swarmmode'}
+  removed:
+    since: 3
+    options: 'providers\.(marathon|rancher|docker\.tls\.caoptional)|pilot|experimental\.http3|tracing\.jaeger'
+  unknown_to_3:
+    since: 3
+    is_only_for_flags: true
+    options: 'providers\.docker\.swarmmoderefreshseconds|providers\.swarm\.swarmmode|metrics\.influxdb'
+  version_1: {since: 2, is_only_for_flags: true, options: 'docker|web|acme|defaultentrypoints|loglevel'}
+  swarm_provider: {since: 2, until: 2, is_only_for_flags: true, options: 'providers\.swarm'}
+
 rules:
   # Traefik connects to fixed names or to the VIP, instead of the tasks that it polls.
   - match: servers

@@ -2,7 +2,7 @@ description: a trace or log collector
 role: tracing
 priority: 170
 image_contains: [grafana/loki, grafana-loki, jaeger, zipkin, tempo, otel, opentelemetry, logstash,
-  graylog, fluentd, fluent-bit, vector, seq, sentry-relay]
+  graylog, fluentd, fluent-bit, vector, seq, sentry-relay, apm-server, pyroscope, aspire-dashboard, openobserve]
 cost:
   cpu: [50us, 200us, 1ms]
   source: >-

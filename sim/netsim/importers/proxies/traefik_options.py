@@ -14,8 +14,8 @@ from netsim.scenario.problems import ScenarioError
 from netsim.scenario.yaml_tree import parse_yaml
 
 
-def read_static_options(source: ProxySource) -> list[Directive]:
-    """Return the options of the first source that has any: a file, the flags or the variables."""
+def read_flags(source: ProxySource) -> list[Directive]:
+    """Return the options in Traefik's command."""
     flags = []
     for (word, location), (following, _) in pairwise([*source.arguments, ("-", ("", 0))]):
         if word.startswith("--"):
@@ -23,12 +23,17 @@ def read_static_options(source: ProxySource) -> list[Directive]:
             if not equals:
                 value = "true" if following.startswith("-") else following
             flags.append(Directive(name.lower(), (value.strip("\"'"),), location))
+    return flags
+
+
+def read_static_options(source: ProxySource) -> list[Directive]:
+    """Return the options of the first source that has any: a file, the flags or the variables."""
     variables = [
         each._replace(name=name.removeprefix("TRAEFIK_").lower().replace("_", "."))
         for name, each in source.environment.items()
         if re.match(source.table["environment"], name)
     ]
-    return _read_files(source, source.find_main_files()) or flags or variables
+    return _read_files(source, source.find_main_files()) or read_flags(source) or variables
 
 
 def read_file_provider(source: ProxySource, static: Sequence[Directive]) -> list[Directive]:

@@ -10,8 +10,8 @@ Read the modules in this order:
    produce findings, and `not_modeled` lists the settings that the simulation leaves out.
    They draw on `conventions`, `storage`, `routing_labels` and `env_templates`.
 4. `importer` implements `netsim import`: `draft` estimates the missing inputs, using
-   `entry_points`, `nodes` and `assumed_load`, and `writer` formats the scenario with its
-   `assumed_entries`.
+   `request_path`, `entry_points`, `nodes` and `assumed_load`, and `writer` formats the scenario
+   with its `assumed_entries`.
 
 `edits` goes the other way and writes changes back into the stack files.
 """

@@ -166,6 +166,11 @@ def _has_known_calls(stack: Stack, name: str) -> bool:
     return list_proxies(stack).get(name, StackProxy()).is_complete
 
 
+def _lists_backends(stack: Stack, name: str) -> bool:
+    """Return whether a service is a proxy or web server whose routes were read."""
+    return list_proxies(stack).get(name, StackProxy()).lists_backends
+
+
 def list_replica_sets(stack: Stack) -> list[StackReplicaSet]:
     """Return the replica sets that the services of a stack form."""
     resolver = HostResolver(stack)
@@ -389,14 +394,14 @@ def _add_upstream_calls(graph: CallCollector) -> None:
 def _add_inferred_calls(graph: CallCollector) -> None:
     """Add the calls that a stack file implies without an address, such as by `depends_on`."""
     for name, service in graph.stack.services.items():
-        if not _has_known_calls(graph.stack, name):
+        if not _lists_backends(graph.stack, name):
             _add_dependency_calls(graph, name, service)
     for name, service in graph.stack.services.items():
         _add_calls_from_variable_names(graph, service)
         _add_calls_typical_for_image(graph, service)
         if graph.roles[name] == "tunnel":
             _add_tunnel_to_proxy_call(graph, name)
-        if graph.roles[name] == "proxy":
+        if graph.roles[name] == "proxy" and not _lists_backends(graph.stack, name):
             callee_roles = [graph.roles[to] for to in graph.list_callees(name)]
             if all(role in MONITORING_ROLES for role in callee_roles):
                 _add_proxy_calls(graph, name)

@@ -95,7 +95,8 @@ def _iter_facts(stack: Stack, service: StackService) -> Iterator[tuple[str, int 
             make_relative_path(service.build.dockerfile, folder),
             service.build.location,
         )
-    if name := identify_service(service).name:
+    name = identify_service(service).name
+    if name not in ("", "tool"):  # The client of a data store has no preset.
         named = service.get_yaml_node_at_path(NETSIM_EXTENSION_KEY, "software")
         found = (
             process.location if match_command(process.text) else identify_base_software(service)[1]

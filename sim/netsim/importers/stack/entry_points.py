@@ -6,11 +6,11 @@ import re
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 
-from netsim.importers.stack.call_graph import CONFIDENCE_EXPLICIT, StackCall
+from netsim.core.messages import message
+from netsim.importers.stack.call_graph import CONFIDENCE_EXPLICIT, StackCall, list_proxies
 from netsim.importers.stack.conventions import (
     find_router,
     get_pattern,
-    is_for_operators,
     is_named_like,
     is_singleton,
     list_web_ports,
@@ -18,14 +18,21 @@ from netsim.importers.stack.conventions import (
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import (
     identify_service,
-    identify_software_from_settings,
     infer_service_role,
+    read_role,
 )
+from netsim.importers.stack.request_path import find_services_beside_path, is_discovering_proxy
 from netsim.importers.stack.service import StackPort, StackService
 from netsim.importers.stack.translate import is_node_local_network
+from netsim.scenario.findings import FINDING_REQUEST_PATH, Finding, make_finding
+from netsim.scenario.programs import DATA_STORE_ROLES
 
 #: Roles of services that serve users.
 _USER_FACING_ROLES = ("proxy", "app", "pages", "model")
+#: Roles that accompany a data store without being its clients.
+_STORE_HELPERS = ("tool", "exporter", "proxy")
+#: The ports of HTTP and HTTPS.
+_STANDARD_PORTS = (80, 443)
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,14 +44,12 @@ class StackEntryPoint:
         port: The published port, or None if a proxy in another stack forwards the requests.
         line: The line of the stack file that shows this.
         evidence: Why the service is taken to be an entry point.
-        is_background: Whether the service is a background worker that generates requests itself.
     """
 
     service: str
     port: int | None
     line: int
     evidence: str
-    is_background: bool = False
 
 
 @dataclass(slots=True)
@@ -55,11 +60,13 @@ class CallTree:
         entry_points: Where requests enter the stack.
         calls: The calls of each service that receives requests.
         cyclic_calls: The calls that were omitted because they close a cycle.
+        beside: The services that are beside the path of the requests.
     """
 
     entry_points: list[StackEntryPoint]
     calls: dict[str, list[StackCall]] = field(default_factory=dict)
     cyclic_calls: list[StackCall] = field(default_factory=list)
+    beside: Collection[str] = ()
 
 
 def build_call_tree(stack: Stack, graph: Sequence[StackCall], pending: Collection[str]) -> CallTree:
@@ -67,11 +74,12 @@ def build_call_tree(stack: Stack, graph: Sequence[StackCall], pending: Collectio
 
     `pending` names the services that no node can run.
     """
+    beside = find_services_beside_path(stack, graph)
     running = {
         name
         for name, service in stack.services.items()
         if service.has_tasks and name not in pending and not service.mode.endswith("-job")
-    }
+    } - beside.keys()
     calls = [
         call
         for call in graph
@@ -79,10 +87,26 @@ def build_call_tree(stack: Stack, graph: Sequence[StackCall], pending: Collectio
         and {call.source, call.to} <= running
         and stack.list_shared_networks(call.source, call.to)
     ]
-    tree = CallTree(_find_entry_points(stack, calls, running))
+    tree = CallTree(_find_entry_points(stack, graph, calls, running), beside=list(beside))
     for entry_point in tree.entry_points:
         _add_reachable_calls_to_tree(entry_point.service, calls, tree, [])
     return tree
+
+
+def describe_request_path(stack: Stack, graph: Sequence[StackCall]) -> Finding:
+    """Return a note with the services that requests reach after each number of calls."""
+    tree = build_call_tree(stack, graph, ())
+    steps = []
+    step = [each.service for each in tree.entry_points]
+    seen = set(step)
+    while step:
+        steps.append(tuple(step))
+        callees = dict.fromkeys(call.to for name in step for call in tree.calls[name])
+        step = [name for name in callees if name not in seen]
+        seen.update(step)
+    detail = message("stack.request_path", steps=steps, beside=list(tree.beside))
+    fix = message("stack_fix.correct_path")
+    return make_finding(FINDING_REQUEST_PATH, (stack.files[0], 0), detail, fix)
 
 
 def _add_reachable_calls_to_tree(
@@ -102,9 +126,16 @@ def _add_reachable_calls_to_tree(
 
 
 def _find_entry_points(
-    stack: Stack, calls: Sequence[StackCall], running: set[str]
+    stack: Stack, graph: Sequence[StackCall], calls: Sequence[StackCall], running: set[str]
 ) -> list[StackEntryPoint]:
-    """Return the entry points for which the stack has the strongest kind of evidence."""
+    """Return the entry points for which the stack has the strongest kind of evidence.
+
+    Args:
+        stack: The stack.
+        graph: All its calls.
+        calls: The calls that requests can take.
+        running: The services that can get requests.
+    """
     services = [
         each
         for name, each in stack.services.items()
@@ -116,16 +147,7 @@ def _find_entry_points(
     return (
         _find_declared_entry_points(stack, public, calls)
         or _guess_services_behind_proxy(stack, public, calls)
-        or [
-            StackEntryPoint(
-                each.name, None, each.entry.line, "it is a background worker", is_background=True
-            )
-            for each in services
-            if infer_service_role(each) == "worker"
-            and any(call.source == each.name for call in calls)
-            and not any(call.to == each.name for call in calls)
-        ]
-        or _find_infrastructure_entry_points(stack, services)
+        or _find_public_data_store(stack, services, graph)
     )
 
 
@@ -147,7 +169,7 @@ def _can_serve_users(stack: Stack, service: StackService) -> bool:
         is_named_like("web", service) or _is_known_to_browsers(stack, service)
     ):
         return bool(find_router(service) or list_web_ports(service))
-    return role in _USER_FACING_ROLES and not is_for_operators(service)
+    return role in _USER_FACING_ROLES
 
 
 def _find_declared_entry_points(
@@ -161,8 +183,14 @@ def _find_declared_entry_points(
     found_by_name = routed | {
         each.name: _describe_port(each, ports[0])
         for each in services
-        if (ports := list_web_ports(each))
+        if (ports := list_web_ports(each)) and not _is_side_door(stack, each, calls)
     }
+    # The file says that users call these, so a proxy must be in front if they have no port.
+    called = {call.to for call in calls}
+    for each in services:
+        if read_role(each) == "app" and each.name not in called:
+            stated = StackEntryPoint(each.name, None, each.entry.line, "its role is app")
+            found_by_name.setdefault(each.name, stated)
     explicit = [call for call in calls if call.confidence == CONFIDENCE_EXPLICIT]
     behind: set[str] = set()
     for name in sorted(
@@ -177,6 +205,24 @@ def _find_declared_entry_points(
     return [found_by_name[n] for n in stack.services if n in found_by_name and n not in behind]
 
 
+def _is_side_door(stack: Stack, service: StackService, calls: Sequence[StackCall]) -> bool:
+    """Return whether a service's port bypasses a proxy whose routes show what users call."""
+    is_for_users = (
+        read_role(service)
+        or infer_service_role(service) != "app"
+        or find_router(service)
+        or is_named_like("web", service)
+        or is_named_like("frontend", service)
+        or _is_known_to_browsers(stack, service)
+    )
+    return not is_for_users and any(
+        proxy.lists_backends
+        and any(call.source == name for call in calls)
+        and any(port.published in _STANDARD_PORTS for port in stack.services[name].ports)
+        for name, proxy in list_proxies(stack).items()
+    )
+
+
 def _describe_port(service: StackService, port: StackPort) -> StackEntryPoint:
     evidence = f"port {port.published or port.target} is published"
     return StackEntryPoint(service.name, port.published, port.node.line, evidence)
@@ -186,23 +232,12 @@ def _find_outer_route(stack: Stack, service: StackService) -> StackEntryPoint | 
     """Return an entry point if a service has routing labels that no proxy in its stack reads."""
     router = find_router(service)
     if router is None or any(
-        _is_discovering_proxy(each) and stack.list_shared_networks(name, service.name)
+        is_discovering_proxy(each) and stack.list_shared_networks(name, service.name)
         for name, each in stack.services.items()
     ):
         return None
     return StackEntryPoint(
         service.name, None, router.line, "it has a route for a proxy in another stack"
-    )
-
-
-def _is_discovering_proxy(service: StackService) -> bool:
-    """Return whether a service is a proxy that gets its routes from the Docker API."""
-    program = identify_service(service)
-    has_socket = any(mount.source.endswith("docker.sock") for mount in service.mounts)
-    return (
-        program.role == "proxy"
-        and service.has_tasks
-        and (program.product == "traefik" or has_socket)
     )
 
 
@@ -222,15 +257,10 @@ def _guess_services_behind_proxy(
         each for each in candidates if any(stack.is_external("networks", n) for n in each.networks)
     ]
     candidates = attached or candidates
-    likely = [
-        each
-        for each in candidates
-        if each.get_scalars_at_path("expose")
-        or each.get_yaml_node_at_path("ports")  # Its variables may not be set.
-        or infer_service_role(each) in ("proxy", "pages")
-        or is_named_like("web", each)
-        or is_named_like("frontend", each)
-    ] or candidates
+    likely = [each for each in candidates if _is_front_end(each)]
+    likely = likely or [each for each in candidates if _shows_web_server(each)]
+    if not likely and (attached or len(candidates) == 1):
+        likely = candidates
     names = {each.name for each in likely}
     called = {call.to for call in calls if call.source in names}
     evidence = (
@@ -242,20 +272,44 @@ def _guess_services_behind_proxy(
     return [StackEntryPoint(each.name, None, each.entry.line, evidence) for each in outermost]
 
 
-def _find_infrastructure_entry_points(
-    stack: Stack, services: Sequence[StackService]
+def _is_front_end(service: StackService) -> bool:
+    """Return whether a service without a published port looks like one that users call."""
+    return bool(
+        service.get_scalars_at_path("expose")
+        or service.get_yaml_node_at_path("ports")  # Its variables may not be set.
+        or infer_service_role(service) in ("proxy", "pages")
+        or is_named_like("web", service)
+        or is_named_like("frontend", service)
+    )
+
+
+def _shows_web_server(service: StackService) -> bool:
+    """Return whether a service's preset, port variable or health check is that of a server."""
+    return (
+        "work.workers" in identify_service(service).facts
+        or "PORT" in service.variables
+        or "http://" in " ".join(service.health_test)
+    )
+
+
+def _find_public_data_store(
+    stack: Stack, services: Sequence[StackService], graph: Sequence[StackCall]
 ) -> list[StackEntryPoint]:
-    """Return the entry points of a stack that has only dashboards or data stores to offer."""
-    routed = [found for each in services if (found := _find_outer_route(stack, each))]
-    if routed:
-        return routed
-    for service in services:
-        port = pick_public_port(service)
-        if not port:
-            continue
-        is_worker = infer_service_role(service) == "worker"
-        if not (is_worker and identify_software_from_settings(service)):
-            return [_describe_port(service, port)]
+    """Return the entry point of a stack that offers a data store to clients outside.
+
+    If the store has an application, a worker or a source of telemetry in the stack, its port is
+    for operators.
+    """
+    stores = [each for each in services if infer_service_role(each) in DATA_STORE_ROLES]
+    is_used_inside = any(
+        infer_service_role(stack.services[call.source]) not in (*DATA_STORE_ROLES, *_STORE_HELPERS)
+        for call in graph
+        if call.to in {each.name for each in stores}
+    )
+    for store in stores:
+        port = pick_public_port(store)
+        if port and not is_used_inside:
+            return [_describe_port(store, port)]
     return []
 
 

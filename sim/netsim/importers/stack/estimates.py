@@ -21,10 +21,7 @@ from netsim.importers.stack.call_graph import (
     StackCall,
     list_proxies,
 )
-from netsim.importers.stack.conventions import (
-    get_external_kinds,
-    is_for_operators,
-)
+from netsim.importers.stack.conventions import get_external_kinds
 from netsim.importers.stack.draft import ScenarioDraft, ServiceCapacity, format_location
 from netsim.importers.stack.entry_points import CallTree, StackEntryPoint, build_call_tree
 from netsim.importers.stack.external import find_external_addresses
@@ -56,12 +53,8 @@ DEFAULT_CLIENT_TIMEOUT, DEFAULT_LLM_CLIENT_TIMEOUT = "10s", "2m"
 #: The clients with which the swarm lab validates updates and crashes: half of the requests open a
 #: connection, and the others reuse one that has been idle for 4 s.
 DEFAULT_CLIENT = {"new_share": "50%", "reuse_interval": "4s"}
-#: Assumed connections of each task of a background worker.
-WORKER_CONNECTION_POOL_SIZE = 10
 #: All simulated nodes report this platform.
 _ASSUMED_NODE_PLATFORM = {"node.platform.os": "linux", "node.platform.arch": "x86_64"}
-#: Assumed share of a proxy's requests that goes to all dashboards and tools together, in percent.
-OPERATOR_TRAFFIC_PERCENT = 1
 #: The open files of an assumed proxy. Traefik, Caddy and HAProxy raise the default themselves.
 EXTERNAL_PROXY_OPEN_FILES = 65_536
 
@@ -99,13 +92,12 @@ def build_scenario_draft(
         )
     models = any(infer_service_role(stack.services[name]) == "model" for name in tree.calls)
     _add_workloads(draft, stack, translator, tree, load, DEFAULT_LLM_RPS if models else DEFAULT_RPS)
-    _reduce_operator_traffic(draft, stack, translator)
     _fit_load_to_limits(draft, stack, translator, is_rate_assumed=load is None)
     if models:
         for settings in draft.load.values():
             settings["timeout"] = DEFAULT_LLM_CLIENT_TIMEOUT
-            if settings["from"] == "outside":  # A connection is busy for much longer.
-                cast(Any, settings["connection"])["reuse_interval"] = DEFAULT_LLM_CLIENT_TIMEOUT
+            # A connection is busy for much longer.
+            cast(Any, settings["connection"])["reuse_interval"] = DEFAULT_LLM_CLIENT_TIMEOUT
     _apply_replica_sets_to_draft(draft)
     _add_header_remarks(draft, stack, tree)
     return draft
@@ -123,12 +115,8 @@ def _record_node_assumptions(draft: ScenarioDraft, machines: AssumedNodes) -> No
 def _apply_replica_sets_to_draft(draft: ScenarioDraft) -> None:
     """Adapt a draft scenario to its replica sets (database services with one elected primary).
 
-    Internal workloads that target a member are sent to its replica set instead. The estimates for
-    the first member, such as its CPU time, are copied to the other members.
+    The estimates for the first member, such as its CPU time, are copied to the other members.
     """
-    for workload in draft.load.values():
-        if workload["from"] != "outside":
-            workload["to"] = draft.get_target_name(str(workload["to"]))
     for settings in draft.replica_sets.values():
         first, *others = settings["members"]
         estimates = [each for each in draft.assumptions if each.path[:2] == ("services", first)]
@@ -158,10 +146,7 @@ def _add_services(
     }
     for name, service in stack.services.items():
         settings = draft.services.setdefault(translator.names[name], {})
-        if name in tree.calls and not any(
-            entry_point.is_background and entry_point.service == name
-            for entry_point in tree.entry_points
-        ):
+        if name in tree.calls:
             _set_assumed_cpu_and_memory(
                 draft,
                 translator.names[name],
@@ -347,18 +332,13 @@ def _fit_load_to_limits(
             tasks * cpus, tasks * settings.get("work.workers", math.inf)
         )
         workloads: Any = [w for w in draft.load.values() if Target.parse_url(w["to"]).name == name]
-        clients = sum(
-            stack.services[w["from"]].task_count if w["from"] in stack.services else 1
-            for w in workloads
-        )
         # Half of the file descriptors are left for the service's own calls and files. The limits
         # are those of one task, so that a change in replicas does not change the clients.
         limit = min(settings.get("work.connections", math.inf), _get_open_file_limit(service) // 2)
         for workload in workloads:
-            share = max(1, limit // max(1, clients))
-            key = "pool" if "pool" in workload["connection"] else "max_pool"
-            if share < workload["connection"].get(key, ConnectionPolicy.defaults().max_pool):
-                workload["connection"][key] = share
+            share = max(1, limit // len(workloads))
+            if share < ConnectionPolicy.defaults().max_pool:
+                workload["connection"]["max_pool"] = share
     if is_rate_assumed and draft.load:
         rate = sum(parse_events_per_second(each["rate"]) for each in draft.load.values())
         draft.scale_load(find_sustainable_rate(draft, draft.capacities, cores, rate) / rate)
@@ -378,9 +358,6 @@ def _add_workloads(
     """
     if not tree.entry_points:
         return
-    if tree.entry_points[0].is_background:
-        _add_background_workloads(draft, translator, tree, load, default_rps)
-        return
     outer = [entry_point for entry_point in tree.entry_points if entry_point.port is None]
     entry_points = [each for each in tree.entry_points if each.port is not None]
     rate = (load or default_rps) / len(tree.entry_points)
@@ -399,7 +376,6 @@ def _add_workloads(
         _add_workload(
             draft,
             "users" if len(entry_points) == 1 else f"users-of-{target}",
-            "outside",
             f"{target}:{entry_point.port}",
             rate * (1 if entry_point.service in stack.services else len(outer)),
             reason and f"{reason}; {entry_point.evidence}",
@@ -416,70 +392,13 @@ def _build_equal_share_proxy_routes(
     return {f"/{target}": {"calls": [{"to": draft.get_target_name(target)}]} for target in targets}
 
 
-def _reduce_operator_traffic(
-    draft: ScenarioDraft, stack: Stack, translator: StackTranslator
-) -> None:
-    """Give a small share to the routes that lead to dashboards and tools, if a proxy has others."""
-    tools = {
-        translator.names[name] for name, each in stack.services.items() if is_for_operators(each)
-    }
-    for proxy, settings in draft.services.items():
-        routes: Any = settings.get("routes", {})
-        minor = [
-            name
-            for name, route in routes.items()
-            for call in route.get("calls", ())[-1:]
-            if isinstance(call["to"], str) and Target.parse_url(call["to"]).name in tools
-        ]
-        if 0 < len(minor) < len(routes):
-            for name in minor:
-                routes[name]["share"] = f"{OPERATOR_TRAFFIC_PERCENT / len(minor):.2g}%"
-            draft.header_comment_sentences.append(
-                f"Dashboards and tools get {OPERATOR_TRAFFIC_PERCENT}% of the requests of {proxy}"
-            )
-
-
-def _add_background_workloads(
-    draft: ScenarioDraft,
-    translator: StackTranslator,
-    tree: CallTree,
-    load: float | None,
-    default_rps: float,
-) -> None:
-    """Add a workload to a draft scenario for each call that a background worker makes.
-
-    The workloads share the total rate `load` equally, or `default_rps` if `load` is None. Both are
-    in req/s.
-    """
-    pairs = [
-        (entry_point.service, call.to)
-        for entry_point in tree.entry_points
-        for call in tree.calls[entry_point.service]
-    ]
-    for source, target in pairs:
-        name = f"{translator.names[source]}-to-{translator.names[target]}"
-        reason = f"the rate of calls from {source} to {target} is not in the stack file"
-        _add_workload(
-            draft,
-            name,
-            translator.names[source],
-            translator.names[target],
-            (load or default_rps) / len(pairs),
-            reason,
-        )
-
-
-def _add_workload(
-    draft: ScenarioDraft, name: str, source: str, target: str, rate: float, reason: str
-) -> None:
+def _add_workload(draft: ScenarioDraft, name: str, target: str, rate: float, reason: str) -> None:
     value = f"{rate:.4g}/s"
     draft.load[name] = {
-        "from": source,
+        "from": "outside",
         "to": target,
         "rate": value,
-        "connection": dict(DEFAULT_CLIENT)
-        if source == "outside"
-        else {"pool": WORKER_CONNECTION_POOL_SIZE},
+        "connection": dict(DEFAULT_CLIENT),
         "timeout": DEFAULT_CLIENT_TIMEOUT,
     }
     if reason:

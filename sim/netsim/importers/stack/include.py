@@ -11,15 +11,17 @@ from netsim.core.messages import message
 from netsim.importers.stack.assumption_summary import summarize_assumptions
 from netsim.importers.stack.call_graph import infer_calls, list_proxies
 from netsim.importers.stack.container_facts import iter_container_guesses
+from netsim.importers.stack.entry_points import describe_request_path
 from netsim.importers.stack.finding_log import FindingLog
 from netsim.importers.stack.interpolation import parse_env_file
 from netsim.importers.stack.lint import collect_findings
 from netsim.importers.stack.loader import Stack, parse_stack
 from netsim.importers.stack.normalize import get_list_items, get_mapping_entries
 from netsim.importers.stack.proxy_calls import apply_proxy_settings, iter_configured_upstreams
+from netsim.importers.stack.request_path import find_services_beside_path
 from netsim.importers.stack.several_stacks import combine_stacks
 from netsim.importers.stack.translate import StackTranslator
-from netsim.scenario.assumptions import Assumption, Guess
+from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME, Assumption, Guess
 from netsim.scenario.file_scope import COMMAND_LINE, FileScope
 from netsim.scenario.findings import Finding
 from netsim.scenario.ignore_rules import IgnoreRule, read_ignore_rules
@@ -36,6 +38,9 @@ from netsim.scenario.substituted import SubstitutedValues
 from netsim.scenario.upstreams import ConfiguredUpstream
 from netsim.scenario.validation.file_kind import read_scenario_or_stack_file
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode, read_text
+
+#: The findings that do not matter for a service that users never call.
+_SINGLE_POINT_CODES = ("single-point.service", "single-point.placement")
 
 
 @dataclass(frozen=True, slots=True)
@@ -126,24 +131,31 @@ def merge_stack_into_scenario(
     findings += [each for proxy in proxies.values() for each in proxy.findings]
     settings = [str(s[:2]) for proxy in proxies.values() for c in proxy.calls for s in c.settings]
     for name, entry in get_mapping_entries(tree.get_child("services")).items():
-        close = None if name in services else find_closest_name(name, services)
+        is_known = name in services or name == EXTERNAL_PROXY_SERVICE_NAME
+        close = None if is_known else find_closest_name(name, services)
         if close:
             detail = message("stack.not_in_stack", service=name)
             fix = message("stack_fix.did_you_mean", name=close)
             findings.add("service-not-in-stack", (entry.value.file, entry.line), detail, fix)
     all_rules = [*stack.ignore_rules, *read_ignore_rules(tree)[0]]
-    summary = tuple(
-        collect_findings(replace(stack, ignore_rules=all_rules), infer_calls(stack), findings)
-    )
+    calls = infer_calls(stack)
+    summary = tuple(collect_findings(replace(stack, ignore_rules=all_rules), calls, findings))
+    beside = [translator.names[name] for name in find_services_beside_path(stack, calls)]
+    rules = list(stack.ignore_rules)
+    # A scenario file has its own workloads, which can call any service.
+    if os.path.abspath(source) in map(os.path.abspath, stack.files):
+        summary += (describe_request_path(stack, calls),)
+        rules += [IgnoreRule(code, name) for name in beside for code in _SINGLE_POINT_CODES]
+    upstreams = iter_configured_upstreams(proxies, translator.names)
     return IncludedStackMetadata(
         "".join([*(read_text(path, scope) for path in stack.files), *settings]),
         summary,
         stack.files,
         source,
-        tuple(stack.ignore_rules),
+        tuple(rules),
         stack.variables,
         guesses,
-        tuple(iter_configured_upstreams(proxies, translator.names)),
+        tuple(each for each in upstreams if each.service not in beside),
     )
 
 

@@ -17,7 +17,6 @@ from netsim.importers.stack.call_graph import (
 )
 from netsim.importers.stack.container_facts import find_container_notes
 from netsim.importers.stack.conventions import (
-    is_for_operators,
     is_singleton,
 )
 from netsim.importers.stack.deploy_checks import (
@@ -70,6 +69,7 @@ _FINDINGS_SOLVED_BY_REPLICATION = (
     "local-data",
     "no-data-volume",
 )
+_FINDINGS_ABOUT_DOWNTIME = ("single-replica", "update-downtime", "missing-healthcheck")
 #: Startup commands that can take minutes.
 _SLOW_STARTUP_COMMAND_PATTERN = re.compile(
     r"[\w:]{0,30}(migrate|precompile)\b|(npm|yarn|pip|bundle) (ci|install|build)|npm run build"
@@ -145,7 +145,11 @@ def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
     ]
     rules = [IgnoreRule(code, name) for name in peers for code in _FINDINGS_SOLVED_BY_REPLICATION]
     stack = replace(stack, ignore_rules=[*stack.ignore_rules, *rules])
-    reached = build_call_tree(stack, calls, ()).calls
+    tree = build_call_tree(stack, calls, ())
+    reached = tree.calls
+    # No user notices if these are down for a while.
+    rules = [IgnoreRule(code, name) for name in tree.beside for code in _FINDINGS_ABOUT_DOWNTIME]
+    stack = replace(stack, ignore_rules=[*stack.ignore_rules, *rules])
     findings = [
         *find_empty_secrets(stack),
         *_find_self_referencing_health_checks(stack),
@@ -251,14 +255,9 @@ def _get_update_order(service: StackService) -> str | None:
     """Return the order of a service's rolling updates: "stop-first" or "start-first".
 
     Returns None for services that are exempt from the check for update downtime: those that are not
-    in replicated mode, have no replicas, do monitoring, or must never run twice at once.
+    in replicated mode, have no replicas, or must never run twice at once.
     """
-    if (
-        service.mode != "replicated"
-        or not service.task_count
-        or is_for_operators(service)
-        or is_singleton(service)
-    ):
+    if service.mode != "replicated" or not service.task_count or is_singleton(service):
         return None
     return service.get_text_at_path("deploy", "update_config", "order") or "stop-first"
 
@@ -406,7 +405,6 @@ def _find_single_replica_services(stack: Stack, reached: Container[str]) -> Iter
         and service.task_count == 1
         and not find_pinning_constraint(service)
         and not is_singleton(service)
-        and not is_for_operators(service)
     ]
     if not single_replica:
         return
@@ -434,6 +432,7 @@ def _find_exposed_ports(stack: Stack) -> Iterator[Finding]:
             if role in _INTERNAL_ONLY_SERVICE_ROLES and port.published
         ]
         if ports:
+            role = "monitor" if "monitors" in identify_service(service).facts else role
             detail = message(
                 "stack.open_port", service=name, ports=[port.published for port in ports], role=role
             )

@@ -7,9 +7,11 @@ import posixpath
 import re
 from collections.abc import Iterator
 
+from netsim.core.data_files import load_data_table
 from netsim.importers.command_line import CommandLine, ProgramOptions
 from netsim.importers.repository.container_files import MAX_LISTED_FILES
 from netsim.importers.repository.files import Location, SourceFile, load_conventions
+from netsim.importers.repository.processes import load_process_rules
 from netsim.importers.repository.python_source import simplify_python_config
 from netsim.importers.repository.source_options import find_source_options
 from netsim.importers.stack.loader import Stack
@@ -17,6 +19,7 @@ from netsim.importers.stack.scalars import format_scalar
 from netsim.importers.stack.service import StackService
 from netsim.scenario.ignore_rules import NETSIM_EXTENSION_KEY
 from netsim.scenario.programs import (
+    DATA_STORE_ROLES,
     OPTION_VALUE_UNKNOWN,
     Program,
     find_software_for_image,
@@ -25,6 +28,7 @@ from netsim.scenario.programs import (
 from netsim.scenario.schema.services import NAMED_ROLES
 from netsim.scenario.schema.software import DISABLED_PRESET_NAME, list_presets
 
+_NGINX_WEB_ROOT = "/usr/share/nginx/html"
 _CONFIG_FILE_NAME_PATTERN = re.compile(
     r"\.(conf|cfg|cnf|ya?ml|json|toml|ini|properties|env|tmpl|template|xml|js|hcl)$"
     r"|Caddyfile|nginx|gunicorn",
@@ -43,11 +47,59 @@ def identify_software_from_settings(service: StackService) -> str | None:
     if named in (*list_presets(), DISABLED_PRESET_NAME):
         return named
     command = _get_command_line(service)
-    if not service.built_image:
-        return command.recognize_software(service.image, service.name)
-    base = identify_base_software(service)[0] or None
-    name = command.recognize_software("", service.name, base) or base
-    return "static" if name == "nginx" and _serves_only_files(service) else name
+    if service.built_image:
+        base = identify_base_software(service)[0] or None
+        name = command.recognize_software("", service.name, base) or base
+    else:
+        name = command.recognize_software(service.image, service.name)
+    program = identify_program(service.image, service.name, name)
+    if program.name == "nginx" and _serves_only_files(service):
+        return "static"
+    return "tool" if program.is_stateful and _runs_only_client(service) else name
+
+
+def _runs_only_client(service: StackService) -> bool:
+    """Return whether the image of a data store runs a client such as psql, and no server."""
+    if service.ports or service.process.others or _has_volume(service):
+        return False
+    rules = load_process_rules()
+    command = " ".join(str(node.value) for node in service.arguments)
+    text = f"{service.process.text}\n{command}"
+    # Only the first word of a command is its program: `postgres` is also a user and a host.
+    start = r"(?:^|[;&|\n(]|\b(?:exec|until|while|do|then|gosu \S+)\s|sh\s-\w*c\s)\s*(?:[\w./-]*/)?"
+    runs_client = re.search(rf"{start}(?:{rules['store_clients']})(?!\S)", text)
+    runs_server = re.search(rf"{start}(?:{rules['store_servers']})(?!\S)", text)
+    return bool(runs_client and not runs_server)
+
+
+def _has_volume(service: StackService) -> bool:
+    return any(mount.kind == "volume" and not mount.is_read_only for mount in service.mounts)
+
+
+def correct_role_of_namesake(service: StackService) -> str | None:
+    """Return the role of an application that is only named like a data store, or else None.
+
+    Such a name, as in `icon-cacher` or `kafka-consumer`, needs other evidence: a store's program or
+    image, a writable mount, or a store's port. Without an image, the name is all that is known.
+    """
+    software = identify_software_from_settings(service)
+    program = identify_program(service.image, service.name, software)
+    if not (program.is_stateful and service.image) or service.image.endswith(("/", ":")):
+        return None
+    if software and identify_program("", software=software).role in DATA_STORE_ROLES:
+        return None
+    conventions = load_data_table("stack_conventions.yaml")
+    image_name = re.split("[:@]", service.image.rpartition("/")[2])[0].lower()
+    is_client_image = re.search(conventions["patterns"]["store_client_image"], image_name)
+    has_server = find_software_for_image(service.image) and not is_client_image
+    has_mount = any(not mount.is_read_only for mount in service.mounts)
+    has_port = any(
+        port.target in conventions["other_ports"]["data_store"] for port in service.ports
+    )
+    if has_server or has_port or (has_mount and not (is_client_image or software)):
+        return None
+    is_named_like_worker = identify_program("", service.name, role="worker").product
+    return "worker" if is_named_like_worker else "app"
 
 
 def identify_base_software(service: StackService) -> tuple[str, Location]:
@@ -71,10 +123,16 @@ def _serves_only_files(service: StackService) -> bool:
     paths = [
         path for path in files.list_paths() if re.search(r"^/etc/|\.(conf|template|sh)$", path)
     ]
-    return all(
+    if service.built_image:
+        has_pages = service.built_image.copies_web_pages
+    else:  # The image's own configuration serves this directory.
+        targets = [layer.target for layer in files.layers]
+        has_pages = bool(targets) and all(path.startswith(_NGINX_WEB_ROOT) for path in targets)
+        has_pages &= not service.arguments
+    return has_pages and all(
         file and not re.search(r"(?m)^[^#\n]*(_pass\s|limit_(req|conn)|_by_lua)", file.text)
         for file in map(files.read, paths)
-    ) and bool(service.built_image and service.built_image.copies_web_pages)
+    )
 
 
 def identify_service(service: StackService) -> Program:
@@ -87,7 +145,7 @@ def identify_service(service: StackService) -> Program:
             service.image,
             service.name,
             identify_software_from_settings(service),
-            read_role(service),
+            read_role(service) or correct_role_of_namesake(service),
         )
         service.program_cache.append(program)
     return service.program_cache[0]

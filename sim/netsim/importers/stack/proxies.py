@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from netsim.core.messages import message
 from netsim.importers.proxies.caddy import read_caddy
-from netsim.importers.proxies.config import Directive, ProxyConfig, Server, Upstream
+from netsim.importers.proxies.config import Directive, ProxyConfig, Server, Upstream, select
 from netsim.importers.proxies.haproxy import read_haproxy
 from netsim.importers.proxies.nginx import read_nginx
 from netsim.importers.proxies.pgbouncer import read_pgbouncer
@@ -19,6 +19,7 @@ from netsim.importers.proxies.rules import (
     translate_directives,
 )
 from netsim.importers.proxies.source import ProxySource
+from netsim.importers.proxies.startup import find_rejected_option, lacks_ping
 from netsim.importers.proxies.traefik import read_traefik
 from netsim.importers.repository.files import Location
 from netsim.importers.stack.loader import Stack
@@ -26,7 +27,7 @@ from netsim.importers.stack.programs import identify_service, read_config_files
 from netsim.importers.stack.routing_labels import get_routing_labels
 from netsim.importers.stack.scalars import format_scalar
 from netsim.importers.stack.service import StackService
-from netsim.scenario.findings import Finding, make_finding
+from netsim.scenario.findings import FINDING_PROXY_CANNOT_START, Finding, make_finding
 from netsim.scenario.programs import list_program_and_ancestors, parse_image_version
 from netsim.scenario.schema.targets import TASKS_DNS_PREFIX
 
@@ -72,11 +73,15 @@ class StackProxy:
         calls: Its calls. A service belongs to at most one of them.
         findings: The settings that are not modeled, or that do not work as intended in a swarm.
         is_complete: Whether its files show all its calls, so that none need to be inferred.
+        lists_backends: Whether its routes are known, so that only an address can add a call.
+        can_serve: False if it exits at once, or never gets traffic because it is never healthy.
     """
 
     calls: list[ProxyCall] = field(default_factory=list)
     findings: list[Finding] = field(default_factory=list)
     is_complete: bool = False
+    lists_backends: bool = False
+    can_serve: bool = True
 
     def get_call(self, service: str) -> ProxyCall | None:
         """Return the call that reaches a service, if there is one."""
@@ -104,16 +109,59 @@ def read_proxies(stack: Stack, resolve: HostResolver) -> dict[str, StackProxy]:
         source = _open_source(kind, service)
         config = read_traefik(source, labels) if kind == "traefik" else _READERS[kind](source)
         proxies[name] = _Linker(stack, name, source, resolve).link(config)
-        proxies[name].findings += _report_missing_files(service, source)
-        proxies[name].findings += _find_shared_client_limits(service, proxies[name])
+        proxy = proxies[name]
+        missing_files = list(_report_missing_files(service, source))
+        proxy.findings += missing_files
+        if program.name == "static" or (_serves_files(config) and not config.upstreams):
+            proxy.is_complete = source.is_complete and not (
+                missing_files or _has_missing_include(config)
+            )
+        proxy.lists_backends = proxy.is_complete
         if kind == "traefik":
-            proxies[name].is_complete = False  # It also has providers that netsim does not read.
+            proxy.is_complete = False  # It also has providers that netsim does not read.
+            proxy.lists_backends = bool(proxy.calls) and source.is_complete and not missing_files
+            if not missing_files:
+                _check_traefik_startup(service, source, proxy)
             unread = {n: e for n, e in unread.items() if not stack.list_shared_networks(name, n)}
     if unread:
         source = ProxySource("traefik")
         linker = _Linker(stack, OUTER_TRAEFIK, source, resolve)
         proxies[OUTER_TRAEFIK] = linker.link(read_traefik(source, unread))
+    for name in proxies.keys() & stack.services.keys():
+        proxies[name].findings += _find_shared_client_limits(stack.services[name], proxies)
     return proxies
+
+
+def _serves_files(config: ProxyConfig) -> bool:
+    return bool(select(config.directives, "root", "alias", "try_files", "file_server"))
+
+
+def _has_missing_include(config: ProxyConfig) -> bool:
+    """Return whether a file that may have routes is included, but was not found."""
+    includes = select(config.directives, "include", "import")
+    return any(not each.value.endswith("mime.types") for each in includes)
+
+
+def _check_traefik_startup(service: StackService, source: ProxySource, proxy: StackProxy) -> None:
+    """Add a finding to `proxy` for each reason why Traefik cannot start."""
+    if rejected := find_rejected_option(source, service.base_image):
+        option, rule = rejected
+        name = ".".join(option.name.split(".")[:3])
+        detail = message("stack.rejected_option", service=service.name, option=name)
+        fix = message("stack_fix.replace_option", rule=rule)
+        proxy.findings.append(
+            make_finding(FINDING_PROXY_CANNOT_START, option.location, detail, fix)
+        )
+        proxy.can_serve = False
+    check = service.healthcheck
+    if not (check and service.has_healthcheck):
+        return
+    if lacks_ping(source, service.health_test, service.base_image):
+        detail = message("stack.no_ping", service=service.name)
+        fix = message("stack_fix.enable_ping")
+        proxy.findings.append(make_finding(FINDING_PROXY_CANNOT_START, check, detail, fix))
+        # A port in host mode is open until the task is killed.
+        proxy.can_serve &= any(port.mode == "host" for port in service.ports)
 
 
 def _iter_labels(stack: Stack, service: StackService) -> Iterator[Directive]:
@@ -240,20 +288,29 @@ def _report_directives(
     return list(findings.values())
 
 
-def _find_shared_client_limits(service: StackService, proxy: StackProxy) -> Iterator[Finding]:
-    """Find limits per client address in a proxy whose ports are all behind the routing mesh."""
-    if {port.mode for port in service.ports} != {"ingress"}:
+def _find_shared_client_limits(
+    service: StackService, proxies: Mapping[str, StackProxy]
+) -> Iterator[Finding]:
+    """Find limits per client address behind another proxy, or behind the routing mesh."""
+    front = next((name for name, each in proxies.items() if each.get_call(service.name)), None)
+    if front is None and {port.mode for port in service.ports} != {"ingress"}:
         return
-    for call in proxy.calls:
+    product = identify_service(service).product
+    fix = None if front is None else message("stack_fix.real_address", product=product)
+    for call in proxies[service.name].calls:
         settings = {each.key: each for each in call.settings}
         for key, size_key in (("rate_limit", "rate"), ("limit", "concurrency")):
             per = settings.get(f"{key}.per")
             if per and per.value == "source":
                 size = settings[f"{key}.{size_key}"].value
                 detail = message(
-                    "stack.shared_client_limit", service=service.name, key=key, size=size
+                    "stack.shared_client_limit",
+                    service=service.name,
+                    key=key,
+                    size=size,
+                    front=front,
                 )
-                yield make_finding("shared-client-limit", per.directive.location, detail)
+                yield make_finding("shared-client-limit", per.directive.location, detail, fix)
 
 
 def _report_unknown_format(stack: Stack, service: StackService) -> Iterator[Finding]:

@@ -17,7 +17,7 @@ from pydantic import ValidationError
 
 from netsim.core.messages import message
 from netsim.core.units import UnitError
-from netsim.importers.stack.call_graph import list_replica_sets
+from netsim.importers.stack.call_graph import list_proxies, list_replica_sets
 from netsim.importers.stack.container_facts import infer_stop_behavior
 from netsim.importers.stack.conventions import (
     is_singleton,
@@ -32,6 +32,7 @@ from netsim.importers.stack.normalize import (
     normalize_key_value_pairs,
 )
 from netsim.importers.stack.programs import (
+    correct_role_of_namesake,
     identify_service,
     identify_software_from_settings,
     read_service_options,
@@ -109,10 +110,7 @@ class StackTranslator:
     def _translate_service(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         """Yield the (key, value) pairs that describe one stack file service in a scenario."""
         yield from self._translate_image(service)
-        keys = ("mode",) if "global" in service.mode else ("mode", "replicas")
-        for key in keys:
-            if (value := service.node.get_value("deploy", key)) is not None:
-                yield key, _locate(service, "deploy", key).to_entry(value)
+        yield from self._translate_scale(service)
         attachments = dict(self._translate_network_attachments(service))
         yield "networks", service.entry.with_value(attachments)
         yield from self._translate_endpoint_mode(service)
@@ -128,6 +126,16 @@ class StackTranslator:
             yield "sysctls", _make_mapping_entry(_locate(service, "sysctls"), sysctls)
         yield from self._translate_software(service)
         yield from self._translate_policies(service)
+
+    def _translate_scale(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
+        proxy = list_proxies(self.stack).get(service.name)
+        if proxy and not proxy.can_serve:
+            yield "replicas", service.node.to_entry(0)
+            return
+        keys = ("mode",) if "global" in service.mode else ("mode", "replicas")
+        for key in keys:
+            if (value := service.node.get_value("deploy", key)) is not None:
+                yield key, _locate(service, "deploy", key).to_entry(value)
 
     def _translate_image(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         image: dict[str, Scalar] = {"name": service.image} if service.image else {}
@@ -153,6 +161,8 @@ class StackTranslator:
             yield "software", service.node.to_entry(software)
         if role := service.get_yaml_node_at_path(NETSIM_EXTENSION_KEY, "role"):
             yield "role", role.to_entry(role.value)
+        elif corrected := correct_role_of_namesake(service):
+            yield "role", service.node.to_entry(corrected)
         if options := read_service_options(self.stack, service).values:
             yield "software_options", _make_mapping_entry(service.node, options)
         program = identify_service(service)

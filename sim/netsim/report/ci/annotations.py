@@ -56,7 +56,8 @@ def _list_annotations(result: ResultData) -> Iterator[SourceAnnotation]:
         yield SourceAnnotation(
             "bottleneck", "note", text, result.source, busiest.line, busiest.column
         )
-    for finding in (*result.findings, *result.summary.not_modeled):
+    findings = [each for first in result.findings for each in first.list_places()]
+    for finding in (*findings, *result.summary.not_modeled):
         text = " ".join(render(part) for part in (finding.detail, finding.remedy) if part)
         file = finding.file or None
         yield SourceAnnotation(finding.code, finding.severity, text, file, finding.line)

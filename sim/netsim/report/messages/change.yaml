@@ -31,6 +31,9 @@ concurrency_limit: raise the concurrency limit of {{ service }} to {{ concurrenc
 limit_sees_nodes: >-
   Behind the routing mesh, a limit per address counts all clients of one entry node together. A port
   in host mode keeps their own addresses.
+limit_sees_proxy: >-
+  {{ service }} sees only the address of {{ caller }}, so all clients share its limit per address. To give
+  each its own, take the address from X-Forwarded-For instead, as with set_real_ip_from in nginx.
 streams: allow {{ new | number }} concurrent streams per connection of {{ client }} instead of {{ old | number }}
 client_options: set {{ settings | listed }} in the {{ client }} client of {{ caller }}
 connection_keepalive: >-

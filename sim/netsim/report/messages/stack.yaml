@@ -85,8 +85,19 @@ slow_start: >-
   {{ service }} runs "{{ command }}" at startup, and its health check can kill it before that ends.
 shared_client_limit: >-
   {{ service }} has a {{ "rate limit" if key == "rate_limit" else "connection limit" }} of
-  {{ size }} per client address, but the routing mesh hides these addresses. All clients that enter
-  through one node share the limit.
+  {{ size }} per client address, but
+  {% if front is none %}the routing mesh hides these addresses. All clients that enter through one node
+  {%- else %}it sees only the address of {{ front or "the proxy in front of it" }}. All clients of one task of that proxy{% endif %}
+  share the limit.
+rejected_option: >-
+  {{ service }} exits at once, because its version of Traefik rejects the option {{ option }}. It serves nothing.
+no_ping: >-
+  {{ service }} never becomes healthy, because its health check needs Traefik's ping option. Swarm
+  keeps replacing its tasks.
+request_path: >-
+  {% if steps %}Guessed path: users{% for step in steps %} -> {{ step | listed(limit=4) }}{% endfor %}.
+  {%- else %}Nothing in this stack seems to serve users, so it gets no load and has no max load.{% endif %}
+  {%- if beside %} Beside the path: {{ beside | listed(limit=4) }}.{% endif %}
 traefik_network: >-
   {{ service }} is on {{ network_count }} networks. Traefik can pick one that it cannot reach and
   return 504 Gateway Timeout.
@@ -104,7 +115,7 @@ single_replica: >-
   replica. If the node with that replica fails, the service is down for at least 15 s.
 open_port: >-
   {{ service }} publishes port {{ ports | listed }} on every node, which exposes
-  {{ {"docker": "the Docker API", "queue": "its messages"}.get(role, "its data") }} to anyone who
+  {{ {"docker": "the Docker API", "queue": "its messages", "monitor": "its commands"}.get(role, "its data") }} to anyone who
   can reach one.
 socket_on_worker: >-
   {{ service }} needs the Swarm API, which only managers serve, but it can be scheduled on a worker.

@@ -89,6 +89,18 @@ add_start_period: "Add start_period to its healthcheck."
 traefik_label: >-
   Add the label traefik.swarm.network={{ network }}. Before Traefik 3.2.2, the label is named
   traefik.docker.network.
+real_address: >-
+  {% if product == "traefik" %}Set sourceCriterion.ipStrategy.depth in the middleware.
+  {%- else %}Add set_real_ip_from with the subnet of the proxy in front, and real_ip_header X-Forwarded-For.{% endif %}
+  That proxy must see the clients' addresses, as it does on a port in host mode.
+replace_option: >-
+  {{ {"swarm_mode": "Use --providers.swarm instead of the docker provider's swarm mode, and put the labels under deploy.",
+      "swarm_provider": "Use Traefik 3, or --providers.docker.swarmMode=true.",
+     }.get(rule, "Follow Traefik's migration guide, or use an image of the version that the option is for.") }}
+enable_ping: >-
+  Enable ping in Traefik's configuration. If that is done with flags, also add --ping to "traefik healthcheck".
+correct_path: >-
+  To correct it, give a service `x-netsim: {role: app}` if users call it, or `role: tool` if not.
 one_replica: "Set replicas: 1 for {{ service }}."
 share_or_one_replica: "Use shared storage for {{ service }}, or set its replicas to 1."
 add_replicas: >-

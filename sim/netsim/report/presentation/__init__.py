@@ -14,7 +14,7 @@ from netsim.report.presentation.availability import describe_availability, list_
 from netsim.report.presentation.cost import COST_NOTE, list_cost_rows
 from netsim.report.presentation.events import describe_events
 from netsim.report.presentation.failure_matrix import describe_failure_matrix
-from netsim.report.presentation.findings import list_findings
+from netsim.report.presentation.findings import describe_request_path, list_findings
 from netsim.report.presentation.recommendations import list_advice_notes, list_recommendations
 from netsim.report.presentation.verdict import (
     describe_threshold_scope,
@@ -78,7 +78,10 @@ def build_run_view(result: ResultData) -> RunView:
         advice_notes=list_advice_notes(result, list_findings(result.findings)),
         recommendations=list_recommendations(result),
         assumptions=[capacity.describe_assumption(each) for each in summary.assumptions],
-        assumption_notes=list(capacity.list_assumption_notes(result)),
+        assumption_notes=[
+            *describe_request_path(result.findings),
+            *capacity.list_assumption_notes(result),
+        ],
         next_step=capacity.describe_next_step(summary),
         findings=list_findings(result.findings),
         not_modeled=list_findings(result.summary.not_modeled),

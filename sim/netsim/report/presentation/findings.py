@@ -9,7 +9,12 @@ from netsim.core.formatting import join_with_conjunction
 from netsim.core.grouping import group_by_key
 from netsim.report.messages import render
 from netsim.report.presentation.view import FindingRow
-from netsim.scenario.findings import FINDING_NEWER_ENGINE, FINDING_REFUSED_BY_DOCKER, Finding
+from netsim.scenario.findings import (
+    FINDING_NEWER_ENGINE,
+    FINDING_REFUSED_BY_DOCKER,
+    FINDING_REQUEST_PATH,
+    Finding,
+)
 
 #: The one-line summary of what is not modeled names at most this many kinds of settings.
 MAX_NOT_MODELED_KINDS = 3
@@ -33,12 +38,22 @@ def list_findings(findings: Iterable[Finding]) -> list[FindingRow]:
             finding.severity,
             finding.code,
             _format_location(finding),
-            render(finding.detail),
-            render(finding.remedy) if finding.remedy else "",
+            render(finding.full_detail),
+            render(finding.full_remedy) if finding.full_remedy else "",
             _is_prominent(finding),
         )
         for finding in findings
-        if finding.code != "assumed-input"  # The table of assumptions replaces it.
+        # The section on assumptions shows these.
+        if finding.code not in ("assumed-input", FINDING_REQUEST_PATH)
+    ]
+
+
+def describe_request_path(findings: Iterable[Finding]) -> list[str]:
+    """Return the sentence on where a stack file's requests go, and how to correct it, if any."""
+    return [
+        f"{render(each.detail)} {render(each.remedy)}"
+        for each in findings
+        if each.code == FINDING_REQUEST_PATH and each.remedy
     ]
 
 

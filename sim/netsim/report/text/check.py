@@ -15,6 +15,7 @@ from netsim.report.messages import render
 from netsim.report.text.layout import format_section, wrap
 from netsim.report.text.page import FormattedTable, format_command_output, replace_node_names
 from netsim.scenario.findings import (
+    FINDING_PROXY_CANNOT_START,
     FINDING_WILL_NOT_DEPLOY,
     Finding,
 )
@@ -77,9 +78,9 @@ def render_findings(
             continue  # It only summarizes the other errors.
         lines += [
             f"  {finding.severity}[{finding.code}] {_format_location(finding, len(others))}",
-            wrap(replace_node_names(render(finding.detail), hostnames), "    "),
+            wrap(replace_node_names(render(finding.full_detail), hostnames), "    "),
         ]
-        fix = render(finding.remedy) if finding.remedy else finding.kind.fix
+        fix = render(finding.full_remedy) if finding.full_remedy else finding.kind.fix
         fix = replace_node_names(fix, hostnames)
         # Backticks mark a command, which must stay on one line to be copied.
         lines.append(f"    Fix: {fix}" if "`" in fix else wrap(fix, "    Fix: "))
@@ -137,6 +138,8 @@ def _build_port_table(ports: Sequence[RequiredPort]) -> str:
 
 
 def _describe_verdict(report: CheckData) -> tuple[str, str]:
+    if any(finding.code == FINDING_PROXY_CANNOT_START for finding in report.findings):
+        return "FAIL", "A proxy of this stack cannot start (exit code 3)."
     if not report.valid:
         return "FAIL", "docker stack deploy would reject this stack (exit code 3)."
     if report.exceeded:

@@ -130,7 +130,10 @@ def list_new_problems(comparison: ComparisonData) -> list[str]:
     hostnames = comparison.results[1].summary.hostnames
     return [
         *(replace_node_names(render(each), hostnames) for each in comparison.new_failures),
-        *(f"New finding [{each.code}]: {render(each.detail)}" for each in comparison.new_findings),
+        *(
+            f"New finding [{each.code}]: {render(each.full_detail)}"
+            for each in comparison.new_findings
+        ),
     ]
 
 
@@ -140,7 +143,7 @@ def list_notes(comparison: ComparisonData) -> list[str]:
     resolved = list_new_findings(after, before)
     return [
         *map(render, comparison.notes),
-        *(f"Resolved finding: {render(each.detail)}" for each in resolved),
+        *(f"Resolved finding: {render(each.full_detail)}" for each in resolved),
     ]
 
 

@@ -353,6 +353,7 @@ NAMED_ROLES = (
     "metrics",
     "dashboard",
     "exporter",
+    "tool",
 )
 
 

@@ -15,16 +15,17 @@ from netsim.analysis.advice.catalog import get_proposed
 from netsim.analysis.advice.change import ScenarioChange, can_scale, propose_settings
 from netsim.analysis.advice.diagnosis import Diagnosis
 from netsim.core.grouping import group_by_key
-from netsim.core.messages import message
+from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import MAX_EVENT_RATE_PER_S
-from netsim.scenario.call_graph import iter_calls, list_callers_of
+from netsim.scenario.call_graph import iter_calls, iter_endpoint_calls, list_callers_of
 from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.safety import is_assumed_service
 from netsim.scenario.schema.call_limits import MAX_CALLS, RateLimit
 from netsim.scenario.schema.client import RetrySpec
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.targets import list_targets
 from netsim.scenario.schema.work import CallSpec
 
 # The factors by which a timeout is raised, until one is enough.
@@ -165,6 +166,16 @@ def propose_longer_timeout(cause: Diagnosis) -> Iterator[ScenarioChange]:
         yield ScenarioChange.from_keys_and_value([(*path, "timeout")], new_ps, step, f"{new_s:g}s")
 
 
+def _explain_shared_addresses(scenario: Scenario, service: str) -> tuple[Message, ...]:
+    """Say what hides the clients' addresses from a service, if anything does."""
+    for _, caller, call in iter_endpoint_calls(scenario):
+        if any(target.name == service for target in list_targets(call.to)):
+            return (message("change.limit_sees_proxy", service=service, caller=caller),)
+    ports = scenario.services[service].ports if service in scenario.services else ()
+    is_behind_mesh = any(port.mode == "ingress" for port in ports)
+    return (message("change.limit_sees_nodes"),) if is_behind_mesh else ()
+
+
 def propose_higher_call_limit(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose a higher value for each rate limit or concurrency limit of a caller."""
     calls = {path: x for path, x in cause.calls.items() if isinstance(x, CallSpec)}
@@ -181,7 +192,8 @@ def propose_higher_call_limit(cause: Diagnosis) -> Iterator[ScenarioChange]:
             values = {"concurrency": new}
             step = message("change.concurrency_limit", service=paths[0][1], concurrency=new)
         by_path = {(*path, limit.key, key): x for path in paths for key, x in values.items()}
-        notes = (message("change.limit_sees_nodes"),) if limit.per == "source" else ()
+        notes = _explain_shared_addresses(cause.scenario, str(paths[0][1]))
+        notes = notes if limit.per == "source" else ()
         yield from (
             x._replace(notes=notes) for x in propose_settings(cause.scenario, by_path, step)
         )

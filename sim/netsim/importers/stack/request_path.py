@@ -1,0 +1,110 @@
+"""Decides which services of a stack are beside the path of the users' requests.
+
+Webhooks, consoles, exporters and telemetry collectors have ports and routes as a web site does, but
+users never call them. The strongest evidence decides:
+
+1. The role that the file states under `x-netsim`.
+2. Configuration: a service that mounts the Docker socket or the host's `/proc` watches the swarm.
+3. Addresses: a service that an application calls is on the path, whatever its name.
+4. The image.
+5. The name.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Literal
+
+from netsim.importers.stack.call_graph import CONFIDENCE_EXPLICIT, StackCall, list_proxies
+from netsim.importers.stack.conventions import get_pattern, is_named_like
+from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.programs import identify_service, infer_service_role, read_role
+from netsim.importers.stack.service import StackService
+from netsim.scenario.programs import MONITORING_ROLES, find_well_known_image_name
+
+Evidence = Literal["role", "mount", "image", "name", "backends"]
+
+
+def find_services_beside_path(stack: Stack, calls: Sequence[StackCall]) -> dict[str, Evidence]:
+    """Return the services that get no requests from users, each with the evidence for that."""
+    beside: dict[str, Evidence] = {}
+    for name, service in stack.services.items():
+        if evidence := _find_evidence(stack, service, calls):
+            beside[name] = evidence
+    proxies = [name for name in list_proxies(stack) if name in stack.services]
+    for name in proxies:
+        if name not in beside and _has_only_backends_in(stack, name, calls, beside):
+            beside[name] = "backends"
+    return beside
+
+
+def _find_evidence(
+    stack: Stack, service: StackService, calls: Sequence[StackCall]
+) -> Evidence | None:
+    """Return what shows that a service is beside the path, or None if it can be on it."""
+    if stated := read_role(service):
+        return "role" if stated in MONITORING_ROLES else None
+    program = identify_service(service)
+    if program.role in MONITORING_ROLES and (
+        program.name or find_well_known_image_name(service.image)
+    ):
+        return "image"
+    if program.role not in ("app", "worker", *MONITORING_ROLES):
+        return None
+    if program.role == "app" and _is_called_by_application(stack, service, calls):
+        return None
+    if _watches_host(service):
+        return "mount"
+    is_named = program.role in MONITORING_ROLES or is_named_like("operations", service)
+    return "name" if is_named else None
+
+
+def _watches_host(service: StackService) -> bool:
+    """Return whether a service has the mounts of a tool, and no site that explains them."""
+    has_mount = any(get_pattern("host_source").search(mount.source) for mount in service.mounts)
+    # A site can start containers for its users.
+    return has_mount and not is_named_like("site", service)
+
+
+def _is_called_by_application(
+    stack: Stack, service: StackService, calls: Sequence[StackCall]
+) -> bool:
+    """Return whether an application waits for a service. None waits for mail or telemetry."""
+    if is_named_like("asynchronous", service):
+        return False
+    callers = (
+        stack.services[call.source]
+        for call in calls
+        if call.to == service.name and call.confidence == CONFIDENCE_EXPLICIT
+    )
+    return any(
+        infer_service_role(caller) == "app"
+        and not (is_named_like("operations", caller) or _watches_host(caller))
+        for caller in callers
+    )
+
+
+def _has_only_backends_in(
+    stack: Stack, proxy: str, calls: Sequence[StackCall], beside: dict[str, Evidence]
+) -> bool:
+    """Return whether a proxy forwards only to services beside the path.
+
+    A proxy that discovers its backends on an external network also serves other stacks.
+    """
+    service = stack.services[proxy]
+    is_shared = any(stack.is_external("networks", name) for name in service.networks)
+    if is_shared and is_discovering_proxy(service):
+        return False
+    backends = {call.to for call in calls if call.source == proxy and call.kind != "background"}
+    return bool(backends) and backends <= beside.keys()
+
+
+def is_discovering_proxy(service: StackService) -> bool:
+    """Return whether a service is a proxy that gets its routes from the Docker API."""
+    program = identify_service(service)
+    has_socket = any(mount.source.endswith("docker.sock") for mount in service.mounts)
+    return (
+        program.role == "proxy"
+        and service.has_tasks
+        and (program.product == "traefik" or has_socket)
+    )

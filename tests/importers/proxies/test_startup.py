@@ -1,0 +1,67 @@
+"""Tests of proxies that cannot start, or whose limits cannot tell their clients apart.
+
+The cases for Traefik 3 were run on 3.7.1.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+import netsim
+from netsim.scenario.safety import can_add_copies
+from tests.importers.stack.helpers import write_services
+
+SWARM_MODE = "command: [--providers.docker.swarmMode=true]"
+ROUTER = "deploy: {labels: ['traefik.http.routers.a.rule=Host(`a`)']}"
+
+
+@pytest.mark.parametrize(
+    ("tag", "settings", "starts"),
+    [
+        (":v3.3", SWARM_MODE, False),
+        ("", SWARM_MODE, False),
+        (":v3", "environment: [TRAEFIK_PROVIDERS_DOCKER_SWARMMODE=true]", False),
+        (":v3", "command: [--docker, --docker.swarmmode]", False),
+        (":v3", "command: [--ping], healthcheck: {test: traefik healthcheck}", False),
+        (":v3", "command: [--ping], healthcheck: {test: traefik healthcheck --ping}", True),
+        (":v3", "environment: [TRAEFIK_PING=true], healthcheck: {test: traefik healthcheck}", True),
+        (":v2.11", SWARM_MODE, True),
+        (":1.7", "command: [--docker, --docker.swarmmode]", True),
+        (":latest@sha256:00", SWARM_MODE, True),
+    ],
+)
+def test_traefik_that_cannot_start_has_no_tasks(
+    tag: str, settings: str, tmp_path: Path, *, starts: bool
+) -> None:
+    stack = write_services(tmp_path, f"lb: {{image: 'traefik{tag}', ports: ['80:80'], {settings}}}")
+
+    report = netsim.check(stack)
+
+    assert report.tasks == starts
+    assert report.valid == starts
+    assert can_add_copies(netsim.load(stack), "lb") == starts
+    assert ("proxy-cannot-start" in {each.code for each in report.findings}) != starts
+
+
+@pytest.mark.parametrize(
+    ("directive", "fronts"), [("", ["lb"]), ("set_real_ip_from 10.0.0.0/8;", [])]
+)
+def test_limit_behind_a_proxy_sees_its_address(
+    directive: str, fronts: list[str], tmp_path: Path
+) -> None:
+    (tmp_path / "site.conf").write_text(
+        f"limit_req_zone $binary_remote_addr zone=each:1m rate=10r/s; {directive}"
+        "server { location / { limit_req zone=each; proxy_pass http://app; } }"
+    )
+    stack = write_services(
+        tmp_path,
+        "lb: {image: traefik, ports: [{target: 80, published: 80, mode: host}]}",
+        f"site: {{image: nginx, volumes: ['./site.conf:/etc/nginx/conf.d/a.conf'], {ROUTER}}}",
+        "app: {image: a}",
+    )
+
+    findings = [each for each in netsim.check(stack).findings if each.code == "shared-client-limit"]
+
+    assert [each.detail.params["front"] for each in findings] == fronts

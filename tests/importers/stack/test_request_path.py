@@ -1,0 +1,128 @@
+"""Tests of which services get the users' requests, and of which have data."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+import netsim
+from netsim.importers.stack.assumed_load import compute_request_rate_by_service
+from netsim.scenario.safety import get_storage
+from tests.importers.stack.helpers import write_services
+
+ROUTER = "deploy: {labels: ['traefik.http.routers.a.rule=Host(`a`)']}"
+SOCKET = "volumes: ['/var/run/docker.sock:/var/run/docker.sock']"
+TRAEFIK = f"lb: {{image: 'traefik:v3', ports: ['80:80'], {SOCKET}}}"
+SHOP = f"shop: {{image: a, {ROUTER}}}"
+WEB = "web: {image: a, ports: ['80:80']}"
+
+
+def compute_rates(folder: Path, *services: str) -> dict[str, float]:
+    imported = netsim.import_stack(write_services(folder, *services), load=50)
+    return compute_request_rate_by_service(imported.draft)
+
+
+@pytest.mark.parametrize(
+    "service",
+    [
+        f"grafana: {{image: grafana/grafana, {ROUTER}}}",
+        f"flows: {{image: temporalio/ui, {ROUTER}}}",
+        f"kafka-ui: {{image: a, {ROUTER}}}",
+        f"ci: {{image: a, {ROUTER}, {SOCKET}}}",
+        f"stats: {{image: a, {ROUTER}, volumes: ['/proc:/host/proc:ro']}}",
+        f"blog: {{image: a, {ROUTER}, x-netsim: {{role: tool}}}}",
+        f"deploy-webhook: {{image: a, ports: ['8090:8090'], {SOCKET}}}",
+        "automation: {image: a, ports: ['5678:5678']}",
+    ],
+)
+def test_side_door_gets_no_requests(service: str, tmp_path: Path) -> None:
+    assert compute_rates(tmp_path, TRAEFIK, SHOP, service) == {"lb": 50, "shop": 50}
+
+
+@pytest.mark.parametrize(
+    "service",
+    [
+        f"console: {{image: a, {ROUTER}, x-netsim: {{role: app}}}}",
+        f"api: {{image: a, {ROUTER}, {SOCKET}}}",
+        "api: {image: a, ports: ['8000:8000']}",
+    ],
+)
+def test_stronger_evidence_keeps_a_service_on_the_path(service: str, tmp_path: Path) -> None:
+    assert compute_rates(tmp_path, TRAEFIK, SHOP, service)[service.partition(":")[0]] == 25
+
+
+@pytest.mark.parametrize(("name", "rate"), [("webhooks", 50), ("telemetry", None)])
+def test_address_outweighs_a_name(name: str, rate: int | None, tmp_path: Path) -> None:
+    web = WEB.replace("ports", f"environment: {{URL: 'http://{name}'}}, ports")
+
+    assert compute_rates(tmp_path, web, f"{name}: {{image: a}}").get(name) == rate
+
+
+@pytest.mark.parametrize(
+    ("location", "rate"), [("root /www;", None), ("proxy_pass http://$backend;", 50)]
+)
+def test_dependency_is_no_call_if_the_configuration_has_none(
+    location: str, rate: int | None, tmp_path: Path
+) -> None:
+    (tmp_path / "site.conf").write_text(f"server {{ listen 80; location / {{ {location} }} }}")
+    volumes = "volumes: ['./site.conf:/etc/nginx/conf.d/default.conf']"
+    web = f"web: {{image: nginx, ports: ['80:80'], depends_on: [api], {volumes}}}"
+
+    assert compute_rates(tmp_path, web, "api: {image: a}").get("api") == rate
+
+
+def test_note_gives_the_path(tmp_path: Path) -> None:
+    shop = SHOP.replace("deploy", "environment: {DB_HOST: db}, deploy")
+    others = ("db: {image: postgres}", f"grafana: {{image: grafana/grafana, {ROUTER}}}")
+
+    findings = netsim.check(write_services(tmp_path, TRAEFIK, shop, *others)).findings
+
+    (note,) = (each for each in findings if each.code == "request-path")
+    assert note.detail.params == {"steps": (("lb",), ("shop",), ("db",)), "beside": ("grafana",)}
+    assert not [each.code for each in findings if "grafana" in each.subjects]
+
+
+@pytest.mark.parametrize(
+    "services",
+    [
+        [TRAEFIK, f"grafana: {{image: grafana/grafana, {ROUTER}}}"],
+        ["stats: {image: gcr.io/cadvisor/cadvisor, ports: ['8080:8080']}"],
+        [
+            "db: {image: postgres, ports: ['5432:5432']}",
+            "crawl: {image: a, depends_on: [db]}",
+            "parse: {image: a, depends_on: [db]}",
+        ],
+    ],
+)
+def test_stack_without_users_gets_no_load(services: list[str], tmp_path: Path) -> None:
+    scenario = netsim.load(write_services(tmp_path, *services))
+
+    (note,) = (each for each in scenario.findings if each.code == "request-path")
+    assert not scenario.load
+    assert not note.detail.params["steps"]
+
+
+@pytest.mark.parametrize(
+    ("name", "settings", "storage"),
+    [
+        ("icon-cacher", "image: example/icon-cacher", "none"),
+        ("orders", "image: example/kafka-consumer", "none"),
+        ("db", "image: example/store, volumes: ['data:/data']", "local"),
+        ("tidy", "image: clickhouse, command: sh -c 'exec clickhouse-client -h db'", "none"),
+        ("tidy", "image: postgres, command: psql -h postgres -U postgres", "none"),
+        ("tidy", "image: redis, command: sh -c 'while redis-cli ping; do sleep 9; done'", "none"),
+        ("kv", "image: redis, command: sh -c 'redis-server & redis-cli ping; wait'", "local"),
+        ("kv", "image: redis", "local"),
+    ],
+)
+def test_data_needs_a_volume_or_a_server(
+    name: str, settings: str, storage: str, tmp_path: Path
+) -> None:
+    service = f"{name}: {{{settings}, deploy: {{replicas: 2}}}}"
+
+    scenario = netsim.load(write_services(tmp_path, service, rest="volumes: {data: {}}"))
+
+    codes = {each.code for each in scenario.findings}
+    assert get_storage(scenario, name) == storage
+    assert bool(codes & {"unreplicated-data", "no-data-volume"}) == (storage == "local")
