@@ -6,13 +6,16 @@ are few, or the user has asked for all of them.
 
 from __future__ import annotations
 
-from contextlib import nullcontext
+import math
+from collections.abc import Sequence
 
+from netsim.analysis.answer.failure_fix import FAILURE_FIX
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.failure_matrix.matrix import FailureMatrix
-from netsim.analysis.failure_matrix.runs import PlannedRun, execute, plan_figures
+from netsim.analysis.failure_matrix.runs import execute, plan_figures
 from netsim.analysis.failure_matrix.selection import select_likely_worst
+from netsim.analysis.failure_matrix.series import CaseSeries
 
 #: Before screening, each row is expected to be simulated for this long, or to cost as much as this
 #: many setups of a run.
@@ -31,21 +34,32 @@ def _estimate_work_s(answer: Answer) -> float:
 
 def _run(answer: Answer) -> None:
     runner = answer.runner
-    with runner.outside_budget() if answer.wants_all_figures else nullcontext():
-        plans = _plan(answer, answer.screen_matrix())
-        executed = execute(runner, plans)
-    if len(executed) < len(plans):
+    if answer.wants_all_figures:
+        with runner.outside_budget():
+            _give_all_figures(answer, answer.screen_matrix())
+        return
+    matrix = answer.screen_matrix()
+    is_small = len(matrix.series) <= runner.effort.max_classes
+    # The availability adds up all rows.
+    if is_small or runner.effort.is_thorough or answer.base.system.availability.rates:
+        _give_all_figures(answer, matrix)
+        return
+    # The sample of a zone or a drain can cost as much as all others, and is worth less than a fix.
+    max_work_s = runner.left_s - FAILURE_FIX.estimate_work_s(answer)
+    _give_figures(answer, matrix, select_likely_worst(matrix.series), max_work_s)
+
+
+def _give_all_figures(answer: Answer, matrix: FailureMatrix) -> None:
+    worst_first = dict.fromkeys((*select_likely_worst(matrix.series), *matrix.series))
+    _give_figures(answer, matrix, list(worst_first), math.inf)
+
+
+def _give_figures(
+    answer: Answer, matrix: FailureMatrix, cases: Sequence[CaseSeries], max_work_s: float
+) -> None:
+    plans = plan_figures(matrix, cases)
+    if len(execute(answer.runner, plans, max_work_s)) < len(plans):
         answer.skip("figures")
-
-
-def _plan(answer: Answer, matrix: FailureMatrix) -> list[PlannedRun]:
-    """Return the first runs, the most important first."""
-    wanted = select_likely_worst(matrix.series)
-    is_small = len(matrix.series) <= answer.runner.effort.max_classes
-    needs_all = answer.wants_all_figures or answer.base.system.availability.rates
-    if is_small or needs_all or answer.runner.effort.is_thorough:
-        wanted += [series for series in matrix.series if series not in wanted]
-    return plan_figures(matrix, wanted)
 
 
 FIGURES = Step(

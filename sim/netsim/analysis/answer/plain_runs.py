@@ -44,7 +44,9 @@ def _list_wanted(matrix: FailureMatrix) -> list[CaseSeries]:
         return []
     # The last line of the output rests on the first row.
     row, series = rows[0]
-    return [series] if row.may_be_overloaded and not series.runs else []
+    # If the demand exceeds a capacity even with even balancing, the overload is certain.
+    is_uncertain = row.may_be_overloaded and series.prediction.overload is None
+    return [series] if is_uncertain and not series.runs else []
 
 
 PLAIN_RUNS = Step(

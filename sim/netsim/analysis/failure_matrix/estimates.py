@@ -12,6 +12,7 @@ from netsim.analysis.experiment.cases import Case, group_nodes_by_role
 from netsim.analysis.experiment.maintenance import estimate_replacement_s, estimate_start_s
 from netsim.analysis.experiment.observation import (
     MIN_TIME_BEFORE_FAULT_S,
+    PERMANENT_OUTAGE_OBSERVATION_S,
     RECOVERY_CONFIRMATION_PERIOD_S,
 )
 from netsim.analysis.experiment.rates import measure_rps
@@ -59,6 +60,8 @@ def estimate_plain_work_s(series: CaseSeries) -> float:
     """Return the expected work of a plain run of a case."""
     tasks = _count_tasks(series.screener.model, series.case)
     length_s = _estimate_length_s(series, series.prediction.duration_s)
+    if series.is_nearly_full:  # An overload must be watched until it is clear that it lasts.
+        length_s = max(length_s, PERMANENT_OUTAGE_OBSERVATION_S)
     return _estimate_fixed_work_s(series, tasks, length_s) + length_s * _measure_load_work(series)
 
 

@@ -66,9 +66,7 @@ def plan_figures(matrix: FailureMatrix, cases: Sequence[CaseSeries]) -> list[Pla
             continue
         share_s = runner.effort.samples_s / min(len(matrix.series), runner.effort.max_classes)
         estimate = plan_estimate(series, share_s)
-        # An overload would make a plain run several times as long as expected.
-        usual_s = share_s if series.is_nearly_full else max(share_s, estimate.work_s)
-        if series.work_s <= MIN_SAVING_FACTOR * usual_s:
+        if series.work_s <= MIN_SAVING_FACTOR * max(share_s, estimate.work_s):
             plans.append(plan_plain_run(runner, series))
         else:
             simulate = partial(_add_estimate, runner, series, estimate.sample)
