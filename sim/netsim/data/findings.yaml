@@ -380,7 +380,7 @@ risk:
       program exits with another code on the stop signal, say so with `image.stop_exit_code`.
     fix: Use the restart condition any, which is the default.
   update-ignores-failures:
-    title: A broken release stops all tasks
+    title: A broken release can stop all tasks
     why: >-
       A start-first update leaves the old task running if the new one fails its health check, and Swarm restarts the new one
       beside it. If failures do not stop the update, it completes and then runs again. This time it finds a task of the new

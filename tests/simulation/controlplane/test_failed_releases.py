@@ -38,7 +38,7 @@ def list_times_s(swarm: SwarmCluster, what: str) -> list[float]:
         ({"failure_action": "rollback"}, "any", 3, "rollback_completed"),
     ],
 )
-def test_check_warns_if_start_first_update_stops_the_old_tasks(
+def test_start_first_update_that_ignores_failures_stops_the_old_tasks(
     config: dict[str, object], condition: str, survivors: int, state: str
 ) -> None:
     service = {
@@ -51,7 +51,7 @@ def test_check_warns_if_start_first_update_stops_the_old_tasks(
     web = swarm.store.services["web"]
     assert (len(web.running_tasks), web.update_state) == (survivors, state)
     findings = {each.id for each in check_limits(swarm.model)}
-    assert ("update-ignores-failures" in findings) == (survivors == 0)
+    assert ("update-ignores-failures" in findings) == (state == "completed")
 
 
 def test_failed_task_restarts_beside_the_old_one_while_the_update_is_paused() -> None:
@@ -100,3 +100,13 @@ def test_scaling_restarts_a_job_with_the_same_concurrency() -> None:
     job = {"mode": "replicated-job", "replicas": 2, "image": GOOD_IMAGE | {"job_duration": "1h"}}
     web = run(job, {"scale": {"web": 6}}, end_s=10).store.services["web"]
     assert [task.spec_version for task in web.running_tasks] == [1, 1]
+
+
+@pytest.mark.parametrize(("mode", "is_limited"), [("global", True), ("global-job", False)])
+def test_max_attempts_does_not_limit_a_global_job(mode: str, *, is_limited: bool) -> None:
+    policy = {"condition": "on-failure", "max_attempts": 1}
+    service = {"mode": mode, "restart_policy": policy, "update_config": {"parallelism": 0}}
+    service["image"] = GOOD_IMAGE | {"job_duration": "1h"}
+    broken = {"update": {"web": {"image": {"job_duration": "1h", "fails_after": "2s"}}}}
+    failures = list_times_s(run(service, broken, end_s=60), "failed")
+    assert (len(failures) == 3 * 2) == is_limited  # Two tasks on each of three nodes.

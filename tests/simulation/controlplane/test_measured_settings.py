@@ -121,12 +121,6 @@ def test_task_replacement_on_busy_host_matches_measurement(
 
 
 @pytest.mark.slow
-@pytest.mark.xfail(
-    strict=True,
-    reason="The load average was 14 to 17, "
-    "against 12 in the fitted trials: measured 58 s, "
-    "simulated 54 s.",
-)
 def test_rolling_update_time_on_busy_host_matches_measurement() -> None:
     assert_matches_measurements(
         load_measured_s("update", "all_new_s"),

@@ -131,10 +131,12 @@ def _iter_node_operations(row: Json) -> Iterator[Json]:
 
 
 def _iter_service_operations(row: Json) -> Iterator[Json]:
+    has_previous_spec = False  # The scaling that creates the first pending tasks does not count.
     for at_s, verb, argument in _iter_commands(row):
-        if verb == "rollback":
+        if verb == "rollback" and has_previous_spec:
             yield {"at": f"{at_s}s", verb: row["name"]}
         elif verb in ("scale", "update"):
+            has_previous_spec = True
             yield {"at": f"{at_s}s", verb: {row["name"]: argument}}
 
 

@@ -126,15 +126,14 @@ def check_room_for_start_first_updates(model: Model) -> Iterator[Limit]:
 
 
 def _lets_broken_release_through(spec: ServiceSpec) -> bool:
-    """Return whether a start-first update stops every old task although each new one fails.
+    """Return whether a start-first update can stop every old task although each new one fails.
 
-    Swarm repeats the completed update, and keeps the broken task that is being restarted. Only a
-    task that never passes its health check and is not restarted leaves the old one running.
+    Swarm repeats the completed update, and keeps the broken task that is being restarted. Without
+    restarts it repeats the update forever, and each attempt can be taken for running.
     """
     config = spec.update_config
     ignores_failures = config.failure_action == "continue" or config.max_failure_ratio >= 1
-    keeps_old_tasks = spec.enabled_healthcheck and spec.restart_policy.condition == "none"
-    return config.order == "start-first" and ignores_failures and not keeps_old_tasks
+    return config.order == "start-first" and ignores_failures
 
 
 @limit_rule

@@ -116,12 +116,7 @@ class _Batch:
             return []
         if self._unavailable:
             nodes = [node for node in nodes if node.name not in self._unavailable]
-        # This is `_rank` without a call for each node, which would slow down large swarms.
-        failures = self._failures.get
-        own = self._tasks_by_node.get
-        total = self._ranker.task_counts.get
-        draw = self._draw
-        heap = [(failures(x.name, 0), own(x.name, 0), total(x.name, 0), draw(), x) for x in nodes]
+        heap = self._rank_with_ties(nodes)
         heapq.heapify(heap)
         best: list[SwarmNode] = []
         while heap and len(best) < count:
@@ -129,6 +124,17 @@ class _Batch:
             if self._fits(node):
                 best.append(node)
         return best
+
+    def _rank_with_ties(
+        self, nodes: list[SwarmNode]
+    ) -> list[tuple[int, int, int, float, SwarmNode]]:
+        draw = self._draw
+        if self._failures:
+            return [(*self._rank(node), draw(), node) for node in nodes]
+        # The same without a call for each node, because this loop takes most of the time.
+        own = self._tasks_by_node.get
+        total = self._ranker.task_counts.get
+        return [(0, own(node.name, 0), total(node.name, 0), draw(), node) for node in nodes]
 
     def _fill_nodes(self, nodes: list[SwarmNode], count: int) -> list[SwarmNode]:
         """Place up to `count` tasks on sorted nodes."""

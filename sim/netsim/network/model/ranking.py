@@ -241,8 +241,9 @@ class TaskPlacementRanker:
         and removeTask in swarmkit's manager/scheduler/nodeinfo.go).
         """
         cpus, memory, ports = self._get_task_requirements(service)
-        self.reserved_nano_cpus[node.name] += count * cpus
-        self.reserved_bytes[node.name] += count * memory
+        if cpus or memory:
+            self.reserved_nano_cpus[node.name] += count * cpus
+            self.reserved_bytes[node.name] += count * memory
         for port in ports:
             self.host_ports[(node.name, *port)] += count
 

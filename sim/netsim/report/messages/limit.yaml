@@ -369,7 +369,7 @@ unhealthy_not_replaced: >-
   and the restart condition on-failure takes that for success.
 fix_unhealthy_not_replaced: Set restart_policy.condition to any.
 update_ignores_failures: >-
-  A broken release of {{ service }} stops all old tasks, in spite of start-first, and Swarm reports the update
+  A broken release of {{ service }} can stop all old tasks, in spite of start-first, and Swarm reports the update
   as completed.
 fix_update_ignores_failures: >-
   {{ "Set update_config.failure_action to rollback or pause." if key == "failure_action"

@@ -75,6 +75,8 @@ class RestartSupervisor(SwarmComponent):
         policy = task.spec.restart_policy
         if policy.condition == "none" or (policy.condition == "on-failure" and task.has_succeeded):
             return "condition"
+        if task.spec.mode == "global-job":
+            return None  # SwarmKit counts its attempts by node, but looks them up without the node.
         version, times_ps = self.history.get((task.service, task.slot), (None, []))
         if version != task.spec_version or not policy.max_attempts:
             return None
