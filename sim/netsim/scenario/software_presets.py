@@ -230,10 +230,17 @@ def compute_preset_values(scenario: Scenario, name: str, callee: str = "") -> _V
     if spec.image.model_fields_set & {"shutdown_time", "drain_timeout"} == {"shutdown_time"}:
         values.pop("image.drain_timeout", None)  # The scenario says when the process exits.
     exit_code = program.facts.get("image.stop_exit_code", {})
-    if "shutdown_time" in spec.image.model_fields_set and "formula" in exit_code:
+    if "formula" in exit_code and _overrides_shutdown_time(spec.image, values):
         values.pop("image.stop_exit_code", None)  # It belongs to the preset's way of stopping.
     # The settings of a queue or a replica set belong to it, not to the service.
     return {k: value for k, value in values.items() if not k.startswith(("queue.", "replica_set."))}
+
+
+def _overrides_shutdown_time(image: Image, values: _ValuesByKey) -> bool:
+    if "shutdown_time" not in image.model_fields_set:
+        return False
+    preset = Image.model_validate({"shutdown_time": values.get("image.shutdown_time")})
+    return image.shutdown_time != preset.shutdown_time
 
 
 def _sorts_addresses(scenario: Scenario, spec: EndpointSpec) -> bool:

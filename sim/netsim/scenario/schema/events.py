@@ -101,7 +101,11 @@ class OperationSpec(ScheduledEvent):
         description="Locked manager to unlock with the swarm's key. See `swarm.autolock`.",
     )
     scale: dict[ValidatedName, Annotated[int, make_integer_range_parser(0, 100_000)]] | None = (
-        Field(default=None, description="New number of replicas, by service.")
+        Field(
+            default=None,
+            description="New number of replicas, by service. A job starts again from zero, and "
+            "keeps its concurrency.",
+        )
     )
     update: dict[ValidatedName, dict[str, Any]] | None = Field(
         default=None,
