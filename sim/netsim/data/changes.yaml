@@ -194,6 +194,10 @@ changes:
   change.mtu: {side_effects: [change.recreate_network]}
   change.subnet: {side_effects: [change.recreate_network]}
   change.gateway_mode: {}
+  change.masquerade: {side_effects: [change.recreate_network]}
+  change.leave_network: {}
+  change.userland_proxy: {manual: hosts}
+  change.bridge_mtu: {manual: hosts}
   change.open_firewall: {manual: hosts}
   change.vpn_endpoints: {manual: hosts}
   change.enable_ipvs: {manual: hosts}

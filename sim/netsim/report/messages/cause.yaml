@@ -105,7 +105,7 @@ firewall: >-
     "esp": "ESP (IP protocol 50), so encrypted overlay traffic to and from other nodes is lost",
     "gossip": "gossip (port " ~ port ~ "), so the load balancers lose the tasks on the other side",
     "control": "cluster management traffic (" ~ port ~ "/tcp), so the managers lose contact",
-    "icmp": "ICMP, so clients never learn the path MTU of the routing mesh and large requests hang",
+    "icmp": "ICMP, so external hosts never learn the path MTU and their large packets are lost",
   }[traffic] }}
 vpn_restart: >-
   the restarted VPN on {{ node }} has no endpoints for the nodes behind NAT, and they need
@@ -127,7 +127,7 @@ isolated_bridges: >-
   before 29.0 does not forward packets from one bridge to another
 isolated_containers: network {{ network }} blocks traffic between its containers on one node
 reply_through_lan: >-
-  {{ name }} replies to clients on the nodes' LAN through its interface on network {{ network }}, which
+  the replies of {{ name }} to clients on the nodes' LAN leave through its interface on network {{ network }}, which
   bypasses the NAT of its published port
 stale_endpoints: >-
   the names and IP addresses of {{ containers | listed }} stay reserved until you run

@@ -53,6 +53,7 @@ tcp_keepalive: >-
   enable SO_KEEPALIVE in {{ services | listed }}, and set the sysctl net.ipv4.tcp_keepalive_time to {{ seconds }}
 gateway_ports: >-
   give the NAT gateway {{ new | plural("port") }}{{ " per node" if per_node }} instead of {{ old | number }}
+bridge_mtu: set the MTU of docker0 (in daemon.json) and of any docker_gwbridge to {{ mtu }}
 mtu: set the MTU of network {{ network }} to {{ mtu }}
 subnet: enlarge network {{ network }} from /{{ old }} to /{{ new }}
 nic_rate: >-

@@ -1,7 +1,7 @@
 # Why the failure matrix is empty or incomplete, and verdicts of thresholds on it.
 not_simulated: the failure matrix {{ "has no such case" if has_rows else "was not simulated" }}
 no_requests: the scenario has no requests that a failure could affect
-already_failing: the swarm already fails under this load with all nodes up
+already_failing: the system already fails under this load with all nodes up
 unsupported: netsim cannot simulate failures together with {{ key }}
 some_screened: >-
   {{ "{:,}".format(skipped) }} of {{ total | plural("case") }} {{ "has" if skipped == 1 else "have" }} no figure; --failure-matrix

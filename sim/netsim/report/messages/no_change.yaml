@@ -2,7 +2,7 @@
 one_task: >-
   {{ where }} is down until it is replaced. If it stores data, it needs a standby.
 pinned: "{{ where }} cannot run on any other node. If it stores data, it needs a standby with automatic failover."
-external: No setting of the swarm makes {{ where }} respond. Cache its responses, or give the calls a fallback.
+external: No setting of Docker makes {{ where }} respond. Cache its responses, or give the calls a fallback.
 degraded: Only a fallback in its callers keeps requests from failing while {{ where }} is degraded.
 no_image: Pull the images in advance, or run a registry mirror. netsim does not simulate either.
 by_hand: No setting repairs {{ where }}. An operator must restart or rejoin it.

@@ -152,7 +152,10 @@ def propose_fitting_mtu(cause: Diagnosis) -> Iterator[ScenarioChange]:
     # docker0 and docker_gwbridge share one key.
     for path, bridge in {x.key_path: x for x in list_oversize_bridges(cause.model)}.items():
         mtu = bridge.node.effective_mtu_bytes
-        step = message("change.mtu", network=bridge.network.name, mtu=mtu)
+        if path[0] == "networks":
+            step = message("change.mtu", network=bridge.network.name, mtu=mtu)
+        else:
+            step = message("change.bridge_mtu", mtu=mtu)
         changes.append(ScenarioChange.from_keys_and_value([path], mtu, step))
     if changes:
         yield join_changes(changes)
