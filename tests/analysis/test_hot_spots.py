@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 import netsim
+from netsim.analysis.experiment.effort import EFFORTS, Effort
 from netsim.analysis.failure_matrix import follow_up
 from tests.helpers import load_scenario_text
 
@@ -52,15 +53,18 @@ def test_task_that_is_full_in_some_runs_does_not_pass(tmp_path: Path) -> None:
     ("keys", "is_assumed"), [("timeout: 5s", True), ("client: aiohttp", False)]
 )
 def test_only_an_unnamed_client_gets_a_second_max_load(
-    keys: str, tmp_path: Path, *, is_assumed: bool
+    keys: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *, is_assumed: bool
 ) -> None:
-    capacity = netsim.run(
-        load_scenario_text(POOLS % keys, tmp_path), advice="quick"
-    ).summary.capacity
+    monkeypatch.setitem(EFFORTS, "quick", Effort(cheap_step_s=100))
+    scenario = load_scenario_text(POOLS % keys, tmp_path)
 
-    assert (capacity.renewed is not None) == is_assumed
+    summary = netsim.run(scenario, effort="quick", failure_matrix=False).summary
+
+    defaults = {each.default.name: each.default for each in summary.assumptions}
+    assert ("kept_connections" in defaults) == is_assumed
     if is_assumed:
-        assert capacity.rps.high < capacity.renewed.rps.value < 120 / 0.02
+        renewed_rps = defaults["kept_connections"].result.with_alternative
+        assert summary.capacity.rps.high < renewed_rps < 120 / 0.02
 
 
 @pytest.mark.full
@@ -83,7 +87,7 @@ def test_row_of_an_update_misses_the_threshold_that_its_derived_state_does(
 
 @pytest.mark.full
 @pytest.mark.parametrize("keys", ["", "algorithm: round-robin"])
-def test_only_an_assumed_load_balancer_gets_a_second_max_load(keys: str, tmp_path: Path) -> None:
+def test_only_an_assumed_load_balancer_is_listed(keys: str, tmp_path: Path) -> None:
     """In strict turns, 24 nodes send 24 requests in a row to one task, which needs 480 ms."""
     text = f"""netsim: 1
 duration: 10s
@@ -95,5 +99,5 @@ thresholds: [users.latency.p99 < 300ms]
 """
     result = netsim.run(load_scenario_text(text, tmp_path), advice="quick", failure_matrix=False)
 
-    renewed = result.summary.capacity.renewed
-    assert bool(renewed and renewed.has_random_entry) == (not keys)
+    paths = [each.path for each in result.summary.assumptions]
+    assert ("outside.load_balancer.algorithm" in paths) == (not keys)

@@ -61,4 +61,4 @@ QUICK_KINDS = [kind for kind in _SCENARIOS if kind != "large"]
 def simulate(kind: str) -> ResultData:
     """Return the result of one of `QUICK_KINDS`, or of "large", which has 1,000 nodes."""
     text, advice = _SCENARIOS[kind]
-    return run(loads(text, "shop.yaml"), advice=advice)
+    return run(loads(text, "shop.yaml"), effort=advice)

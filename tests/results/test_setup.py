@@ -121,19 +121,3 @@ def test_stages_of_a_path_add_up_to_its_total() -> None:
     total_ns = sum(stage.duration_ns for stage in path.request + path.reply)
 
     assert total_ns == pytest.approx(path.total_ns, rel=1e-3)
-
-
-@pytest.mark.parametrize(
-    ("change", "callers"),
-    [({}, ["web", "api"]), ({"timeout": "1s"}, ["api"]), ({"connection": "{pool: 8}"}, ["api"])],
-)
-def test_assumed_pools_without_a_timeout_are_listed(
-    change: dict[str, str], callers: list[str]
-) -> None:
-    overrides = {"services.web.calls": "[{to: api}]", "services.api.calls": "[{to: db}]"}
-    overrides |= {f"services.web.calls[0].{key}": value for key, value in change.items()}
-    model = build_model(netsim.load(REPO_ROOT / "scenarios/quickstart.yaml", overrides))
-
-    (note,) = (x for x in list_assumptions(model, "fast") if x.code == "modeling.call_pools")
-
-    assert list(note.params["services"]) == callers

@@ -14,7 +14,6 @@ from netsim.network.model.fabric import nodes_by_rack
 from netsim.network.model.gossip_load import steady_gossip_bps
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.results.docker_releases import list_docker_release_assumptions
-from netsim.scenario.call_graph import iter_calls
 from netsim.scenario.engine_versions import get_engine_behavior_value
 from netsim.scenario.fan_out import compute_call_depth_limit
 from netsim.scenario.instance_types import load_machine_catalog
@@ -28,7 +27,6 @@ def list_assumptions(model: Model, engine: str) -> Iterator[Message]:
     scenario = model.scenario
     yield _describe_ingress(model)
     yield from _describe_imported_clients(scenario)
-    yield from _describe_assumed_pools(scenario)
     yield message(
         "modeling.external_clients",
         clients=scenario.outside.clients,
@@ -66,19 +64,6 @@ def _describe_imported_clients(scenario: Scenario) -> Iterator[Message]:
         yield message(
             "modeling.client", workloads=names, pool=pool, new_share=new_share, timeout_s=timeout_s
         )
-
-
-def _describe_assumed_pools(scenario: Scenario) -> Iterator[Message]:
-    """Name the callers whose workers a crash can tie up, depending on a pool that is not given."""
-    callers = dict.fromkeys(
-        name
-        for name, spec in scenario.services.items()
-        for _, call in iter_calls(spec)
-        if call.connection.is_pool_assumed and call.wait and not call.timeout
-        if not call.connection.min_size
-    )
-    if callers:
-        yield message("modeling.call_pools", services=list(callers))
 
 
 def describe_fabric(model: Model) -> Message:

@@ -84,7 +84,7 @@ def test_next_drain_waits_for_the_task_of_a_global_service() -> None:
     assert 9e12 < times_ps[2] - times_ps[1] < 15e12
 
 
-def test_stack_lists_its_assumed_client_and_load_balancer(tmp_path: Path) -> None:
+def test_stack_lists_its_assumed_client(tmp_path: Path) -> None:
     (file := tmp_path / "stack.yml").write_text('services: {web: {image: nginx, ports: ["80:80"]}}')
     scenario = netsim.load(
         file, {"duration": "2s", "load.users.rate": "20/s", "nodes": "{a: {role: manager}}"}
@@ -94,7 +94,8 @@ def test_stack_lists_its_assumed_client_and_load_balancer(tmp_path: Path) -> Non
 
     (client,) = (each for each in result.setup.assumptions if each.code == "modeling.client")
     assert client.params["pool"] == scenario.load["users"].connection.max_kept_connections == 40
-    assert len(build_run_view(result).assumption_notes) == 2 + len(result.summary.guesses)
+    guesses = [each for each in result.summary.guesses if each.kind != "stop"]
+    assert len(build_run_view(result).assumption_notes) == 1 + len(guesses)
     assert result.summary.failure_matrix
     assert result.manifest.command.format_for_shell().endswith("--effort verdict --failure-matrix")
 

@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import operator
-from collections.abc import Callable
-from functools import partial
 from typing import Any
 
 from netsim.analysis.advice.bottlenecks.base import TARGET_UTILIZATION, BottleneckCandidate
@@ -16,7 +13,6 @@ from netsim.analysis.answer.state import add_causes
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.rates import compute_load_rps
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.search.assumed_clients import search_with_renewed_connections
 from netsim.analysis.search.capacity import MaxLoad, list_capacity_caveats
 from netsim.analysis.search.limits import rank_limits
 from netsim.analysis.search.recommendations import CapacityLimit
@@ -28,7 +24,7 @@ from netsim.analysis.search.root_cause import (
     find_root_cause,
 )
 from netsim.core.messages import Message, message
-from netsim.results.schema.summary import Capacity, LoadStatus, RenewedConnections, Summary
+from netsim.results.schema.summary import Capacity, LoadStatus, Summary
 from netsim.scenario.peaks import has_constant_load
 
 
@@ -36,21 +32,16 @@ def explain_max_load(runner: Runner, found: MaxLoad, summary: Summary) -> Capaci
     """Return a max load with its bottlenecks, and a copy of a summary that describes it."""
     current = found.evidence[1.0]
     load_rps = _find_load_rps(current, summary)
-    # The first must read `found` before the second adds a load to it.
-    searches: list[Callable[[], Any]] = [
-        partial(search_with_renewed_connections, runner, found, load_rps),
-        partial(find_root_cause, runner, found),
-    ]
-    renewed, at_max_load = runner.executor.map(operator.call, searches)
+    at_max_load = find_root_cause(runner, found)
     at_current_load = _find_current_problem(runner, current, at_max_load)
     capacity = _describe_capacity(runner, found, at_max_load, load_rps)
     update = {
         "load_rps": load_rps,
         "load_status": _classify_load_status(found, at_max_load),
         "overload_reason": _explain_overload(found),
-        "capacity": capacity.model_copy(update={"renewed": renewed}),
+        "capacity": capacity,
         "curve": draw_curve(found, summary.workload),
-        "notes": tuple(_list_notes(found, renewed)),
+        "notes": tuple(_list_notes(found)),
     }
     if at_current_load:
         summary = add_causes(summary, [at_current_load.bottleneck.to_cause()])
@@ -98,19 +89,8 @@ def _explain_overload(found: MaxLoad) -> Message | None:
     return None
 
 
-def _list_notes(found: MaxLoad, renewed: RenewedConnections | None) -> list[Message]:
-    notes = []
-    if renewed:
-        notes.append(
-            message(
-                "summary.assumed_client",
-                callers=renewed.callers,
-                age_s=renewed.max_age_s,
-                has_random_entry=renewed.has_random_entry,
-                rps=renewed.rps.value or renewed.rps.low,
-            )
-        )
-    notes += list_capacity_caveats(found.evidence[1.0].experiment.system, found)
+def _list_notes(found: MaxLoad) -> list[Message]:
+    notes = list(list_capacity_caveats(found.evidence[1.0].experiment.system, found))
     if found.is_low_precision and found.factor.value:
         notes.append(message("summary.low_precision"))
     return notes

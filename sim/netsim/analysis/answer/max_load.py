@@ -19,6 +19,7 @@ from netsim.analysis.experiment.rates import has_only_users_without_think_time
 from netsim.analysis.experiment.run_length import EXPENSIVE_EVENTS
 from netsim.analysis.experiment.stopping import LOAD
 from netsim.analysis.search.capacity import TOLERANCE, LoadSearch
+from netsim.analysis.search.defaults.table import find_in_max_load
 from netsim.analysis.search.recommendations import CapacityLimit
 from netsim.results.schema.summary import Summary
 
@@ -64,6 +65,9 @@ def _run(answer: Answer) -> None:
         last = answer.limits[-1]
         fill_curve(answer.runner, last.found)
         answer.update(curve=draw_curve(last.found, last.summary.workload))
+        # The max load says more about the balancing than the runs at the current load.
+        kept = [use for use in answer.defaults if use.default.in_balancing is None]
+        answer.defaults = kept + find_in_max_load(last.found)
     answer.max_load_work_s = answer.runner.work_s - started_s
 
 

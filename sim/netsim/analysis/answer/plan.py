@@ -11,6 +11,7 @@ from netsim.analysis.answer.failure_fix import FAILURE_FIX
 from netsim.analysis.answer.figures import FIGURES
 from netsim.analysis.answer.headroom import HEADROOM
 from netsim.analysis.answer.max_load import MAX_LOAD
+from netsim.analysis.answer.other_values import OTHER_VALUES
 from netsim.analysis.answer.plain_runs import PLAIN_RUNS
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
@@ -29,6 +30,7 @@ STEPS = (
     CAPACITY_RANGE,
     CURE,
     EVENT_FIXES,
+    OTHER_VALUES,
     MATRIX_THRESHOLDS,
     FIGURES,
     PLAIN_RUNS,

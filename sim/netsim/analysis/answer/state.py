@@ -10,6 +10,8 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import PROBE, StoppingRule
 from netsim.analysis.failure_matrix.matrix import FailureMatrix
+from netsim.analysis.failure_matrix.thresholds import has_matrix_thresholds
+from netsim.analysis.search.defaults.table import DefaultUse, describe_uses, find_in_matrix
 from netsim.analysis.search.recommendations import CapacityLimit
 from netsim.core.cause import Cause
 from netsim.results.schema.summary import OpenProblem, Recommendation, StepName, Summary
@@ -27,9 +29,10 @@ class Answer:
         rule: The stopping rule of those runs.
         wants_all_figures: Whether every row of the failure matrix must get a figure.
         verdict: The evidence of `Runner.iter_verdict`.
-        summary: The conclusions so far, without the failure matrix.
+        summary: The conclusions so far, without the failure matrix and the defaults.
         limits: The max load, and then that without the workloads which fail at any load.
         max_load_work_s: The work that finding them took.
+        defaults: The defaults that decide the verdict or the max load.
         matrix: The failure matrix, once its cases have been screened.
     """
 
@@ -42,6 +45,7 @@ class Answer:
     summary: Summary = field(default_factory=Summary)
     limits: list[CapacityLimit] = field(default_factory=list)
     max_load_work_s: float = 0.0
+    defaults: list[DefaultUse] = field(default_factory=list)
     matrix: FailureMatrix | None = None
 
     @property
@@ -57,10 +61,15 @@ class Answer:
         return self.matrix
 
     def build_summary(self) -> Summary:
-        """Return the summary with the rows that the failure matrix has so far."""
-        if self.matrix is None:
-            return self.summary
-        return self.matrix.add_to(self.summary)
+        """Return the summary with the rows of the failure matrix and the defaults so far."""
+        summary = self.matrix.add_to(self.summary) if self.matrix is not None else self.summary
+        uses = list(self.defaults)
+        if summary.failure_matrix and (metrics := self.original.metrics):
+            has_thresholds = has_matrix_thresholds(self.base.system)
+            rows = summary.failure_matrix
+            uses += find_in_matrix(metrics.model, rows, has_thresholds=has_thresholds)
+        assumptions = (*summary.assumptions, *describe_uses(uses))
+        return summary.model_copy(update={"assumptions": assumptions})
 
     def update(self, **values: object) -> None:
         """Set fields of the summary."""

@@ -11,6 +11,7 @@ from netsim.analysis.failure_matrix.thresholds import (
     estimate_thresholds_work_s,
     has_matrix_thresholds,
 )
+from netsim.analysis.search.defaults.table import find_in_own_runs
 from netsim.simulation.runner.work import measure_run
 
 
@@ -28,6 +29,8 @@ def _decide_own_runs(answer: Answer) -> None:
     metrics = answer.original.metrics
     assert metrics is not None
     answer.run_size = measure_run(metrics.model, metrics.records[0])
+    is_load_failing = answer.summary.load_status == "failing"
+    answer.defaults = find_in_own_runs(metrics, is_load_failing=is_load_failing)
 
 
 def _needs_matrix(answer: Answer) -> bool:

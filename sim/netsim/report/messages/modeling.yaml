@@ -11,9 +11,6 @@ client: >-
   {%- if pool and new_share %}, new ones for {{ new_share | percent }} of the requests,{% endif %} and
   {{ "a timeout of " ~ timeout_s | duration if timeout_s else "no timeout" }}. This decides how many
   requests a crash fails (load.{{ workloads[0] }}.connection and timeout).
-call_pools: >-
-  The calls of {{ services | listed(limit=3) }} that have no timeout are assumed to open connections only
-  as needed. With more open connections (connection.min_size), a crash can fail far more requests.
 vrrp: >-
   External traffic goes to one virtual IP, which keepalived assigns to the first healthy node of
   {{ nodes | listed }} (VRRP version {{ version }}, advertisements every {{ advert_interval_s | duration }}).

@@ -1,12 +1,5 @@
 # Conditions under which the maximum load holds: complete sentences.
 approximated_policy: The {{ policy }} setting of {{ caller }} is not modeled, and can change the max load and the effect of failures.
-assumed_client: >-
-  The max load assumes
-  {% if callers %}that the connections of {{ callers | listed }} are never replaced (name the library with "client")
-  {{- ", and " if has_random_entry }}{% endif %}
-  {%- if has_random_entry %}that the load balancer takes the nodes in strict turns (set its "algorithm"){% endif %}.
-  With {% if callers %}a renewal every {{ age_s | duration }}{{ " and " if has_random_entry }}{% endif %}
-  {{- "random nodes" if has_random_entry }}, it is about {{ rps | rps }}.
 low_precision: To save time, few loads were tested; --effort full narrows the interval.
 at_peak: >-
   Workload "{{ workload }}" varies over time and is counted

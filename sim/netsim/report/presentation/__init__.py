@@ -12,6 +12,7 @@ from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.presentation import capacity
 from netsim.report.presentation.availability import describe_availability, list_availability_notes
 from netsim.report.presentation.cost import COST_NOTE, list_cost_rows
+from netsim.report.presentation.defaults import list_default_notes
 from netsim.report.presentation.events import describe_events
 from netsim.report.presentation.failure_matrix import describe_failure_matrix
 from netsim.report.presentation.findings import describe_request_path, list_findings
@@ -77,11 +78,12 @@ def build_run_view(result: ResultData) -> RunView:
         cost_note=COST_NOTE,
         advice_notes=list_advice_notes(result, list_findings(result.findings)),
         recommendations=list_recommendations(result),
-        assumptions=[capacity.describe_assumption(each) for each in summary.assumptions],
+        assumptions=[capacity.describe_assumption(each) for each in summary.estimates],
         assumption_notes=[
             *describe_request_path(result.findings),
             *capacity.list_assumption_notes(result),
         ],
+        default_notes=list_default_notes(summary),
         next_step=capacity.describe_next_step(summary),
         findings=list_findings(result.findings),
         not_modeled=list_findings(result.summary.not_modeled),

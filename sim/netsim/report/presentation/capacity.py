@@ -53,8 +53,6 @@ _EXCESS_TEXT_BY_LIMIT_CODE = {
     "overload.saturated": _SATURATED_TEXT,
     "implicit.piles_up": _QUEUEING_TEXT,
 }
-# This note comes first, because it can change the max load severalfold.
-_ASSUMED_CLIENT_CODE = "summary.assumed_client"
 _METHOD_NOTE_CODES = ("summary.coarse_search", "summary.at_peak")
 # The effect of exceeding a limit that is calculated, because trials are too short to reach it.
 _EXHAUSTION_TEXT_BY_BOTTLENECK_CODE = {
@@ -69,7 +67,7 @@ def choose_max_load_significant_digits(summary: Summary) -> int:
 
     This is 3, or only 2 if netsim had to assume inputs such as the CPU time per request.
     """
-    return 2 if summary.assumptions else 3
+    return 2 if summary.estimates else 3
 
 
 def _quote_all(names: Sequence[str]) -> str:
@@ -111,7 +109,7 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
     if placed and placed.high > MIN_PLACEMENT_RATIO_TO_SHOW_RANGE * placed.low:
         by_placement = f"{format_rps_range(placed.low, placed.high, 2)} by placement"
     detail = ", ".join(filter(None, (uncertainty, headroom, by_placement)))
-    prefix = "about " if summary.assumptions else ""
+    prefix = "about " if summary.estimates else ""
     return KeyFigure("Max load", prefix + value, detail)
 
 
@@ -278,7 +276,6 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
     and which workloads the request rates include.
     """
     summary = result.summary
-    yield from (render(each) for each in summary.notes if each.code == _ASSUMED_CLIENT_CODE)
     reason = summary.overload_reason
     # Without faults, the tables of thresholds and workloads already show these two reasons.
     if reason and (result.failovers or reason.code not in MEASURED_OVERLOAD_MESSAGE_CODES):
@@ -299,7 +296,7 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
     elif summary.load_rps and len(result.workload_metrics) > 1:
         names = _quote_all(summary.load_workloads)
         yield Detail(f"These loads count the requests of {names}. All rates scale together.")
-    for note in (each for each in summary.notes if each.code != _ASSUMED_CLIENT_CODE):
+    for note in summary.notes:
         is_detail = note.code in _METHOD_NOTE_CODES and not note.params.get("top_rps")
         yield Detail(render(note)) if is_detail else render(note)
 
@@ -354,19 +351,20 @@ def _describe_excess_load(capacity: Capacity) -> str | None:
 
 
 def list_assumption_notes(result: ResultData) -> Iterator[str]:
-    """Yield sentences on the clients, load balancer and reverse proxy that a stack is given."""
+    """Yield sentences on the clients, reverse proxy and guesses that a stack is given."""
     summary = result.summary
     command = result.manifest.command
     by_code = group_by_key((each.code, each) for each in result.setup.assumptions)
     if "modeling.client" in by_code and command and command.has_failure_matrix:
         yield from map(render, by_code["modeling.client"])
-        yield from (render(x) for x in by_code.get("modeling.load_balancer", ()))
-    if any(each.name == EXTERNAL_PROXY_SERVICE_NAME for each in summary.assumptions):
+    if any(each.name == EXTERNAL_PROXY_SERVICE_NAME for each in summary.estimates):
         yield (
             "The stack needs a reverse proxy but does not define one, so netsim added the service "
             f"{EXTERNAL_PROXY_SERVICE_NAME}, with one replica."
         )
-    shown = list(group_by_key((each.kind, each) for each in summary.guesses).values())
+    # The reaction to the stop signal is among the defaults, if it decides something.
+    guesses = (each for each in summary.guesses if each.kind != "stop")
+    shown = list(group_by_key((each.kind, each) for each in guesses).values())
     for first, *others in shown:
         note = describe_fact(first)
         if others:
@@ -409,7 +407,7 @@ def describe_next_step(summary: Summary) -> str:
 
     Return an empty string if no assumed input has a known effect on the cluster's capacity.
     """
-    for assumed in summary.assumptions[:1]:
+    for assumed in summary.estimates[:1]:
         if assumed.at_low_per_s and assumed.at_high_per_s:
             lead = "The assumption that matters most is the"
             if assumed.kind != "cpu_time":

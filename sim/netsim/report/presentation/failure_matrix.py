@@ -364,8 +364,6 @@ def _describe_scope(rows: Sequence[FailureImpact]) -> str:
 def _list_methods(result: ResultData, rows: Sequence[FailureImpact]) -> Iterator[str]:
     if _has_followers(result) and any(row.target == LEADER_TARGET for row in rows):
         yield "A crash of the swarm leader can do more harm, because an election must come first."
-    if any(row.kind == "node" and row.outcome == "recovered" for row in rows):
-        yield from (render(x) for x in result.setup.assumptions if x.code == "modeling.call_pools")
     if any(row.equivalent[row.target == LEADER_TARGET :] for row in rows):
         yield "Of the nodes or zones with similar tasks and traffic, the busiest stands for all."
     if any(row.errors_for_s.value for row in rows):

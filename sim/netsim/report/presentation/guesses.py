@@ -23,8 +23,17 @@ _PHRASES = {
 
 def state_fact(fact: GuessedFact, value: str) -> str:
     """Return a clause such as "web ignores SIGTERM"."""
-    start, ends, default = _PHRASES[fact.kind]
-    return f"{start.format(fact.subject)} {ends.get(value, default).format(value)}"
+    return _state(fact.kind, fact.subject, value)
+
+
+def state_stop_behavior(subject: str, shutdown_time: str) -> str:
+    """Return a clause that says what the stop signal does to a service."""
+    return _state("stop", subject, shutdown_time)
+
+
+def _state(kind: str, subject: str, value: str) -> str:
+    start, ends, default = _PHRASES[kind]
+    return f"{start.format(subject)} {ends.get(value, default).format(value)}"
 
 
 def format_confirmation(fact: GuessedFact, value: str) -> str:

@@ -40,6 +40,7 @@ _PART_BY_STEP: dict[StepName, str] = {
     "capacity_range": "the effect of the assumptions on the max load",
     "cure": "a change that meets the thresholds",
     "event_fixes": "changes for the scenario's own faults",
+    "other_values": "the other values of the defaults",
     "figures": "figures for some failures",
     "plain_runs": "runs that confirm uncertain failures",
     "failure_fix": "a change for the worst failure",

@@ -270,6 +270,7 @@ class RunView(NamedTuple):
         recommendations: The simulated changes, those for the largest harm first.
         assumptions: The assumed inputs, the most influential first.
         assumption_notes: Sentences on assumptions that are not values, such as an added proxy.
+        default_notes: A paragraph on each default that decides a part of the result.
         next_step: How to replace the most influential assumption, or an empty string.
         findings: The findings by decreasing severity.
         not_modeled: The settings that the simulation leaves out.
@@ -297,6 +298,7 @@ class RunView(NamedTuple):
     recommendations: list[RecommendationView]
     assumptions: list[AssumptionRow]
     assumption_notes: list[str]
+    default_notes: list[str]
     next_step: str
     findings: list[FindingRow]
     not_modeled: list[FindingRow]

@@ -85,7 +85,7 @@ class IncrementalRunText:
             return ""
         if summary.capacity is not None:
             titles = SECTIONS_KNOWN_WITH_CAPACITY
-        elif result.status == "pass" and not (summary.assumptions or result.failovers):
+        elif result.status == "pass" and not (summary.estimates or result.failovers):
             titles = SECTIONS_KNOWN_AFTER_RUNS
         else:  # The search may still change the load in the header, or the assumptions' effects.
             return ""

@@ -15,7 +15,7 @@ from netsim.results.schema.failovers import JobImpact, RecoveryState
 from netsim.results.schema.failure_matrix import FailureCase, FailureImpact
 from netsim.results.schema.place import Place
 from netsim.results.schema.sessions import SessionImpact
-from netsim.results.schema.thresholds import OverallResult, ThresholdResult
+from netsim.results.schema.thresholds import OverallResult, Status, ThresholdResult
 from netsim.scenario.assumptions import GuessKind
 from netsim.scenario.findings import Finding
 
@@ -26,11 +26,22 @@ StepName = Literal[
     "capacity_range",
     "cure",
     "event_fixes",
+    "other_values",
     "figures",
     "plain_runs",
     "failure_fix",
     "headroom",
 ]
+DefaultName = Literal[
+    "stop",
+    "balancer_check",
+    "open_connections",
+    "kept_connections",
+    "balancer_algorithm",
+    "host_profile",
+]
+DecidedPart = Literal["runs", "max_load", "failure_matrix"]
+ComparedFigure = Literal["failed_requests", "p50", "p99", "max_load"]
 
 
 class CapacityRange(ResultModel):
@@ -87,19 +98,6 @@ class Slowdown(Message):
         return cls(**dict(text), where=where, zone=zone)
 
 
-class RenewedConnections(ResultModel):
-    """The maximum load if clients that were assumed to keep their connections replace them."""
-
-    callers: tuple[str, ...]
-    """The services and containers whose calls name no `client`."""
-    max_age_s: RoundedFloat
-    """The `connection.max_age` that they were given."""
-    has_random_entry: bool = False
-    """Whether the load balancer's assumed round robin was also replaced by a random choice."""
-    rps: Estimate
-    """The maximum load with these changes."""
-
-
 class Capacity(ResultModel):
     """The highest load that meets the thresholds while all nodes are up."""
 
@@ -108,8 +106,6 @@ class Capacity(ResultModel):
     no load failed; low is then the highest load that was tried."""
     rps: Estimate
     """In requests per second, counted as load_rps is."""
-    renewed: RenewedConnections | None = None
-    """Null unless uneven balancing of assumed clients sets the maximum load."""
     cause: Cause | None = None
     """The bottleneck. Null if none was found."""
     bottlenecks: tuple[BottleneckPart, ...] = ()
@@ -222,12 +218,43 @@ class OpenProblem(ResultModel):
     """For a failure: the index of its row in summary.failure_matrix."""
 
 
+class OtherValueResult(ResultModel):
+    """What the first alternative of a default gave in a simulation."""
+
+    figure: ComparedFigure
+    """What is compared: the requests that the events fail in a run, a percentile of the latency in
+    seconds, or the maximum load in requests per second."""
+    with_default: RoundedFloat
+    """Its value with the default."""
+    with_alternative: RoundedFloat
+    """Its value with the alternative."""
+    status: Status | None = None
+    """The worst status of any check in the runs with the alternative. Null for a maximum load."""
+
+
+class DecisiveDefault(ResultModel):
+    """A default in which real systems differ, and which decides a part of this result."""
+
+    name: DefaultName
+    """What the default is about."""
+    decides: DecidedPart
+    """The part of the result. `runs` stands for the scenario's own runs, which give the verdict."""
+    paths: tuple[str, ...]
+    """The keys that were left to it, as --set takes them."""
+    subjects: tuple[str, ...]
+    """The services or workloads that it affects. Empty for the load balancer."""
+    alternatives: tuple[str, ...]
+    """Other values that real systems have."""
+    result: OtherValueResult | None = None
+    """Null if the first alternative was not simulated."""
+
+
 class AssumedInput(ResultModel):
-    """An input that the stack file does not give, and its effect on the maximum load."""
+    """An input that was estimated or left to its default, and its effect on the result."""
 
     path: str
     """The scenario key, as --set takes it."""
-    kind: Literal["cpu_time", "cores", "load", "other"]
+    kind: Literal["cpu_time", "cores", "load", "other", "default"]
     """What the input describes."""
     name: str
     """The service, node group or workload that it belongs to."""
@@ -241,6 +268,8 @@ class AssumedInput(ResultModel):
     """Maximum load at the lowest value. Null if the input matters little."""
     at_high_per_s: RoundedFloat | None = None
     """Maximum load at the highest value."""
+    default: DecisiveDefault | None = None
+    """Null for an estimate."""
 
 
 class FactValue(ResultModel):
@@ -353,7 +382,7 @@ class Summary(ResultModel):
     guesses: tuple[GuessedFact, ...] = ()
     """The discrete facts that were assumed. `netsim fix` also simulates their alternatives."""
     assumptions: tuple[AssumedInput, ...] = ()
-    """The assumed inputs, the most influential first."""
+    """The assumed inputs, the most influential first, followed by the defaults that decide."""
     not_modeled: tuple[Finding, ...] = ()
     """The settings in the input that can affect performance or availability but are not
     simulated."""
@@ -362,3 +391,8 @@ class Summary(ResultModel):
     NUMBER."""
     trials: int = 0
     """Number of additional simulations behind this summary."""
+
+    @property
+    def estimates(self) -> list[AssumedInput]:
+        """The `assumptions` that are not defaults."""
+        return [each for each in self.assumptions if each.default is None]

@@ -1,0 +1,160 @@
+"""What shows that a default mattered. Each function yields the unwritten keys that did."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from netsim.core.cause import CauseCode
+from netsim.network.demand.compute import compute_demand
+from netsim.network.limits.alignment import find_aligned_entry, list_hot_spots
+from netsim.network.model.entities import Model
+from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.schema.causes import ExplainedEvent
+from netsim.results.schema.workloads import WorkloadMetrics
+from netsim.scenario.call_graph import (
+    iter_endpoint_calls,
+    list_callers_of,
+    resolve_target_to_endpoint,
+)
+from netsim.scenario.guesses import list_guesses
+from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.work import CallSpec
+
+#: A default matters if its other value changes a figure by this factor.
+MIN_EFFECT_RATIO = 1.25
+#: A cause matters if it explains this share of an event's failed requests.
+MIN_CAUSE_SHARE = 1 - 1 / MIN_EFFECT_RATIO
+#: Aligned entry nodes each send one request in a row to a task, which can absorb a few.
+MIN_ALIGNED_NODES = 16
+#: The stages in which the profiles `stock` and `tuned` differ.
+IDLE_DELAY_STAGES = ("irq.moderation", "core.wake")
+
+
+class UnwrittenKey(NamedTuple):
+    """A key that the user has left to its default.
+
+    Attributes:
+        path: Its key path.
+        subject: The service or workload that it is about, if any.
+        values: Its default and the alternatives, if they depend on the program.
+    """
+
+    path: PathTuple
+    subject: str = ""
+    values: tuple[str, ...] = ()
+
+
+class Disruption(NamedTuple):
+    """An event of the scenario or of the failure matrix.
+
+    Attributes:
+        event: The harm that it did, with its causes.
+        stopped: The services whose tasks got the stop signal.
+        crashed: The services whose tasks were lost with their node.
+    """
+
+    event: ExplainedEvent
+    stopped: Sequence[str] = ()
+    crashed: Sequence[str] = ()
+
+
+def find_stopped_services(
+    model: Model, disruptions: Sequence[Disruption]
+) -> Iterator[UnwrittenKey]:
+    """Yield the services with requests that were stopped, if their reaction to that is a guess."""
+    stopped = {name for each in disruptions for name in each.stopped}
+    if not stopped:
+        return
+    scenario = model.scenario
+    for guess in scenario.guesses or list_guesses(scenario, ()):
+        if guess.kind == "stop" and guess.subject in stopped:
+            # Exiting at once differs most from the other reactions, so it is tried first.
+            default, *others = guess.values
+            others.sort(key=lambda value: value != "0s")
+            yield UnwrittenKey(guess.paths[0], guess.subject, (default, *others))
+
+
+def find_lost_entry_nodes(
+    model: Model, disruptions: Sequence[Disruption]
+) -> Iterator[UnwrittenKey]:
+    """Yield the load balancer's health check, if requests failed at an entry node that was lost."""
+    scenario = model.scenario
+    balancer = scenario.outside.load_balancer
+    has_external_load = any(load.from_ == "outside" for load in scenario.workloads.values())
+    if not has_external_load or balancer.vrrp or "healthcheck" in balancer.model_fields_set:
+        return
+    entry_nodes = set(model.entry_nodes())
+    if len(entry_nodes) < 2:  # There is no other node to choose.
+        return
+    for each in disruptions:
+        lost = (cause for cause in each.event.causes if cause.code == CauseCode.UNDETECTED_NODE)
+        if sum(cause.share or 0 for cause in lost if cause.where in entry_nodes) >= MIN_CAUSE_SHARE:
+            yield UnwrittenKey(("outside", "load_balancer", "healthcheck"))
+            return
+
+
+def find_pools_to_crashed_tasks(
+    model: Model, disruptions: Sequence[Disruption]
+) -> Iterator[UnwrittenKey]:
+    """Yield the assumed pools whose connections to a crashed task each tie up a worker for good."""
+    scenario = model.scenario
+    crashed = {name for each in disruptions for name in each.crashed}
+    for path, caller, call in iter_endpoint_calls(scenario):
+        policy = call.connection
+        is_assumed = policy.is_pool_assumed and "min_size" not in policy.model_fields_set
+        waits_forever = call.wait and not call.timeout and not policy.is_channel
+        if (
+            is_assumed
+            and waits_forever
+            and resolve_target_to_endpoint(scenario, call.to) in crashed
+        ):
+            yield UnwrittenKey((*path, "connection", "min_size"), caller)
+
+
+def find_hot_spot_callers(model: Model) -> Iterator[UnwrittenKey]:
+    """Yield the calls without a `client` whose kept connections reach only a few tasks."""
+    for spot in list_hot_spots(model):
+        if spot.may_fade:
+            continue
+        for path, call in list_callers_of(model.scenario, spot.service):
+            if not isinstance(call, CallSpec) or call.client or call.discovery is not None:
+                continue
+            if call.connection.max_kept_connections and not call.connection.is_channel:
+                yield UnwrittenKey((*path, "connection", "max_age"), str(path[1]))
+
+
+def find_aligned_entry_nodes(model: Model) -> Iterator[UnwrittenKey]:
+    """Yield the load balancer's algorithm, if it makes many nodes choose one task at a time."""
+    if "algorithm" in model.outside.load_balancer.model_fields_set:
+        return
+    flow = find_aligned_entry(model)
+    if flow and flow.client.connection.kind == "new" and len(flow.stops[1]) >= MIN_ALIGNED_NODES:
+        yield UnwrittenKey(("outside", "load_balancer", "algorithm"))
+
+
+def could_even_balancing_help(model: Model, load_factor: float) -> bool:
+    """Return whether the resources suffice for clearly more than this multiple of the load."""
+    return compute_demand(model).max_load_factor >= MIN_EFFECT_RATIO * load_factor
+
+
+def find_idle_hosts(metrics: RunMetrics) -> Iterator[UnwrittenKey]:
+    """Yield the host profiles, if the delays of idle hosts make up much of a workload's latency."""
+    shares = {name: measure_idle_delay_share(each) for name, each in metrics.workloads.items()}
+    workload = max(shares, key=shares.__getitem__, default=None)
+    if workload is None or shares[workload] < MIN_CAUSE_SHARE:
+        return
+    for name, group in metrics.model.scenario.nodes.items():
+        if "profile" not in group.model_fields_set:
+            yield UnwrittenKey(("nodes", name, "profile"), workload)
+
+
+def measure_idle_delay_share(workload: WorkloadMetrics) -> float:
+    """Return the share of the median latency that is spent waking up hosts."""
+    times_s = {
+        name: each.value or 0.0 for name, each in workload.attribution.get("p50", {}).items()
+    }
+    total_s = sum(times_s.values())
+    if not total_s:
+        return 0.0
+    return sum(times_s.get(stage, 0.0) for stage in IDLE_DELAY_STAGES) / total_s
