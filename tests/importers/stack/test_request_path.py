@@ -46,6 +46,7 @@ def test_side_door_gets_no_requests(service: str, tmp_path: Path) -> None:
         f"console: {{image: a, {ROUTER}, x-netsim: {{role: app}}}}",
         f"api: {{image: a, {ROUTER}, {SOCKET}}}",
         "api: {image: a, ports: ['8000:8000']}",
+        f"web: {{image: example/console, {ROUTER}}}",
     ],
 )
 def test_stronger_evidence_keeps_a_service_on_the_path(service: str, tmp_path: Path) -> None:

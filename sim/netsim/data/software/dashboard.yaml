@@ -1,7 +1,7 @@
 description: a dashboard
 role: dashboard
 priority: 140
-image_contains: [alertmanager, unsee, karma, uptime-kuma, gatus, glances, goaccess, beszel, signoz, opensearch-dashboards]
+image_contains: [alertmanager, unsee, karma, uptime-kuma, gatus, glances, goaccess, beszel, signoz]
 cost:
   cpu: [300us, 10ms, 200ms]
   source: >-

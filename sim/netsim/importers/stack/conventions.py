@@ -41,6 +41,8 @@ def is_named_like(kind: str, service: StackService) -> bool:
     if match := re.search(template.format(words[kind]), name):
         is_prefix = re.search(template.format("api|app|backend|frontend|web"), name[match.end() :])
         return kind in ("web", "frontend") or not is_prefix
+    if kind == "operations" and re.fullmatch(words["site"], name):
+        return False  # A service named `web` serves users, even if its image is named `console`.
     return kind != "web" and re.fullmatch(words[kind], image) is not None
 
 

@@ -127,6 +127,7 @@ def _serves_only_files(service: StackService) -> bool:
         has_pages = service.built_image.copies_web_pages
     else:  # The image's own configuration serves this directory.
         targets = [layer.target for layer in files.layers]
+        targets += [mount.target for mount in service.mounts]
         has_pages = bool(targets) and all(path.startswith(_NGINX_WEB_ROOT) for path in targets)
         has_pages &= not service.arguments
     return has_pages and all(
