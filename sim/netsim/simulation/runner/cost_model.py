@@ -112,6 +112,7 @@ def estimate_run_time_and_memory(size: CountsByWorkUnit, engine: str) -> RunTime
         has_control_plane=bool(size["control_plane"]),
         started_tasks=size["started_task"],
         has_data_plane=engine != "swarm",
+        sessions=int(size["session"]),
     )
     setup_s = run_size.setup_work_s if run_size.has_data_plane else 0.0
     simulation_s = run_size.work_s - setup_s

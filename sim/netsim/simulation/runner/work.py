@@ -29,6 +29,7 @@ WORK_ITEMS = (
     "started_task",
     "task_notification",
     "connected_task",
+    "session",
 )
 
 
@@ -50,6 +51,7 @@ class RunSize(NamedTuple):
         has_control_plane: Whether the managers, agents and gossip are simulated.
         started_tasks: The tasks that start during the run.
         has_data_plane: Whether there is any load, for which tables and routes are set up.
+        sessions: The connections that clients open in the warm-up, and keep.
     """
 
     nodes: int
@@ -60,15 +62,18 @@ class RunSize(NamedTuple):
     has_control_plane: bool = False
     started_tasks: float = 0.0
     has_data_plane: bool = True
+    sessions: int = 0
 
     @classmethod
     def of_setup(cls, model: Model) -> RunSize:
         """Return the size of a run of a model in which nothing happens."""
-        return cls(len(model.nodes), len(model.tasks), len(model.scenario.endpoints))
+        scenario = model.scenario
+        sessions = sum(load.sessions or 0 for load in scenario.sessions.values())
+        return cls(len(model.nodes), len(model.tasks), len(scenario.endpoints), sessions=sessions)
 
     def with_steady_load(self, events: float) -> RunSize:
         """Return the size of a run of the same swarm with these events, and without a fault."""
-        return RunSize(self.nodes, self.tasks, self.services, events)
+        return RunSize(self.nodes, self.tasks, self.services, events, sessions=self.sessions)
 
     def count_items(self) -> dict[str, float]:
         """Return the number of each item that has a unit cost `ITEM_s`."""
@@ -85,6 +90,7 @@ class RunSize(NamedTuple):
             counts["event"] = self.events
             counts["cache_miss_event"] = self.events * self._estimate_cache_miss_rate()
             counts["connected_task"] = self.started_tasks
+            counts["session"] = self.sessions
         return counts
 
     @property
@@ -101,12 +107,17 @@ class RunSize(NamedTuple):
     @property
     def calculation_work_s(self) -> float:
         """The work of building a variant of the swarm and calculating its demand, without a run."""
-        return self.setup_work_s * load_unit_costs()["calculation_per_setup"]
+        return self._replace(sessions=0).setup_work_s * load_unit_costs()["calculation_per_setup"]
 
     @property
     def event_work_s(self) -> float:
         """The work of each further event."""
         return self.with_steady_load(1).work_s - self.setup_work_s
+
+    @property
+    def traffic_events(self) -> float:
+        """The events, and as many more as would take the work of connecting the sessions."""
+        return self.events + self.sessions * load_unit_costs()["session_s"] / self.event_work_s
 
     @property
     def task_start_work_s(self) -> float:

@@ -63,6 +63,7 @@ def estimate_workload_size(model: Model) -> CountsByWorkUnit:
         node=len(model.nodes),
         task=len(model.tasks),
         service=len(scenario.endpoints),
+        session=sum(load.sessions or 0 for load in scenario.sessions.values()),
         simulated_second=_compute_simulated_time_s(scenario),
     )
     if scenario.workloads:
