@@ -127,3 +127,15 @@ def test_data_needs_a_volume_or_a_server(
     codes = {each.code for each in scenario.findings}
     assert get_storage(scenario, name) == storage
     assert bool(codes & {"unreplicated-data", "no-data-volume"}) == (storage == "local")
+
+
+@pytest.mark.parametrize(
+    ("name", "condition", "replicas"),
+    [("migrations", "none", 0), ("migrations", "any", 1), ("mailer", "none", 1)],
+)
+def test_finished_migration_has_no_task_to_lose(
+    name: str, condition: str, replicas: int, tmp_path: Path
+) -> None:
+    service = f"{name}: {{image: a, deploy: {{restart_policy: {{condition: {condition}}}}}}}"
+
+    assert netsim.load(write_services(tmp_path, WEB, service)).services[name].replicas == replicas

@@ -87,13 +87,34 @@ def is_one_shot(service: StackService) -> bool:
         return False
     if identify_service(service).is_stateful and not service.arguments:
         return False  # Only another command makes the image of a data store run a client.
+    return _get_restart_condition(service) in ("none", "no") or _is_setup_step(service)
+
+
+def has_finished(service: StackService) -> bool:
+    """Return whether a service is a step such as a migration, which has exited for good.
+
+    That needs a restart policy that leaves it alone after a success. A command alone is weak
+    evidence, because servers have flags such as `--migrate`.
+    """
+    if service.mode != "replicated" or service.task_count != 1 or not is_one_shot(service):
+        return False
+    if identify_service(service).is_stateful:
+        return False
+    condition = _get_restart_condition(service)
+    if is_named_like("one_shot", service):
+        return condition in ("none", "on-failure")
+    return condition == "none" and _is_setup_step(service)
+
+
+def _get_restart_condition(service: StackService) -> str:
+    condition = service.get_text_at_path("deploy", "restart_policy", "condition")
+    return condition or service.get_text_at_path("restart")
+
+
+def _is_setup_step(service: StackService) -> bool:
     command = " ".join(str(node.value) for node in service.arguments)
-    restart = service.get_text_at_path("deploy", "restart_policy", "condition")
-    return (
-        (restart or service.get_text_at_path("restart")) in ("none", "no")
-        or is_named_like("one_shot", service)
-        or get_pattern("one_shot_command").search(command) is not None
-    )
+    has_step_command = get_pattern("one_shot_command").search(command) is not None
+    return has_step_command or is_named_like("one_shot", service)
 
 
 def is_singleton(service: StackService) -> bool:

@@ -11,6 +11,7 @@ from netsim.importers.stack.call_graph import CONFIDENCE_EXPLICIT, StackCall, li
 from netsim.importers.stack.conventions import (
     find_router,
     get_pattern,
+    has_finished,
     is_named_like,
     is_singleton,
     list_web_ports,
@@ -78,7 +79,8 @@ def build_call_tree(stack: Stack, graph: Sequence[StackCall], pending: Collectio
     running = {
         name
         for name, service in stack.services.items()
-        if service.has_tasks and name not in pending and not service.mode.endswith("-job")
+        if service.has_tasks and name not in pending
+        if not (service.mode.endswith("-job") or has_finished(service))
     } - beside.keys()
     calls = [
         call

@@ -20,6 +20,7 @@ from netsim.core.units import UnitError
 from netsim.importers.stack.call_graph import list_proxies, list_replica_sets
 from netsim.importers.stack.container_facts import infer_stop_behavior
 from netsim.importers.stack.conventions import (
+    has_finished,
     is_singleton,
 )
 from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
@@ -129,7 +130,7 @@ class StackTranslator:
 
     def _translate_scale(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         proxy = list_proxies(self.stack).get(service.name)
-        if proxy and not proxy.can_serve:
+        if has_finished(service) or (proxy and not proxy.can_serve):
             yield "replicas", service.node.to_entry(0)
             return
         keys = ("mode",) if "global" in service.mode else ("mode", "replicas")
