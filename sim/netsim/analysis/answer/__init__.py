@@ -7,7 +7,7 @@
 | `capacity_range` |               | If inputs are assumed          | The same                     |
 | `cure`           |               | One, if the verdict fails      | Several                      |
 | `event_fixes`    |               | One for each harmful fault     | The same                     |
-| `other_values`   |               | Of defaults, if that is cheap  | The same                     |
+| `other_values`   |               | Of defaults, if that is cheap  | All                          |
 | `figures`        |               | The rows that can matter most  | Every row                    |
 | `plain_runs`     |               | The first row, if uncertain    | The worst and all uncertain  |
 | `failure_fix`    |               | The first that succeeds        | Several, with plain runs     |

@@ -23,8 +23,12 @@ class _Trial(NamedTuple):
 
 
 def _plan_trials(answer: Answer) -> list[_Trial]:
-    """Return the trials that together are a cheap step. The other defaults are only named."""
-    left_s = answer.runner.effort.cheap_step_s
+    """Return the trials that together are a cheap step. The other defaults are only named.
+
+    A thorough answer gives them half of what is left of its budget.
+    """
+    effort = answer.runner.effort
+    left_s = answer.runner.left_s / 2 if effort.is_thorough else effort.cheap_step_s
     trials = []
     for use in answer.defaults:
         if use.decides == "max_load":
