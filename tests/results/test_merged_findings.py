@@ -28,7 +28,7 @@ def test_different_statements_keep_their_own_fixes(tmp_path: Path) -> None:
     (finding,) = (each for each in netsim.check(stack).findings if each.code == "ignored-setting")
 
     assert finding.full_remedy is not None
-    assert finding.full_remedy.params["examples"] == tuple(x.remedy for x in finding.list_places())
+    assert finding.full_remedy.params["sentences"] == tuple(x.remedy for x in finding.list_places())
 
 
 def test_one_point_of_failure_gives_one_finding() -> None:

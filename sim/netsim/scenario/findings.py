@@ -168,14 +168,12 @@ class Finding(BaseModel):
         """`remedy`, followed by one example of each other remedy that the repeats need."""
         if not any(each.remedy for each in self._likes):
             return self.remedy
-        examples: dict[Message, None] = {}
-        has_more = False
+        examples = []
         for same in self._group_by_statement():
             remedies = dict.fromkeys(each.remedy for each in same if each.remedy)
             for first, *others in group_by_key((each.code, each) for each in remedies).values():
-                examples[first] = None
-                has_more |= bool(others)
-        return message("merged.fix", examples=list(examples), has_more=has_more)
+                examples.append(message("merged.fix", example=first) if others else first)
+        return message("merged.sentences", sentences=list(dict.fromkeys(examples)))
 
     @property
     def kind(self) -> FindingKind:

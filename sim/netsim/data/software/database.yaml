@@ -4,7 +4,7 @@ priority: 130
 image_contains: [postgres, postgis, timescale, pgvector, mysql, mariadb, percona, mongo, mssql,
   oracle, cockroach, cassandra, scylla, couchdb, couchbase, clickhouse, influxdb, questdb, neo4j,
   arangodb, orientdb, rethinkdb, etcd, consul, zookeeper, vault, qdrant, milvus, weaviate, chroma,
-  surrealdb, ravendb, firebird, janusgraph, dgraph, edgedb]
+  surrealdb, ravendb, firebird, janusgraph, dgraph, edgedb, mssql/server, azure-sql-edge]
 service_names: [postgres, mysql, mariadb, mongo, database, sql, '^(db|rds|pg)$']
 cost:
   cpu: [50us, 3ms, 25ms]

@@ -4,4 +4,4 @@ services: 'Likewise for {{ services | listed(limit=12) }}{{ ", each with its own
 lines: >-
   Likewise at {{ "line" if lines | length == 1 else "lines" }}
   {{ lines | map("string") | list | listed(limit=12) }}.
-fix: '{{ examples | join(" ") }}{{ " Do the same for the others." if has_more }}'
+fix: "{{ example }} Do the same in the other cases."
