@@ -17,8 +17,12 @@ CLEAR_FAILURE_MARGIN = -0.5
 
 
 def is_certain_failure(evidence: Evidence) -> bool:
-    """Return whether a run fails by far, and the load exceeds a capacity even if evenly spread."""
-    if not evidence.metrics or evidence.status != "fail" or evidence.margin > CLEAR_FAILURE_MARGIN:
+    """Return whether a run fails, and the load exceeds a capacity even if it is evenly spread."""
+    if not evidence.metrics or evidence.status != "fail":
+        return False
+    if any(check.kind == "limit" and check.status == "fail" for check in evidence.checks):
+        return True  # That check is itself a calculation.
+    if evidence.margin > CLEAR_FAILURE_MARGIN:
         return False
     model = evidence.metrics.model
     if compute_demand(model).max_load_factor < 1:

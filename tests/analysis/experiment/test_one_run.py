@@ -1,0 +1,84 @@
+"""When the first run of a large scenario decides its verdict, and which get short runs."""
+
+from __future__ import annotations
+
+import pytest
+
+import netsim
+from netsim.analysis.experiment import short_runs
+from netsim.analysis.loading import loads
+from tests.analysis.experiments import set_effort
+
+# Two CPUs and 10 ms for each request have room for 200 req/s.
+SWARM = """
+netsim: 1
+duration: 10s
+nodes: {node: {role: manager, cores: 2}}
+services:
+  web: {ports: ["80:80"], work: {cpu: 10ms}}
+load:
+  users: {from: outside, to: "web:80", rate: 100/s, connection: new, timeout: 1s}
+"""
+STEADY = """
+netsim: 1
+nodes: {node: {role: manager, count: 3, cores: 16}}
+networks: {app: {}}
+services:
+  proxy: {software: nginx, networks: [app], ports: ["80:80"], calls: [{to: web, timeout: 60s}]}
+  web: {networks: [app], replicas: 9}
+load:
+  users: {from: outside, to: "proxy:80", rate: 10000/s, connection: {pool: 500}}
+"""
+SESSIONS = {"load.chat": "{from: outside, to: 'proxy:80', sessions: 100, client: socket-io}"}
+QUEUE = {
+    "queues": "{jobs: {at: broker}}",
+    "services.broker": "{networks: [app]}",
+    "services.worker": "{networks: [app], consume: jobs}",
+    "services.web.calls": "[{publish: jobs}]",
+}
+
+
+def run_as_large(monkeypatch: pytest.MonkeyPatch, overrides: dict[str, str]) -> netsim.Result:
+    set_effort(monkeypatch, large_scenario_events=0)
+    return netsim.run(loads(SWARM, overrides=overrides), effort="verdict")
+
+
+def test_one_run_fails_a_load_beyond_the_calculated_capacity(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    result = run_as_large(monkeypatch, {"load.users.rate": "400/s"})
+    assert (result.status, result.manifest.runs) == ("fail", 1)
+
+
+def test_failure_that_no_calculation_confirms_gets_three_runs(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    result = run_as_large(monkeypatch, {"thresholds": "['users.latency.p50 < 1ms']"})
+    assert (result.status, result.manifest.runs) == ("fail", 3)
+
+
+def test_one_run_never_passes_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
+    values = {"services.web.replicas": "2", "faults": "[{at: 1s, kill: web.1}]", "duration": "30s"}
+    result = run_as_large(monkeypatch, values | {"thresholds": "['users.errors < 50%']"})
+    assert result.status == "pass"
+    assert result.manifest.runs >= 3
+
+
+def test_queue_in_a_steady_state_gets_short_runs() -> None:
+    scenario = loads(STEADY, overrides=QUEUE)
+    assert short_runs.choose_first_period(scenario, 1e8).duration_ps < scenario.duration / 4
+
+
+def test_sessions_get_short_runs_with_their_whole_warm_up() -> None:
+    scenario = loads(STEADY, overrides=SESSIONS)
+
+    period = short_runs.choose_first_period(scenario, 1e8)
+
+    assert period.duration_ps < scenario.duration / 4
+    assert period.warmup_ps == scenario.warmup_ps
+
+
+def test_sessions_that_a_proxy_closes_as_idle_keep_their_duration() -> None:
+    """socket-io pings every 25 s."""
+    scenario = loads(STEADY, overrides=SESSIONS | {"services.proxy.calls[0].timeout": "10s"})
+    assert short_runs.choose_first_period(scenario, 1e8) is None
