@@ -11,4 +11,4 @@ LIMITS = ("nic", "uplink", "encryption", "conntrack", "nat-ports", "hot-backend"
 
 @cache
 def simulate_limit(name: str) -> netsim.Result:
-    return netsim.run(FOLDER / f"{name}.yaml", advice="none")
+    return netsim.run(FOLDER / f"{name}.yaml", effort="verdict")

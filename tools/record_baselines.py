@@ -34,7 +34,7 @@ COUNT_TOLERANCE = 3
 
 def simulate_shipped(name: str, runs: int | None = None) -> netsim.Result:
     """Simulate an example with the fast engine and without advice."""
-    return netsim.run(EXAMPLE_FILES[name], runs=runs, engine="fast", advice="none")
+    return netsim.run(EXAMPLE_FILES[name], runs=runs, engine="fast", effort="verdict")
 
 
 def extract_figures(result: netsim.Result) -> dict[str, float]:

@@ -104,7 +104,7 @@ def simulate_setup(name: str, settings: dict[str, Any]) -> dict[str, Prediction]
     scenario = loads(
         yaml.safe_dump({"netsim": 1, "name": name, "start": "cold", **settings}, sort_keys=False)
     )
-    result = netsim.run(scenario, advice="none")
+    result = netsim.run(scenario, effort="verdict")
     model = build_model(scenario)
     (workload,) = result.workload_metrics.values()
     faster = []

@@ -31,7 +31,7 @@ def search(file: str) -> ResultData:
 
 
 def run_plain(file: str, load: float = 1, **values: object) -> netsim.Result:
-    return netsim.run(netsim.load(file, netsim.Overrides(set=values, load=load)), advice="none")
+    return netsim.run(netsim.load(file, netsim.Overrides(set=values, load=load)), effort="verdict")
 
 
 @pytest.mark.full
@@ -125,7 +125,7 @@ def test_screening_counts_the_links_of_the_survivors() -> None:
 
 def test_nothing_serves_after_the_only_node_has_crashed() -> None:
     rows = netsim.run(
-        "egress-ports.yaml", advice="none", failure_matrix=True
+        "egress-ports.yaml", effort="verdict", failure_matrix=True
     ).summary.failure_matrix
     assert [(x.outcome, x.is_ongoing) for x in rows if x.kind == "node"] == [
         ("not_recovered", True)
@@ -134,7 +134,7 @@ def test_nothing_serves_after_the_only_node_has_crashed() -> None:
 
 def test_crash_that_takes_idle_clients_down_has_no_figures() -> None:
     idle = netsim.load("egress-ports.yaml", {"load.provider.rate": "1/s", "outside.rtt": "1ms"})
-    result = netsim.run(idle, advice="none", failure_matrix=True)
+    result = netsim.run(idle, effort="verdict", failure_matrix=True)
     (row,) = (x for x in describe_failure_matrix(result).rows if x.impact.kind == "node")
     assert (row.errors_for.value, row.failed_requests.value, row.tone) == ("-", "-", "bad")
 

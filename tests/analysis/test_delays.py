@@ -44,7 +44,7 @@ load: {users: {from: outside, to: "web:80", rate: 10/s}}
     ids=["wan", "idle", "external"],
 )
 def test_largest_delay_is_named(text: str, component: str, cause: str, changes: list[str]) -> None:
-    summary = netsim.run(loads(COMMON + text), advice="quick", failure_matrix=False).summary
+    summary = netsim.run(loads(COMMON + text), effort="quick", failure_matrix=False).summary
 
     assert summary.slowdowns[0].params["component"] == component
     assert summary.capacity.cause.code == cause
@@ -61,7 +61,7 @@ def test_largest_delay_is_named(text: str, component: str, cause: str, changes: 
 def test_slow_start_is_booked_to_the_slower_network(
     overrides: dict[str, str], component: str
 ) -> None:
-    result = netsim.run(loads(COMMON + IDLE, overrides=overrides), advice="none")
+    result = netsim.run(loads(COMMON + IDLE, overrides=overrides), effort="verdict")
 
     parts = result.workload_metrics["users"].attribution["p50"]
     assert [name for name in parts if name.endswith("window")] == [component]

@@ -28,7 +28,7 @@ def test_fix_proposes_keepalive_for_late_responses(tmp_path: Path) -> None:
 def test_max_load_allows_for_nat_ports_that_a_short_run_does_not_fill() -> None:
     scenario = netsim.load(DATA / "nat-closed.yaml", {"duration": "20s"})
 
-    summary = netsim.run(scenario, advice="quick", failure_matrix=False).summary
+    summary = netsim.run(scenario, effort="quick", failure_matrix=False).summary
 
     assert summary.capacity.cause.code == "ports"
     assert summary.capacity.rps.value == pytest.approx(8.5, rel=0.15)  # As measured.
@@ -38,7 +38,7 @@ def test_max_load_is_half_of_the_resolvers_queries() -> None:
     overrides = {"nodes.node.resolver.qps": 200, "services.web.work.workers": 1000}
     scenario = load({f"{CALL}.connection": "new", **overrides})
 
-    summary = netsim.run(scenario, advice="quick", failure_matrix=False).summary
+    summary = netsim.run(scenario, effort="quick", failure_matrix=False).summary
 
     assert summary.capacity.cause.code == "dns"
     assert summary.capacity.rps.value == pytest.approx(100, rel=0.05)
@@ -51,7 +51,7 @@ def test_bursts_above_the_resolvers_limit_are_not_blamed_on_the_timeout() -> Non
         {f"{CALL}.connection": "new", "thresholds": "[users.errors < 0.1%]", **overrides}
     )
 
-    summary = netsim.run(scenario, advice="quick", failure_matrix=False).summary
+    summary = netsim.run(scenario, effort="quick", failure_matrix=False).summary
 
     assert {each.code for each in (summary.capacity.cause, *summary.causes)} == {"dns"}
 
@@ -63,7 +63,7 @@ def test_recommended_max_load_stays_within_the_ports() -> None:
     values = {"services.web.work.workers": 1000, "load.users.rate": "300/s", "warmup": "4s"}
     scenario = load({CALL: call, "external.bank": bank, "load.users.connection": "new", **values})
 
-    summary = netsim.run(scenario, advice="quick", failure_matrix=False).summary
+    summary = netsim.run(scenario, effort="quick", failure_matrix=False).summary
 
     assert summary.recommendations[0].after.rps.value == pytest.approx(28232 / 63.03, rel=0.005)
 
@@ -113,7 +113,7 @@ def test_keep_alive_is_recommended_for_a_table_that_bursts_fill(tmp_path: Path) 
         file, {"nodes.w.profile": profile.name, "load.users.connection": "{pool: 50}"}
     )
 
-    summary = netsim.run(scenario, advice="quick", failure_matrix=False).summary
+    summary = netsim.run(scenario, effort="quick", failure_matrix=False).summary
 
     assert summary.capacity.cause.code == "conntrack"
     assert [*summary.recommendations[0].set] == ["services.web.calls[0].connection"]
@@ -125,7 +125,7 @@ def test_table_that_overflows_below_its_calculated_limit_is_shown_as_full(tmp_pa
     (file := tmp_path / "shop.yaml").write_text(PAYMENTS.replace("100ms", "1ms"))
     values = {"nodes.w.profile": "host.yaml", "load.users.connection": "{pool: 9}"}
 
-    result = netsim.run(netsim.load(file, values | {"load.users.rate": "60/s"}), advice="none")
+    result = netsim.run(netsim.load(file, values | {"load.users.rate": "60/s"}), effort="verdict")
 
     # A few connections come back to a port that is still tracked, and replace its entry.
     assert 0.95 < result.bottleneck.utilization.value / (30 * 120 / 4096) < 1

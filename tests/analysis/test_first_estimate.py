@@ -26,7 +26,7 @@ def test_estimate_follows_littles_law_and_comes_before_the_first_run() -> None:
     estimates = list[FirstEstimate]()
     progress = netsim.ProgressCallbacks(on_estimate=estimates.append, on_progress=stop)
     with pytest.raises(StoppedError):
-        netsim.run(loads(SCENARIO), advice="quick", progress=progress)
+        netsim.run(loads(SCENARIO), effort="quick", progress=progress)
 
     (estimate,) = estimates
     assert (estimate.busiest.kind, estimate.load_rps) == ("workers", 30)

@@ -41,7 +41,7 @@ load:
 def test_task_that_is_full_in_some_runs_does_not_pass(tmp_path: Path) -> None:
     scenario = load_scenario_text(COLLISIONS, tmp_path, {"runs": 16})
 
-    result = netsim.run(scenario, advice="none")
+    result = netsim.run(scenario, effort="verdict")
 
     (check,) = (each for each in result.thresholds if each.kind == "capacity")
     assert check.status == "inconclusive"
@@ -75,10 +75,10 @@ def test_row_of_an_update_misses_the_threshold_that_its_derived_state_does(
     text = POOLS % "connection: {max_age: 60s}"
     text = text.replace("users.latency.p99 < 110ms", "bottleneck.utilization < 36%")
     update = {"just_updated": "[api]"}
-    plain = netsim.run(load_scenario_text(text, tmp_path, update), advice="none")
+    plain = netsim.run(load_scenario_text(text, tmp_path, update), effort="verdict")
     monkeypatch.setattr(follow_up, "plan_aftermath", lambda *_: None)  # As in a large swarm.
 
-    result = netsim.run(load_scenario_text(text, tmp_path), advice="quick")
+    result = netsim.run(load_scenario_text(text, tmp_path), effort="quick")
 
     (row,) = (x for x in result.summary.failure_matrix if (x.kind, x.target) == ("update", "api"))
     assert result.thresholds[0].value < 0.36 < plain.thresholds[0].value
@@ -97,7 +97,7 @@ services: {{web: {{replicas: 48, ports: ['80:80'], work: {{cpu: 20ms, threads: 1
 load: {{users: {{from: outside, to: 'web:80', rate: 200/s}}}}
 thresholds: [users.latency.p99 < 300ms]
 """
-    result = netsim.run(load_scenario_text(text, tmp_path), advice="quick", failure_matrix=False)
+    result = netsim.run(load_scenario_text(text, tmp_path), effort="quick", failure_matrix=False)
 
     paths = [each.path for each in result.summary.assumptions]
     assert ("outside.load_balancer.algorithm" in paths) == (not keys)

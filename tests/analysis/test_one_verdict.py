@@ -21,7 +21,7 @@ load: {users: {from: outside, to: 'web:80', rate: 10/s}}
 
 def run(*, runs: int | None = None, **overrides: object) -> netsim.Result:
     scenario = loads(QUEUE, overrides={key.replace("__", "."): v for key, v in overrides.items()})
-    return netsim.run(scenario, runs=runs, advice="quick", failure_matrix=False)
+    return netsim.run(scenario, runs=runs, effort="quick", failure_matrix=False)
 
 
 @pytest.mark.full
@@ -85,6 +85,6 @@ def test_errors_after_a_recovery_count() -> None:
         "load.users.timeout": "320ms",
         "faults": "[{at: 1s, link: node-2, delay: 1ms, for: 1s}]",
     }
-    result = netsim.run(loads(QUEUE, overrides=overrides), advice="none")
+    result = netsim.run(loads(QUEUE, overrides=overrides), effort="verdict")
 
     assert result.status != "pass"

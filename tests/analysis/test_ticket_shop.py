@@ -22,7 +22,9 @@ def test_threshold_sees_every_leader_and_a_drain_is_followed_to_its_end() -> Non
         "services.pricing.image.shutdown_time": "5s",
     }
 
-    result = netsim.run(netsim.load(SCENARIO, changes), runs=4, advice="none", failure_matrix=True)
+    result = netsim.run(
+        netsim.load(SCENARIO, changes), runs=4, effort="verdict", failure_matrix=True
+    )
 
     rows = result.summary.failure_matrix
     leaders = {node for row in rows if row.target == "leader" for node in row.equivalent}
@@ -55,5 +57,5 @@ def test_manual_steps_also_remove_the_losses_that_one_run_misses(tmp_path: Path)
 
     changes = {k: v for step in (*fix.changes, *fix.manual_steps) for k, v in step.set.items()}
     changes |= {"operations": "[{at: 2s, update: {pricing: {force: true}}}]", "duration": "60s"}
-    result = netsim.run(netsim.load(file, changes), runs=8, seed=77, advice="none")
+    result = netsim.run(netsim.load(file, changes), runs=8, seed=77, effort="verdict")
     assert result.workload_metrics["users"].failed == 0

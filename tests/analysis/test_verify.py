@@ -26,7 +26,9 @@ def imported_yaml(recording: SwarmRecording) -> str:
 
 
 def verify_yaml(text: str, recording: SwarmRecording, tolerance: float) -> VerificationData:
-    return verify(loads(text), recording, "forum", tolerance, partial(run, runs=6, advice="none"))
+    return verify(
+        loads(text), recording, "forum", tolerance, partial(run, runs=6, effort="verdict")
+    )
 
 
 def index_rows(verification: VerificationData) -> dict[str, VerifiedMetric]:

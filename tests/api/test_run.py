@@ -113,7 +113,7 @@ def test_ctrl_c_during_the_first_run_raises(engine: FakeEngine) -> None:
 def test_ctrl_c_during_the_capacity_search_keeps_all_runs(engine: FakeEngine) -> None:
     engine.interrupt_at_call = 3
 
-    result = netsim.run(make_scenario(), advice="quick", failure_matrix=False)
+    result = netsim.run(make_scenario(), effort="quick", failure_matrix=False)
 
     assert (result.manifest.runs, result.interrupted) == (3, True)
     assert result.warnings[-1].code == "run_warning.advice_interrupted"

@@ -93,7 +93,7 @@ def test_observing_process_leaves_the_result_of_netsim_run_unchanged() -> None:
             assert sim.services["web"].received_requests >= users.completed
 
     sim.env.process(observe())
-    expected = netsim.run(loads(SWARM, overrides={"duration": "5s"}), runs=1, advice="none")
+    expected = netsim.run(loads(SWARM, overrides={"duration": "5s"}), runs=1, effort="verdict")
     assert get_measurements(sim.run()) == get_measurements(expected)
     assert len(set(seen)) > 50
 
@@ -162,7 +162,7 @@ def test_method_gives_the_same_result_as_the_entry_in_yaml(
 ) -> None:
     sim = create(SWARM)
     call_at(sim, 10, lambda: action(sim))
-    expected = netsim.run(loads(f"{SWARM}{key}: [{{at: 10s, {entry}}}]"), runs=1, advice="none")
+    expected = netsim.run(loads(f"{SWARM}{key}: [{{at: 10s, {entry}}}]"), runs=1, effort="verdict")
     assert get_measurements(sim.run()) == get_measurements(expected)
 
 
@@ -397,7 +397,7 @@ def autoscale(sim: netsim.Simulation, name: str, target: float, low: int, high: 
 @pytest.mark.usefixtures("fixed_timer_phases")
 def test_autoscaler_process_makes_the_decisions_of_the_built_in_rule(seed: int) -> None:
     file = EXAMPLE_FILES["autoscaling"]
-    built_in = netsim.run(file, runs=1, seed=seed, advice="none")
+    built_in = netsim.run(file, runs=1, seed=seed, effort="verdict")
     sim = netsim.Simulation(netsim.load(file, {"services.web.autoscale": None}), seed=seed)
     sim.env.process(autoscale(sim, "web", 0.7, 3, 14))
     sim.run()

@@ -34,7 +34,7 @@ thresholds: [buyers.latency.p50 < 5ms]
 
 @pytest.fixture(scope="module")
 def result() -> netsim.Result:
-    return netsim.run(loads(SHOP), advice="none")
+    return netsim.run(loads(SHOP), effort="verdict")
 
 
 @pytest.mark.parametrize(

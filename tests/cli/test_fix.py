@@ -13,6 +13,7 @@ from netsim.analysis.advice.patch import Patcher
 from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.experiment.stopping import EVENT
 from netsim.analysis.fix.fixer import Fixer
 from netsim.analysis.fix.goals import FixGoals, iter_event_goals
 from netsim.analysis.fix.result import Alternative, FixData, GoalFigures, GoalResult
@@ -301,7 +302,7 @@ load: {{u: {{from: outside, to: "w:80", rate: 20/s, connection: new}}}}
     base = Experiment(scenario)
     ((_, goal, _),) = iter_event_goals(runner, FixGoals(zero_downtime=True), runner.decide(base))
 
-    (evidence,) = goal.gather(base, runner.effort.event)
+    (evidence,) = goal.gather(base, EVENT)
 
     assert (evidence.status, evidence.runs) == ("pass", runs)
 

@@ -35,7 +35,7 @@ def render_pieces(scenario: Scenario, *, failure_matrix: bool = False) -> list[s
     result = netsim.run(
         scenario,
         runs=2,
-        advice="quick",
+        effort="quick",
         failure_matrix=failure_matrix,
         progress=netsim.ProgressCallbacks(on_partial_result=show),
     )
@@ -67,7 +67,7 @@ def test_ctrl_c_keeps_the_capacity_that_was_already_shown() -> None:
             signal.raise_signal(signal.SIGINT)
 
     progress = netsim.ProgressCallbacks(on_partial_result=interrupt_after_search)
-    result = netsim.run(loads(SMALL), runs=2, advice="quick", progress=progress)
+    result = netsim.run(loads(SMALL), runs=2, effort="quick", progress=progress)
 
     assert result.summary.capacity is not None
     assert {"has_capacity": True} in [warning.params for warning in result.warnings]

@@ -35,7 +35,7 @@ RING_S = 0.0025
 def measure(values: dict[str, str], **workloads: str) -> Any:
     load = ", ".join(f"{name}: {{from: src, to: dst, {x}}}" for name, x in workloads.items())
     scenario = loads(f"{TWO_NODES}load: {{{load}}}", overrides=values)
-    return netsim.run(scenario, advice="none", engine="fast").workload_metrics
+    return netsim.run(scenario, effort="verdict", engine="fast").workload_metrics
 
 
 @pytest.mark.slow

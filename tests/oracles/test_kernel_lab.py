@@ -54,6 +54,6 @@ def test_old_bbr_connection_is_paced_as_on_linux() -> None:
     (row,) = (each for each in read_rows("development") if each.case == "idle-bbr-200kB-20ms")
     scenario = netsim.load(row.path).model_copy(update={"start": "steady"})
 
-    latency_s = netsim.run(scenario, advice="none").workload_metrics["x"].latency_s
+    latency_s = netsim.run(scenario, effort="verdict").workload_metrics["x"].latency_s
 
     assert latency_s["p50"].value == pytest.approx(row.measured, rel=0.05)

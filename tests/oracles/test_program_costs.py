@@ -91,7 +91,7 @@ def test_range_of_a_runtime_or_family_contains_its_measured_members(
 @pytest.mark.sample("seaweedfs")
 @pytest.mark.parametrize("name", list(dict(HELD_OUT)))
 def test_range_from_the_stack_file_contains_the_measured_capacity(name: str) -> None:
-    result = netsim.run(FOLDER / f"{name}.yml", advice="quick", failure_matrix=False)
+    result = netsim.run(FOLDER / f"{name}.yml", effort="quick", failure_matrix=False)
     stated = result.to_dict()["summary"]["range_per_s"]
     for run in (run for program, run in HELD_OUT if program == name):
         assert stated["low"] < run["requests"] / run["duration_s"] < stated["high"]

@@ -106,7 +106,7 @@ def test_haproxy_learns_of_a_crash_from_dns() -> None:
     }
     scenario = netsim.load(tables.DATA_DIR / "api" / "scenario.yaml", changes)
 
-    (event,) = netsim.run(scenario, runs=3, advice="none").failovers
+    (event,) = netsim.run(scenario, runs=3, effort="verdict").failovers
 
     # Real nodes removed the records after 5.3 to 7.3 s. Half of 20 req/s go to that task.
     assert 10 * 5 < event.failed_requests < 10 * 9

@@ -50,7 +50,7 @@ def test_workers_hang_in_a_database_update_unless_connects_time_out(stack: str) 
     scenario = netsim.load(DATA_DIR / stack / "scenario.yaml", update)
     worst = max(x["failed"] for x in read_trials(DATA_DIR / stack) if x["row"] == "update db")
 
-    (event,) = netsim.run(scenario, runs=1, advice="none").failovers
+    (event,) = netsim.run(scenario, runs=1, effort="verdict").failovers
 
     assert event.failed_requests == pytest.approx(worst, rel=0.2, abs=5)
 

@@ -63,7 +63,7 @@ load:
 
 @pytest.fixture(scope="module")
 def result() -> netsim.Result:
-    return netsim.run(loads(SCENARIO), advice="none", engine="fast")
+    return netsim.run(loads(SCENARIO), effort="verdict", engine="fast")
 
 
 @pytest.fixture(scope="module")
@@ -194,7 +194,7 @@ def test_export_requires_an_output_directory(tmp_path: Path) -> None:
 def test_sampled_traces_import_back_to_the_full_rate(tmp_path: Path) -> None:
     scenario = loads(SCENARIO.replace("duration: 1s", "duration: 100s"))
     model = build_model(scenario)
-    traces = sample_traces.sample_request_traces(model, netsim.run(model, advice="none"))
+    traces = sample_traces.sample_request_traces(model, netsim.run(model, effort="verdict"))
     (tmp_path / "traces.jsonl").write_text(format_otlp_lines(traces, "shop", 10**9))
 
     rate = import_files(tmp_path / "traces.jsonl").draft.external_rps

@@ -139,7 +139,7 @@ services:
   store: {replicas: 20, networks: [app], work: {cpu: 10ms, workers: 1}}
 load: {users: {from: outside, to: "web:80", rate: 100/s, connection: {pool: 5}}}
 """
-    result = netsim.run(loads(text), advice="none")
+    result = netsim.run(loads(text), effort="verdict")
 
     with mock.patch.object(capacity, "find_main_service", return_value="store"):
         shown = [x for x in capacity.list_slowdowns(result) if "web" in x]

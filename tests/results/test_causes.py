@@ -199,7 +199,7 @@ def test_reported_incident_gets_its_cause_and_a_fix(
 ) -> None:
     scenario = netsim.load(CASES / f"{name}.yaml", {"load.users.rate": rate})
 
-    result = netsim.run(scenario, runs=1, advice="quick", failure_matrix=False)
+    result = netsim.run(scenario, runs=1, effort="quick", failure_matrix=False)
 
     assert get_shares(result.failovers[0].causes)[expected] > 0.95
     assert key in result.summary.recommendations[0].set
@@ -210,7 +210,7 @@ def test_crash_of_a_proxy_node_does_not_blame_its_backends() -> None:
     crash = {"faults": "[{at: 10s, crash: manager-1}]", "duration": "40s"}
     scenario = netsim.load(CASES.parent / "slowdowns" / "market" / "swarm.yaml", crash)
 
-    (event,) = netsim.run(scenario, runs=1, advice="none").failovers
+    (event,) = netsim.run(scenario, runs=1, effort="verdict").failovers
 
     assert get_shares(event.causes) == {"undetected_node manager-1": 1}
 
@@ -219,7 +219,7 @@ def test_crash_of_a_proxy_node_does_not_blame_its_backends() -> None:
 def test_cached_task_address_is_a_stale_backend() -> None:
     scenario = netsim.load(EXAMPLE_FILES["dnsrr-crash"])
 
-    event = netsim.run(scenario, runs=2, advice="none").failovers[0]
+    event = netsim.run(scenario, runs=2, effort="verdict").failovers[0]
 
     (stale,) = (each for each in event.causes if each.code == "stale_backends")
     assert (stale.where, stale.message.params["caller"]) == ("api", "keeps")
@@ -288,7 +288,7 @@ load: {client: {from: SOURCE, to: "TARGET:6379", rate: 100/s, connection: new, t
     text = text.replace("SOURCE", source).replace("TARGET", target)
     scenario = load_scenario_text(text, tmp_path)
 
-    cause = netsim.run(scenario, runs=1, advice="none").summary.causes[0]
+    cause = netsim.run(scenario, runs=1, effort="verdict").summary.causes[0]
 
     assert (cause.code, cause.where, cause.message.code) == ("ports", where, code)
 

@@ -113,7 +113,7 @@ def test_message_queue_that_does_not_drain_is_degraded(rps: int, outcome: str) -
 
 def run_overloaded_queue(operation: str) -> netsim.Result:
     scenario = loads(OVERLOADED_QUEUE, overrides={"operations": f"[{{{operation}}}]"})
-    return netsim.run(scenario, advice="none")
+    return netsim.run(scenario, effort="verdict")
 
 
 @pytest.mark.parametrize("at", ["5s", "45s"])

@@ -39,7 +39,7 @@ def test_chances_are_close_lower_bounds_of_an_enumeration() -> None:
 def test_likely_collision_is_inconclusive_if_it_saturates_a_task(
     rate: str, counts: list[int]
 ) -> None:
-    result = netsim.run(loads(CHANNELS, overrides={"load.u.rate": rate}), advice="none")
+    result = netsim.run(loads(CHANNELS, overrides={"load.u.rate": rate}), effort="verdict")
 
     checks = [each for each in result.thresholds if each.kind == "capacity"]
     assert [each.reason.params["count"] for each in checks] == counts

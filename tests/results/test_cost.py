@@ -60,7 +60,7 @@ def test_traffic_counts_at_the_mean_load(overrides: dict, kb_per_s: float) -> No
 
 
 def test_price_of_a_result_includes_traffic() -> None:
-    result = netsim.run(loads(SCENARIO), runs=1, advice="none")
+    result = netsim.run(loads(SCENARIO), runs=1, effort="verdict")
 
     assert result.summary.monthly_cost.nodes == pytest.approx(200)
     assert result.price.per_h * 730 == pytest.approx(200 + 100 * GB_PER_MONTH)

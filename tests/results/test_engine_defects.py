@@ -83,7 +83,7 @@ def test_unencrypted_overlay_works_between_incompatible_releases() -> None:
 
 @pytest.mark.full
 def test_recommendation_for_incompatible_releases_is_the_first_fixed_one() -> None:
-    summary = netsim.run(load_with_releases("29.1.3", "28.5.2"), advice="quick").summary
+    summary = netsim.run(load_with_releases("29.1.3", "28.5.2"), effort="quick").summary
 
     assert summary.capacity.cause.code == "engine_defect"
     assert set(summary.recommendations[0].set.values()) == {"29.2.1"}

@@ -206,7 +206,7 @@ def test_sarif_rule_explains_the_code_and_links_to_its_page(
     monkeypatch.setenv(DOCS_URL_VARIABLE, "https://docs.example/netsim/")
     scenario = loads("netsim: 1\nduration: 1s\nruns: 1\nnodes: {node: {role: manager}}\n")
 
-    (run,) = json.loads(render_sarif(netsim.run(scenario, advice="none")))["runs"]
+    (run,) = json.loads(render_sarif(netsim.run(scenario, effort="verdict")))["runs"]
 
     (result,) = (each for each in run["results"] if each["ruleId"] == "single-point.managers")
     rule = run["tool"]["driver"]["rules"][result["ruleIndex"]]

@@ -42,7 +42,7 @@ UPDATE = {"operations": '[{at: 2s, update: {web: {image: {name: "web:2"}}}}]'}
 
 
 def run(folder: Path, text: str, settings: dict[str, object]) -> netsim.Result:
-    return netsim.run(load_scenario_text(text, folder, settings), advice="none")
+    return netsim.run(load_scenario_text(text, folder, settings), effort="verdict")
 
 
 def list_unmet(result: netsim.Result) -> dict[str, str]:
@@ -107,7 +107,7 @@ def test_stack_file_with_assumed_load_gives_an_estimate(tmp_path: Path) -> None:
         'deploy: {resources: {limits: {cpus: "0.01"}}}}}'
     )
 
-    result = netsim.run(netsim.load(stack, Overrides(load=20)), runs=2, advice="none")
+    result = netsim.run(netsim.load(stack, Overrides(load=20)), runs=2, effort="verdict")
 
     assert max(each.error_rate.value for each in result.workload_metrics.values()) > 0.5
     assert result.summary.result == "estimate"

@@ -98,7 +98,7 @@ def test_calls_have_the_rate_and_errors_of_the_requests_that_make_them() -> None
 
 
 def test_hot_backend_is_not_averaged_away_over_runs() -> None:
-    result = netsim.run(FOLDER / "hot-backend.yaml", runs=4, advice="none")
+    result = netsim.run(FOLDER / "hot-backend.yaml", runs=4, effort="verdict")
     api = result.table("backends").query("service == 'api'").sort_values("rps")
 
     assert result.bottleneck.tied
@@ -117,13 +117,13 @@ def test_table_that_drops_packets_is_full() -> None:
 def test_conntrack_entries_include_flows_that_are_never_assured() -> None:
     """Each connection through the mesh leaves two VXLAN flows for 30 s, and its own for 120 s."""
     overrides = {"start": "cold", "load.users.rate": {"constant": "20/s"}}
-    result = netsim.run(netsim.load(FOLDER / "conntrack.yaml", overrides), advice="none")
+    result = netsim.run(netsim.load(FOLDER / "conntrack.yaml", overrides), effort="verdict")
 
     assert result.network.nat[0].conntrack_entries == approx(3 * 20 * 5, rel=0.05)
 
 
 def test_busiest_node_of_a_service_is_found_in_each_run() -> None:
-    result = netsim.run(FOLDER / "hot-backend.yaml", runs=4, advice="none")
+    result = netsim.run(FOLDER / "hot-backend.yaml", runs=4, effort="verdict")
 
     assert result.services["api"].busiest_node_cpu == approx(93 * 0.01, abs=0.02)
     assert result.nodes.cpu.max() < 0.75
@@ -131,6 +131,6 @@ def test_busiest_node_of_a_service_is_found_in_each_run() -> None:
 
 def test_hot_backend_that_moves_between_runs_is_not_taken_for_an_overload() -> None:
     """One node is 93% busy in every run, although each node's own interval is very wide."""
-    result = netsim.run(FOLDER / "hot-backend.yaml", runs=3, advice="none")
+    result = netsim.run(FOLDER / "hot-backend.yaml", runs=3, effort="verdict")
 
     assert (len(result.bottleneck.tied) > 1, result.status) == (True, "pass")

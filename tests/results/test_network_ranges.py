@@ -41,7 +41,7 @@ def format_scenario(load: str, nic: str = "100Gbit", cpu: str = "2us") -> str:
 
 
 def run(text: str) -> netsim.Result:
-    return netsim.run(loads(text), advice="none", engine="fast")
+    return netsim.run(loads(text), effort="verdict", engine="fast")
 
 
 def simulate_with_scaled_stages(text: str, factor: float) -> WorkloadMetrics:

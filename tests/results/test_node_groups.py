@@ -19,7 +19,8 @@ duration: 2s
 warmup: 500ms
 runs: 1
 nodes:
-  m: {role: manager, cores: 8}
+  # Without a zone, the manager would be a fourth branch of the spread, and make it uneven.
+  m: {role: manager, cores: 8, labels: {zone: a}}
   app: {count: 8, cores: 1, labels: {zone: [a, b, c, a, b, c, a, b]}}
 services:
   web:
@@ -32,7 +33,7 @@ load: {users: {from: outside, to: "web:80", rate: {constant: 600/s}}}
 
 
 def explain(overrides: dict[str, object]) -> dict[str, dict[str, Param]]:
-    slowdowns = netsim.run(loads(SCENARIO, overrides=overrides), advice="none").summary.slowdowns
+    slowdowns = netsim.run(loads(SCENARIO, overrides=overrides), effort="verdict").summary.slowdowns
     assert all(map(render, slowdowns))
     return {each.code: each.params for each in slowdowns}
 

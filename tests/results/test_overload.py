@@ -248,7 +248,7 @@ def test_update_is_rejected_if_its_cpu_limit_exceeds_the_node(
 def test_slow_tail_is_measured_in_full(tmp_path: Path) -> None:
     settings = {WORK: "{io_wait: {exponential: {mean: 20s}}}"}
 
-    result = netsim.run(load_scenario_text(BASE, tmp_path, settings), advice="none")
+    result = netsim.run(load_scenario_text(BASE, tmp_path, settings), effort="verdict")
 
     users = result.workload_metrics["users"]
     # The p99 of 9,000 exponential times has a standard error of 2.1 s.
@@ -288,7 +288,7 @@ def test_margin_is_relative_to_the_larger_number(
 def test_queue_depth_is_measured_before_the_run_drains(tmp_path: Path) -> None:
     settings = {**TEN_JOBS_PER_S, WORK: "{io_wait: 10s}", RATE: "{constant: 30/s}", "warmup": "10s"}
 
-    result = netsim.run(load_scenario_text(JOBS, tmp_path, settings), runs=1, advice="none")
+    result = netsim.run(load_scenario_text(JOBS, tmp_path, settings), runs=1, effort="verdict")
 
     assert result.queues["jobs"].depth["end"].value == pytest.approx((30 - 10) * 60, abs=5)
 

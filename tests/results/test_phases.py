@@ -156,7 +156,7 @@ def test_election_in_an_update_counts_from_the_loss_of_the_primary() -> None:
 
 @pytest.mark.full
 def test_default_output_names_the_pull_of_a_large_image() -> None:
-    result = netsim.run(PULL_FILE, advice="quick")
+    result = netsim.run(PULL_FILE, effort="quick")
 
     row = next(row for row in result.summary.failure_matrix if row.target == "worker-1")
     for event in (result.failovers[0], row):

@@ -134,7 +134,7 @@ def test_bottleneck_is_the_ephemeral_ports_if_they_fill_before_the_cpu() -> None
       web: {work: {cpu: 100us}}
     load: {users: {from: outside, to: "proxy:80", rate: 200/s, connection: {pool: 10}}}
     """
-    bottleneck = netsim.run(loads(text), runs=1, advice="none").bottleneck
+    bottleneck = netsim.run(loads(text), runs=1, effort="verdict").bottleneck
     assert bottleneck.resource == "proxy -> web/ephemeral_ports"
     assert bottleneck.utilization.value == pytest.approx(200 * 60 / 28_232, rel=0.02)
 
@@ -142,7 +142,7 @@ def test_bottleneck_is_the_ephemeral_ports_if_they_fill_before_the_cpu() -> None
 def test_users_who_mostly_wait_for_responses_exhaust_no_ports() -> None:
     """With 1 ms of think time and two round trips of 20 ms, a user sends 24 req/s, not 1,000."""
     scenario = loads(MINIMAL_SCENARIO, overrides={"duration": "1s"})
-    result = netsim.run(scenario, runs=1, advice="none")
+    result = netsim.run(scenario, runs=1, effort="verdict")
     (conntrack,) = (limit for limit in result.limits if limit.id == "conntrack")
     assert conntrack.used == pytest.approx(120 / 0.041, rel=0.03)
     assert result.status == "pass"

@@ -75,7 +75,7 @@ def test_only_the_autoscaled_service_reports_its_replicas() -> None:
 
 
 def test_service_reports_its_rate_cpu_and_latency() -> None:
-    web, db = netsim.run(loads(LIMITED % ("10ms", "30ms")), advice="none").services.values()
+    web, db = netsim.run(loads(LIMITED % ("10ms", "30ms")), effort="verdict").services.values()
 
     assert (web.replicas, web.rps.value, web.requests_by_task) == (1, 1, {"web.1": 60})
     assert web.cpu.value == pytest.approx(0.01, rel=0.02)  # The rest is the socket calls.
@@ -85,7 +85,7 @@ def test_service_reports_its_rate_cpu_and_latency() -> None:
 
 
 def test_throttling_is_counted_as_in_cpu_stat() -> None:
-    result = netsim.run(loads(LIMITED % ("120ms", "0s")), advice="none")
+    result = netsim.run(loads(LIMITED % ("120ms", "0s")), effort="verdict")
 
     # 120 ms of work use up the 50 ms quota twice, finish in a third period, and leave the period
     # timer running for a fourth.
@@ -101,7 +101,7 @@ def test_throttling_is_counted_as_in_cpu_stat() -> None:
 def test_cpu_limit_or_connection_pool_can_be_the_bottleneck(
     times: tuple[str, str], resource: str, utilization: float
 ) -> None:
-    bottleneck = netsim.run(loads(LIMITED % times), advice="none").bottleneck
+    bottleneck = netsim.run(loads(LIMITED % times), effort="verdict").bottleneck
 
     assert bottleneck.resource == resource
     assert bottleneck.utilization.value == pytest.approx(utilization, rel=0.02)
@@ -110,7 +110,7 @@ def test_cpu_limit_or_connection_pool_can_be_the_bottleneck(
 def test_replacement_task_counts_as_a_restart_and_serves_requests() -> None:
     text = LIMITED % ("1ms", "0s") + "faults: [{at: 5s, kill_task: db.1}]"
 
-    db = netsim.run(loads(text), advice="none").services["db"]
+    db = netsim.run(loads(text), effort="verdict").services["db"]
 
     assert db.restarts.value == 1
     assert len(db.requests_by_task) == 2

@@ -33,7 +33,7 @@ def test_only_caller_and_callee_join_default_network() -> None:
 
 
 def test_calls_over_default_network_succeed() -> None:
-    result = netsim.run(loads(CALLS % ""), advice="none", runs=1)
+    result = netsim.run(loads(CALLS % ""), effort="verdict", runs=1)
 
     assert result.workload_metrics["users"].failed == 0
 

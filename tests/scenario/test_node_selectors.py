@@ -44,7 +44,7 @@ thresholds: [nodes.X.cpu < 90%]
 """.replace("X", selector)
     )
 
-    result = netsim.run(scenario := loads(text), runs=1, advice="none")
+    result = netsim.run(scenario := loads(text), runs=1, effort="verdict")
 
     assert list(scenario.map_nodes_to_hypervisors()) == EDGES
     assert sorted(build_model(scenario).entry_nodes()) == EDGES

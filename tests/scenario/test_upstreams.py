@@ -52,4 +52,4 @@ def test_uncalled_upstreams_are_reported(
     found = [x for x in netsim.check(scenario).findings if x.code == "upstream-never-called"]
 
     assert [each.detail.params["services"] for each in found] == uncalled
-    assert netsim.run(scenario, advice="none").status == status
+    assert netsim.run(scenario, effort="verdict").status == status

@@ -24,7 +24,7 @@ def get_first_run(name: str) -> netsim.Result:
 @cache
 def get_default_run(name: str) -> netsim.Result:
     """Return a scenario's result with the default advice, which is simulated only once."""
-    return netsim.run(EXAMPLE_FILES[name], advice="quick")
+    return netsim.run(EXAMPLE_FILES[name], effort="quick")
 
 
 def run_variant(name: str, overrides: Mapping[str, str], runs: int = 1) -> netsim.Result:

@@ -71,7 +71,7 @@ def test_fix_for_a_full_table_removes_all_failures(name: str, fix: dict[str, str
 def test_short_runs_do_not_fail_a_full_table_that_long_ones_leave_undecided() -> None:
     thresholds = "[users.throughput > 540/s, users.errors > 15%]"
 
-    result = netsim.run(load_shipped("conntrack-full", {"thresholds": thresholds}), advice="quick")
+    result = netsim.run(load_shipped("conntrack-full", {"thresholds": thresholds}), effort="quick")
 
     assert result.status == "inconclusive"
 

@@ -46,7 +46,7 @@ def load(text: str, folder: Path, kernel: str = "", settings: dict | None = None
 
 def count_failures(scenario: Scenario) -> int:
     return sum(
-        netsim.run(scenario, runs=1, advice="none").workload_metrics["users"].errors.values()
+        netsim.run(scenario, runs=1, effort="verdict").workload_metrics["users"].errors.values()
     )
 
 

@@ -58,7 +58,7 @@ sys.exit(main())
 
 
 def test_run_outlasts_the_conntrack_entries_of_handshakes_with_packet_loss() -> None:
-    result = netsim.run(loads(PACKET_LOSS_YAML), advice="none").to_dict()
+    result = netsim.run(loads(PACKET_LOSS_YAML), effort="verdict").to_dict()
     assert result["workloads"]["users"]["error_rate"]["value"] < 0.01
 
 

@@ -73,7 +73,7 @@ def _simulate(case: Case, name: str, site: Site) -> netsim.Result:
     file = case.write(f"{name}.yaml", site.scenario | {"seed": case.seed, "runs": 1})
     scenario = netsim.load(file)
     scenario.ignore_limits()  # Otherwise a wrong MTU is rejected instead of simulated.
-    return netsim.run(scenario, advice="none", failure_matrix=False)
+    return netsim.run(scenario, effort="verdict", failure_matrix=False)
 
 
 def _fails_requests(result: netsim.Result, site: Site) -> bool:

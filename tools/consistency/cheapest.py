@@ -73,7 +73,7 @@ def check_cheapest(case: Case) -> Iterator[Observation]:
         scenario["nodes"]["worker"] = catalog[machine] | {"count": count}
         file = case.write("candidate.yaml", scenario)
         try:
-            status = netsim.run(netsim.load(file, plan.set), advice="none").status
+            status = netsim.run(netsim.load(file, plan.set), effort="verdict").status
         except netsim.ScenarioError:  # The tasks do not fit.
             return "fail"
         if n_plus and status == "pass":

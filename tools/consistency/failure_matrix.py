@@ -136,9 +136,9 @@ def check_failure_matrix(case: Case) -> Iterator[Observation]:
     document = {key: value for key, value in case.document.items() if key not in omitted}
     scenario = loads(json.dumps(document))
     is_constant = scenario.load == case.steady.load and not scenario.has_planned_events
-    if not is_constant or netsim.run(scenario, advice="none").status != "pass":
+    if not is_constant or netsim.run(scenario, effort="verdict").status != "pass":
         return
-    rows = netsim.run(scenario, advice="none", failure_matrix=True).summary.failure_matrix
+    rows = netsim.run(scenario, effort="verdict", failure_matrix=True).summary.failure_matrix
     managers = document["nodes"]["manager"]["count"]
     runs = {_list_crashes(row)[0]: _count_runs(row) for row in rows if row.kind == "node"}
     crashes = {

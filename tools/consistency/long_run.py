@@ -29,7 +29,7 @@ def run_longer(scenario: netsim.Scenario, rps: float, runs: int = LONG_RUNS) -> 
 
 def run_plain(scenario: netsim.Scenario, runs: int = LONG_RUNS * LENGTH_FACTOR) -> netsim.Result:
     """Simulate a scenario as it is, with other seeds."""
-    return netsim.run(scenario, seed=scenario.seed + SEED_OFFSET, runs=runs, advice="none")
+    return netsim.run(scenario, seed=scenario.seed + SEED_OFFSET, runs=runs, effort="verdict")
 
 
 def is_count(check: ThresholdResult) -> bool:

@@ -22,7 +22,7 @@ SAME_MAX_LOAD = Figure("the max load is within 10%")
 
 def _run_long(file: str, load: float) -> netsim.Result:
     scenario = netsim.load(file, netsim.Overrides({"duration": "30s"}, load=load))
-    return netsim.run(scenario, runs=3, seed=SEED_OFFSET, advice="none")
+    return netsim.run(scenario, runs=3, seed=SEED_OFFSET, effort="verdict")
 
 
 def _is_sustained(result: netsim.Result) -> bool:
@@ -32,7 +32,7 @@ def _is_sustained(result: netsim.Result) -> bool:
 
 def check_file(file: str) -> Iterator[Observation]:
     """Check the p99 of each workload, and the max load."""
-    result = netsim.run(file, advice="quick")
+    result = netsim.run(file, effort="quick")
     plain = _run_long(file, 1)
     for name in result.workload_metrics:
         p99, exact = (x.workload_metrics[name].latency_s["p99"].value for x in (result, plain))

@@ -104,7 +104,7 @@ def check_screening(case: Case) -> Iterator[Observation]:
 
 def check_scenario(scenario: Scenario) -> Iterator[Observation]:
     """Compare a scenario's failure matrix with simulating each case in full."""
-    if rows := netsim.run(scenario, advice="none", failure_matrix=True).summary.failure_matrix:
+    if rows := netsim.run(scenario, effort="verdict", failure_matrix=True).summary.failure_matrix:
         yield from compare_rows(rows, simulate_every_case(scenario))
 
 

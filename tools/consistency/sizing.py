@@ -81,7 +81,7 @@ def _run(file: Path, seed: int, values: dict[str, Any], load: float = 1.0) -> ne
     """Return the verdict of a default run with another seed."""
     scenario = netsim.load(file, netsim.Overrides(set=values, load=load))
     stopping = netsim.Stopping(until_decided=True)
-    return netsim.run(scenario, seed=seed + SEED_OFFSET, advice="none", stopping=stopping)
+    return netsim.run(scenario, seed=seed + SEED_OFFSET, effort="verdict", stopping=stopping)
 
 
 def _confirm(name: str, results: Sequence[netsim.Result]) -> Iterator[Observation]:

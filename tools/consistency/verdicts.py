@@ -65,7 +65,7 @@ def check_sweep(case: Case) -> Iterator[Observation]:
 @claim("plan")
 def check_plan(case: Case) -> Iterator[Observation]:
     """Compare `run` in the steady state with the side of the max load that `plan` puts it on."""
-    run = case.result if case.is_steady else netsim.run(case.steady, advice="none")
+    run = case.result if case.is_steady else netsim.run(case.steady, effort="verdict")
     plan = netsim.plan(case.file, max_load="users", search=COARSE_SEARCH)
     current = plan.summary.current or 0
     low = plan.summary.low or 0
@@ -102,7 +102,7 @@ def check_added_threshold(case: Case) -> Iterator[Observation]:
         ]
         thresholds = [*case.document.get("thresholds", ()), *added]
         file = case.write("added.yaml", case.document | {"thresholds": thresholds})
-        status = netsim.run(file, advice="none").status
+        status = netsim.run(file, effort="verdict").status
         if status == "pass":  # The capacity search can only add failures, so it is rarely needed.
             status = netsim.run(file, failure_matrix=False).status
         yield FAIL_STAYS.observe(status != "pass", f"{sorted(failed)} with {added}")

@@ -159,7 +159,7 @@ def simulate_scenario(text: str, folder: Path) -> FuzzOutcome:
         exact_engines.append("reference")
     documents = {}
     for engine in exact_engines + ([] if unsupported_key else ["flow"]):
-        result = netsim.run(parsed, seed=7, runs=1, engine=engine, advice="none")
+        result = netsim.run(parsed, seed=7, runs=1, engine=engine, effort="verdict")
         documents[engine] = result.to_dict()
         for violation in find_invariant_violations(result.to_dict()):
             raise InvalidResultError(f"{engine}: {violation}")

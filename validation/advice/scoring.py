@@ -46,7 +46,7 @@ def measure(path: Path, overrides: Mapping[str, object]) -> Measurement:
         netsim.load(path, overrides),
         seed=JUDGE_SEED,
         runs=JUDGE_RUNS,
-        advice="none",
+        effort="verdict",
         execution=Execution(jobs=1),
     )
     if result.interrupted:

@@ -72,7 +72,7 @@ def build_scenario(application: str, job_ms: float, utilization: float) -> Scena
 
 def simulate_percentiles_s(scenario: Scenario, workload: str) -> np.ndarray:
     """Return the `PERCENTILES` of a workload's latency, without the client's network time."""
-    latency_s = netsim.run(scenario, advice="none").workload_metrics[workload].latency_s
+    latency_s = netsim.run(scenario, effort="verdict").workload_metrics[workload].latency_s
     values_s = np.array([latency_s[key].value for key in PERCENTILES])
     return values_s - get_client_network_time_s(scenario, workload)
 

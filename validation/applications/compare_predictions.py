@@ -64,7 +64,7 @@ def check_load_level(folder: Path, trials: list[dict[str, Any]]) -> Iterator[Pre
     """Compare CPU usage and latency with the trials at one load factor."""
     factor = trials[0]["factor"]
     scenario = load_recorded_scenario(folder, factor)
-    result = netsim.run(scenario, advice="none").to_dict()
+    result = netsim.run(scenario, effort="verdict").to_dict()
     users = result["workloads"]["users"]
     cpus = sum(node["cpu"]["value"] for node in result["nodes"].values())  # Nodes have one CPU.
     rate_per_s = users["throughput_per_s"]["value"]
@@ -92,7 +92,7 @@ def check_predictions(folder: Path) -> Iterator[PredictionCheck]:
 
     scenario = load_recorded_scenario(folder)
     base_rate_per_s = scenario.load["users"].rate.points[0][1]
-    capacity = netsim.run(scenario, advice="quick").to_dict()["summary"]["capacity"]
+    capacity = netsim.run(scenario, effort="quick").to_dict()["summary"]["capacity"]
     yield PredictionCheck(
         "capacity",
         "Max throughput (req/s)",
@@ -108,7 +108,7 @@ def check_predictions(folder: Path) -> Iterator[PredictionCheck]:
     for crash_time in CRASH_TIMES:
         faults = f"[{{at: {crash_time}, crash: {worker}}}]"
         scenario = load_recorded_scenario(folder, load_factor, faults=faults)
-        result = netsim.run(scenario, advice="none")
+        result = netsim.run(scenario, effort="verdict")
         failed_per_run.append(result.workload_metrics["users"].failed / scenario.runs)
     yield PredictionCheck(
         "failed",

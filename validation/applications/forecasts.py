@@ -153,7 +153,7 @@ def import_case(case: Case) -> str:
 @cache
 def forecast_capacity(case: Case) -> tuple[float, float, float]:
     """Return the maximum load that `netsim run` states and the ends of its range, in req/s."""
-    summary = netsim.run(loads(import_case(case)), advice="quick", failure_matrix=False).summary
+    summary = netsim.run(loads(import_case(case)), effort="quick", failure_matrix=False).summary
     assert summary.capacity is not None
     assert summary.range_per_s is not None
     return summary.capacity.rps.value or 0.0, summary.range_per_s.low, summary.range_per_s.high
@@ -167,7 +167,7 @@ def forecast_load(case: Case, rps: float) -> tuple[str, dict[str, float]]:
         "duration": f"{max(20, round(REQUESTS_PER_RUN / rps))}s",
     }
     scenario = loads(import_case(case), overrides=Overrides(values, {"outside": CLIENT_RTT}))
-    result = netsim.run(scenario, runs=RUNS, advice="none")
+    result = netsim.run(scenario, runs=RUNS, effort="verdict")
     latency_s = result.workload_metrics["users"].latency_s
     return result.status, {key: latency_s[key].value or 0.0 for key in TOLERANCE_BY_PERCENTILE}
 
@@ -194,7 +194,7 @@ def replay_load_test(case: Case, test: dict[str, Any]) -> dict[str, float]:
     }
     scenario = replace_values(remove_client_latency(loads(import_case(case))), values)
     latency_s = (
-        netsim.run(scenario, runs=2 * RUNS, advice="none").workload_metrics["users"].latency_s
+        netsim.run(scenario, runs=2 * RUNS, effort="verdict").workload_metrics["users"].latency_s
     )
     return {key: latency_s[key].value or 0.0 for key in TOLERANCE_BY_PERCENTILE}
 

@@ -130,7 +130,7 @@ def predict_throughput_bps(path: str, profile: str, write_bytes: int | None = No
     source, target = ENDPOINTS_BY_PATH[path]
     write_size = "" if write_bytes is None else f", write_size: {write_bytes}B"
     load = f"load: {{bulk: {{from: {source}, to: {target}, bulk: 2GB{write_size}}}}}\n"
-    result = netsim.run(loads(SCENARIO_TEMPLATE % profile + load), advice="none")
+    result = netsim.run(loads(SCENARIO_TEMPLATE % profile + load), effort="verdict")
     return float(result.to_dict()["workloads"]["bulk"]["goodput_bps"]["value"])
 
 

@@ -99,9 +99,9 @@ def predict(name: str, profile: str) -> float:
         Path(folder, "host.yaml").write_text(profile)
         Path(folder, "lab.yaml").write_text(json.dumps(SCENARIO | {"load": {"x": load}}))
         scenario = netsim.load(Path(folder, "lab.yaml"), overrides)
-        result = netsim.run(scenario, advice="none", execution=netsim.Execution(jobs=1)).to_dict()[
-            "workloads"
-        ]["x"]
+        result = netsim.run(
+            scenario, effort="verdict", execution=netsim.Execution(jobs=1)
+        ).to_dict()["workloads"]["x"]
     return (result["goodput_bps"] if size == "bulk" else result["latency_s"]["p50"])["value"]
 
 

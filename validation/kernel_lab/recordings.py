@@ -62,7 +62,7 @@ def write_rows(series: str, rows: list[Row]) -> None:
 
 @cache
 def _simulate(path: Path) -> dict[str, Any]:
-    return netsim.run(path, advice="none", execution=netsim.Execution(jobs=1)).to_dict()
+    return netsim.run(path, effort="verdict", execution=netsim.Execution(jobs=1)).to_dict()
 
 
 def predict(row: Row) -> float:

@@ -28,7 +28,7 @@ FAST_CASES = (
 
 def describe_mismatch(case: BottleneckCase, folder: Path) -> str | None:
     """Simulate a case and return how the summary differs from the calculation, if it does."""
-    capacity = netsim.run(case.load(folder), advice="quick", failure_matrix=False).summary.capacity
+    capacity = netsim.run(case.load(folder), effort="quick", failure_matrix=False).summary.capacity
     factor = capacity.factor.value
     cause = capacity.cause
     location = cause and f"{cause.where} {render(cause.message)}"

@@ -32,7 +32,7 @@ faults: [{at: 10s, crash: data-1}]
 @pytest.mark.full
 @pytest.mark.parametrize("target", ["data-1", "tier=web", "disk=ssd", "random(data)"])
 def test_each_name_of_a_node_gives_the_same_cause(target: str) -> None:
-    result = netsim.run(loads(SCENARIO, overrides={"faults[0].crash": target}), advice="quick")
+    result = netsim.run(loads(SCENARIO, overrides={"faults[0].crash": target}), effort="quick")
 
     (event,) = result.failovers
     assert (event.kind, event.nodes, event.services) == ("crash", ("data-1",), ("db",))

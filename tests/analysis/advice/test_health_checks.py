@@ -60,7 +60,8 @@ load:
 
 def test_tight_check_kills_the_task_at_a_peak_and_a_loose_one_does_not() -> None:
     tight, loose = (
-        netsim.run(loads(UPLOAD_PEAK % check), advice="none").to_dict() for check in (TIGHT, LOOSE)
+        netsim.run(loads(UPLOAD_PEAK % check), effort="verdict").to_dict()
+        for check in (TIGHT, LOOSE)
     )
     assert tight["summary"]["result"] == "fail"
     assert tight["services"]["main"]["restarts"]["value"] >= 1
@@ -74,7 +75,7 @@ def test_tight_check_kills_the_task_at_a_peak_and_a_loose_one_does_not() -> None
 
 @pytest.mark.full
 def test_more_workers_cure_both_the_peak_and_the_check() -> None:
-    summary = netsim.run(loads(UPLOAD_PEAK % TIGHT), advice="quick").to_dict()["summary"]
+    summary = netsim.run(loads(UPLOAD_PEAK % TIGHT), effort="quick").to_dict()["summary"]
     workers = summary["recommendations"][0]
     assert workers["after"]["error_rate"] == 0 < workers["before"]["error_rate"]
     assert list(workers["set"]) == ["services.main.work.workers"]
@@ -82,7 +83,7 @@ def test_more_workers_cure_both_the_peak_and_the_check() -> None:
 
 @pytest.mark.full
 def test_the_check_is_the_bottleneck_if_it_fails_before_the_workers_are_full() -> None:
-    summary = netsim.run(loads(SLOW_REQUESTS), advice="full", failure_matrix=False).to_dict()[
+    summary = netsim.run(loads(SLOW_REQUESTS), effort="full", failure_matrix=False).to_dict()[
         "summary"
     ]
     assert summary["capacity"]["cause"]["code"] == "health_check"
@@ -92,14 +93,14 @@ def test_the_check_is_the_bottleneck_if_it_fails_before_the_workers_are_full() -
     for factor, status in ((1, "pass"), (1.25, "fail")):
         rate = f"{factor * fix['after']['rps']['value']:.2f}/s"
         changes = fix["set"] | {"load.users.rate": rate, "duration": "4h"}
-        long = netsim.run(loads(SLOW_REQUESTS, overrides=changes), advice="none", seed=9, runs=5)
+        long = netsim.run(loads(SLOW_REQUESTS, overrides=changes), effort="verdict", seed=9, runs=5)
         assert long.status == status
 
 
 @pytest.mark.slow
 def test_losing_one_task_gets_the_others_killed() -> None:
     scenario = loads(CASCADE + "faults: [{at: 10s, kill_task: web.1}]")
-    result = netsim.run(scenario, advice="quick", failure_matrix=False).to_dict()
+    result = netsim.run(scenario, effort="quick", failure_matrix=False).to_dict()
     assert result["services"]["web"]["restarts"]["value"] >= 3
     assert result["failovers"][0]["cause"]["code"] == "health_check"
     assert "services.web.healthcheck.timeout" in result["summary"]["recommendations"][0]["set"]
@@ -107,7 +108,7 @@ def test_losing_one_task_gets_the_others_killed() -> None:
 
 @pytest.mark.slow
 def test_the_failure_matrix_names_the_cascade() -> None:
-    summary = netsim.run(loads(CASCADE), advice="quick").to_dict()["summary"]
+    summary = netsim.run(loads(CASCADE), effort="quick").to_dict()["summary"]
     assert not summary["causes"]
     row = next(row for row in summary["failure_matrix"] if row["target"].startswith("worker"))
     assert row["cause"]["code"] == "health_check"

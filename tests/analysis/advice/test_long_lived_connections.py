@@ -44,7 +44,7 @@ def load_crash(**settings: object) -> netsim.Scenario:
 @pytest.mark.parametrize(("connection", "busy_tasks"), [("{streams: 100}", 1), ("{pool: 100}", 3)])
 def test_open_connections_do_not_reach_new_tasks(connection: str, busy_tasks: int) -> None:
     scenario = loads(SCALED, overrides={"load.calls.connection": connection})
-    result = netsim.run(scenario, advice="none")
+    result = netsim.run(scenario, effort="verdict")
     counts = result.services["api"].requests_by_task
     assert (len(counts), sum(map(bool, counts.values()))) == (6, busy_tasks)
     assert result.to_dict()["workloads"]["calls"]["error_rate"]["value"] == 0
@@ -55,7 +55,7 @@ def test_open_connections_do_not_reach_new_tasks(connection: str, busy_tasks: in
 def test_channel_does_not_wait_for_the_kernel_when_it_reconnects_to_a_dead_address() -> None:
     # DNS still has the dead task when the first timeout closes the connection.
     scenario = load_crash(connection="{streams: 100, on_timeout: close}", timeout="1s")
-    (crash,) = netsim.run(scenario, advice="none").to_dict()["failovers"]
+    (crash,) = netsim.run(scenario, effort="verdict").to_dict()["failovers"]
     assert (crash["outcome"], crash["outage_s"]["value"] < 40) == ("recovered", True)
 
 
@@ -66,19 +66,19 @@ def test_one_channel_between_services_carries_concurrent_calls() -> None:
         "services.client": "{ports: ['80:80'], calls: [{to: api, connection: {streams: 100}}]}",
         "load.calls": "{from: outside, to: 'client:80', rate: 200/s, timeout: 2s}",
     }
-    result = netsim.run(loads(SCALED, overrides=overrides), advice="none")
+    result = netsim.run(loads(SCALED, overrides=overrides), effort="verdict")
     assert result.to_dict()["workloads"]["calls"]["latency_s"]["p99"]["value"] < 0.06
     assert result.services["api"].busiest_task_share == 1
 
 
 @pytest.mark.full
 def test_round_robin_is_recommended_for_an_overloaded_task() -> None:
-    summary = netsim.run(load_shipped("grpc-channel"), advice="quick").summary
+    summary = netsim.run(load_shipped("grpc-channel"), effort="quick").summary
     # One CPU serves at most 125 of the 200 calls per second.
     assert summary.capacity.factor.value == pytest.approx(0.61, abs=0.04)
     fix = summary.recommendations[0]
     assert fix.set["services.gateway.calls[0].client_options.lb_policy"] == "round_robin"
-    assert netsim.run(load_shipped("grpc-channel", fix.set), advice="none").status == "pass"
+    assert netsim.run(load_shipped("grpc-channel", fix.set), effort="verdict").status == "pass"
 
 
 @pytest.mark.parametrize(
@@ -90,13 +90,13 @@ def test_round_robin_is_recommended_for_an_overloaded_task() -> None:
     ],
 )
 def test_client_of_a_dead_address_does_not_recover(settings: dict[str, str]) -> None:
-    (crash,) = netsim.run(load_crash(**settings), advice="none", runs=1).failovers
+    (crash,) = netsim.run(load_crash(**settings), effort="verdict", runs=1).failovers
     assert (crash.outcome, crash.cause.code) == ("not_recovered", "dead_connection")
 
 
 def test_ipvs_ends_the_dead_connections_of_a_pool_behind_a_vip() -> None:
     overrides = {"services.api.endpoint_mode": "vip", "load.calls.connection": "{pool: 5}"}
-    (crash,) = netsim.run(loads(CRASH, overrides=overrides), advice="none", runs=1).failovers
+    (crash,) = netsim.run(loads(CRASH, overrides=overrides), effort="verdict", runs=1).failovers
     assert crash.outcome == "recovered"
 
 
@@ -108,7 +108,7 @@ def test_failure_matrix_names_the_dead_connection_and_the_real_setting(
     client: str, option: str
 ) -> None:
     scenario = load_crash(client=client).model_copy(update={"faults": ()})
-    summary = netsim.run(scenario, advice="quick", failure_matrix=True).summary
+    summary = netsim.run(scenario, effort="quick", failure_matrix=True).summary
     row = next(row for row in summary.failure_matrix if row.target == "w-1")
     assert (row.outcome, row.cause.code) == ("not_recovered", "dead_connection")
     key = f"load.calls.client_options.{option}"

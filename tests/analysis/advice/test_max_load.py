@@ -16,7 +16,7 @@ CASES = Path(__file__).parent / "max_load"
 
 def search(name: str, seed: int = 1, **overrides: str) -> Capacity:
     scenario = netsim.load(CASES / f"{name}.yaml", overrides=overrides)
-    return netsim.run(scenario, seed=seed, advice="quick", failure_matrix=False).summary.capacity
+    return netsim.run(scenario, seed=seed, effort="quick", failure_matrix=False).summary.capacity
 
 
 def run_long(name: str, factor: float) -> netsim.Result:
@@ -97,8 +97,8 @@ def test_undecided_run_fails_if_the_search_fails_a_lower_load() -> None:
     overrides = {"duration": "1s", "thresholds": "[users.latency.p99 < 100ms]"}
     scenario = netsim.load(CASES / "borderline.yaml", overrides=overrides)
 
-    assert netsim.run(scenario, runs=2, advice="none").status == "inconclusive"
-    assert netsim.run(scenario, runs=2, advice="quick", failure_matrix=False).status == "fail"
+    assert netsim.run(scenario, runs=2, effort="verdict").status == "inconclusive"
+    assert netsim.run(scenario, runs=2, effort="quick", failure_matrix=False).status == "fail"
 
 
 def test_no_resource_is_blamed_for_a_latency_that_does_not_depend_on_load() -> None:
@@ -112,7 +112,7 @@ def test_latency_at_a_low_load_has_no_handshakes_of_a_large_pool() -> None:
     overrides = {"load.users.connection": "{pool: 1000}", "outside.rtt": "200ms"}
     scenario = netsim.load(CASES / "saturation.yaml", overrides=overrides)
 
-    lowest = netsim.run(scenario, advice="quick", failure_matrix=False).summary.curve[0]
+    lowest = netsim.run(scenario, effort="quick", failure_matrix=False).summary.curve[0]
 
     assert lowest.factor < 1
     assert 0.2 < lowest.p50_s < 0.3

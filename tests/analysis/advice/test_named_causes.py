@@ -116,7 +116,7 @@ load:
 
 def summarize(text: str, **overrides: object) -> Summary:
     scenario = loads(text, overrides=overrides)
-    return netsim.run(scenario, advice="quick", failure_matrix=False).summary
+    return netsim.run(scenario, effort="quick", failure_matrix=False).summary
 
 
 def test_update_without_health_check_sends_traffic_to_a_starting_task() -> None:
@@ -215,7 +215,7 @@ def test_capacity_for_users_with_a_fixed_think_time_is_that_of_the_cpus() -> Non
 def test_users_with_a_fixed_think_time_start_spread_over_it() -> None:
     scenario = loads(MANY_USERS, overrides={"warmup": "0s", "duration": "1s", "runs": 1})
 
-    sent = netsim.run(scenario, advice="none").workload_metrics["users"].sent
+    sent = netsim.run(scenario, effort="verdict").workload_metrics["users"].sent
 
     assert sent == pytest.approx(300, abs=3 * 300**0.5)
 

@@ -52,7 +52,7 @@ def test_applying_a_recommendation_gives_its_figures(name: str) -> None:
 @pytest.mark.parametrize("name", ["long-connections", "two-sites"])
 def test_passing_swarm_gets_no_advice_for_a_limit_that_it_does_not_have(name: str) -> None:
     """One is overloaded only before it is scaled, and the other's limit is its load generator."""
-    summary = netsim.run(EXAMPLE_FILES[name], advice="quick", failure_matrix=False).summary
+    summary = netsim.run(EXAMPLE_FILES[name], effort="quick", failure_matrix=False).summary
 
     assert (summary.result, summary.recommendations, summary.open_problems) == ("pass", (), ())
 
@@ -65,7 +65,7 @@ def load(file: Path, overrides: dict[str, str]) -> netsim.Scenario:
 
 def check_capacity_change(file: Path, recommendation: Recommendation, workload: str) -> None:
     promised = recommendation.after
-    result = netsim.run(load(file, recommendation.set), advice="quick", failure_matrix=False)
+    result = netsim.run(load(file, recommendation.set), effort="quick", failure_matrix=False)
     factor = result.summary.capacity.factor
 
     if promised.factor.value is None:  # No load failed.
@@ -76,7 +76,9 @@ def check_capacity_change(file: Path, recommendation: Recommendation, workload: 
     else:
         assert promised.factor.low <= factor.value <= promised.factor.high
     if recommendation.runs:
-        result = netsim.run(load(file, recommendation.set), advice="none", runs=recommendation.runs)
+        result = netsim.run(
+            load(file, recommendation.set), effort="verdict", runs=recommendation.runs
+        )
     if promised.p99_s is not None:
         metrics = result.workload_metrics[workload]
         assert metrics.latency_s["p99"].value == pytest.approx(promised.p99_s)
@@ -87,7 +89,7 @@ def check_fault_remedy(file: Path, recommendation: Recommendation, workload: str
     overrides = dict(recommendation.set)
     if recommendation.duration_s is not None:
         overrides["duration"] = f"{recommendation.duration_s:g}s"
-    result = netsim.run(load(file, overrides), advice="none")
+    result = netsim.run(load(file, overrides), effort="verdict")
     error_rates = result.samples[f"workloads.{workload}.error_rate"][: recommendation.runs]
 
     assert recommendation.after.outcome in [event.outcome for event in result.failovers]

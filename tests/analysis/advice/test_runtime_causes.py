@@ -38,7 +38,7 @@ load:
 def test_event_loop_needs_replicas_or_processes_and_not_cores(workers: int) -> None:
     scenario = loads(EVENT_LOOP, overrides={"services.web.work.workers": workers})
 
-    result = netsim.run(scenario, advice="full")
+    result = netsim.run(scenario, effort="full")
 
     capacity = result.summary.capacity
     assert (capacity.cause.code, capacity.cause.where) == ("threads", "web")
@@ -51,7 +51,7 @@ def test_event_loop_needs_replicas_or_processes_and_not_cores(workers: int) -> N
 
 @pytest.mark.full
 def test_churning_pool_overloads_its_database_and_needs_more_idle_connections() -> None:
-    summary = netsim.run(loads(CHURN), advice="quick", failure_matrix=False).summary
+    summary = netsim.run(loads(CHURN), effort="quick", failure_matrix=False).summary
 
     assert (summary.capacity.cause.code, summary.capacity.cause.where) == ("cpu_limit", "db")
     fixes = [fix.set for fix in summary.recommendations]

@@ -37,7 +37,7 @@ load:
 
 def list_slowdowns(scenario: netsim.Scenario) -> dict[str, Any]:
     """Return the parameters of each slowdown, after checking that the terminal shows it."""
-    result = netsim.run(scenario, runs=1, advice="none")
+    result = netsim.run(scenario, runs=1, effort="verdict")
     text = " ".join(render_run(result).split())
     assert all(render(each) in text for each in result.summary.slowdowns)
     return {each.code.partition(".")[2]: each.params for each in result.summary.slowdowns}
@@ -112,7 +112,7 @@ def test_limits_that_more_replicas_remove_are_one_bottleneck() -> None:
 @pytest.mark.slow
 def test_broker_is_not_as_busy_as_its_consumers() -> None:
     scenario = netsim.load(CASES / "saas" / "swarm.yaml", {"duration": "5s"})
-    resources = netsim.run(scenario, runs=1, advice="none").resources
+    resources = netsim.run(scenario, runs=1, effort="verdict").resources
 
     # About 90 commands per second take 50 us each.
     assert 0 < resources.utilization.filter(like="redis.1/").max() < 0.02
@@ -175,7 +175,7 @@ def test_limit_is_the_check_that_sets_the_max_load(arrivals: str, code: str) -> 
         "load.users.rate": {arrivals: "10/s"},
         "thresholds": ["users.latency.p99 < 150ms"],
     }
-    result = netsim.run(loads(WEB, overrides=overrides), advice="quick", failure_matrix=False)
+    result = netsim.run(loads(WEB, overrides=overrides), effort="quick", failure_matrix=False)
 
     assert result.summary.capacity.limit.code.partition(".")[2] == code
 
@@ -221,7 +221,7 @@ def test_only_an_imbalance_of_the_bottleneck_is_prominent(cpu: str, *, is_shown:
     calls = [{"to": "cache", "connection": {"pool": 1, "streams": 100}}]
     scenario = loads(WEB.replace("services:", cache), overrides={"services.web.calls": calls})
 
-    result = netsim.run(scenario, runs=1, advice="none")
+    result = netsim.run(scenario, runs=1, effort="verdict")
 
     assert ("tasks of cache gets" in render_run(result)) == is_shown
     assert "tasks of cache gets" in render_run(result, verbose=True)

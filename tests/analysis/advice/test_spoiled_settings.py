@@ -63,9 +63,9 @@ CASES = {
 def test_first_recommendation_cures_the_setting(name: str) -> None:
     spoiled, keys = CASES[name]
 
-    result = netsim.run(netsim.load(FILE, spoiled), advice="quick", failure_matrix=False)
+    result = netsim.run(netsim.load(FILE, spoiled), effort="quick", failure_matrix=False)
     fix = result.summary.recommendations[0].set
-    cured = netsim.run(netsim.load(FILE, spoiled | fix), advice="none", seed=7, runs=5)
+    cured = netsim.run(netsim.load(FILE, spoiled | fix), effort="verdict", seed=7, runs=5)
 
     assert result.status != "pass"
     assert [key for key in keys if key not in " ".join(fix)] == []
@@ -87,7 +87,7 @@ def test_first_recommendation_cures_the_setting(name: str) -> None:
 def test_reported_incident_gets_its_known_cure(name: str, key: str, value: float) -> None:
     file = FILE.parents[2] / "data" / "advice" / f"{name}.yaml"
 
-    fix = netsim.run(file, advice="quick", failure_matrix=False).summary.recommendations[0]
+    fix = netsim.run(file, effort="quick", failure_matrix=False).summary.recommendations[0]
 
     assert list(fix.set) == [key]
     assert fix.after.thresholds[0].value == pytest.approx(value, rel=0.1)
@@ -97,6 +97,6 @@ def test_reported_incident_gets_its_known_cure(name: str, key: str, value: float
 def test_lost_quorum_gets_managers_although_retries_would_hide_its_errors() -> None:
     file = Path(netsim.__file__).parent / "data" / "starter.yaml"
 
-    summary = netsim.run(file, advice="quick").summary
+    summary = netsim.run(file, effort="quick").summary
 
     assert summary.recommendations[0].set == {"nodes.manager.count": "3"}

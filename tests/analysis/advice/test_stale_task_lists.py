@@ -26,14 +26,14 @@ KILLED_TASK = {"operations": [], "faults": "[{at: 5s, kill_task: random(app)}]"}
 )
 def test_remedies_halve_the_failed_requests(overrides: dict[str, object], validated: str) -> None:
     scenario = netsim.load(FILE, overrides)
-    summary = netsim.run(scenario, advice="quick", failure_matrix=False).summary
+    summary = netsim.run(scenario, effort="quick", failure_matrix=False).summary
     (cause,) = (cause for cause in summary.causes if cause.code == "stale_backends")
     remedy = summary.recommendations[0]
     (alternative,) = propose(validated.removeprefix("change."), scenario, "app")
     duration = {"duration": f"{remedy.duration_s:g}s"} if remedy.duration_s else {}
 
     recommended_failed, alternative_failed = (
-        netsim.run(netsim.load(FILE, overrides | dict(each) | duration), advice="none")
+        netsim.run(netsim.load(FILE, overrides | dict(each) | duration), effort="verdict")
         .failovers[0]
         .failed_requests
         for each in (remedy.set, alternative.cli_overrides)

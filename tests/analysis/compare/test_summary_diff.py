@@ -147,7 +147,7 @@ def write_stack(folder: Path, name: str, replicas: int) -> Path:
 
 def test_finding_is_new_unless_its_service_was_only_renamed(tmp_path: Path) -> None:
     six, one, renamed = (
-        netsim.run(write_stack(tmp_path, *stack), runs=1, advice="none")
+        netsim.run(write_stack(tmp_path, *stack), runs=1, effort="verdict")
         for stack in (("web", 6), ("web", 1), ("shop", 1))
     )
 
@@ -160,7 +160,7 @@ def test_cutting_six_replicas_to_one_fails_for_files_and_for_saved_results(tmp_p
     before = write_stack(tmp_path, "web", 6)
     after = write_stack(tmp_path, "web", 1)
 
-    from_files = netsim.compare(before, after, advice="quick")
+    from_files = netsim.compare(before, after, effort="quick")
     for name, result in zip("ab", from_files.results, strict=True):
         netsim.Result.wrap(result).save(tmp_path / name)
     from_folders = netsim.compare(tmp_path / "a", tmp_path / "b")

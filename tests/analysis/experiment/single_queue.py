@@ -50,7 +50,7 @@ def count_covering_intervals(folder: Path, seeds: Iterable[int]) -> tuple[int, i
         mock.patch.object(short_runs, "MIN_EVENTS", 0),
     ):
         for seed in seeds:
-            result = netsim.run(scenario, seed=seed, advice="none")
+            result = netsim.run(scenario, seed=seed, effort="verdict")
             mean = result.workload_metrics["users"].latency_s["mean"]
             covering += (mean.low or 0) <= MEAN_LATENCY_S <= (mean.high or 0)
             stopped_early += result.manifest.precision is not None

@@ -34,7 +34,7 @@ def test_autoscaler_stops_at_its_maximum_or_when_the_nodes_are_full(
 
 @pytest.mark.slow
 def test_max_load_is_that_of_the_replicas_that_fit() -> None:
-    summary = netsim.run(loads(AUTOSCALED), advice="quick", failure_matrix=False).summary
+    summary = netsim.run(loads(AUTOSCALED), effort="quick", failure_matrix=False).summary
 
     assert 0.85 * 4 * 50 < summary.capacity.rps.value < 4 * 50
     assert "summary.below_autoscale_max" in [note.code for note in summary.notes]
@@ -64,7 +64,7 @@ def test_target_beyond_the_capacity_of_a_task_does_not_pass() -> None:
         "load.users.rate": "130/s",
     }
 
-    result = netsim.run(loads(AUTOSCALED, overrides=changes), advice="quick", failure_matrix=False)
+    result = netsim.run(loads(AUTOSCALED, overrides=changes), effort="quick", failure_matrix=False)
 
     assert result.status != "pass"
     assert result.summary.capacity.rps.value < 100
@@ -73,14 +73,14 @@ def test_target_beyond_the_capacity_of_a_task_does_not_pass() -> None:
 def test_removed_tasks_are_not_an_imbalance() -> None:
     scenario = loads(AUTOSCALED, overrides={"services.web.replicas": 4, "duration": "120s"})
 
-    assert not netsim.run(scenario, runs=1, advice="none").summary.slowdowns
+    assert not netsim.run(scenario, runs=1, effort="verdict").summary.slowdowns
 
 
 @pytest.mark.full
 def test_update_at_a_low_load_stops_the_only_task() -> None:
     scenario = loads(AUTOSCALED, overrides={"services.web.image.startup_time": "5s"})
 
-    rows = netsim.run(scenario, advice="none", failure_matrix=True).summary.failure_matrix
+    rows = netsim.run(scenario, effort="verdict", failure_matrix=True).summary.failure_matrix
 
     (update,) = (row for row in rows if row.kind == "update")
     assert update.cause.code == "single_replica"

@@ -34,7 +34,7 @@ PROFILE = VALUES | {
 }
 COMMANDS = {
     "run": lambda file: netsim.run(
-        netsim.load(file, netsim.Overrides(PROFILE, load=2)), advice="quick"
+        netsim.load(file, netsim.Overrides(PROFILE, load=2)), effort="quick"
     ),
     "max-load": lambda file: netsim.plan(
         file, max_load="users", overrides=PROFILE, search=COARSE_SEARCH

@@ -81,7 +81,7 @@ def test_collapse_is_looked_for_in_the_swarm_that_operations_leave(operation, pa
     }
     stopping = netsim.Stopping(until_decided=True)
 
-    result = netsim.run(loads(SCENARIO, overrides=overrides), advice="none", stopping=stopping)
+    result = netsim.run(loads(SCENARIO, overrides=overrides), effort="verdict", stopping=stopping)
 
     assert [x.text for x in result.thresholds if x.status != "pass"] == ["peak"] * (not passes)
 
@@ -102,7 +102,7 @@ def test_state_that_is_rolled_back_is_not_judged_as_a_peak(operations: str) -> N
     }
     stopping = netsim.Stopping(until_decided=True)
 
-    result = netsim.run(loads(SCENARIO, overrides=overrides), advice="none", stopping=stopping)
+    result = netsim.run(loads(SCENARIO, overrides=overrides), effort="verdict", stopping=stopping)
 
     assert {x.text for x in result.thresholds if x.status != "pass"} <= {"services.web.updated"}
 

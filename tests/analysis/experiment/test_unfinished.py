@@ -26,8 +26,8 @@ load: {users: {from: outside, to: "web:80", rate: 20/s, timeout: 5s, connection:
 @pytest.mark.slow
 def test_unfinished_update_gets_the_verdict_of_a_long_run() -> None:
     scenario = loads(SCENARIO + "operations: [{at: 18s, update: {web: {force: true}}}]")
-    plain = netsim.run(scenario, advice="none")
-    result = netsim.run(scenario, advice="quick", failure_matrix=False)
+    plain = netsim.run(scenario, effort="verdict")
+    result = netsim.run(scenario, effort="quick", failure_matrix=False)
 
     assert (plain.status, result.status) == ("inconclusive", "pass")
     assert "short-duration" in {each.code for each in result.findings}

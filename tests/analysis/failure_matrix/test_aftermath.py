@@ -23,7 +23,7 @@ SLOW = pytest.mark.slow
 
 
 def simulate_rows(name: str) -> dict[str, FailureImpact]:
-    result = netsim.run(EXAMPLES / f"{name}.yaml", advice="quick")
+    result = netsim.run(EXAMPLES / f"{name}.yaml", effort="quick")
     return {row.target: row for row in result.summary.failure_matrix}
 
 
@@ -48,7 +48,7 @@ def test_gate_fails_if_a_crash_leaves_a_slight_overload(rps: int, status: str) -
     """Two of three cores serve 100 req/s. At 104, timeouts begin only after four minutes."""
     scenario = netsim.load(EXAMPLES / "matrix-overload.yaml", {"load.users.rate": f"{rps}/s"})
 
-    result = netsim.run(scenario, advice="none", failure_matrix=True)
+    result = netsim.run(scenario, effort="verdict", failure_matrix=True)
 
     assert [each.status for each in result.thresholds if not each.implicit] == [status] * 2
     assert result.summary.failure_matrix[0].is_ongoing == (status == "fail")
@@ -84,7 +84,7 @@ def test_gate_fails_if_a_crash_leaves_too_few_pooled_connections() -> None:
     overrides = netsim.Overrides(set=changes, add={"services.db": db})
     scenario = netsim.load(EXAMPLES / "matrix-overload.yaml", overrides)
 
-    result = netsim.run(scenario, advice="none", failure_matrix=True)
+    result = netsim.run(scenario, effort="verdict", failure_matrix=True)
 
     (row,) = (each for each in result.summary.failure_matrix if each.target == "worker-1")
     assert (result.status, row.is_ongoing) == ("fail", True)
@@ -106,7 +106,7 @@ def test_crash_that_leaves_too_few_consumers_misses_the_thresholds() -> None:
 @SLOW
 def test_crash_hits_the_only_channel_in_some_runs() -> None:
     """The channel goes to any of four tasks. Its loss fails 30 req/s until Swarm detects it."""
-    result = netsim.run(EXAMPLES / "matrix-channel.yaml", advice="quick")
+    result = netsim.run(EXAMPLES / "matrix-channel.yaml", effort="quick")
     rows, shown = result.summary.failure_matrix, describe_failure_matrix(result).rows
     crashes = [row for row in rows if row.kind == "node" and "api" in row.services]
 
@@ -132,7 +132,7 @@ def test_crash_that_can_hang_asynchronous_calls_is_no_recovery() -> None:
         "duration": "20s",
     }
 
-    result = netsim.run(loads(SHOP, overrides=changes), advice="none", failure_matrix=True)
+    result = netsim.run(loads(SHOP, overrides=changes), effort="verdict", failure_matrix=True)
 
     crashes = (x for x in result.summary.failure_matrix if x.kind == "node" and "db" in x.services)
     assert {row.outcome for row in crashes} == {"not_recovered"}
@@ -191,7 +191,7 @@ def test_plan_agrees_with_an_explicit_crash(name: str, status: str) -> None:
     (node,) = plan.limited_by.nodes_down
     crash = {"duration": "100s", "faults": [{"at": "5s", "crash": node}]}
 
-    assert plan.status == netsim.run(netsim.load(file, crash), advice="none").status == status
+    assert plan.status == netsim.run(netsim.load(file, crash), effort="verdict").status == status
 
 
 @SLOW

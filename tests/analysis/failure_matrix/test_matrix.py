@@ -260,7 +260,7 @@ def test_result_does_not_depend_on_the_number_of_threads() -> None:
     scenario = loads(SHOP, overrides={"thresholds": "['failure_matrix.update.errors_for < 1h']"})
 
     one, two = (
-        netsim.run(scenario, runs=2, advice="quick", execution=netsim.Execution(jobs=jobs))
+        netsim.run(scenario, runs=2, effort="quick", execution=netsim.Execution(jobs=jobs))
         for jobs in (1, 4)
     )
 
@@ -279,7 +279,7 @@ def test_result_does_not_depend_on_the_number_of_jobs(workload: str) -> None:
     scenario = loads(SHOP + workload)
 
     threaded, serial = (
-        netsim.run(scenario, advice="quick", execution=netsim.Execution(jobs=jobs))
+        netsim.run(scenario, effort="quick", execution=netsim.Execution(jobs=jobs))
         for jobs in (3, 1)
     )
 
@@ -295,7 +295,7 @@ def test_quickstart_row_agrees_with_an_explicit_crash(monkeypatch: pytest.Monkey
     crash = {"duration": "60s", "faults": "[{at: 5s, crash: worker-1}]"}
 
     row = get_row(get_default_run("quickstart").summary, "worker-1")
-    (explicit,) = netsim.run(netsim.load(file, crash), seed=2, advice="none").failovers
+    (explicit,) = netsim.run(netsim.load(file, crash), seed=2, effort="verdict").failovers
 
     assert row.outcome == explicit.outcome == "recovered"
     assert row.failed_requests.low < explicit.failed_requests < row.failed_requests.high
@@ -305,6 +305,6 @@ def test_quickstart_row_agrees_with_an_explicit_crash(monkeypatch: pytest.Monkey
 def test_report_names_clients_that_are_lost_with_their_node() -> None:
     scenario = netsim.load(EXAMPLE_FILES["single-host-bridge"], {"duration": "2s"})
 
-    result = netsim.run(scenario, runs=2, advice="quick")
+    result = netsim.run(scenario, runs=2, effort="quick")
 
     assert list_senders_on_lost_nodes(result) == ["client"]

@@ -90,7 +90,7 @@ def test_stack_lists_its_assumed_client(tmp_path: Path) -> None:
         file, {"duration": "2s", "load.users.rate": "20/s", "nodes": "{a: {role: manager}}"}
     )
 
-    result = netsim.run(scenario, runs=1, advice="none", failure_matrix=True)
+    result = netsim.run(scenario, runs=1, effort="verdict", failure_matrix=True)
 
     (client,) = (each for each in result.setup.assumptions if each.code == "modeling.client")
     assert client.params["pool"] == scenario.load["users"].connection.max_kept_connections == 40

@@ -173,7 +173,7 @@ def test_sweep_does_not_price_extra_cores_of_a_named_machine(tmp_path: Path) -> 
 
 @pytest.mark.parametrize(("rate", "status"), [(60, "fail"), (6, "pass")])
 def test_burstable_instance_must_stay_within_its_baseline(rate: int, status: str) -> None:
-    result = netsim.run(loads(ONE_NODE % ("aws/t3.micro", rate)), runs=10, advice="none")
+    result = netsim.run(loads(ONE_NODE % ("aws/t3.micro", rate)), runs=10, effort="verdict")
 
     (credits,) = (each for each in result.thresholds if each.metric == "nodes.node.cpu_credits")
     assert credits.status == status
@@ -181,7 +181,7 @@ def test_burstable_instance_must_stay_within_its_baseline(rate: int, status: str
 
 @pytest.mark.full
 def test_capacity_of_burstable_instance_is_its_baseline() -> None:
-    result = netsim.run(loads(ONE_NODE % ("aws/t3.micro", 60)), advice="quick")
+    result = netsim.run(loads(ONE_NODE % ("aws/t3.micro", 60)), effort="quick")
 
     capacity = result.summary.capacity
     assert result.status == "fail"

@@ -102,7 +102,7 @@ def test_shop_with_a_daily_peak() -> None:
     for step in forecast.stages:
         assert main([*split_command(step.command)[1:], "--advice", "none"]) == 0
     later = netsim.load(shop, netsim.Overrides(load=1.08 ** (forecast.months_left + 1)))
-    assert netsim.run(later, advice="none").status == "fail"
+    assert netsim.run(later, effort="verdict").status == "fail"
 
 
 @pytest.mark.slow

@@ -304,7 +304,7 @@ def test_long_run_sustains_the_max_load_found_with_short_runs() -> None:
     )
     overrides |= {"duration": "20s", "load.shoppers.rate": f"{{poisson: {plan.summary.value}/s}}"}
     summary = netsim.run(
-        loads(file.read_text(), overrides=overrides), advice="quick", failure_matrix=False
+        loads(file.read_text(), overrides=overrides), effort="quick", failure_matrix=False
     ).summary
 
     assert plan.status == "found"

@@ -9,6 +9,7 @@ import pytest
 import netsim
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.experiment.stopping import LOAD
 from netsim.analysis.loading import loads
 from netsim.analysis.search.capacity import LoadSearch, MaxLoad
 from netsim.analysis.search.gain import find_higher_max_load
@@ -36,9 +37,7 @@ load: {users: {from: outside, to: "web:80", rate: 240/s, connection: new}}
 def add_workers(text: str, workers: int) -> MaxLoad | None:
     runner = Runner()
     peaks = runner.list_peaks(Experiment(loads(text)))
-    before = replace(
-        LoadSearch(runner, peaks, runner.effort.load, 0.12).run(), is_low_precision=True
-    )
+    before = replace(LoadSearch(runner, peaks, LOAD, 0.12).run(), is_low_precision=True)
     values = {("services", "web", "work", "workers"): workers}
     return find_higher_max_load(runner, before, [x.with_values(values) for x in before.peaks], 1.1)
 
@@ -64,7 +63,7 @@ def test_ports_that_a_short_run_does_not_fill_limit_the_gain() -> None:
 @pytest.mark.full
 def test_swarm_with_room_for_a_lost_zone_is_not_enlarged() -> None:
     """Four nodes have 32 CPUs, and the load needs 24."""
-    summary = netsim.run(loads(ZONES), advice="quick").summary
+    summary = netsim.run(loads(ZONES), effort="quick").summary
 
     zones = [each for each in summary.failure_matrix if each.kind == "zone"]
     assert "utilization" in zones[0].screening.doubts

@@ -34,7 +34,7 @@ load: {users: {from: outside, to: "web:80", rate: {constant: 30/s}, connection: 
 
 
 def test_limits_are_ranked_with_all_nodes_up_and_with_one_down() -> None:
-    limits = netsim.run(loads(SHOP), advice="quick", failure_matrix=False).summary.capacity.limits
+    limits = netsim.run(loads(SHOP), effort="quick", failure_matrix=False).summary.capacity.limits
 
     assert [(x.kind, x.service) for x in limits[:3]] == [
         ("cpu", "web"),

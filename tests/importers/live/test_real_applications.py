@@ -105,7 +105,9 @@ def test_scenario_passes_verification_against_its_own_recording(case: Case) -> N
     scenario = loads(lab.import_case(case))
     (recording,) = lab.read_recordings(case)
 
-    assert not verify(scenario, recording, case.folder, 0.2, partial(run, advice="none")).mismatches
+    assert not verify(
+        scenario, recording, case.folder, 0.2, partial(run, effort="verdict")
+    ).mismatches
 
 
 @pytest.mark.full

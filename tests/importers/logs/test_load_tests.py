@@ -64,7 +64,7 @@ def test_users_who_wait_for_a_slow_server_without_queueing_are_not_saturation(
 
 @pytest.mark.full
 def test_rate_of_a_saturated_test_is_the_capacity(tmp_path: Path) -> None:
-    result = netsim.run(import_test(tmp_path, SATURATED), advice="quick", failure_matrix=False)
+    result = netsim.run(import_test(tmp_path, SATURATED), effort="quick", failure_matrix=False)
 
     assert result.summary.capacity.rps.value == pytest.approx(6.59, rel=0.15)
     assert 3 < result.summary.range_per_s.low < 6.59 < result.summary.range_per_s.high < 20
@@ -78,7 +78,7 @@ def test_latency_that_contradicts_the_simulation_is_reported(
     """The assumed CPU time and client round trip give a median of about 30 ms."""
     requests = write_unsaturated_test(tmp_path, avg=median_ms, min=1, med=median_ms)
 
-    result = netsim.run(import_test(tmp_path, requests), runs=1, advice="none")
+    result = netsim.run(import_test(tmp_path, requests), runs=1, effort="verdict")
 
     assert any(each.code == "contradicts-measurement" for each in result.findings) == is_reported
 

@@ -233,7 +233,7 @@ def test_no_sample_stack_fails_because_of_an_assumption(
     scenario = netsim.load(path, {"duration": "5s"})
     model = build_model(scenario)
 
-    result = netsim.run(model, runs=1, advice="none").to_dict()
+    result = netsim.run(model, runs=1, effort="verdict").to_dict()
 
     for name, service in scenario.services.items():
         assert len(model.tasks_of(name)) >= (1 if service.is_global else service.replicas)
@@ -251,7 +251,7 @@ def test_measured_capacity_lies_in_the_stated_range(
 ) -> None:
     """The capacities were measured on these stacks; see "Real applications" in the validation."""
     result = netsim.run(
-        DATA / "programs" / f"{name}.yml", runs=2, advice="quick", failure_matrix=False
+        DATA / "programs" / f"{name}.yml", runs=2, effort="quick", failure_matrix=False
     )
 
     stated = result.summary.range_per_s
@@ -265,7 +265,7 @@ def test_range_includes_the_interval_if_no_assumption_matters(tmp_path: Path) ->
     work = {"services.web.work.cpu": "1ms", "services.web.work.io_wait": "100ms"}
     scenario = netsim.load(write_stack(tmp_path, WEB), work)
 
-    summary = netsim.run(scenario, advice="quick", failure_matrix=False).summary
+    summary = netsim.run(scenario, effort="quick", failure_matrix=False).summary
 
     stated = summary.range_per_s
     interval = summary.capacity.rps
@@ -280,7 +280,7 @@ def test_range_of_each_input_agrees_with_a_search_at_its_ends() -> None:
     def summarize(overrides: dict[str, str]) -> Summary:
         # New connections would fill the conntrack tables at the best values, which takes minutes.
         scenario = netsim.load(file, overrides | {"load.users.connection": "{pool: 512}"})
-        return netsim.run(scenario, advice="quick", failure_matrix=False).summary
+        return netsim.run(scenario, effort="quick", failure_matrix=False).summary
 
     inputs = [each for each in summarize({}).assumptions if each.at_low_per_s]
 

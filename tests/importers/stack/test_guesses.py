@@ -109,7 +109,7 @@ def test_default_client_is_that_of_the_lab(tmp_path: Path, rate_per_s: int, kept
 
 
 def test_half_of_the_default_clients_pay_for_a_handshake(tmp_path: Path) -> None:
-    result = netsim.run(write(tmp_path, ROUTED), runs=1, advice="none", failure_matrix=False)
+    result = netsim.run(write(tmp_path, ROUTED), runs=1, effort="verdict", failure_matrix=False)
 
     # A round trip takes 20 ms.
     assert result.workload_metrics["users"].latency_s["mean"].value == pytest.approx(

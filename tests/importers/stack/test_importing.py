@@ -121,7 +121,7 @@ def test_json_output_has_services_findings_and_assumptions(
 @pytest.mark.slow
 def test_stack_file_run_gives_capacity_range_and_key_assumption(shop: Path) -> None:
     result = netsim.run(
-        netsim.load(shop, {"duration": "5s"}), runs=1, advice="quick", failure_matrix=False
+        netsim.load(shop, {"duration": "5s"}), runs=1, effort="quick", failure_matrix=False
     )
     response = result.to_dict()["summary"]
     assert response["range_per_s"]["low"] < response["range_per_s"]["high"]
@@ -192,7 +192,7 @@ def test_latency_through_proxy_includes_backend_time(tmp_path: Path) -> None:
         "/one",
         "/two",
     ]
-    users = netsim.run(scenario, runs=1, advice="none").to_dict()["workloads"]["users"]
+    users = netsim.run(scenario, runs=1, effort="verdict").to_dict()["workloads"]["users"]
     assert set(users["routes"]) == {"/one", "/two"}
     # The handshake and the request take a round trip of 20 ms each, and a backend needs 10 ms.
     assert users["latency_s"]["mean"]["value"] > 0.04 + 0.01

@@ -287,7 +287,7 @@ load: {users: {from: outside, to: "traefik:80", rate: {constant: 60/s}, timeout:
 faults: [{at: 1s, crash: worker-1}]
 outside: {load_balancer: {nodes: [edge-1]}}
 """)
-    result = netsim.run(scenario, runs=1, advice="none").to_dict()
+    result = netsim.run(scenario, runs=1, effort="verdict").to_dict()
     return float(result["workloads"]["users"]["failed"])
 
 
@@ -320,7 +320,7 @@ def test_capacity_matches_arithmetic(settings: str, cpus: int, tmp_path: Path) -
     values = {"services.web.work.cpu": "{exponential: {mean: 10ms}}"}
     scenario = netsim.load(write_service(tmp_path, settings), netsim.Overrides(values, nodes="1x8"))
 
-    capacity = netsim.run(scenario, runs=2, advice="quick", failure_matrix=False).summary.capacity
+    capacity = netsim.run(scenario, runs=2, effort="quick", failure_matrix=False).summary.capacity
 
     assert capacity is not None
     assert capacity.rps is not None

@@ -78,7 +78,7 @@ def test_matrix_promises_nothing_about_pinned_data_or_unreached_services(tmp_pat
     )
     threshold = "failure_matrix.update.reports.errors_for < 1s"
 
-    result = netsim.run(netsim.load(stack, {"thresholds": [threshold]}), runs=1, advice="quick")
+    result = netsim.run(netsim.load(stack, {"thresholds": [threshold]}), runs=1, effort="quick")
 
     summary = result.summary
     updates = {row.target: row.outcome for row in summary.failure_matrix if row.kind == "update"}

@@ -41,7 +41,7 @@ def test_run_compare_and_sweep_take_several_files(tmp_path: Path) -> None:
     both = ",".join(FILES)
     sweep.write_text(json.dumps({"sweep": {"scenario": FILES, "vary": {"seed": [1, 2]}}}))
 
-    command = netsim.run(FILES, runs=1, advice="none").manifest.command
+    command = netsim.run(FILES, runs=1, effort="verdict").manifest.command
 
     assert FILES[1] in command.format_for_shell()
     assert main(["compare", both, both, "--advice", "none", "--runs", "1"]) == 0

@@ -54,7 +54,7 @@ def list_shared_name_callers(scenario: netsim.Scenario) -> list[str]:
 
 
 def measure_share_of_second_database(settings: dict[str, Any]) -> float:
-    result = netsim.run(loads(SAME_NAME, overrides=settings), advice="none").to_dict()
+    result = netsim.run(loads(SAME_NAME, overrides=settings), effort="verdict").to_dict()
     one, two = (
         sum(result["services"][name]["requests_by_task"].values())
         for name in ("one-postgres", "two-postgres")

@@ -182,7 +182,7 @@ def test_hotrod_has_its_documented_calls(name: str) -> None:
 def test_hotrod_runs_with_the_latency_of_an_idle_system() -> None:
     imported = import_recording("hotrod.jaeger.json")
 
-    result = netsim.run(loads(imported.to_yaml()[0]), advice="none")
+    result = netsim.run(loads(imported.to_yaml()[0]), effort="verdict")
 
     # HotROD sleeps 300 ms for MySQL, 20 + 10 x 10 + 2.5 x 30 ms for Redis and 4 x 50 ms for routes.
     assert result.workload_metrics["users"].latency_s["p50"].value == pytest.approx(0.695, rel=0.15)

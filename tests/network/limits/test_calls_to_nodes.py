@@ -34,13 +34,13 @@ def file(tmp_path: Path) -> Path:
 
 
 def test_kernel_of_the_source_decides_whether_nat_ports_run_out(file: Path) -> None:
-    result = netsim.run(netsim.load(file, {"load.calls.rate": "10/s"}), advice="none")
+    result = netsim.run(netsim.load(file, {"load.calls.rate": "10/s"}), effort="verdict")
 
     errors = next(each for each in result.thresholds if each.metric == "calls.errors")
     assert errors.value == pytest.approx(1 - MAX_RPS / 10, rel=0.05)
 
 
 def test_nat_ports_limit_a_caller_that_a_crash_can_leave_without_tasks(file: Path) -> None:
-    result = netsim.run(file, advice="quick", failure_matrix=False)
+    result = netsim.run(file, effort="quick", failure_matrix=False)
 
     assert 0.85 * MAX_RPS < result.summary.capacity.rps.value <= MAX_RPS

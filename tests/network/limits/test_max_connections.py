@@ -92,7 +92,7 @@ def test_run_fails_only_if_the_held_connections_exceed_the_limit(
 ) -> None:
     scenario = loads(ON_DEMAND, overrides={**overrides, "duration": "5s"})
 
-    result = netsim.run(scenario, runs=1, advice="none", failure_matrix=False)
+    result = netsim.run(scenario, runs=1, effort="verdict", failure_matrix=False)
 
     (finding,) = (each for each in result.findings if each.code == "connections")
     failed = [each.metric for each in result.thresholds if each.status == "fail"]
@@ -102,11 +102,11 @@ def test_run_fails_only_if_the_held_connections_exceed_the_limit(
 
 @pytest.mark.full
 def test_long_runs_confirm_the_max_load_of_pools_that_open_on_demand() -> None:
-    capacity = netsim.run(loads(ON_DEMAND), advice="quick", failure_matrix=False).summary.capacity
+    capacity = netsim.run(loads(ON_DEMAND), effort="quick", failure_matrix=False).summary.capacity
 
     def count_failures(rps: float) -> int:
         scenario = loads(ON_DEMAND, overrides={RATE: f"{rps:.1f}/s", "duration": "1h"})
-        result = netsim.run(scenario, runs=1, advice="none", failure_matrix=False)
+        result = netsim.run(scenario, runs=1, effort="verdict", failure_matrix=False)
         return result.workload_metrics["users"].failed
 
     assert capacity.cause.code == "connections"

@@ -58,7 +58,7 @@ def test_slower_cpu_scales_cpu_time_but_not_waits(
 def measure_network_cores(node_keys: str) -> float:
     """Return the number of cores that the network stack keeps busy on both nodes together."""
     result = netsim.run(
-        loads(SCENARIO_TEMPLATE.replace("NODE_KEYS", node_keys)), runs=1, advice="none"
+        loads(SCENARIO_TEMPLATE.replace("NODE_KEYS", node_keys)), runs=1, effort="verdict"
     ).to_dict()
     cores = [resource for name, resource in result["resources"].items() if name.endswith("/cpu")]
     served = result["workloads"]["users"]["completed"] / 4

@@ -58,7 +58,7 @@ def run_workload(
     text: str, folder: Path, settings: dict[str, object], engine: str = "fast"
 ) -> WorkloadMetrics:
     scenario = load_scenario_text(text, folder, settings)
-    return netsim.run(scenario, advice="none", engine=engine).workload_metrics["one"]  # type: ignore[arg-type]
+    return netsim.run(scenario, effort="verdict", engine=engine).workload_metrics["one"]  # type: ignore[arg-type]
 
 
 @pytest.mark.parametrize(

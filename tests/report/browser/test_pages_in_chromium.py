@@ -139,7 +139,7 @@ def test_network_fits_each_screen_and_its_parts_can_be_selected(
         "nodes.data.labels.rack": list(ascii_lowercase[:racks]),
         "swarm.default_addr_pool_mask_length": 20,
     }
-    page = render_run(netsim.run(netsim.load(FOLDER / "uplink.yaml", values), advice="none"))
+    page = render_run(netsim.run(netsim.load(FOLDER / "uplink.yaml", values), effort="verdict"))
     select = """new Promise(resolve => {
       const inspector = document.querySelector(".inspector");
       new MutationObserver(() => resolve(inspector.innerText))

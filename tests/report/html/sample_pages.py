@@ -40,7 +40,7 @@ def _render_large_swarm() -> str:
 
 REALISTIC_PAGES: dict[str, Callable[[], str]] = {
     "quickstart": lambda: render_run(get_default_run("quickstart")),
-    "market": lambda: render_run(netsim.run(_STACKS / "market/swarm.yaml", advice="quick")),
+    "market": lambda: render_run(netsim.run(_STACKS / "market/swarm.yaml", effort="quick")),
     "forecast": lambda: render_plan(
         netsim.plan(_ROOT / "scenarios/capacity/growth.yaml", growth=(0.08, "month"))
     ),

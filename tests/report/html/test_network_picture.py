@@ -77,7 +77,7 @@ load:
   few: {from: outside, to: "slow:81", rate: 100/s}
 thresholds: [many.latency.p95 < 1s, few.latency.p50 < 1s, few.latency.p95 < 100ms]
 """)
-    result = netsim.run(scenario, runs=2, advice="none")
+    result = netsim.run(scenario, runs=2, effort="verdict")
 
     assert result.summary.workload == "few"
     assert ParsedPage(render_run(result)).get_texts(".tile.fail dt") == ["p95 latency (few)"]
@@ -93,7 +93,7 @@ services:
   store: {placement: {constraints: [node.role == worker]}}
 load: {backup: {from: db, to: store, bulk: 1GiB}}
 """)
-    result = netsim.run(scenario, runs=1, advice="none", engine="flow")
+    result = netsim.run(scenario, runs=1, effort="verdict", engine="flow")
 
     assert result.table("links").rate_bps.max() == pytest.approx(1e8, rel=0.02)
     assert ParsedPage(render_run(result)).count("[data-node=a-1] .nic.u4[aria-pressed]") == 1

@@ -160,7 +160,7 @@ def test_load_ramp_counts_as_a_change_over_time() -> None:
     [("cloud-burst", "#burst-credit tbody tr"), ("leaf-spine", "#failure-domains tbody tr")],
 )
 def test_infrastructure_tables_have_a_row_for_each_entry(scenario: str, selector: str) -> None:
-    result = netsim.run(EXAMPLE_FILES[scenario], runs=1, advice="none")
+    result = netsim.run(EXAMPLE_FILES[scenario], runs=1, effort="verdict")
     entries = [each for each in result.burst_credit if each.runs_out] or result.failure_domains
 
     assert entries

@@ -133,7 +133,7 @@ def test_concurrent_requests_can_exceed_memory_limit() -> None:
     420 MiB hold 160 requests, which is more than five standard deviations above that mean.
     """
     text = HEADER_YAML.format(duration="16s") + LOAD_SPIKE_YAML
-    result = netsim.run(loads(text.replace("LIMIT", "256M")), runs=1, advice="none").to_dict()
+    result = netsim.run(loads(text.replace("LIMIT", "256M")), runs=1, effort="verdict").to_dict()
     kills = [line for line in result["timeline"] if line["what"] == "oom_kill"]
     assert kills
     assert all(10 < line["t_s"] < 16 for line in kills)
@@ -141,7 +141,7 @@ def test_concurrent_requests_can_exceed_memory_limit() -> None:
     assert kills[0]["detail"]["params"]["under_load"]
     assert result["failovers"][0]["cause"]["code"] in ("memory", "run_ended")
     with_higher_limit = netsim.run(
-        loads(text.replace("LIMIT", "420M")), runs=1, advice="none"
+        loads(text.replace("LIMIT", "420M")), runs=1, effort="verdict"
     ).to_dict()
     assert not with_higher_limit["timeline"]
 
@@ -183,7 +183,7 @@ def test_first_request_that_does_not_fit_causes_the_kill(overrides: dict[str, ob
 
     def list_kills_mib(rate: str) -> list[float]:
         scenario = loads(PEAK_YAML, overrides={**overrides, "load.users.rate": rate})
-        timeline = netsim.run(scenario, runs=1, advice="none").to_dict()["timeline"]
+        timeline = netsim.run(scenario, runs=1, effort="verdict").to_dict()["timeline"]
         kills = [line["detail"]["params"] for line in timeline if line["what"] == "oom_kill"]
         return [kill["used_bytes"] / 2**20 for kill in kills]
 

@@ -36,7 +36,7 @@ operations: [{at: 2s, update: {app: {force: true}}}]
 
 def simulate_event(text: str, folder: Path, **settings: object) -> FailoverMetrics:
     overrides = {f"services.app.{key.replace('__', '.')}": v for key, v in settings.items()}
-    result = netsim.run(load_scenario_text(text, folder, overrides), runs=1, advice="none")
+    result = netsim.run(load_scenario_text(text, folder, overrides), runs=1, effort="verdict")
     return result.failovers[0]
 
 
@@ -153,7 +153,7 @@ def test_broken_release_is_rolled_back_without_errors(tmp_path: Path) -> None:
 def test_unknown_program_of_a_stack_has_an_assumed_startup(tmp_path: Path) -> None:
     (tmp_path / "stack.yml").write_text("services: {app: {image: acme/app, ports: ['80:80']}}")
 
-    result = netsim.run(tmp_path / "stack.yml", runs=1, advice="none")
+    result = netsim.run(tmp_path / "stack.yml", runs=1, effort="verdict")
 
     assert netsim.load(tmp_path / "stack.yml").services["app"].image.startup_cpu >= PS_PER_S
     assert "services.app.image.startup_cpu" in [each.path for each in result.summary.assumptions]

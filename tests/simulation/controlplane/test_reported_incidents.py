@@ -39,7 +39,7 @@ def test_threshold_on_unreachable_recovery_fails_with_cause() -> None:
     """The threshold must fail rather than be inconclusive."""
     name = "full-cluster-start-first"
     text = incident_yaml(name) + "thresholds: [failover.replaced < 60s]\n"
-    result = netsim.run(loads(text), runs=1, advice="none").to_dict()
+    result = netsim.run(loads(text), runs=1, effort="verdict").to_dict()
     threshold = result["thresholds"][0]
     assert threshold["status"] == "fail"
     assert result["failovers"][0]["cause"]["code"] == "no_suitable_node"

@@ -112,7 +112,7 @@ services: {web: {networks: [app], ports: ["8080:80"], work: {cpu: 1ms}}}
 load: {users: {from: outside, to: "web:8080", rate: 20/s, timeout: 2s, connection: new}}
 faults: [{at: 10s, steal: node-1, share: SHARE, for: 5s}]
 """
-    result = netsim.run(loads(text.replace("SHARE", share)), advice="none")
+    result = netsim.run(loads(text.replace("SHARE", share)), effort="verdict")
     rows = result.timeseries[result.timeseries["t_s"] >= 18]
     assert not rows["failed_per_s"].any()
     assert 37 <= result.to_dict()["workloads"]["users"]["failed"] <= 83
@@ -132,7 +132,7 @@ def test_requests_avoid_paused_node_once_gossip_removes_it() -> None:
     text += (
         'load: {users: {from: outside, to: "web:8080", rate: 60/s, timeout: 2s, connection: new}}\n'
     )
-    result = netsim.run(loads(text), advice="none", runs=1)
+    result = netsim.run(loads(text), effort="verdict", runs=1)
     rows = result.timeseries[result.timeseries["t_s"] >= 20]
     assert not rows["failed_per_s"].any()
     assert 50 <= result.to_dict()["workloads"]["users"]["failed"] <= 250

@@ -158,7 +158,7 @@ def test_share_of_requests_that_end_at_a_broken_backend(
 ) -> None:
     """The tolerance is three standard errors of 4,000 requests."""
     text = PROXY % keys + f"faults: [{{at: 0s, degrade_task: web.3, {fault}}}]"
-    result = netsim.run(load_scenario_text(text, tmp_path), advice="none")
+    result = netsim.run(load_scenario_text(text, tmp_path), effort="verdict")
     assert result.workload_metrics["users"].error_rate.value == pytest.approx(expected, abs=0.025)
 
 
@@ -174,7 +174,7 @@ def test_policy_that_is_not_modeled_decides_nothing(
     settings: dict[str, str], status: str, tmp_path: Path
 ) -> None:
     scenario = load_scenario_text(PROXY % "approximates: ip_hash", tmp_path, settings)
-    assert netsim.run(scenario, advice="none").status == status
+    assert netsim.run(scenario, effort="verdict").status == status
 
 
 def test_connection_that_its_server_has_closed_frees_its_place(tmp_path: Path) -> None:
@@ -185,7 +185,7 @@ def test_connection_that_its_server_has_closed_frees_its_place(tmp_path: Path) -
     )
     text = text.replace("3, work: {", "1, work: {keepalive_timeout: 1s, connections: 35, ")
 
-    result = netsim.run(load_scenario_text(text, tmp_path), advice="none", failure_matrix=False)
+    result = netsim.run(load_scenario_text(text, tmp_path), effort="verdict", failure_matrix=False)
 
     assert {each.status for each in result.thresholds} == {"pass"}
 
@@ -208,7 +208,7 @@ services:
 load: {{users: {{from: outside, to: 'edge:80', rate: {rps}/s}}}}
 """
 
-    result = netsim.run(load_scenario_text(text, tmp_path), advice="none", failure_matrix=False)
+    result = netsim.run(load_scenario_text(text, tmp_path), effort="verdict", failure_matrix=False)
 
     assert all(each.status == "pass" for each in result.thresholds) == has_capacity
 
@@ -229,6 +229,6 @@ services:
   web: {networks: [app], replicas: 100, work: {io_wait: {constant: 30ms}, workers: 1}}
 load: {users: {from: outside, to: 'front:80', rate: {constant: 200/s}, connection: new}}
 """
-    result = netsim.run(load_scenario_text(text, tmp_path), advice="none")
+    result = netsim.run(load_scenario_text(text, tmp_path), effort="verdict")
 
     assert result.workload_metrics["users"].latency_s["p50"].value < 0.04

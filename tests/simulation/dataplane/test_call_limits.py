@@ -259,7 +259,7 @@ def test_pgbouncer_preset_depends_on_the_version(tag: str, *, is_new: bool) -> N
 def test_limit_is_the_bottleneck(call: Keys, code: str, low_rps: int, high_rps: int) -> None:
     scenario = build(call, app={"work": {"io_wait": "100ms"}})
 
-    capacity = netsim.run(scenario, advice="quick").summary.capacity
+    capacity = netsim.run(scenario, effort="quick").summary.capacity
 
     assert capacity is not None
     assert capacity.cause is not None

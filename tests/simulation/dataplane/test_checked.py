@@ -49,7 +49,7 @@ def test_shipped_scenario_gives_the_same_result_as_without_checks(name: str) -> 
     scenario = load_shortened(name)
     checked, fast = (
         format_simulated_sections(
-            netsim.run(scenario, runs=1, engine=engine, advice="none").to_dict()
+            netsim.run(scenario, runs=1, engine=engine, effort="verdict").to_dict()
         )
         for engine in ("checked", "fast")
     )

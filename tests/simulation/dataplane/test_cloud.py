@@ -185,7 +185,7 @@ def test_gateway_is_traced_or_its_absence_is_noted(text: str, count: int) -> Non
 def test_limit_beyond_the_nodes_is_the_bottleneck_and_has_a_fix(
     overrides: dict, cause: str, key: str
 ) -> None:
-    summary = netsim.run(loads(SCENARIO, overrides=overrides), runs=2, advice="quick").summary
+    summary = netsim.run(loads(SCENARIO, overrides=overrides), runs=2, effort="quick").summary
 
     assert summary.capacity.cause.code == cause
     assert any(key in path for path in summary.recommendations[0].set)
@@ -206,7 +206,7 @@ containers: {{a: {{node: node-1, networks: [net]}}, b: {{node: node-2, networks:
 load: {{copy: {{from: a, to: b, bulk: 10MB, flows: {flows}}}}}
 """
 
-    speed = netsim.run(loads(text), runs=1, advice="none").workload_metrics["copy"].speed_bps
+    speed = netsim.run(loads(text), runs=1, effort="verdict").workload_metrics["copy"].speed_bps
 
     assert 0.85 < speed.value / (limits * 100e6) < 0.95  # The rest is headers.
 
@@ -253,7 +253,7 @@ def test_gateway_that_uneven_load_fills_is_shown_as_full(tmp_path: Path) -> None
         f"{CALL}.connect_timeout": "50ms",
     }
 
-    result = netsim.run(loads(SCENARIO, overrides=overrides), runs=1, advice="none")
+    result = netsim.run(loads(SCENARIO, overrides=overrides), runs=1, effort="verdict")
     result.save(tmp_path)
 
     assert "ports 100%" in (tmp_path / "report.html").read_text(encoding="utf-8")

@@ -147,6 +147,6 @@ def test_late_response_is_lost_as_on_the_real_swarm(row: dict) -> None:
 
 
 def test_late_response_has_its_own_cause() -> None:
-    result = netsim.run(loads(LATE), runs=1, advice="none")
+    result = netsim.run(loads(LATE), runs=1, effort="verdict")
 
     assert result.summary.causes[0].code == CauseCode.IPVS_TIMEOUT

@@ -206,7 +206,7 @@ def test_no_core_idles_while_a_thread_waits() -> None:
     """
     queued = 6.4**8 / math.factorial(8) / (1 - 0.8)
     erlang_c = queued / (queued + sum(6.4**k / math.factorial(k) for k in range(8)))
-    users = netsim.run(loads(EIGHT_CORES_YAML), advice="none").to_dict()["workloads"]["users"]
+    users = netsim.run(loads(EIGHT_CORES_YAML), effort="verdict").to_dict()["workloads"]["users"]
     assert users["latency_s"]["mean"]["value"] == pytest.approx(
         0.1 + erlang_c / (80 - 64), rel=0.04
     )

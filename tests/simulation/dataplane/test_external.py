@@ -94,7 +94,7 @@ def test_degraded_service_is_the_cause_of_its_callers_errors(fault: str, failed:
         "services.web.work.workers": 1000,
     }
 
-    result = netsim.run(load(overrides), runs=1, advice="none")
+    result = netsim.run(load(overrides), runs=1, effort="verdict")
 
     assert result.workload_metrics["users"].error_rate.value == pytest.approx(failed, abs=0.08)
     cause = result.failovers[0].causes[0].message

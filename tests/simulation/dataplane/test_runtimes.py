@@ -253,7 +253,7 @@ services:
   app: {{ports: ["80:80"], work: {{cpu: 1ms, wakeup_cpu: 2ms, threads: 1}}}}
 load: {{users: {{from: outside, to: "app:80", rate: {rps}/s, connection: {{pool: 50}}}}}}
 """)
-    app = netsim.run(scenario, runs=1, advice="none").services["app"]
+    app = netsim.run(scenario, runs=1, effort="verdict").services["app"]
 
     cold = (1 - math.exp(-rps * 0.006)) / (rps * 0.006)
     # cost = 1 ms + 2 ms * cold * (1 - rps * cost), apart from about 1% for the sockets.

@@ -49,7 +49,7 @@ operations:
 def test_calls_with_equal_settings_share_a_pool(second_call: dict[str, object], rps: float) -> None:
     overrides = {f"services.web.calls[1].{key}": value for key, value in second_call.items()}
 
-    result = netsim.run(loads(TWO_CALLS, overrides=overrides), runs=1, advice="none")
+    result = netsim.run(loads(TWO_CALLS, overrides=overrides), runs=1, effort="verdict")
 
     # Users finish in waves of 100, and a run has about 2,250 requests.
     assert result.workload_metrics["users"].throughput_per_s.value == pytest.approx(rps, rel=0.045)
@@ -67,13 +67,13 @@ def test_calls_that_share_a_pool_keep_their_sizes(keys: str) -> None:
         "duration": "5s",
     }
 
-    result = netsim.run(loads(TWO_CALLS, overrides=overrides), runs=1, advice="none")
+    result = netsim.run(loads(TWO_CALLS, overrides=overrides), runs=1, effort="verdict")
 
     # Two waits of 200 ms, and 100 ms for one large response. Headers add about a tenth to that.
     assert 0.5 < result.workload_metrics["users"].latency_s["p50"].value < 0.56
 
 
 def test_thirty_capped_retries_outlast_an_outage() -> None:
-    users = netsim.run(loads(OUTAGE), advice="none").workload_metrics["users"]
+    users = netsim.run(loads(OUTAGE), effort="verdict").workload_metrics["users"]
 
     assert users.error_rate.value == 0

@@ -83,7 +83,7 @@ def test_invalid_percentiles_are_an_error(points: str, code: str) -> None:
 def test_too_few_requests_for_a_heavy_tail_get_a_warning(cv: float, *, warns: bool) -> None:
     text = f"{PROXIED}{{lognormal: {{mean: 5kB, cv: {cv}}}}}"
 
-    result = netsim.run(loads(text, overrides={"duration": "1s", "runs": "1"}), advice="none")
+    result = netsim.run(loads(text, overrides={"duration": "1s", "runs": "1"}), effort="verdict")
 
     assert any(each.code == "short-duration" for each in result.findings) == warns
 

@@ -183,7 +183,7 @@ nodes: {m: {role: manager, cores: 4}}
 services: {web: {ports: ["80:80"], work: {cpu: 1ms}, resources: {limits: {cpus: 2}}}}
 load: {users: {from: outside, to: "web:80", rate: 20000/s}}
 """
-    result = netsim.run(loads(text), runs=1, advice="none").to_dict()
+    result = netsim.run(loads(text), runs=1, effort="verdict").to_dict()
     assert result["services"]["web"]["cpu"]["value"] == pytest.approx(2, rel=0.001)
     # A worker whose time slice ends in mid-request waits behind thousands until after the run.
     assert 2000 * 2 / 3 < result["workloads"]["users"]["throughput_per_s"]["value"] < 2000

@@ -82,7 +82,7 @@ def test_script_without_main_guard_gets_whole_answer_from_workers(tmp_path: Path
 
     parallel = json.loads(subprocess.check_output([sys.executable, "-Xutf8", script]))
 
-    serial = json.loads(netsim.run(loads(SHOP), advice="quick").to_json())
+    serial = json.loads(netsim.run(loads(SHOP), effort="quick").to_json())
     del serial["manifest"]["wall_s"], parallel["manifest"]["wall_s"]
     assert parallel == serial
 

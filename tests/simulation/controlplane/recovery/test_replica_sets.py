@@ -256,7 +256,7 @@ def test_set_that_depends_on_one_node_is_reported(
 
 @pytest.mark.slow
 def test_sentinels_promote_the_replica_and_a_shorter_detection_is_recommended() -> None:
-    result = netsim.run(loads(SENTINEL_TEXT), advice="quick", failure_matrix=False)
+    result = netsim.run(loads(SENTINEL_TEXT), effort="quick", failure_matrix=False)
 
     (event,) = result.failovers
     assert 30.4 <= event.promoted_s.value <= 33.2  # Measured with Valkey 9.1.0.
@@ -268,7 +268,7 @@ def test_sentinels_promote_the_replica_and_a_shorter_detection_is_recommended() 
 
 @pytest.mark.full
 def test_failure_matrix_of_an_imported_mongodb_set_survives_every_member() -> None:
-    result = netsim.run(REPO_ROOT / "tests/data/replica_sets/mongo-replica-set.yml", advice="quick")
+    result = netsim.run(REPO_ROOT / "tests/data/replica_sets/mongo-replica-set.yml", effort="quick")
 
     rows = {(row.kind, row.target): row for row in result.summary.failure_matrix}
     assert not any(row.is_ongoing or row.outcome == "not_recovered" for row in rows.values())

@@ -135,7 +135,7 @@ def test_matrix_shows_lost_jobs_and_recommends_acks_late() -> None:
     thresholds = ["failure_matrix.node.w-1.jobs_lost < 0.1", "queues.jobs.lost < 1"]
 
     result = netsim.run(
-        loads(SCENARIO, overrides=CELERY | {"faults": [], "thresholds": thresholds}), advice="quick"
+        loads(SCENARIO, overrides=CELERY | {"faults": [], "thresholds": thresholds}), effort="quick"
     )
 
     row = next(row for row in result.summary.failure_matrix if row.target == "w-1")

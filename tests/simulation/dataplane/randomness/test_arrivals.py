@@ -135,5 +135,5 @@ load:
 def test_users_send_at_their_steady_rate_from_the_start(think_time: str) -> None:
     """Five runs have 5,000 requests, so 6% is three standard errors even with cv = 3."""
     scenario = loads(THINKING_USERS_YAML, overrides={"load.users.think_time": think_time})
-    users = netsim.run(scenario, advice="none").to_dict()["workloads"]["users"]
+    users = netsim.run(scenario, effort="verdict").to_dict()["workloads"]["users"]
     assert users["throughput_per_s"]["value"] == pytest.approx(1000 / 60, rel=0.06)
