@@ -29,13 +29,20 @@ services:
 load:
   users: {from: outside, to: "proxy:80", rate: 10000/s, connection: {pool: 500}}
 """
-SESSIONS = {"load.chat": "{from: outside, to: 'proxy:80', sessions: 100, client: socket-io}"}
-QUEUE = {
-    "queues": "{jobs: {at: broker}}",
-    "services.broker": "{networks: [app]}",
-    "services.worker": "{networks: [app], consume: jobs}",
-    "services.web.calls": "[{publish: jobs}]",
-}
+SESSIONS = STEADY + "  chat: {from: outside, to: 'proxy:80', sessions: 100, client: socket-io}\n"
+# Ten workers with jobs of 10 ms have room for 1,000 jobs/s.
+QUEUE = """
+netsim: 1
+nodes: {node: {role: manager, cores: 8}}
+networks: {app: {}}
+queues: {jobs: {at: broker}}
+services:
+  web: {networks: [app], ports: ["80:80"], calls: [{publish: jobs}]}
+  broker: {networks: [app]}
+  worker: {networks: [app], consume: jobs, work: {io_wait: 10ms, workers: 10}}
+load:
+  users: {from: outside, to: "web:80", rate: 700/s, connection: {pool: 50}}
+"""
 
 
 def run_as_large(monkeypatch: pytest.MonkeyPatch, overrides: dict[str, str]) -> netsim.Result:
@@ -58,19 +65,33 @@ def test_failure_that_no_calculation_confirms_gets_three_runs(
 
 
 def test_one_run_never_passes_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
-    values = {"services.web.replicas": "2", "faults": "[{at: 1s, kill: web.1}]", "duration": "30s"}
+    values = {
+        "services.web.replicas": "2",
+        "faults": "[{at: 1s, kill_task: web.1}]",
+        "duration": "30s",
+    }
     result = run_as_large(monkeypatch, values | {"thresholds": "['users.errors < 50%']"})
     assert result.status == "pass"
     assert result.manifest.runs >= 3
 
 
-def test_queue_in_a_steady_state_gets_short_runs() -> None:
-    scenario = loads(STEADY, overrides=QUEUE)
-    assert short_runs.choose_first_period(scenario, 1e8).duration_ps < scenario.duration / 4
+@pytest.mark.slow
+@pytest.mark.parametrize(("rps", "passes"), [(700, True), (1020, False)])
+def test_short_runs_pass_a_queue_only_if_its_consumers_keep_up(
+    monkeypatch: pytest.MonkeyPatch, rps: int, *, passes: bool
+) -> None:
+    set_effort(monkeypatch, large_scenario_events=0)
+    monkeypatch.setattr(short_runs, "MIN_EVENTS", 0)
+    scenario = loads(QUEUE, overrides={"load.users.rate": f"{rps}/s"})
+
+    result = netsim.run(scenario, effort="verdict")
+
+    assert (result.status == "pass") == passes
+    assert not passes or result.setup.duration_s <= 6
 
 
 def test_sessions_get_short_runs_with_their_whole_warm_up() -> None:
-    scenario = loads(STEADY, overrides=SESSIONS)
+    scenario = loads(SESSIONS)
 
     period = short_runs.choose_first_period(scenario, 1e8)
 
@@ -80,5 +101,5 @@ def test_sessions_get_short_runs_with_their_whole_warm_up() -> None:
 
 def test_sessions_that_a_proxy_closes_as_idle_keep_their_duration() -> None:
     """socket-io pings every 25 s."""
-    scenario = loads(STEADY, overrides=SESSIONS | {"services.proxy.calls[0].timeout": "10s"})
+    scenario = loads(SESSIONS, overrides={"services.proxy.calls[0].timeout": "10s"})
     assert short_runs.choose_first_period(scenario, 1e8) is None
