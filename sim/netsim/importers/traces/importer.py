@@ -97,6 +97,7 @@ def _import_services(app: TracedApplication, nodes: str | None) -> ImportedStack
     draft.networks = dict(imported.networks)
     draft.calls = {}
     draft.load = {}
+    draft.choices = {path: each for path, each in draft.choices.items() if path[0] == "nodes"}
     draft.assumptions = [
         each._replace(reason="nodes are not in the traces")
         for each in draft.assumptions
