@@ -99,6 +99,7 @@ def test_payload_in_any_stack_string_is_escaped(path: PathTuple, tmp_path: Path)
         "nodes",
         "services",
         "load",
+        "assumed",
     }
     assert is_harmless(CliRunner().invoke(cli.app, ["check", str(scenario)]).output)
 

@@ -12,6 +12,7 @@ from netsim.analysis.experiment.cases import list_cases, list_drains
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.observation import CaseRun
 from netsim.analysis.experiment.runner import Runner
+from netsim.report.messages import render
 from netsim.report.presentation import build_run_view
 from tests.analysis.failure_matrix.scenarios import (
     PINNED_DB,
@@ -95,7 +96,10 @@ def test_stack_lists_its_assumed_client(tmp_path: Path) -> None:
     (client,) = (each for each in result.setup.assumptions if each.code == "modeling.client")
     assert client.params["pool"] == scenario.load["users"].connection.max_kept_connections == 40
     guesses = [each for each in result.summary.guesses if each.kind != "stop"]
-    assert len(build_run_view(result).assumption_notes) == 1 + len(guesses)
+    path_note, client_note, *guess_notes = build_run_view(result).assumption_notes
+    assert "users -> web" in path_note
+    assert client_note == render(client)
+    assert len(guess_notes) == len(guesses)
     assert result.summary.failure_matrix
     assert result.manifest.command.format_for_shell().endswith("--effort verdict --failure-matrix")
 

@@ -58,6 +58,8 @@ def test_all_docker_releases_give_the_same_scenario(tmp_path: Path) -> None:
         assert [float(item.removesuffix("us")) for item in costs] == pytest.approx(
             [8000, 1200], rel=0.02
         )
+        estimates = [scenario["assumed"].pop(f"services.{x}.work.cpu") for x in ("api", "web")]
+        assert [each["value"] for each in estimates] == costs
         actual.append(scenario)
     assert actual[0] == actual[1] == actual[2]
     first = netsim.load(tmp_path / VERSIONS[0] / "shop.yaml")

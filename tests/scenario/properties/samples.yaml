@@ -26,6 +26,8 @@ requests:
       routes: {/a: {}, /b: {work: {cpu: {exponential: {mean: 1ms}}}}}
   load:
     users: {from: outside, to: "web:80", rate: {constant: 3/s}, response_size: 1kB}
+  assumed:
+    services.web.work.cpu: {value: 1ms}
 external:
   duration: 1s
   warmup: 0s
