@@ -660,7 +660,7 @@ scenarios:
       client: {node: n-1, networks: [nw]}
       server: {node: n-2, networks: [nw], ports: ["5201:5201"], work: {workers: 1}}
     load:
-      x: {from: n-1, to: "server:5201", bulk: 100GB, write_size: 128KiB}
+      x: {from: n-1, to: server, bulk: 100GB, write_size: 128KiB}
   knb-routed1500-udpflood:
     duration: 60ms
     warmup: 30ms
@@ -673,7 +673,7 @@ scenarios:
       client: {node: n-1, networks: [nw]}
       server: {node: n-2, networks: [nw], ports: ["5201:5201/udp"], work: {workers: 1}}
     load:
-      x: {from: n-1, to: "server:5201", rate: {constant: 1500000/s}, datagram: 1448B}
+      x: {from: n-1, to: server, rate: {constant: 1500000/s}, datagram: 1448B}
   knb-vxlan1450-tcp:
     duration: 200ms
     warmup: 100ms

@@ -371,10 +371,12 @@ def _resolve_for_process_on_node(
         if reachability is not None
         else find_externally_reachable_network(model, tasks)
     )
+    names = tuple(task.name for task in tasks)
     if network is None:
+        if bridge := find_directly_routed_bridge(model, tasks):
+            return Reachability("host", None, names, (), bridge, uses_container_address=True)
         raise _make_no_published_port_error(model, name)
     obstacle = _find_host_port_obstacle(model, src, HOST_NETWORK_NAME, tasks[0], network)
-    names = tuple(task.name for task in tasks)
     return Reachability("host", None, names, (), network, obstacle=obstacle)
 
 
