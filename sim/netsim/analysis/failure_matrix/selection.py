@@ -20,8 +20,8 @@ def select_likely_worst(ranked: Sequence[CaseSeries]) -> list[CaseSeries]:
     """Return the cases that can be among the first rows, the most important first.
 
     These are the worst by screening, the worst of each kind, and those whose capacity screening
-    cannot vouch for: the fullest of each kind if it is nearly full, and updates that leave a hot
-    spot.
+    cannot vouch for: the fullest of each kind if it is nearly full, and the worst updates that
+    leave a hot spot.
     """
     # A crash that also takes the Raft leader mostly repeats the row of the same nodes without it.
     distinct = [series for series in ranked if not series.case.has_leader]
@@ -35,7 +35,8 @@ def select_likely_worst(ranked: Sequence[CaseSeries]) -> list[CaseSeries]:
         fullest = max(same_kind, key=lambda series: series.prediction.screening.utilization)
         if fullest.is_nearly_full:
             wanted.append(fullest)
-    wanted += [series for series in ranked if series.leaves_hot_spot]
+    hot_spots = [series for series in ranked if series.leaves_hot_spot]
+    wanted += hot_spots[:SHOWN_ROWS]
     return list(dict.fromkeys(wanted))
 
 
