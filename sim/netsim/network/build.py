@@ -303,7 +303,9 @@ def _create_containers(scenario: Scenario, nodes: dict[str, SwarmNode]) -> dict[
         node = nodes[spec.node]
         for number, each in enumerate(scenario.list_container_names(name), 1):
             slot = 0 if spec.count is None else number
-            containers[each] = Task(each, None, slot, node, spec, networks, detached_networks=later)
+            containers[each] = Task(
+                each, None, slot, node, spec, networks, detached_networks=later, container=name
+            )
     return containers
 
 

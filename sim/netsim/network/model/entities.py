@@ -62,6 +62,7 @@ class Task:
         addresses: Its IPv4 address by network. This can include the ingress network and
             docker_gwbridge.
         detached_networks: Those of `networks` that a container has left or will only join later.
+        container: Its key under `containers`, which the copies of a `count` share. None for a task.
     """
 
     name: str
@@ -73,13 +74,12 @@ class Task:
     gateway_network: str | None = None
     addresses: dict[str, str] = field(default_factory=dict)
     detached_networks: frozenset[str] = frozenset()
+    container: str | None = None
 
     @property
     def endpoint(self) -> str:
         """The name that calls and workloads use for this task: its service or container name."""
-        if self.service is not None:
-            return self.service
-        return self.name.rpartition(".")[0] if self.slot else self.name
+        return self.service or self.container or self.name
 
     @property
     def attached_networks(self) -> list[str]:
