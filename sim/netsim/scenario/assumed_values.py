@@ -118,7 +118,8 @@ def _split_path(key: str, tree: YamlNode) -> PathTuple:
     rest = f".{key}"
     while rest:
         node = tree.find(path)
-        names = [*(node.get_children() if node else ()), *(list_valid_keys_at_path(path) or ())]
+        names = list(node.get_children()) if node else []
+        names += list_valid_keys_at_path(path) or ()
         by_text = {f"[{x}]" if isinstance(x, int) else f".{x}": x for x in names}
         matches = [x for x in by_text if f"{rest}.".startswith((f"{x}.", f"{x}["))]
         if not matches:

@@ -64,7 +64,8 @@ class Answer:
         """Return the summary with the rows of the failure matrix and the defaults so far."""
         summary = self.matrix.add_to(self.summary) if self.matrix is not None else self.summary
         uses = list(self.defaults)
-        if summary.failure_matrix and (metrics := self.original.metrics):
+        metrics = self.original.metrics
+        if summary.failure_matrix and metrics:
             has_thresholds = has_matrix_thresholds(self.base.system)
             rows = summary.failure_matrix
             uses += find_in_matrix(metrics.model, rows, has_thresholds=has_thresholds)

@@ -182,11 +182,11 @@ def _find_declared_entry_points(
     The port of a service that another entry point forwards to is taken to be for debugging.
     """
     routed = {each.name: found for each in services if (found := _find_outer_route(stack, each))}
-    found_by_name = routed | {
-        each.name: _describe_port(each, ports[0])
-        for each in services
-        if (ports := list_web_ports(each)) and not _is_side_door(stack, each, calls)
-    }
+    found_by_name = dict(routed)
+    for each in services:
+        ports = list_web_ports(each)
+        if ports and not _is_side_door(stack, each, calls):
+            found_by_name[each.name] = _describe_port(each, ports[0])
     # The file says that users call these, so a proxy must be in front if they have no port.
     called = {call.to for call in calls}
     for each in services:
@@ -209,15 +209,12 @@ def _find_declared_entry_points(
 
 def _is_side_door(stack: Stack, service: StackService, calls: Sequence[StackCall]) -> bool:
     """Return whether a service's port bypasses a proxy whose routes show what users call."""
-    is_for_users = (
-        read_role(service)
-        or infer_service_role(service) != "app"
-        or find_router(service)
-        or is_named_like("web", service)
-        or is_named_like("frontend", service)
-        or _is_known_to_browsers(stack, service)
-    )
-    return not is_for_users and any(
+    if read_role(service) or infer_service_role(service) != "app" or find_router(service):
+        return False
+    is_named_for_users = is_named_like("web", service) or is_named_like("frontend", service)
+    if is_named_for_users or _is_known_to_browsers(stack, service):
+        return False
+    return any(
         proxy.lists_backends
         and any(call.source == name for call in calls)
         and any(port.published in _STANDARD_PORTS for port in stack.services[name].ports)
