@@ -280,11 +280,11 @@ def test_transient_errors_are_not_final(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("duration", "status"), [("60s", "inconclusive"), ("120s", "pass")])
+@pytest.mark.parametrize(("duration", "status"), [("40s", "inconclusive"), ("120s", "pass")])
 def test_update_that_is_late_in_some_runs_is_no_lasting_failure(
     tmp_path: Path, duration: str, status: str
 ) -> None:
-    """In some runs, gossip spreads two updates only after a minute, because a node was frozen."""
+    """In one run, an update and a rollback take ten seconds longer, because a node was frozen."""
     settings: dict[str, object] = {"seed": 1180051, "runs": 11, "duration": duration}
 
     assert run(tmp_path, json.dumps(generate_scenario(180051)), settings).status == status

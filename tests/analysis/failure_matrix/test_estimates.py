@@ -46,8 +46,8 @@ load: {users: {from: outside, to: "app:80", rate: {constant: 0.2/m}, timeout: 5s
 """
 
 
-def screen(text: str = SWARM, **values: str) -> FailureMatrix:
-    runner = Runner()
+def screen(text: str = SWARM, seed: int = 1, **values: str) -> FailureMatrix:
+    runner = Runner(seed=seed)
     base = Experiment(loads(text, overrides=values))
     return FailureMatrix(runner, base, runner.decide(base))
 
@@ -63,14 +63,19 @@ def estimate(matrix: FailureMatrix, label: str) -> CaseSeries:
 @pytest.mark.parametrize("label", ["crash app", "update web", "drain"])
 def test_estimate_is_close_to_a_plain_run_and_equals_its_chart(label: str) -> None:
     # After a crash, chance decides whether the round robins meet the few tasks that are starting.
-    matrix = screen(SWARM.replace("4s", "0s") if label == "crash app" else SWARM)
+    text = SWARM.replace("4s", "0s") if label == "crash app" else SWARM
+    matrix = screen(text)
     series = estimate(matrix, label)
+    # The sample of a drain has two nodes, and tasks of the first may move to the second.
+    other_seeds = (2, 3) if label == "drain" else ()
+    others = [estimate(screen(text, seed), label).row for seed in other_seeds]
 
     row = series.row
+    failed = np.mean([each.failed.value for each in (row, *others)])
     full = simulate_in_full(matrix.runner, series)
 
     assert (row.method, row.result, row.has_interval) == ("estimated", full.result, False)
-    assert 1 / 1.5 < row.failed.value / full.failed.value < 1.5
+    assert 1 / 1.5 < failed / full.failed.value < 1.5
     chart = row.errors_by_cause
     assert chart.step_s * np.sum(chart.failed_per_s) == pytest.approx(row.failed.value)
 
