@@ -59,6 +59,23 @@ def test_containers_with_own_addresses_share_a_link_only_by_chance(
     assert policy in render(slowdown)
 
 
+RESPONSES = """netsim: 1
+duration: 4s
+warmup: 1s
+nodes: {box: {nic: {rate: 10Mbit, bond: {xmit_hash_policy: layer2}}}}
+containers: {web: {node: box-1, ports: ["80:80"]}}
+load: {users: {from: outside, to: "box-1:80", rate: {constant: %d/s}, response_size: 200kB}}
+"""
+
+
+@pytest.mark.parametrize(("rate_rps", "nodes"), [(4, []), (7, ["box-1"])])
+def test_link_is_full_only_if_it_stays_busy(rate_rps: int, nodes: list[str]) -> None:
+    """Each response takes 160 ms, so the rates ask for 64% and 112% of a link."""
+    slowdowns = explain_full_bond_links(measure(RESPONSES % rate_rps, 1))
+
+    assert [each.where for each in slowdowns] == nodes
+
+
 CACHE = """netsim: 1
 duration: 100ms
 warmup: 10ms

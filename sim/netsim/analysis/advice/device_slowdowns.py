@@ -15,12 +15,14 @@ from netsim.results.schema.summary import Slowdown
 
 #: A bond has room if one of its links is at most this busy.
 MAX_IDLE_LINK_UTILIZATION = 0.5
+#: A bond is in use if one of its links is at least this busy. Control traffic stays below it.
+MIN_USED_LINK_UTILIZATION = 0.01
 #: docker-proxy limits a workload if it takes this share of the latency.
 MIN_PROXY_SHARE = 0.25
 
 
 def explain_full_bond_links(trial: TrialMeasurements) -> Iterator[Slowdown]:
-    """Yield each node that at times sends on one full link of its bond while another has room."""
+    """Yield each node that keeps sending on one full link of its bond while another has room."""
     for node in trial.model.nodes.values():
         bond = node.nic.bond
         if bond is None or bond.mode != "balance":
@@ -40,14 +42,20 @@ def explain_full_bond_links(trial: TrialMeasurements) -> Iterator[Slowdown]:
 
 
 def _has_full_and_idle_link(record: RunRecord, links: Sequence[str]) -> bool:
-    """Return whether one link is full and another has room in the same time slice."""
+    """Return whether one link is full for as long as the bond is in use, and another has room.
+
+    Any large message fills a link for a moment, so a single time slice shows no saturation.
+    """
     busy_ps = [record.resources[name].busy_by_slice_ps for name in links]
     if not all(busy_ps):
         return False
     utilization = np.array(busy_ps) / record.slice_ps
-    is_full = utilization.max(axis=0) >= BUSY_UTILIZATION
-    has_room = utilization.min(axis=0) <= MAX_IDLE_LINK_UTILIZATION
-    return bool((is_full & has_room).any())
+    used_slices = np.flatnonzero(utilization.max(axis=0) >= MIN_USED_LINK_UTILIZATION)
+    if len(used_slices) < 3:
+        return False
+    # The traffic covers only a part of its first and its last slice.
+    means = utilization[:, used_slices[0] + 1 : used_slices[-1]].mean(axis=1)
+    return bool(means.max() >= BUSY_UTILIZATION and means.min() <= MAX_IDLE_LINK_UTILIZATION)
 
 
 def explain_userland_proxy(trial: TrialMeasurements) -> Iterator[Slowdown]:
