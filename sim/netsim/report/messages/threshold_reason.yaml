@@ -10,3 +10,4 @@ never_reached: >-
   {% if cause %}never happened: {{ cause }}{% else %}did not happen within {{ observed_s | duration }}
   of "{{ event }}"{% endif %}{% if count < runs %} (in {{ count }} of {{ runs }} runs){% endif %}
 unfinished: some requests never finished, so the true value is higher
+ongoing_outage: the outage still lasted when the run ended, so the true value is higher; increase "duration"

@@ -140,6 +140,12 @@ def compute_outage_s(record: WorkloadRecord, duration_ps: int) -> float:
     return sum(end_ps - start_ps for start_ps, end_ps in outages) / PS_PER_S
 
 
+def ends_in_outage(record: WorkloadRecord, duration_ps: int) -> bool:
+    """Return whether a workload still had an outage in the last bucket before `duration_ps`."""
+    history = History.from_record(record)
+    return bool(history.list_outages_ps(duration_ps - history.bucket_ps, duration_ps))
+
+
 def list_mean_latency_per_interval_ps(record: WorkloadRecord) -> list[float]:
     """Return the mean latency of each time slice that has enough successful requests."""
     counts = record.outcome_counts_by_start_slice[:, RequestOutcome.COMPLETED]
