@@ -104,6 +104,23 @@ def test_unwritten_key_is_named_without_a_further_run(
 
 
 @pytest.mark.slow
+def test_outage_that_never_ends_does_not_name_the_pool() -> None:
+    text = """
+netsim: 1
+duration: 2s
+runs: 2
+nodes: {box: {count: 2}}
+networks: {app: {driver: bridge}}
+containers:
+  front: {node: box-1, networks: [app], ports: ["80:80"], calls: [{to: game}]}
+  game: {node: box-1, networks: [app]}
+load: {users: {from: outside, to: "box-1:80", rate: 20/s, timeout: 2s}}
+"""
+    result = netsim.run(loads(text), effort="verdict", failure_matrix=True)
+    assert "open_connections" not in {each.name for each in index_defaults(result).values()}
+
+
+@pytest.mark.slow
 def test_updates_in_the_matrix_name_the_reaction_to_sigterm() -> None:
     scenario = loads(UPDATE, overrides={"operations": None, "duration": "5s"})
     result = netsim.run(scenario, effort="verdict", failure_matrix=True)

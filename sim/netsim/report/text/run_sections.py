@@ -124,7 +124,7 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
     if view.costs:
         costs = _list_table((), view.costs, min_rows=len(view.costs))
         sections.append(TextSection("Cost", "per month", [*costs, view.cost_note]))
-    sections.append(TextSection("Defaults", "assumed, and they matter", [*view.default_notes]))
+    sections.append(TextSection("Defaults", "assumed, and they may matter", [*view.default_notes]))
     if view.recommendations or not result.interrupted:
         scope = "simulated" if view.recommendations else ""
         recommendations = list(_list_recommendations(view, verbose=verbose))

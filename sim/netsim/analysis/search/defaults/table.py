@@ -17,6 +17,7 @@ from netsim.core.units import format_exact_duration
 from netsim.network.model.entities import Model
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.failure_matrix import FailureImpact
+from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.summary import (
     AssumedInput,
     ComparedFigure,
@@ -166,8 +167,9 @@ def find_in_matrix(
         if row.kind == "update":
             disruptions.append(Disruption(row, stopped=(row.target,)))
         elif index == 0 or has_thresholds:
-            has_crashed = row.kind in ("node", "zone")
-            disruptions.append(Disruption(row, crashed=row.services if has_crashed else ()))
+            # Connections that hang cannot prolong an outage that never ends.
+            may_hang = row.kind in ("node", "zone") and row.result is not Outcome.NO_RECOVERY
+            disruptions.append(Disruption(row, crashed=row.services if may_hang else ()))
     return _find_in_events(model, disruptions, "failure_matrix")
 
 
