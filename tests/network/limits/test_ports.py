@@ -29,3 +29,14 @@ def test_gossip_port_cannot_be_published() -> None:
 
 def test_port_without_a_number_uses_the_dynamic_range() -> None:
     assert usage(find_limit(SCENARIO, "dynamic-ports")) == (1, 2768, "ok")
+
+
+def test_ports_on_host_and_macvlan_networks_are_not_counted() -> None:
+    scenario = """nodes: {box: {}}
+networks: {lan: {driver: macvlan, parent: eth0}}
+containers:
+  bridged: {node: box-1, ports: ["80:80"]}
+  shared: {node: box-1, networks: [host], ports: ["81:81"]}
+  direct: {node: box-1, networks: [lan], ports: ["82:82"]}
+"""
+    assert find_limit(scenario, "published-ports", "box-1").used == 1

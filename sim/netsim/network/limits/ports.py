@@ -9,6 +9,7 @@ from netsim.core.messages import message
 from netsim.network.build import FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.model.entities import Model, PublishedPort
+from netsim.network.path.attachments import can_publish_ports
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.networks import MAX_PORT_NUMBER
 
@@ -43,7 +44,8 @@ def check_port_conflicts(model: Model) -> Iterator[Limit]:
                     message("limit.fix_port"),
                     is_hard=True,
                 )
-    for node, used in Counter(node for node, _, _ in owners).most_common(1):
+    counts = Counter(node for (node, _, _), port in owners.items() if _is_forwarded(model, port))
+    for node, used in counts.most_common(1):
         yield make_limit(
             "published-ports",
             node,
@@ -53,6 +55,14 @@ def check_port_conflicts(model: Model) -> Iterator[Limit]:
             message("limit.published_ports", node=node, used=used, max=MAX_PORT_NUMBER),
             is_hard=True,
         )
+
+
+def _is_forwarded(model: Model, port: PublishedPort) -> bool:
+    """Return whether Docker publishes a port. It ignores those on a host or macvlan network."""
+    if port.mode == "ingress":
+        return True
+    gateways = (task.gateway_network for task in model.tasks_of(port.endpoint))
+    return any(each is not None and can_publish_ports(model, each) for each in gateways)
 
 
 def _list_nodes_of_port(model: Model, port: PublishedPort) -> list[str]:

@@ -141,7 +141,7 @@ def _resolve_reachability(
     if port and name in model.nodes:
         endpoint = find_endpoint_publishing_port(model.scenario, target)
         if endpoint is None:
-            raise _port_not_on_node_error(port, name)
+            raise _port_not_on_node_error(model, port, name)
         return _resolve_node_port(model, src, endpoint, port, name, requested_network)
     if node:
         return _resolve_node_port(model, src, name, port, node, requested_network)
@@ -171,7 +171,7 @@ def _resolve_node_port(
     tasks = model.tasks_of(name)
     local = [task for task in tasks if task.node.name == node]
     if published is None or (published.mode == "host" and not local):
-        raise _port_not_on_node_error(port, node)
+        raise _port_not_on_node_error(model, port, node)
     source = model.tasks.get(src)
     egress = Reachability("loopback", None, ())
     if source is not None:
@@ -450,7 +450,7 @@ def _resolve_node_to_localhost(model: Model, src: str, port: int | None) -> Reac
             obstacle = find_closed_port(model, network)
             return Reachability(kind, None, names, (), network, obstacle=obstacle)
     raise (
-        _port_not_on_node_error(port, src)
+        _port_not_on_node_error(model, port, src)
         if port
         else UnreachableError('"localhost" needs a port number, as in "localhost:8080"')
     )
@@ -633,9 +633,10 @@ def _make_no_published_port_error(model: Model, name: str) -> UnreachableError:
     )
 
 
-def _port_not_on_node_error(port: int | None, node: str) -> UnreachableError:
+def _port_not_on_node_error(model: Model, port: int | None, node: str) -> UnreachableError:
+    how = "in ingress mode" if model.scenario.has_swarm else 'under "ports" of a container there'
     return UnreachableError(
-        f'port {port} is not published on node "{node}"; publish it in ingress mode, or use a '
+        f'port {port} is not published on node "{node}"; publish it {how}, or use a '
         "node that publishes it"
     )
 

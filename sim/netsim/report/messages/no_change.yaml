@@ -1,6 +1,6 @@
 # Why a problem has no recommendation: complete sentences.
 one_task: >-
-  {{ where }} is down until it is replaced. If it stores data, it needs a standby.
+  {{ where }} is down until it runs again. If it stores data, it needs a standby.
 pinned: "{{ where }} cannot run on any other node. If it stores data, it needs a standby with automatic failover."
 external: No setting of Docker makes {{ where }} respond. Cache its responses, or give the calls a fallback.
 degraded: Only a fallback in its callers keeps requests from failing while {{ where }} is degraded.
