@@ -38,8 +38,11 @@ def _parse_value(value: Any) -> Any:
 
 
 def _parse_range(value: Any) -> tuple[Any, ...]:
-    if not isinstance(value, list) or len(value) != 2 or parse_alike_quantities(value) is None:
+    if not isinstance(value, list) or len(value) != 2:
         raise UnitError("WRONG_TYPE", "the lowest and the highest value, such as [1ms, 100ms]")
+    if parse_alike_quantities(value) is None:
+        expected = "two quantities of the same kind, such as [2, 16] or [1ms, 100ms]"
+        raise UnitError("WRONG_TYPE", expected, found=f"{value[0]} and {value[1]}")
     return tuple(value)
 
 
