@@ -4,6 +4,7 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
+from netsim.report.presentation.verdict import format_measured_threshold_value
 
 SCENARIO = """netsim: 1
 duration: 12s
@@ -22,3 +23,5 @@ def test_ongoing_outage_never_passes(subject: str, limit: str, status: str) -> N
     result = netsim.run(loads(SCENARIO % f"{subject}.outage < {limit}"), effort="verdict")
 
     assert result.thresholds[0].status == status
+    is_lower_bound = format_measured_threshold_value(result.thresholds[0]).startswith("at least")
+    assert is_lower_bound == (status == "inconclusive")

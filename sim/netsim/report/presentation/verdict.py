@@ -87,7 +87,9 @@ def format_measured_threshold_value(threshold: ThresholdResult) -> str:
         if has_interval and low != high
         else None,
     ]
-    if threshold.run_quantile:
+    if threshold.reason and threshold.reason.code == "threshold_reason.ongoing_outage":
+        value = f"at least {value}"
+    elif threshold.run_quantile:
         value = _describe_time_across_runs(threshold.metric, value, threshold.run_quantile)
     text = f"{value} ({'; '.join(filter(None, details))})" if any(details) else value
     if threshold.status != "inconclusive":
