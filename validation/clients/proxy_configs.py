@@ -162,6 +162,7 @@ def write_stack(row: Row, folder: Path) -> Path:
 def build_scenario(row: Row, folder: Path) -> Scenario:
     """Import a row's stack, and replace the assumed nodes, work and load with the lab's."""
     imported = yaml.safe_load(import_stack(write_stack(row, folder)).to_yaml(str(folder))[0])
+    del imported["assumed"]  # It describes the nodes, work and load that the lab's replace.
     load = row.load
     proxy = imported["services"]["proxy"]
     if row.id.startswith("nginx/"):  # The lab had one worker process.
