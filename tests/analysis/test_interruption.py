@@ -44,14 +44,14 @@ def interrupt(folder: Path, stage: str, command: str, *options: str) -> int:
 def test_run_keeps_its_finished_sections(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], stage: str
 ) -> None:
-    assert interrupt(tmp_path, stage, "run", "--advice", "quick", "-o", str(tmp_path)) == 130
+    assert interrupt(tmp_path, stage, "run", "--effort", "quick", "-o", str(tmp_path)) == 130
     result = netsim.load_result(tmp_path)
     assert (result.interrupted, result.status) == (True, "inconclusive")
     assert result.thresholds
     assert ("RECOMMENDATIONS" in capsys.readouterr().out) == bool(result.summary.recommendations)
     assert bool(result.summary.capacity) == (stage == "update")
     methods = {row.method for row in result.summary.failure_matrix}
-    assert methods == ({"simulated", "screened"} if stage == "update" else {"screened"})
+    assert methods == ({"simulated", "screened"} if stage == "update" else set())
 
 
 @pytest.mark.parametrize(
