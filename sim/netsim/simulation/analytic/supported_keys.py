@@ -46,6 +46,7 @@ SUPPORTED_FIELDS_BY_SECTION: dict[type, str] = {
         "driver encrypted attachable internal ingress ipv6 subnet mtu parent mode icc options"
     ),
     networks.PublishedPortSpec: "published target mode protocol",
+    networks.ContainerPortSpec: "published target mode protocol",
     services.ServiceSpec: (
         "mode replicas networks endpoint_mode ipvs ports placement resources memory restart_policy "
         "update_config rollback_config healthcheck stop_grace_period software image work calls "
