@@ -91,6 +91,25 @@ def test_peers_on_a_bridge_share_one_neighbor_table(
     assert (limit.used, limit.status) == (34 * 33, status)
 
 
+@pytest.mark.parametrize(
+    ("connection", "peers"),
+    [("{pool: 64}", 64), ("{pool: 700}", 600), ("{pool: 64, max_age: 1s}", 600), ("new", 600)],
+)
+def test_kept_connections_bound_the_neighbor_entries(
+    connection: str, peers: int, tmp_path: Path
+) -> None:
+    text = f"""containers:
+  front: {{node: box-1, networks: [lab], calls: [{{to: game, connection: {connection}}}]}}
+  game: {{node: box-1, networks: [lab], count: 600}}
+load: {{users: {{from: box-1, to: front, rate: 500/s}}}}
+"""
+
+    limits = check_limits(build_model(load(text, tmp_path)))
+
+    (limit,) = [each for each in limits if each.id == "neighbors"]
+    assert limit.used == 2 * peers
+
+
 @pytest.mark.parametrize(("first", "count"), [(32768, 600), (1001, 522)])
 def test_port_search_finds_a_port_exactly_when_one_is_free(first: int, count: int) -> None:
     stepper = ConntrackStepper(1)
