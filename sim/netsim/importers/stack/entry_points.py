@@ -61,7 +61,7 @@ class CallTree:
         entry_points: Where requests enter the stack.
         calls: The calls of each service that receives requests.
         cyclic_calls: The calls that were omitted because they close a cycle.
-        beside: The services that are beside the path of the requests.
+        beside: The services that are off the path of the requests.
     """
 
     entry_points: list[StackEntryPoint]

@@ -1,4 +1,4 @@
-"""Decides which services of a stack are beside the path of the users' requests.
+"""Decides which services of a stack are off the path of the users' requests.
 
 Webhooks, consoles, exporters and telemetry collectors have ports and routes as a web site does, but
 users never call them. The strongest evidence decides:
@@ -41,7 +41,7 @@ def find_services_beside_path(stack: Stack, calls: Sequence[StackCall]) -> dict[
 def _find_evidence(
     stack: Stack, service: StackService, calls: Sequence[StackCall]
 ) -> Evidence | None:
-    """Return what shows that a service is beside the path, or None if it can be on it."""
+    """Return what shows that a service is off the path, or None if it can be on it."""
     if stated := read_role(service):
         return "role" if stated in MONITORING_ROLES else None
     program = identify_service(service)
@@ -87,7 +87,7 @@ def _is_called_by_application(
 def _has_only_backends_in(
     stack: Stack, proxy: str, calls: Sequence[StackCall], beside: dict[str, Evidence]
 ) -> bool:
-    """Return whether a proxy forwards only to services beside the path.
+    """Return whether a proxy forwards only to services off the path.
 
     A proxy that discovers its backends on an external network also serves other stacks.
     """

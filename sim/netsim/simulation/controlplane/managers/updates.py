@@ -2,7 +2,7 @@
 
 Every change of a service has it reconciled, and a change of its update state counts as one. If a
 slot then has an outdated task or several tasks, a `Rollout` begins. So a completed update that has
-left a broken task beside an old one runs again, and this time it keeps the broken task.
+left a broken task next to an old one runs again, and this time it keeps the broken task.
 """
 
 from __future__ import annotations
