@@ -61,7 +61,7 @@ remedies:
   port_taken: [stop_first, routing_mesh]
   no_address: [subnet]
   unhealthy: [start_period, tolerant_check]
-  exit_code: [restart_policy, rollback]
+  exit_code: [restart_policy, rollback, enable_healthcheck, healthcheck]
   restart_policy: [restart_policy]
   # A threshold on the time to recover is missed, or the recovery outlasts the run.
   slow_recovery: [usual_heartbeat, usual_restart_delay, usual_grace_period, update_delay, start_interval,
@@ -116,6 +116,8 @@ reasons:
   no_suitable_node: no_change.pinned
   external: no_change.external
   degraded_task: no_change.degraded
+  exit_code: no_change.exits
+  undetected_node: no_change.undetected
   no_image: no_change.no_image
   rejoin_failed: no_change.by_hand
   stays_exited: no_change.by_hand

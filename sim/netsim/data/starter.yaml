@@ -45,7 +45,7 @@ load:
     rate: {poisson: 150/s} # For a ramp: {poisson: [[0s, 100/s], [20s, 300/s]]}
     request_size: 600B
     response_size: 12KiB
-    connection: {pool: 50} # Keep-alive connections. Use "new" for one connection per request.
+    connection: {reuse_interval: 333ms} # Keep-alive, as many as the rate needs. "new" keeps none.
     timeout: 2s
 
 # netsim run exits with code 99 if a threshold fails, and with 98 if one is inconclusive.

@@ -7,6 +7,7 @@ from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.diagnosis import Diagnosis
 from netsim.analysis.advice.remedies import propose_changes, propose_remedy
 from netsim.analysis.advice.trial import Trial
+from netsim.results.schema.summary import Recommendation, Summary
 from netsim.scenario.schema.root import Scenario
 
 
@@ -18,3 +19,9 @@ def propose(name: str, scenario: Scenario, where: str, code: str = "") -> list[S
 def relieve(trial: Trial, limit: BottleneckCandidate) -> list[ScenarioChange]:
     """Return the changes for a bottleneck."""
     return list(propose_changes(Diagnosis.of_bottleneck(trial, limit)))
+
+
+def list_client_changes(summary: Summary) -> list[Recommendation]:
+    """Return the changes to load generators that helped, none of which may be recommended."""
+    assert not [key for fix in summary.recommendations for key in fix.set if "load." in key]
+    return [each.client_change for each in summary.open_problems if each.client_change]

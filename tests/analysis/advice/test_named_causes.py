@@ -7,6 +7,7 @@ import pytest
 import netsim
 from netsim.analysis.loading import loads
 from netsim.results.schema.summary import Summary
+from tests.analysis.advice.remedies import list_client_changes
 from tests.analysis.experiments import decide
 
 ONE_NODE = """netsim: 1
@@ -171,7 +172,7 @@ def test_overload_that_outlasts_the_peak_is_a_retry_storm(retries: int) -> None:
     summary = summarize(PEAK, **{"load.users.retries": retries})
 
     assert ("retry_storm" in {cause.code for cause in summary.causes}) == bool(retries)
-    fixes = [fix.set for fix in summary.recommendations]
+    fixes = [fix.set for fix in list_client_changes(summary)]
     assert ({"load.users.retries": "0"} in fixes) == bool(retries)
 
 

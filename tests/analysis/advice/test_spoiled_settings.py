@@ -78,11 +78,10 @@ def test_first_recommendation_cures_the_setting(name: str) -> None:
 @pytest.mark.parametrize(
     ("name", "key", "value"),
     [
-        ("scale-out", "load.users.connection.max_age", 3.38e-3),
         ("idle-pool", "services.db.sysctls.tcp_keepalive_time", 0),
         ("remote-database", "services.blog.placement.constraints", 0.212),
     ],
-    ids=["scale-out", "idle-pool", "remote-database"],
+    ids=["idle-pool", "remote-database"],
 )
 def test_reported_incident_gets_its_known_cure(name: str, key: str, value: float) -> None:
     file = FILE.parents[2] / "data" / "advice" / f"{name}.yaml"
@@ -91,6 +90,16 @@ def test_reported_incident_gets_its_known_cure(name: str, key: str, value: float
 
     assert list(fix.set) == [key]
     assert fix.after.thresholds[0].value == pytest.approx(value, rel=0.1)
+
+
+@pytest.mark.full
+def test_connections_that_ignore_new_tasks_are_named_and_cured_in_the_swarm() -> None:
+    file = FILE.parents[2] / "data" / "advice" / "scale-out.yaml"
+
+    summary = netsim.run(file, effort="quick", failure_matrix=False).summary
+
+    assert "slowdown.idle_new_tasks" in {each.code for each in summary.slowdowns}
+    assert list(summary.recommendations[0].set) == ["services.gateway.work.threads"]
 
 
 @pytest.mark.full

@@ -13,7 +13,7 @@ from netsim.analysis.answer import max_load
 from netsim.analysis.experiment import run_length
 from netsim.analysis.loading import loads
 from netsim.results.schema.summary import Summary
-from tests.analysis.advice.remedies import relieve
+from tests.analysis.advice.remedies import list_client_changes, relieve
 from tests.analysis.experiments import decide, set_effort
 
 pytestmark = pytest.mark.slow
@@ -167,9 +167,9 @@ class TestRecommendationFigures:
         assert recommendation.after.rps.value > recommendation.before.rps.value
 
 
-def test_retries_are_recommended_against_an_undetected_crash(crash_in_shop) -> None:
+def test_client_retries_are_named_against_an_undetected_crash(crash_in_shop) -> None:
     result = crash_in_shop("worker-2")
-    (recommendation,) = result.summary.recommendations
+    (recommendation,) = list_client_changes(result.summary)
 
     assert [cause.code for cause in result.summary.causes] == ["undetected_node"]
     assert recommendation.set["load.shoppers.retries"] == "2"
@@ -202,13 +202,13 @@ def test_removing_a_constraint_is_recommended_if_the_pinned_node_crashes(crash_i
 class TestLoadGeneratorPool:
     """A request takes 45 ms, so a pool of N connections is enough for N / 0.045 req/s."""
 
-    def test_pool_is_recommended_if_it_is_the_only_bottleneck(self) -> None:
+    def test_pool_is_named_but_not_recommended_if_it_is_the_only_bottleneck(self) -> None:
         summary = run(
             SMALL, {"load.users.rate": "{poisson: 300/s}", "load.users.connection": "{pool: 5}"}
         ).summary
 
         assert summary.capacity.cause.code == "client_pool"
-        assert list(summary.recommendations[0].set) == ["load.users.connection.pool"]
+        assert list(list_client_changes(summary)[0].set) == ["load.users.connection.pool"]
 
     @pytest.mark.full
     def test_swarm_is_changed_first_if_it_has_a_bottleneck_too(self) -> None:
@@ -222,9 +222,7 @@ class TestLoadGeneratorPool:
 
         assert [cause.code for cause in summary.causes] == ["client_pool", "cpu"]
         assert summary.capacity.cause.code == "cpu"
-        assert [list(each.set) for each in summary.recommendations] == [
-            ["nodes.worker.cores", "load.users.connection.pool"]
-        ]
+        assert [list(each.set) for each in summary.recommendations] == [["nodes.worker.cores"]]
 
 
 @pytest.mark.full
@@ -373,7 +371,7 @@ def test_users_without_think_time_report_whether_a_resource_is_saturated(users, 
 def test_recommended_timeout_is_above_the_response_time() -> None:
     """A response takes 45 ms, so 4 or 16 times the timeout of 2 ms is not enough."""
     summary = run(SMALL, {"load.users.timeout": "2ms"}).summary
-    (recommendation,) = summary.recommendations
+    (recommendation,) = list_client_changes(summary)
 
     assert (summary.capacity.factor.value, summary.capacity.cause.code) == (0, "timeout")
     assert recommendation.set == {"load.users.timeout": "0.128s"}

@@ -200,31 +200,6 @@ def test_leader_gets_a_row_only_if_its_crash_is_clearly_worse(
     assert len(build_run_view(make_result({"failure_matrix": rows})).matrix.rows) == row_count
 
 
-def test_recommendation_that_breaks_the_p99_threshold_is_flagged_and_comes_last() -> None:
-    result = samples.make_near_capacity()
-    (faster,) = (each for each in result.summary.recommendations if each.before.p99_s)
-    checks = {
-        side: figures.model_copy(
-            update={
-                "thresholds": (
-                    result.thresholds[0].model_copy(update={"status": status, "value": value}),
-                )
-            }
-        )
-        for side, figures, status, value in [
-            ("before", faster.before, "pass", 0.1),
-            ("after", faster.after, "fail", 0.6),
-        ]
-    }
-    slower = faster.model_copy(update=checks)
-    summary = result.summary.model_copy(update={"recommendations": (slower, faster)})
-    result = result.model_copy(update={"summary": summary})
-
-    views = build_run_view(result).recommendations
-
-    assert [bool(view.warning) for view in views] == [False, True]
-
-
 def test_figure_from_one_run_has_two_digits() -> None:
     figure = {"value": 42964, "low": 14000, "high": 130000, "samples": [42964]}
     row = samples.make_matrix_row("worker-1", 194, 1, failed_requests=figure)

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
 from typing import Any, NamedTuple
 
 from netsim.core.data_files import load_data_table
-from netsim.core.messages import Message
+from netsim.core.messages import Message, message
 from netsim.core.units import parse_duration
 
 COSTS = ("free", "resources", "hardware")
@@ -55,7 +55,10 @@ def list_causes_of_delay(component: str) -> list[str]:
     return list(load_data_table("changes.yaml")["delays"].get(component, ()))
 
 
-def explain_lack_of_remedy(code: str, where: str) -> Message | None:
-    """Return why no setting can remove a cause, if the table says so."""
-    reason = load_data_table("changes.yaml")["reasons"].get(code)
-    return Message(code=reason, params={"where": where}) if reason else None
+def explain_lack_of_remedy(causes: Iterable[tuple[str, str]]) -> Message:
+    """Return why no change was found, for the first code and place of a cause that has a reason."""
+    reasons = load_data_table("changes.yaml")["reasons"]
+    for code, where in causes:
+        if code in reasons:
+            return Message(code=reasons[code], params={"where": where})
+    return message("no_change.none_helped")

@@ -165,6 +165,8 @@ def choose_cause_to_fix(event: ExplainedEvent) -> Cause | None:
     first = event.cause
     if lasting and first and (lasting.code, first.code) == ("backlog", "stale_backends"):
         return first  # Requests to an unused address pile up until they time out.
+    if lasting and first and lasting.code == first.code:
+        return first  # Of several services that stay down, requests fail because of this one.
     return lasting if lasting and list_remedies(lasting.code) else first
 
 

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+from functools import partial
 from itertools import islice
 
 from netsim.analysis.advice.catalog import explain_lack_of_remedy
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.search.recommendations import CapacityLimit, iter_verdict_fixes
-from netsim.core.messages import Message, message
+from netsim.analysis.search.violations import list_causes_to_fix
+from netsim.core.messages import Message
 from netsim.results.impact.outcome import is_missed
-from netsim.results.schema.summary import OpenProblem, Summary
+from netsim.results.schema.summary import OpenProblem
 
 #: A change is tested in one run of the scenario, and confirmed in another.
 MIN_RUNS = 2
@@ -34,23 +36,24 @@ def _estimate_work_s(answer: Answer) -> float:
 def _run(answer: Answer) -> None:
     runner = answer.runner
     limit = _find_exceeded_limit(answer)
-    fixes = iter_verdict_fixes(runner, answer.verdict, answer.summary.workload, limit)
-    for fix in islice(fixes, runner.effort.max_recommendations):
+    search = partial(iter_verdict_fixes, runner, answer.verdict, answer.summary.workload, limit)
+    for fix in islice(search(), runner.effort.max_recommendations):
         answer.recommend(fix)
     if answer.summary.recommendations:
         return
     if runner.is_over_budget():
         answer.skip("cure")
+    elif on_clients := next(search(may_edit_load=True), None):
+        answer.recommend(on_clients)
     else:
-        answer.add_open_problem(OpenProblem(reason=_explain_lack_of_cure(answer.summary)))
+        answer.add_open_problem(OpenProblem(reason=_explain_lack_of_cure(answer)))
 
 
-def _explain_lack_of_cure(summary: Summary) -> Message:
-    reason = None
-    if summary.causes:
-        main = summary.causes[0]
-        reason = explain_lack_of_remedy(main.code, main.where)
-    return reason or message("no_change.none_helped")
+def _explain_lack_of_cure(answer: Answer) -> Message:
+    """Return the reason for the main cause of the events' harm, or else of the failed requests."""
+    of_events = list_causes_to_fix(answer.original)
+    of_requests = [(cause.code.value, cause.where) for cause in answer.summary.causes]
+    return explain_lack_of_remedy([*of_events[:1], *of_requests[:1]])
 
 
 CURE = Step(name="cure", is_needed=_is_needed, estimate_work_s=_estimate_work_s, run=_run)

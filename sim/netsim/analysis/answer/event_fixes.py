@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 
+from netsim.analysis.advice.catalog import explain_lack_of_remedy
 from netsim.analysis.answer.state import Answer, add_causes
 from netsim.analysis.answer.step import Step
 from netsim.analysis.search.harm import (
-    JOB_OR_SESSION_METRIC_BY_CAUSE,
     OVERLOAD_CAUSES,
     find_harmful_faults_and_operations,
     find_remedy,
 )
 from netsim.analysis.search.retry_storm import find_retry_storm, may_have_retry_storm
+from netsim.analysis.search.worth import JOB_OR_SESSION_METRIC_BY_CAUSE, is_worth_recommending
 from netsim.core.cause import Cause
-from netsim.results.schema.summary import Recommendation
+from netsim.results.schema.summary import OpenProblem, Recommendation
 
 
 def _is_needed(answer: Answer) -> bool:
@@ -27,7 +29,7 @@ def _estimate_work_s(answer: Answer) -> float:
 
 
 def _run(answer: Answer) -> None:
-    cures = answer.summary.recommendations
+    cures = answer.list_fixes()
     has_storm = _fix_retry_storm(answer)
     for cause, event_index in find_harmful_faults_and_operations(answer.original).items():
         if has_storm and cause.code in OVERLOAD_CAUSES:
@@ -49,7 +51,8 @@ def _fix_retry_storm(answer: Answer) -> bool:
         return False
     cause, fix = storm
     answer.summary = add_causes(answer.summary, [cause])
-    answer.recommend(fix)
+    if is_worth_recommending(fix.before, fix.after):
+        answer.recommend(fix)
     return True
 
 
@@ -66,11 +69,17 @@ def _fix_event(answer: Answer, cause: Cause, event_index: int) -> None:
         answer.skip("event_fixes")
         return
     stop = runner.share_budget()
-    fix = find_remedy(runner, answer.original, cause, event_index, stop, answer.summary.workload)
+    workload = answer.summary.workload
+    search = partial(find_remedy, runner, answer.original, cause, event_index, stop, workload)
+    fix = search() or search(may_edit_load=True)
     if fix:
         answer.recommend(fix)
     elif stop():
         answer.skip("event_fixes")
+    else:
+        reason = explain_lack_of_remedy([(cause.code, cause.where)])
+        if all(reason != known.reason for known in answer.summary.open_problems):
+            answer.add_open_problem(OpenProblem(reason=reason, failover_index=event_index))
 
 
 EVENT_FIXES = Step(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 
+from netsim.analysis.advice.load_generator import edits_load_generator
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
@@ -14,6 +15,7 @@ from netsim.analysis.failure_matrix.thresholds import has_matrix_thresholds
 from netsim.analysis.search.defaults.table import DefaultUse, describe_uses, find_in_matrix
 from netsim.analysis.search.recommendations import CapacityLimit
 from netsim.core.cause import Cause
+from netsim.core.messages import message
 from netsim.results.schema.summary import OpenProblem, Recommendation, StepName, Summary
 from netsim.simulation.runner.work import RunSize
 
@@ -82,10 +84,25 @@ class Answer:
             self.update(skipped_steps=(*self.summary.skipped_steps, name))
 
     def recommend(self, fix: Recommendation) -> None:
-        """Add a recommendation, unless an earlier one includes all of its changes."""
-        known = self.summary.recommendations
-        if not any(fix.set.items() <= other.set.items() for other in known):
-            self.update(recommendations=(*known, fix))
+        """Add a recommendation, unless an earlier one includes all of its changes.
+
+        A load generator is no part of the swarm, so a change to it only explains an open problem.
+        """
+        if any(fix.set.items() <= other.set.items() for other in self.list_fixes()):
+            return
+        if not edits_load_generator(self.base.system, fix.set):
+            self.update(recommendations=(*self.summary.recommendations, fix))
+            return
+        reason = message("no_change.clients", change=fix.title)
+        self.add_open_problem(
+            OpenProblem(reason=reason, failover_index=fix.failover_index, client_change=fix)
+        )
+
+    def list_fixes(self) -> list[Recommendation]:
+        """Return the changes that have helped so far, including those to load generators."""
+        problems = self.summary.open_problems
+        on_clients = [each.client_change for each in problems if each.client_change]
+        return [*self.summary.recommendations, *on_clients]
 
     def add_open_problem(self, problem: OpenProblem) -> None:
         """Record why a problem has no recommendation."""

@@ -38,13 +38,13 @@ from netsim.analysis.search.changes import MAX_STEPS, Changes, ChangeSearch, Goa
 from netsim.analysis.search.gain import CHANGE_TOLERANCE
 from netsim.analysis.search.goals import iter_n_plus, iter_thresholds, verify
 from netsim.analysis.search.limits import Crash, iter_calculated_crashes, rank_limits
-from netsim.analysis.search.recommendations import MIN_CAPACITY_GAIN_FACTOR
 from netsim.analysis.search.root_cause import (
     BOTTLENECK_TEST_OVERLOAD_FACTOR,
     explain_limit,
     find_root_cause,
 )
 from netsim.analysis.search.violations import Violations
+from netsim.analysis.search.worth import MIN_CAPACITY_GAIN_FACTOR
 from netsim.core.errors import EngineError
 from netsim.core.messages import message
 from netsim.core.prices import HOURS_PER_MONTH

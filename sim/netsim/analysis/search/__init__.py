@@ -7,4 +7,5 @@
 - `changes` searches for changes that meet a goal. It reads evidence as `violations` of the
   checks, or as the impact of an event (`harm`).
 - `recommendations`, `retry_storm` and `matrix_fixes` use these for the advice of `netsim run`.
+  `performance` measures the effect of a change, and `worth` decides whether it is recommended.
 """

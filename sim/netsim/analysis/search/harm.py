@@ -22,6 +22,7 @@ from netsim.analysis.advice.diagnosis import (
     iter_phase_settings,
     list_main_causes,
 )
+from netsim.analysis.advice.load_generator import edits_load_generator
 from netsim.analysis.advice.patch import describe_edits
 from netsim.analysis.advice.remedies import propose_changes
 from netsim.analysis.experiment.evidence import Evidence
@@ -36,15 +37,27 @@ from netsim.analysis.search.changes import (
     ChangeSearch,
     Goal,
 )
+from netsim.analysis.search.performance import (
+    compare_performance,
+    extrapolate_outage,
+    find_common_period_s,
+    find_event,
+    measure_performance,
+)
+from netsim.analysis.search.worth import (
+    JOB_OR_SESSION_METRIC_BY_CAUSE,
+    MIN_COUNT_Z_SCORE,
+    is_worth_recommending,
+    measure_harm,
+)
 from netsim.core.cause import Cause
 from netsim.core.time_units import PS_PER_S
 from netsim.results.cost import estimate_price
-from netsim.results.impact.outcome import is_missed
-from netsim.results.metrics.failovers import summarize_event
 from netsim.results.records.accounts import WORK_KINDS
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.outcome import is_better_state
 from netsim.results.schema.summary import Performance, Recommendation
+from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.schema.root import Scenario
 
 # An event needs a remedy if more than this fraction of a run's requests fail because of it.
@@ -55,17 +68,7 @@ MAX_FAILURES_LEFT_BY_REMEDY_FRACTION = 0.15
 MAX_FAILURES_LEFT_BY_SETTINGS_FRACTION = 0.5
 # One change helps if it leaves less than this fraction of the harm.
 MAX_HARM_LEFT_BY_STEP_FRACTION = 0.75
-# A count of failed requests must also fall by this many standard deviations.
-MIN_FAILURE_DROP_Z_SCORE = 2
 OVERLOAD_CAUSES = (*QUEUEING_CAUSES, "unserved", "overload", "link")
-#: For causes that do not show as failed requests: the figure that a remedy must reduce.
-JOB_OR_SESSION_METRIC_BY_CAUSE: dict[str, Callable[[Performance], float]] = {
-    "jobs_lost": lambda each: each.jobs.lost if each.jobs else 0,
-    "slow_redelivery": lambda each: each.jobs.longest_redelivery_s if each.jobs else 0,
-    "sessions_closed": lambda each: each.sessions.still_disconnected if each.sessions else 0,
-    "dead_sessions": lambda each: each.sessions.mean_disconnected_s if each.sessions else 0,
-    "reconnect_storm": lambda each: each.sessions.peak_reconnects_per_s if each.sessions else 0,
-}
 
 
 def find_harmful_faults_and_operations(evidence: Evidence) -> dict[Cause, int]:
@@ -127,7 +130,7 @@ class EventImpact(Assessment):
     @property
     def harm(self) -> float:
         """The failed requests, or the figure of jobs or sessions that the cause stands for."""
-        return _measure_harm(self.impact, self.cause)
+        return measure_harm(self.impact, self.cause)
 
     @property
     def is_met(self) -> bool:
@@ -139,8 +142,13 @@ class EventImpact(Assessment):
 
     def improves_on(self, before: EventImpact) -> bool:
         """Return whether the outcome is better, or the harm is clearly smaller."""
-        old = replace(before, evidence=match_length(self.runner, before.evidence, self.evidence))
-        return _has_less_harm(self.impact, old.impact, self.cause, self.evidence.runs)
+        known = match_length(self.runner, before.evidence, self.evidence)
+        if known is not before.evidence:
+            before = replace(before, evidence=known)
+        period_s = find_common_period_s(known, self.evidence)
+        old = extrapolate_outage(before.impact, known, period_s)
+        new = extrapolate_outage(self.impact, self.evidence, period_s)
+        return _has_less_harm(new, old, self.cause, self.evidence.runs)
 
     def has_other_cause(self, before: EventImpact) -> bool:
         """Return whether requests still fail, but no longer for the main reason of `before`."""
@@ -164,10 +172,14 @@ class EventImpact(Assessment):
         causes = list(list_main_causes(event))
         if not self.cause:
             return causes
+        # A service without requests has no part in the harm that another one's outage does.
+        unrelated = set(list_unreached_services(self.evidence.scenario)) - {self.cause.where}
+        causes = [cause for cause in causes if cause.where not in unrelated]
         # Fewer failed requests are no cure while the swarm itself cannot recover.
-        lasting = event.outcome_cause if event.outcome != "recovered" else None
+        is_damaged = event.outcome != "recovered" and not event.rolled_back
+        lasting = event.outcome_cause if is_damaged else None
         if lasting and lasting.code == self.cause.code and lasting.code not in OVERLOAD_CAUSES:
-            return [lasting]
+            return [cause for cause in causes if cause.code == lasting.code]
         of_same_harm = [
             cause
             for cause in causes
@@ -180,7 +192,7 @@ class EventImpact(Assessment):
         scenario = self.evidence.scenario
         causes = [(cause.code.value, cause.where) for cause in self.list_causes()]
         # Fewer failures than this can disappear by chance, whatever the change is.
-        is_significant = self.harm * self.evidence.runs >= MIN_FAILURE_DROP_Z_SCORE**2
+        is_significant = self.harm * self.evidence.runs >= MIN_COUNT_Z_SCORE**2
         if self._must_be_lossless:
             restarts = [("restart", where) for code, where in causes if code == "single_replica"]
             if is_significant:
@@ -199,7 +211,7 @@ class EventImpact(Assessment):
 
     @cached_property
     def _event(self) -> FailoverMetrics | None:
-        return _find_event(self.evidence, self.event_index)
+        return find_event(self.evidence, self.event_index)
 
     @property
     def _must_be_lossless(self) -> bool:
@@ -250,6 +262,7 @@ def find_remedy(
     *,
     guide: Evidence | None = None,
     guards: Sequence[Goal[Any]] = (),
+    may_edit_load: bool = False,
 ) -> Recommendation | None:
     """Search for changes that remove most of the harm of an event.
 
@@ -262,6 +275,7 @@ def find_remedy(
         workload: The one whose latency and errors are reported.
         guide: A cheaper experiment with the same event, on which the changes are chosen.
         guards: What a change must not make worse.
+        may_edit_load: Whether the settings of load generators are tried too.
     """
     guide = guide or known
     # The age of a polled task list at the time of the event is random, so one run is too few.
@@ -281,6 +295,8 @@ def find_remedy(
         return EventImpact(runner, found[0], event_index, cause, max_harm)
 
     def admits(earlier: Changes, new: ScenarioChange) -> bool:
+        if not may_edit_load and edits_load_generator(known.experiment.system, new.cli_overrides):
+            return False
         current = search.assess(goal, earlier) or before
         return _is_worth_adding(new, before, current, is_overload=is_overload)
 
@@ -304,8 +320,7 @@ def find_remedy(
         if not after.runs:
             continue
         fix = recommend(runner, known, join_changes(changes), after, workload, event_index)
-        # The gain in the first run can be sampling error.
-        if _has_less_harm(fix.after, fix.before, cause):
+        if is_worth_recommending(fix.before, fix.after, cause):
             return fix
     return None
 
@@ -363,6 +378,7 @@ def recommend(
     return recommendation.model_copy(
         update={
             "failover_index": event_index,
+            "period_s": find_common_period_s(before, after),
             "is_estimate": _is_estimate(after),
             "runs": runs if runs < known.runs else None,
             "duration_s": after.scenario.duration / PS_PER_S if is_extended else None,
@@ -391,67 +407,10 @@ def build_recommendation(
     )
 
 
-def compare_performance(
-    before: Evidence, after: Evidence, workload: str | None, event_index: int | None = None
-) -> list[Performance]:
-    """Return the figures without and with a change, and the thresholds that either one misses."""
-    all_checks = (*before.checks, *after.checks)
-    missed = {check.text for check in all_checks if is_missed(check) and not check.implicit}
-
-    def describe(evidence: Evidence) -> Performance:
-        thresholds = tuple(check for check in evidence.checks if check.text in missed)
-        performance = measure_performance(evidence, workload, event_index)
-        return performance.model_copy(update={"thresholds": thresholds})
-
-    return [describe(before), describe(after)]
-
-
-def measure_performance(
-    evidence: Evidence, workload: str | None, event_index: int | None = None
-) -> Performance:
-    """Return the p99 and error rate of a workload, and the impact of an event, if given."""
-    figures: dict[str, Any] = {}
-    if metrics := evidence.workloads.get(workload or ""):
-        figures = {"p99_s": metrics.latency_s["p99"].value, "error_rate": metrics.error_rate.value}
-    if event_index is None:
-        return Performance(**figures)
-    event = _find_event(evidence, event_index)
-    if event is None:  # A change can prevent the event itself, such as an OOM kill.
-        return Performance(**figures, outcome="recovered", failed_requests=0.0)
-    return Performance(
-        **figures,
-        outcome=event.outcome,
-        jobs=event.jobs,
-        sessions=event.sessions,
-        failed_requests=event.count_failed(*WORK_KINDS),
-        recovered_s=event.recovered_s.value,
-    )
-
-
-def _find_event(evidence: Evidence, event_index: int) -> FailoverMetrics | None:
-    events = _list_events(evidence)
-    return events[event_index] if event_index < len(events) else None
-
-
-def _list_events(evidence: Evidence) -> Sequence[FailoverMetrics]:
-    """Return the metrics of each event. Those of a sample are scaled up."""
-    if runs := evidence.case_runs:
-        return [summarize_event(evidence.records, 0, [each.impact for each in runs])]
-    return evidence.metrics.failovers if evidence.metrics else ()
-
-
-def _measure_harm(impact: Performance, cause: Cause | None) -> float:
-    if cause and cause.code in JOB_OR_SESSION_METRIC_BY_CAUSE:
-        return JOB_OR_SESSION_METRIC_BY_CAUSE[cause.code](impact)
-    return impact.failed_requests or 0.0
-
-
-def _has_less_harm(
-    new: Performance, old: Performance, cause: Cause | None, runs: int | None = None
-) -> bool:
-    """Compare two impacts. With `runs`, a drop in failed requests must exceed Poisson noise."""
-    new_harm = _measure_harm(new, cause)
-    old_harm = _measure_harm(old, cause)
+def _has_less_harm(new: Performance, old: Performance, cause: Cause | None, runs: int) -> bool:
+    """Compare two impacts. A drop in failed requests must exceed Poisson noise."""
+    new_harm = measure_harm(new, cause)
+    old_harm = measure_harm(old, cause)
     is_smaller = new_harm < MAX_HARM_LEFT_BY_STEP_FRACTION * old_harm
     if cause and cause.code in JOB_OR_SESSION_METRIC_BY_CAUSE:
         prevents_recovery = new.outcome == "not_recovered" and old.outcome != "not_recovered"
@@ -459,5 +418,5 @@ def _has_less_harm(
     # A run that ends during recovery says nothing about the final outcome.
     if new.outcome is not None and new.outcome != old.outcome:
         return is_better_state(new.outcome, old.outcome)
-    noise = math.sqrt((new_harm + old_harm) / runs) if runs else 0.0
-    return is_smaller and old_harm - new_harm >= MIN_FAILURE_DROP_Z_SCORE * noise
+    noise = math.sqrt((new_harm + old_harm) / runs)
+    return is_smaller and old_harm - new_harm >= MIN_COUNT_Z_SCORE * noise

@@ -17,12 +17,12 @@ from netsim.analysis.failure_matrix.matrix import FailureMatrix
 from netsim.analysis.failure_matrix.runs import MIN_SAVING_FACTOR
 from netsim.analysis.failure_matrix.series import CaseSeries, Rows
 from netsim.analysis.search.harm import (
-    JOB_OR_SESSION_METRIC_BY_CAUSE,
     build_recommendation,
-    compare_performance,
     find_remedy,
 )
-from netsim.analysis.search.threshold_fixes import create_goal, iter_cures
+from netsim.analysis.search.performance import compare_performance
+from netsim.analysis.search.threshold_fixes import Cure, create_goal, iter_cures
+from netsim.analysis.search.worth import JOB_OR_SESSION_METRIC_BY_CAUSE, is_worth_recommending
 from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
 from netsim.results.impact.outcome import is_missed
@@ -150,21 +150,24 @@ def explain_lack_of_fix(problem: RowProblem) -> Message:
     causes = [(cause.code.value, cause.where) for cause in (problem.cause, *row.causes[:2])]
     if problem.is_external:
         causes = [("external", row.target)]
-    for code, where in causes:
-        if reason := explain_lack_of_remedy(code, where):
-            return reason
-    return message("no_change.none_helped")
+    scenario = problem.series.peak.system
+    if row.kind == "node" and len(scenario.node_names()) == 1:
+        return message("no_change.only_node")
+    return explain_lack_of_remedy(causes)
 
 
 def _fix_aftermath(
     runner: Runner, series: CaseSeries, after: Evidence, stop: Callable[[], bool]
 ) -> Recommendation | None:
     goal = create_goal(runner, [after.experiment], CHANGE.at_most(after.runs))
-    cure = next(iter_cures(runner, after.experiment, {goal: None}, stop), None)
-    if cure is None:
-        return None
-    figures = compare_performance(after, cure.result.evidence[0], None)
-    return build_recommendation("fault", series.peak.system, cure.change, *figures)
+
+    def describe(cure: Cure) -> Recommendation | None:
+        old, new = compare_performance(after, cure.result.evidence[0], None)
+        if not is_worth_recommending(old, new, passes=cure.result.is_met):
+            return None
+        return build_recommendation("fault", series.peak.system, cure.change, old, new)
+
+    return next(iter_cures(runner, after.experiment, {goal: None}, stop, describe), None)
 
 
 def _fix_outage(
@@ -179,7 +182,7 @@ def _fix_outage(
         known = _get_plain_run(runner, series) or guide
     elif series.during and series.work_s <= runner.effort.cheap_step_s:
         known = series.during
-    calm = create_goal(runner, [replace(series.peak, scope="users")], PROBE)
+    calm = create_goal(runner, [series.peak], PROBE)
     guards = [replace(calm, stopped=())]
     return find_remedy(runner, known, problem.cause, 0, stop, guide=guide, guards=guards)
 

@@ -16,18 +16,16 @@ from netsim.analysis.search.changes import Goal
 from netsim.analysis.search.gain import choose_higher_load, find_higher_max_load
 from netsim.analysis.search.harm import (
     build_recommendation,
-    compare_performance,
     find_harmful_faults_and_operations,
     follow_recovery,
     recommend,
     repeat,
 )
+from netsim.analysis.search.performance import compare_performance
 from netsim.analysis.search.threshold_fixes import Cure, Misses, create_goal, iter_cures
+from netsim.analysis.search.worth import MIN_CAPACITY_GAIN_FACTOR, is_worth_recommending
 from netsim.core.messages import message
 from netsim.results.schema.summary import Performance, Recommendation, Summary
-
-# A change must multiply the maximum load by this much to be recommended.
-MIN_CAPACITY_GAIN_FACTOR = 1.1
 
 #: Goals in the order in which they are pursued, each with its assessment if that is known.
 Goals = dict[Goal[Misses], Misses | None]
@@ -53,7 +51,12 @@ class CapacityLimit(NamedTuple):
 
 
 def iter_verdict_fixes(
-    runner: Runner, verdict: Sequence[Evidence], workload: str | None, limit: CapacityLimit | None
+    runner: Runner,
+    verdict: Sequence[Evidence],
+    workload: str | None,
+    limit: CapacityLimit | None,
+    *,
+    may_edit_load: bool = False,
 ) -> Iterator[Recommendation]:
     """Yield alternative ways to pass at the current load, the cheapest first.
 
@@ -62,17 +65,24 @@ def iter_verdict_fixes(
         verdict: The evidence of `Runner.iter_verdict`.
         workload: The one whose latency and errors are reported.
         limit: The max load, if the current load exceeds it.
+        may_edit_load: Whether the settings of load generators are tried too.
     """
     original = verdict[0]
     goals = _list_verdict_goals(runner, verdict, limit)
     event_index = None if limit else _find_worst_event(original)
-    for cure in iter_cures(runner, original.experiment, goals, runner.is_over_budget):
+
+    def describe(cure: Cure) -> Recommendation | None:
         fix = _describe_cure(runner, original, cure, workload, event_index)
         # On a large swarm, the thresholds say enough.
         if limit and not (limit.found.is_low_precision and fix.before.thresholds):
             fix = _add_max_load(runner, original, fix, limit, cure.change) or fix
-        if fix.goal != "thresholds" or Misses(verdict).unmet:
-            yield fix
+        passes = cure.result.is_met and not Misses(verdict).is_met
+        return fix if is_worth_recommending(fix.before, fix.after, passes=passes) else None
+
+    stop = runner.is_over_budget
+    return iter_cures(
+        runner, original.experiment, goals, stop, describe, may_edit_load=may_edit_load
+    )
 
 
 def iter_headroom_fixes(
@@ -82,17 +92,30 @@ def iter_headroom_fixes(
     original = verdict[0]
     # A higher load is only a direction, and no promise.
     goals = _aim_at(runner, limit, choose_higher_load(limit.found), CHANGE.at_most(1))
-    for change, result in iter_cures(runner, original.experiment, goals, runner.share_budget()):
-        if pool := result.find_full_client_pool():
-            note = message("change.next_limit", resource=pool.description)
-            change = change._replace(notes=(*change.notes, note))
+
+    def describe(cure: Cure) -> Recommendation | None:
+        change = _mention_full_client_pool(cure)
         figures = [Performance(), Performance()]
         if first_run := _repeat_with(runner, original, change):
             after = repeat(runner, first_run, original.runs)
             figures = compare_performance(original, after, limit.summary.workload)
         fix = build_recommendation("capacity", original.experiment.system, change, *figures)
-        if with_gain := _add_max_load(runner, original, fix, limit, change):
-            yield with_gain
+        with_gain = _add_max_load(runner, original, fix, limit, change)
+        if with_gain and is_worth_recommending(with_gain.before, with_gain.after):
+            return with_gain
+        return None
+
+    return iter_cures(runner, original.experiment, goals, runner.share_budget(), describe)
+
+
+def _mention_full_client_pool(cure: Cure) -> ScenarioChange:
+    """Return the change of a cure, with a note if a load generator limits its effect."""
+    change = cure.change
+    pool = cure.result.find_full_client_pool()
+    if pool is None:
+        return change
+    note = message("change.next_limit", resource=pool.description)
+    return change._replace(notes=(*change.notes, note))
 
 
 def _list_verdict_goals(
@@ -128,7 +151,7 @@ def _aim_at(runner: Runner, limit: CapacityLimit, load: float, rule: StoppingRul
 def _describe_cure(
     runner: Runner, original: Evidence, cure: Cure, workload: str | None, event_index: int | None
 ) -> Recommendation:
-    change = cure.change
+    change = _mention_full_client_pool(cure)
     if not cure.result.is_met:
         change = change._replace(notes=(*change.notes, message("change.not_enough")))
     after = cure.result.evidence[0]

@@ -38,16 +38,17 @@ def find_retry_storm(
     """Return the cause and the simulated fix of a retry storm, or None if there is none."""
     if not may_have_retry_storm(known):
         return None
-    change = next(propose_no_retries(known.scenario))
     error_rate = _measure_final_error_rate(known.records[0])
-    after = runner.decide(known.experiment.with_changes([change]))
     limit = MAX_ERRORS_LEFT_BY_FIX_FRACTION * error_rate
-    if not after.runs or _measure_final_error_rate(after.records[0]) > limit:
-        return None
-    clients = list(dict.fromkeys(str(path[1]) for path in change.values_by_key_path))
-    text = message("impact.retry_storm", clients=clients, error_rate=error_rate)
-    cause = Cause(code=CauseCode.RETRY_STORM, where=clients[0], message=text)
-    return cause, recommend(runner, known, change, after, workload)
+    for change in propose_no_retries(known.scenario):
+        after = runner.decide(known.experiment.with_changes([change]))
+        if not after.runs or _measure_final_error_rate(after.records[0]) > limit:
+            continue
+        clients = list(dict.fromkeys(str(path[1]) for path in change.values_by_key_path))
+        text = message("impact.retry_storm", clients=clients, error_rate=error_rate)
+        cause = Cause(code=CauseCode.RETRY_STORM, where=clients[0], message=text)
+        return cause, recommend(runner, known, change, after, workload)
+    return None
 
 
 def _has_retry_storm_trigger(scenario: Scenario) -> bool:

@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
+from itertools import chain
 from typing import NamedTuple
 
 from netsim.analysis.advice.change import ScenarioChange, join_changes
+from netsim.analysis.advice.load_generator import edits_load_generator
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.judging import check_deployment
@@ -16,6 +18,7 @@ from netsim.analysis.experiment.stopping import CLEAR_MARGIN, StoppingRule
 from netsim.analysis.search.changes import MAX_FURTHER_STEPS, Changes, ChangeSearch, Goal
 from netsim.analysis.search.violations import Violations, list_exhausted
 from netsim.results.impact.outcome import is_missed
+from netsim.results.schema.summary import Recommendation
 
 
 class Misses(Violations):
@@ -67,7 +70,10 @@ def iter_cures(
     base: Experiment,
     goals: Mapping[Goal[Misses], Misses | None],
     stop: Callable[[], bool],
-) -> Iterator[Cure]:
+    recommend: Callable[[Cure], Recommendation | None],
+    *,
+    may_edit_load: bool = False,
+) -> Iterator[Recommendation]:
     """Yield alternative changes that meet some goals, or else one that comes closer.
 
     Args:
@@ -76,11 +82,16 @@ def iter_cures(
         goals: Each with its assessment, if that is known. Cheap ones come first and choose the
             changes. The later ones confirm them, and go on with whatever is left.
         stop: Returns True if no further change should be tried.
+        recommend: Describes a change, or returns None if it is not worth recommending. The other
+            changes then get their turn.
+        may_edit_load: Whether the settings of load generators are tried too.
     """
     found = list[ScenarioChange]()
 
     def admits(_: Changes, new: ScenarioChange) -> bool:
         if new.cli_additions:
+            return False
+        if not may_edit_load and edits_load_generator(base.system, new.cli_overrides):
             return False
         if not found:
             return True
@@ -99,12 +110,13 @@ def iter_cures(
     after = _assess_if_helpful(search, ordered_goals[-1], changes)
     if after is None:
         return
-    found.append(join_changes(changes))
-    yield Cure(found[0], after)
-
-    for cure in _iter_alternatives(search, ordered_goals):
-        found.append(cure.change)
-        yield cure
+    first = Cure(join_changes(changes), after)
+    for cure in chain([first], _iter_alternatives(search, ordered_goals)):
+        if cure is not first and cure.change.cli_overrides == first.change.cli_overrides:
+            continue
+        if fix := recommend(cure):
+            found.append(cure.change)
+            yield fix
 
 
 def _assess_if_helpful(search: ChangeSearch, goal: Goal[Misses], changes: Changes) -> Misses | None:

@@ -88,8 +88,10 @@ resolve_again: >-
   and a variable in proxy_pass)
 proxy_vip: let {{ proxy }} call the VIP of {{ service }} ({{ label }}=true)
 assume: assume that a guess is wrong
-start_interval: check the health of {{ service }} every second while it starts
-check_interval: check the health of {{ service }} every {{ period_s | duration }}
+start_interval: check the health of {{ service }} every second while it starts{% if start_period_s %}, with a start_period of {{ start_period_s | duration }}{% endif %}
+check_interval: >-
+  check the health of {{ service }} every {{ period_s | duration }}
+  {%- if start_period_s %}, with a start_period of {{ start_period_s | duration }} so that a slow start does not count as unhealthy{% endif %}
 restart_delay: set the restart delay of {{ service }} to {{ period_s | duration }}
 earlier_kill: lower the stop_grace_period of {{ service }} to {{ period_s | duration }}
 heartbeat: run `docker swarm update --dispatcher-heartbeat {{ period_s }}s`

@@ -13,3 +13,8 @@ stalled_consumer: Give {{ where }} a heartbeat or a socket timeout for its broke
 sessions_down: No client setting helps while the service behind {{ where }} is down.
 unexplained: netsim recorded no cause that a change could address.
 none_helped: No change that helps was found.
+exits: No setting of Docker keeps the process of {{ where }} from exiting. Fix its image or its configuration.
+undetected: Requests that are sent to a lost node before that is noticed fail, unless their clients retry them.
+only_node: There is no other node that could take over.
+clients: >-
+  No change to the swarm alone helps enough. If your real clients allow it, {{ change }}. That helped in a simulation.

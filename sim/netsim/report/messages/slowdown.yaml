@@ -18,7 +18,7 @@ imbalance: >-
 hot_tasks: Only some of the {{ tasks }} tasks of {{ service }} are at their limit. On average, they are {{ share | percent(2) }} utilized.
 idle_new_tasks: >-
   The {{ tasks | plural("task") }} added to {{ service }} got only {{ share | percent(2) }} of its requests, because kept
-  connections stay with the old tasks.
+  connections stay with the old tasks. A maximum connection age moves them.
 throttled: >-
   CPU limits throttle {{ services | listed }} in {{ "up to " if services[1:] }}{{ share | percent(2) }} of CFS periods.
   Requests then wait for the next period, even if the node has idle CPUs.

@@ -57,9 +57,8 @@ _JOB_AND_SESSION_EFFECT_FORMATS: tuple[tuple[str, str, str, Callable[[float], st
 
 
 def list_recommendations(result: ResultData) -> list[RecommendationView]:
-    """Describe the recommended changes in their order. Those that break a threshold come last."""
-    views = (describe_recommendation(result, each) for each in result.summary.recommendations)
-    return sorted(views, key=lambda view: bool(view.warning))
+    """Describe the recommended changes in their order."""
+    return [describe_recommendation(result, each) for each in result.summary.recommendations]
 
 
 def list_advice_notes(result: ResultData, findings: Sequence[FindingRow]) -> list[str]:
@@ -70,6 +69,9 @@ def list_advice_notes(result: ResultData, findings: Sequence[FindingRow]) -> lis
         if (index := each.failure_matrix_index) is not None:
             condition = format_failure_condition(result.summary.failure_matrix[index])
             reason = f"{to_sentence(condition).removesuffix('.')}: {reason}"
+        elif each.failover_index is not None:
+            event = refer_to_event(result, result.failovers[each.failover_index])
+            reason = f"For {event}: {reason}"
         texts.append(reason)
     summary = result.summary
     if texts or summary.recommendations or not summary.capacity or result.interrupted:
@@ -110,6 +112,9 @@ def describe_recommendation(
     if recommendation.duration_s is not None:
         duration = format_duration(recommendation.duration_s)
         notes.append(f"These figures come from longer runs of {duration}.")
+    if recommendation.period_s is not None:
+        period = format_duration(round(recommendation.period_s))
+        notes.append(f"Both counts cover the first {period}.")
     if recommendation.runs is not None:
         notes.append(f"This change was tested in only {format_count(recommendation.runs, 'run')}.")
     if recommendation.manual_steps and recommendation.diff:
@@ -129,23 +134,15 @@ def describe_recommendation(
         if each.before != each.after
     ]
     title = to_sentence(render(recommendation.title))
-    warning = _describe_broken_threshold(recommendation)
     return RecommendationView(
         title,
         " ".join(notes),
         effects,
         flags,
         shell_line,
-        warning,
         recommendation.diff,
         bool(recommendation.manual_steps),
     )
-
-
-def _describe_broken_threshold(recommendation: Recommendation) -> str:
-    """Return a warning if a change misses a threshold that was met, or ""."""
-    met = [x.text for x in recommendation.before.thresholds if not is_missed(x)]
-    return f"Warning: this change breaks your threshold {met[0]}." if met else ""
 
 
 def _format_condition(result: ResultData, recommendation: Recommendation) -> str:

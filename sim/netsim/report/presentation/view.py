@@ -188,7 +188,6 @@ class RecommendationView(NamedTuple):
         effects: The figures that change, including the cost.
         flags: The `--set` options that apply the change, quoted for a shell.
         command: The complete command with these options; only `flags` without a scenario file.
-        warning: A sentence on a threshold that the change breaks, or an empty string.
         diff: The lines that it changes in the user's files, or an empty string.
         is_manual: Whether a part of the change is not in `diff`.
     """
@@ -198,7 +197,6 @@ class RecommendationView(NamedTuple):
     effects: list[RecommendationEffect]
     flags: str
     command: str
-    warning: str = ""
     diff: str = ""
     is_manual: bool = False
 

@@ -497,7 +497,8 @@ def _format_recovery_milestone_time(time_s: SampledEstimate) -> str:
 def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[SectionContentBlock]:
     for number, each in enumerate(view.recommendations, 1):
         details: list[str | UnwrappedCommandText | DiffText] = []
-        details += [text for text in (each.warning, each.note) if text]
+        if each.note:
+            details.append(each.note)
         effects = []
         for effect in each.effects:
             suffix = " (worse)" if effect.is_trade_off else ""

@@ -172,6 +172,8 @@ class Performance(ResultModel):
     """The effect on connections that stay open. Null if there was none."""
     thresholds: tuple[ThresholdResult, ...] = ()
     """The scenario's thresholds that are missed before or after the change."""
+    default_thresholds: tuple[ThresholdResult, ...] = ()
+    """The same for the default thresholds."""
 
 
 class Recommendation(ResultModel):
@@ -207,6 +209,9 @@ class Recommendation(ResultModel):
     duration_s: RoundedFloat | None = None
     """The duration of the runs before and after the change, if both were extended to see the
     recovery. Otherwise the figures before the change are those of the result."""
+    period_s: RoundedFloat | None = None
+    """The time after the event over which both counts of failed requests are taken, if an outage
+    that does not end was extrapolated to it."""
 
 
 class OpenProblem(ResultModel):
@@ -216,6 +221,10 @@ class OpenProblem(ResultModel):
     """Why it has none."""
     failure_matrix_index: int | None = None
     """For a failure: the index of its row in summary.failure_matrix."""
+    failover_index: int | None = None
+    """For one of the scenario's own events: its index in failovers."""
+    client_change: Recommendation | None = None
+    """A change that helped, but is not recommended because it edits a load generator."""
 
 
 class OtherValueResult(ResultModel):

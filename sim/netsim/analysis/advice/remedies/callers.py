@@ -14,6 +14,7 @@ from netsim.analysis.advice.bottlenecks.timeouts import (
 from netsim.analysis.advice.catalog import get_proposed
 from netsim.analysis.advice.change import ScenarioChange, can_scale, propose_settings
 from netsim.analysis.advice.diagnosis import Diagnosis
+from netsim.analysis.advice.load_generator import list_variants
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
@@ -85,7 +86,8 @@ def propose_no_retries(scenario: Scenario, where: str = "") -> Iterator[Scenario
 
     Retries that happen only when no connection could be opened are kept.
     """
-    if paths := list_repeating_retries(scenario):
+    for variant in list_variants(scenario, dict.fromkeys(list_repeating_retries(scenario))):
+        paths = list(variant)
         step = message("change.no_retries", clients=list(dict.fromkeys(p[1] for p in paths)))
         yield ScenarioChange.from_keys_and_value(paths, RetrySpec(max=0), step, "0")
 

@@ -6,9 +6,7 @@ from collections.abc import Iterator
 
 from netsim.analysis.advice.catalog import get_proposed
 from netsim.analysis.advice.change import ScenarioChange
-from netsim.analysis.advice.remedies.updates import (
-    MIN_START_PERIOD_S,
-)
+from netsim.analysis.advice.remedies.updates import choose_start_period_s
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.problems import PathTuple, format_key_path
@@ -19,28 +17,36 @@ from netsim.scenario.schema.root import Scenario
 
 def propose_start_interval(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose frequent health checks while a task starts, which need a `start_period`."""
-    path = ("services", where, "healthcheck")
-    if where not in scenario.services:
+    if where not in scenario.services or not scenario.services[where].enabled_healthcheck:
         return
-    check = scenario.services[where].enabled_healthcheck
-    if not check:
-        return
-    values_s: dict[PathTuple, int] = {(*path, "start_interval"): get_proposed("delay_s")}
-    if check.start_period < MIN_START_PERIOD_S * PS_PER_S:
-        values_s[*path, "start_period"] = MIN_START_PERIOD_S
-    yield _set_seconds(values_s, message("change.start_interval", service=where))
+    start_s = _find_longer_start_period_s(scenario, where)
+    step = message("change.start_interval", service=where, start_period_s=start_s)
+    yield _change_check(where, step, start_interval=get_proposed("delay_s"), start_period=start_s)
 
 
 def propose_check_interval(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose frequent health checks at all times, for engines without `start_interval`."""
     period_s = get_proposed("healthcheck_interval_s")
-    path = ("services", where, "healthcheck")
     check = scenario.services[where].enabled_healthcheck
-    if check and check.interval > period_s * PS_PER_S:
-        # A slow start must have as much time as before.
-        start_s = (check.start_period + check.retries * check.interval) // PS_PER_S
-        step = message("change.check_interval", service=where, period_s=period_s)
-        yield _set_seconds({(*path, "interval"): period_s, (*path, "start_period"): start_s}, step)
+    if not check or check.interval <= period_s * PS_PER_S:
+        return
+    start_s = _find_longer_start_period_s(scenario, where)
+    step = message(
+        "change.check_interval", service=where, period_s=period_s, start_period_s=start_s
+    )
+    yield _change_check(where, step, interval=period_s, start_period=start_s)
+
+
+def _find_longer_start_period_s(scenario: Scenario, service: str) -> int | None:
+    """Return the `start_period` that frequent checks need, or None if the service has it."""
+    check = scenario.services[service].enabled_healthcheck
+    needed_s = choose_start_period_s(scenario, service)
+    return needed_s if check and check.start_period < needed_s * PS_PER_S else None
+
+
+def _change_check(service: str, step: Message, **values_s: int | None) -> ScenarioChange:
+    path = ("services", service, "healthcheck")
+    return _set_seconds({(*path, key): x for key, x in values_s.items() if x}, step)
 
 
 def propose_restart_delay(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:

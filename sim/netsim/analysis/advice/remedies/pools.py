@@ -12,6 +12,7 @@ from netsim.analysis.advice.bottlenecks.connections import MAX_POOL_SIZE
 from netsim.analysis.advice.catalog import get_proposed, get_proposed_max_age_ps
 from netsim.analysis.advice.change import ScenarioChange, join_changes, propose_settings
 from netsim.analysis.advice.diagnosis import Diagnosis
+from netsim.analysis.advice.load_generator import list_variants
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
@@ -177,4 +178,5 @@ def propose_shorter_idle_time(cause: Diagnosis) -> Iterator[ScenarioChange]:
         if client.connection.pool and (client.connection.idle or math.inf) >= server_ps
     }
     step = message("change.idle", service=cause.service, idle_s=server_ps / 2 / PS_PER_S)
-    yield from propose_settings(cause.scenario, values, step)
+    for variant in list_variants(cause.scenario, values):
+        yield from propose_settings(cause.scenario, variant, step)

@@ -13,6 +13,7 @@ from pydantic.fields import FieldInfo
 from netsim.analysis.advice.catalog import ChangeKind, load_change_catalog
 from netsim.analysis.advice.change import ScenarioChange, propose_settings
 from netsim.analysis.advice.diagnosis import Diagnosis
+from netsim.analysis.advice.load_generator import list_variants
 from netsim.core.messages import Message
 from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.problems import PathTuple
@@ -32,6 +33,14 @@ def propose_from_table(code: str, cause: Diagnosis) -> Iterator[ScenarioChange]:
             own = dict(_iter_new_values(kind, spec))
             values |= {(*path, *parse_key_path(key)): value for key, value in own.items()}
             shown |= own
+    for variant in list_variants(cause.scenario, values):
+        yield from propose_settings(cause.scenario, variant, _describe(code, cause, variant, shown))
+
+
+def _describe(
+    code: str, cause: Diagnosis, values: Mapping[PathTuple, Any], shown: Mapping[str, Any]
+) -> Message:
+    """Return the instruction to set `values`. `shown` has them by their keys in the table."""
     names = list(dict.fromkeys(str(path[1]) for path in values))
     callees = {
         x.to.name: None for k, x in cause.calls.items() if any(k == p[: len(k)] for p in values)
@@ -42,9 +51,7 @@ def propose_from_table(code: str, cause: Diagnosis) -> Iterator[ScenarioChange]:
         if x is not None
     ]
     params = {"names": names, "callees": list(callees), "settings": list(dict.fromkeys(settings))}
-    return propose_settings(
-        cause.scenario, values, Message.model_validate({"code": code, "params": params})
-    )
+    return Message.model_validate({"code": code, "params": params})
 
 
 def _list_owners(cause: Diagnosis, scope: str) -> Mapping[PathTuple, BaseModel]:

@@ -45,6 +45,12 @@ def _get_longest_startup_time_ps(scenario: Scenario, service: str) -> int:
     return max(map(estimate_startup_ps, (spec, *updated)))
 
 
+def choose_start_period_s(scenario: Scenario, service: str) -> int:
+    """Return a health check `start_period` that leaves room for a slow start of a service."""
+    startup_s = math.ceil(_get_longest_startup_time_ps(scenario, service) / PS_PER_S)
+    return max(2 * startup_s, MIN_START_PERIOD_S)
+
+
 def _list_rolling_update_specs(scenario: Scenario, service: str) -> list[ServiceSpec]:
     updates = ((step.update or {}).get(service) for step in scenario.operations)
     return [parse_service_update(update) for update in updates if update]
@@ -57,8 +63,7 @@ def propose_healthcheck(scenario: Scenario, where: str) -> Iterator[ScenarioChan
     """
     if where not in scenario.services or scenario.services[where].readiness_check:
         return
-    startup_s = math.ceil(_get_longest_startup_time_ps(scenario, where) / PS_PER_S)
-    period_s = max(2 * startup_s, MIN_START_PERIOD_S)
+    period_s = choose_start_period_s(scenario, where)
     settings = {
         "interval": f"{get_proposed('healthcheck_interval_s')}s",
         "start_period": f"{period_s}s",
