@@ -28,6 +28,9 @@ inputs:
       A token with the permission "pull-requests: write". If this and base are set, the comparison
       is also posted as a comment on the pull request.
     default: ""
+  thresholds:
+    description: Thresholds for a scenario or stack file, one per line. They replace its own.
+    default: ""
   arguments:
     description: Additional options for netsim run or sweep, such as "--precision 5% --max-time 10m".
     default: ""
@@ -51,11 +54,17 @@ runs:
         python-version: ${{ inputs.python-version }}
     - name: Install netsim
       shell: bash
-      run: python -m pip install --quiet "$GITHUB_ACTION_PATH"
+      run: python -m pip install --quiet "${GITHUB_ACTION_PATH}[openmetrics]"
+    - name: Locate the cache
+      id: cache
+      shell: bash
+      run: |
+        python -c 'from netsim.core.cache_dir import get_cache_root; print(f"dir={get_cache_root()}")' \
+          >> "$GITHUB_OUTPUT"
     - name: Restore earlier runs
       uses: actions/cache@v4
       with:
-        path: ~/.cache/netsim/runs # Only data. The folders next to it hold machine code.
+        path: ${{ steps.cache.outputs.dir }}/runs # Only data. The folders next to it hold machine code.
         key: netsim-runs-${{ runner.os }}-${{ github.job }}-${{ github.sha }}
         restore-keys: netsim-runs-${{ runner.os }}-${{ github.job }}-
     - name: Simulate
@@ -67,12 +76,16 @@ runs:
         NETSIM_FAIL_ON: ${{ inputs.fail-on }}
         NETSIM_OUT: ${{ inputs.out }}
         NETSIM_BASELINE: ${{ inputs.baseline }}
+        NETSIM_THRESHOLDS: ${{ inputs.thresholds }}
         NETSIM_ARGUMENTS: ${{ inputs.arguments }}
         NETSIM_ALLOW_INCONCLUSIVE: ${{ inputs.allow-inconclusive }}
         NETSIM_BASE: ${{ inputs.base }}
       run: |
         read -r -a extra_args <<< "$NETSIM_ARGUMENTS"
         if [ -n "$NETSIM_BASELINE" ]; then extra_args+=(--baseline "$NETSIM_BASELINE"); fi
+        while read -r threshold; do
+          if [ -n "$threshold" ]; then extra_args+=(--threshold "$threshold"); fi
+        done <<< "$NETSIM_THRESHOLDS"
         code=0
         if [ -z "$NETSIM_SWEEP" ] && [ -n "$NETSIM_SCENARIO" ]; then
           netsim run "$NETSIM_SCENARIO" --out "$NETSIM_OUT" --sarif "$NETSIM_OUT/netsim.sarif" \

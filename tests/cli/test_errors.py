@@ -52,6 +52,7 @@ USAGE_ERRORS = [
 ]
 COMMAND_BY_EXTRA = {
     "dask": "sweep sweep.yaml --no-cache --dask tcp://127.0.0.1:1",
+    "openmetrics": "run tiny.yaml --export openmetrics -o out",
     "parquet": "sweep sweep.yaml --parquet -o out",
     "sensitivity": "sweep sweep.yaml --sensitivity morris",
     "serve": "serve tiny.yaml",

@@ -15,12 +15,13 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import EVENT
 from netsim.analysis.fix.fixer import Fixer
-from netsim.analysis.fix.goals import FixGoals, iter_event_goals
+from netsim.analysis.fix.goals import iter_event_goals
 from netsim.analysis.fix.result import Alternative, FixData, GoalFigures, GoalResult
 from netsim.analysis.fix.run import check_against_matrix, warn_of_unchecked_starts
 from netsim.analysis.loading import loads
 from netsim.analysis.search.assumption_ranges import describe_guess
 from netsim.report.text.fix import render_fix_text
+from netsim.scenario.goals import Goals
 from tests.cli.helpers import invoke, invoke_json
 from tools.consistency.campaign import check_seed, summarize
 from tools.consistency.fix import REPAIRED
@@ -300,7 +301,7 @@ load: {{u: {{from: outside, to: "w:80", rate: 20/s, connection: new}}}}
 """)
     runner = Runner(effort=Effort(lossless_events=0))
     base = Experiment(scenario)
-    ((_, goal, _),) = iter_event_goals(runner, FixGoals(zero_downtime=True), runner.decide(base))
+    ((_, goal, _),) = iter_event_goals(runner, Goals(zero_downtime=True), runner.decide(base))
 
     (evidence,) = goal.gather(base, EVENT)
 
@@ -326,7 +327,7 @@ def test_expensive_update_combines_guesses_only_if_the_patch_leaves_several_open
     inputs = netsim.Overrides(load_rps=5, nodes="1x2")
     patcher = Patcher(netsim.load("stack.yml", inputs), inputs)
     runner = Runner(effort=Effort(lossless_events=lossless_events))
-    fixer = Fixer(patcher, FixGoals(zero_downtime=True), runner, lambda _: None)
+    fixer = Fixer(patcher, Goals(zero_downtime=True), runner, lambda _: None)
 
     fixer.find_patch()
 

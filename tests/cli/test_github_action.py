@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
 import yaml
 
+from netsim.core.cache_dir import get_cache_root
 from tests.cli.helpers import run_bash
 from tests.helpers import REPO_ROOT
 
@@ -92,3 +94,27 @@ def test_action_fails_on_a_regression_from_the_base(shell_environment: dict[str,
 
     assert result.returncode == 99, result.stderr
     assert "services.web.work.cpu | 1ms | 9ms" in Path("out/change.md").read_text()
+
+
+def test_action_restores_the_runs_where_netsim_keeps_them(
+    shell_environment: dict[str, str], tmp_path: Path
+) -> None:
+    steps = yaml.safe_load((REPO_ROOT / "action.yml").read_text(encoding="utf-8"))["runs"]["steps"]
+    locate = next(step for step in steps if step.get("id") == "cache")
+    restore = steps[steps.index(locate) + 1]
+    path = f"{Path(sys.executable).parent}:{shell_environment['PATH']}"
+
+    run_bash(locate["run"], shell_environment | {"GITHUB_OUTPUT": "output", "PATH": path})
+
+    directory = (tmp_path / "output").read_text().strip().removeprefix("dir=")
+    restored = restore["with"]["path"].replace("${{ steps.cache.outputs.dir }}", directory)
+    assert Path(restored) == Path(get_cache_root(), "runs")
+
+
+@pytest.mark.full
+def test_action_passes_each_line_as_a_threshold(shell_environment: dict[str, str]) -> None:
+    Path("my shop.yaml").write_text(SCENARIO)
+
+    result = run_action(shell_environment, NETSIM_THRESHOLDS="errors < 5%\np50 < 1us\n")
+
+    assert result.returncode == 99, result.stderr

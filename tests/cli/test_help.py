@@ -30,7 +30,18 @@ def test_main_help_lists_commands_without_truncation() -> None:
     text = " ".join(invoke("-h").stdout.split())
 
     for name, command in COMMANDS.items():
-        assert f"{name} {command.short_help}" in text
+        assert (f"{name} {command.short_help}" in text) != command.hidden
+
+
+def test_main_help_starts_with_the_main_commands() -> None:
+    first_group = invoke("-h").stdout.split("\n\n")[2].splitlines()[1:]
+
+    assert [line.split()[0] for line in first_group] == ["run", "check", "sweep", "fix", "plan"]
+
+
+@pytest.mark.parametrize("command", [name for name in COMMANDS if "--set" in list_options(name)])
+def test_commands_share_the_scenario_options(command: str) -> None:
+    assert {"--add", "--load", "--nodes", "--cpu"} <= list_options(command)
 
 
 @pytest.mark.parametrize("command", COMMANDS)

@@ -25,7 +25,12 @@ from tools.examples import EXAMPLE_FILES
 from tools.pages import PAGES, find_inline_code, read_code_blocks, read_page
 
 OPTIONS_BY_COMMAND = {
-    name: {option for param in command.params for option in param.opts if option.startswith("--")}
+    name: {
+        option
+        for param in command.params
+        for option in (*param.opts, *param.secondary_opts)
+        if option.startswith("--")
+    }
     for name, command in get_command(app).commands.items()
 }
 
@@ -83,7 +88,7 @@ def test_threshold_examples_parse() -> None:
 
 
 def test_threshold_reference_lists_every_metric() -> None:
-    names = {part for code in find_inline_code("thresholds.md") for part in code.split(".")}
+    names = {part for code in find_inline_code("thresholds.md") for part in re.split("[. ]", code)}
 
     metrics = {name for kind in METRICS.values() for name in kind if name}
     assert {*LATENCY_STATISTICS, *metrics} <= names

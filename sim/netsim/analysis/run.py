@@ -191,7 +191,7 @@ class _Report:
         update = {
             "findings": collect_findings(original.metrics.measured_model, warnings),
             "summary": summary.model_copy(update={"trials": trials}),
-            "thresholds": list_reported_checks(answer.verdict, summary),
+            "thresholds": list_reported_checks(answer.verdict, summary, answer.redundancy_checks),
             "manifest": result.manifest.model_copy(update=manifest),
         }
         return result.model_copy(update=update).with_verdict()

@@ -48,6 +48,7 @@ def compare(
     b: ComparisonInput,
     *,
     overrides: Mapping[str, object] | Overrides | None = None,
+    shared_overrides: Overrides | None = None,
     seed: int | None = None,
     runs: int | None = None,
     engine: str = "auto",
@@ -67,6 +68,7 @@ def compare(
             `result.json` or its directory.
         b: The changed version, in any of these forms.
         overrides: Values to change in the file `b`, as for `netsim.load`.
+        shared_overrides: Changes to both files, such as the load and the nodes.
         seed: The random seed for the sides that are simulated.
         runs: The number of runs for the sides that are simulated.
         engine: The simulation engine, as for `netsim.run`.
@@ -95,6 +97,7 @@ def compare(
             a,
             b,
             overrides=overrides,
+            shared_overrides=shared_overrides,
             seed=seed,
             runs=runs,
             engine=engine,

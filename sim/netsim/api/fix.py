@@ -9,7 +9,6 @@ from pydantic import PrivateAttr
 
 from netsim.analysis.experiment.runner import Execution
 from netsim.analysis.fix import run as analysis
-from netsim.analysis.fix.goals import FixGoals
 from netsim.analysis.fix.result import FixData
 from netsim.analysis.loading import InputFiles
 from netsim.analysis.progress import ProgressCallbacks
@@ -17,6 +16,7 @@ from netsim.api.json_document import JsonDocument
 from netsim.core.file_patch import FilePatch
 from netsim.report.messages import render
 from netsim.report.text.fix import render_fix_text
+from netsim.scenario.goals import Goals
 from netsim.scenario.overrides import Overrides
 
 
@@ -86,7 +86,7 @@ def fix(
     """
     data, patch = analysis.fix(
         file,
-        FixGoals(
+        Goals(
             zero_downtime,
             n_plus,
             (accept,) if isinstance(accept, str) else tuple(accept),

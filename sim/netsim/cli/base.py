@@ -6,9 +6,27 @@ from collections import defaultdict
 from typing import Any
 
 import typer
-from typer.core import TyperCommand
+from typer.core import TyperCommand, TyperGroup
 
 from netsim.cli.errors import report_error
+
+
+class NetsimGroup(TyperGroup):
+    """The `netsim` command itself. Its help groups the subcommands by their `rich_help_panel`."""
+
+    def format_options(self, ctx: Any, formatter: Any) -> None:
+        """Write each group of commands, and then the global options."""
+        panels = defaultdict(list)
+        width = max(map(len, self.commands))
+        for name, command in self.commands.items():
+            if isinstance(command, NetsimCommand) and not command.hidden:
+                panels[command.rich_help_panel].append((name.ljust(width), command.short_help))
+        for param in self.get_params(ctx):
+            if record := param.get_help_record(ctx):
+                panels["Options"].append(record)
+        for title, rows in panels.items():
+            with formatter.section(title):
+                formatter.write_dl(rows)
 
 
 class NetsimCommand(TyperCommand):
@@ -33,8 +51,9 @@ class NetsimCommand(TyperCommand):
             option = getattr(error, "option_name", None)
             commands = ctx.find_root().command.commands
             owners = [k for k, x in commands.items() if any(option in p.opts for p in x.params)]
-            if len(owners) == 1 and self.name not in owners:
-                ctx.fail(f"No such option: {option}. It is an option of netsim {owners[0]}.")
+            if 0 < len(owners) <= 2 and self.name not in owners:
+                names = " and ".join(f"netsim {owner}" for owner in owners)
+                ctx.fail(f"No such option: {option}. It is an option of {names}.")
             raise
 
     def invoke(self, ctx: Any) -> Any:
@@ -55,12 +74,15 @@ class NetsimCommand(TyperCommand):
         """Write the arguments, each group of options and the examples."""
         panels = defaultdict(list)
         for param in self.get_params(ctx):
+            if getattr(param, "hidden", False):
+                continue
             if param.param_type_name == "argument":
                 title = "Arguments"
                 label = param.metavar
             else:
                 title = getattr(param, "rich_help_panel", None) or "General options"
-                label = f"{', '.join(sorted(param.opts, key=len))} {param.metavar or ''}".rstrip()
+                names = sorted([*param.opts, *param.secondary_opts], key=len)
+                label = f"{', '.join(names)} {param.metavar or ''}".rstrip()
             panels[title].append((label, getattr(param, "help", "")))
         for title, rows in panels.items():
             with formatter.section(title):

@@ -23,7 +23,7 @@ def check_scenario(
     verbose: options.VerboseOption = False,
     quiet: options.QuietOption = False,
 ) -> None:
-    """Validate a scenario or stack file and check its limits, without simulating.
+    """Find errors and exceeded limits in a file, without simulating.
 
     Reports all errors, not just the first. Limits include subnet addresses, conntrack entries,
     ports and MTU. Exits with code 3 if the file is invalid or docker stack deploy would reject it,

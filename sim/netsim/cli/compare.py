@@ -49,6 +49,9 @@ def compare_scenarios(
     advice: options.AdviceOption = None,
     set_values: options.SetOverrideOption = None,
     add_values: options.AddOverrideOption = None,
+    load_text: options.LoadOption = None,
+    nodes: options.NodesOption = None,
+    cpu_times: options.CpuOption = None,
     runs: options.RunsOption = None,
     seed: options.SeedOption = None,
     engine: options.EngineOption = "auto",
@@ -68,8 +71,8 @@ def compare_scenarios(
     A lower maximum load, a worse failure matrix, a threshold that is no longer met, and a new error
     or warning are also regressions.
 
-    --set and --add change only AFTER. Both are simulated with the same seed. If one of them is a
-    saved result, its seed, run count, engine and effort are reused.
+    --set and --add change only AFTER. --load, --nodes and --cpu apply to both, and so does the
+    seed. If one of them is a saved result, its seed, run count, engine and effort are reused.
 
     Examples:
         netsim compare before.yaml after.yaml --fail-on regression
@@ -83,12 +86,14 @@ def compare_scenarios(
     )
 
     overrides = options.parse_overrides(set_values, add_values)
+    shared = options.parse_overrides(None, None, load_text, nodes, cpu_times)
     create_output_directory(out)
     with show_progress(quiet=quiet) as progress:
         comparison = compare(
             _split_paths(before),
             _split_paths(after),
             overrides=overrides,
+            shared_overrides=shared,
             seed=seed,
             runs=runs,
             engine=engine,

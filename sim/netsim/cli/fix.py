@@ -19,31 +19,17 @@ from netsim.core.portability import make_relative_path, quote_arguments
 if TYPE_CHECKING:
     from netsim.api.fix import Fix
 
-GOAL_HELP_HEADING = "Goal options"
 _EXIT_CODES = {"pass": ExitCode.OK, "inconclusive": ExitCode.INCONCLUSIVE, "fail": ExitCode.FAIL}
 
 
 def fix_scenario(
     files: options.ScenarioArgument,
     *,
-    zero_downtime: Annotated[
-        bool,
-        declare_option(
-            "--zero-downtime", "Require rolling updates without failed requests.", GOAL_HELP_HEADING
-        ),
-    ] = False,
-    n_plus: Annotated[
-        int,
-        declare_option(
-            "--n-plus N",
-            "Require the thresholds to be met with any N nodes down.",
-            GOAL_HELP_HEADING,
-            min=0,
-            max=10,
-        ),
-    ] = 0,
-    spine_down: Annotated[bool, options.declare_spine_down_option(GOAL_HELP_HEADING)] = False,
-    accept: Annotated[list[str] | None, options.declare_accept_option(GOAL_HELP_HEADING)] = None,
+    thresholds: options.ThresholdOption = None,
+    zero_downtime: options.ZeroDowntimeOption = False,
+    n_plus: options.NPlusOption = 0,
+    spine_down: options.SpineDownOption = False,
+    accept: options.AcceptOption = None,
     set_values: options.SetOverrideOption = None,
     add_values: options.AddOverrideOption = None,
     load_text: options.LoadOption = None,
@@ -83,6 +69,7 @@ def fix_scenario(
     is_writable = patch_file and any(os.access(x, os.W_OK) for x in (patch_file, patch_file.parent))
     if patch_file and (patch_file.is_dir() or not is_writable):
         raise UsageError(f"cannot write {patch_file}: name a file in a writable directory")
+    overrides = options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times)
     with show_steps(quiet=quiet) as show_step:
         result = fix(
             files,
@@ -90,7 +77,7 @@ def fix_scenario(
             n_plus=n_plus,
             spine_down=spine_down,
             accept=accept or (),
-            overrides=options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times),
+            overrides=options.override_thresholds(files, overrides, thresholds),
             seed=seed,
             execution=options.choose_execution(jobs, dask, no_cache=no_cache, quiet=quiet),
             progress=ProgressCallbacks(on_compile=None if quiet else CompileProgress()),

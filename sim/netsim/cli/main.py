@@ -12,7 +12,7 @@ from typing import Annotated
 import typer
 
 import netsim
-from netsim.cli.base import NetsimCommand
+from netsim.cli.base import NetsimCommand, NetsimGroup
 from netsim.cli.calibrate import calibrate_profile
 from netsim.cli.check import check_scenario
 from netsim.cli.compare import compare_scenarios
@@ -51,32 +51,40 @@ Exit codes:
 
 app = typer.Typer(
     name="netsim",
+    cls=NetsimGroup,
     epilog=_HELP_EPILOG,
     no_args_is_help=True,
     pretty_exceptions_enable=False,
     rich_markup_mode=None,
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
 )
-_COMMANDS: dict[str, Callable[..., None]] = {
-    "init": create_scenario,
-    "check": check_scenario,
-    "run": run_scenario,
-    "fix": fix_scenario,
-    "plan": plan_capacity,
-    "sweep": run_sweep,
-    "compare": compare_scenarios,
-    "serve": serve_what_if_page,
-    "trace": trace_request,
-    "import": import_scenario,
-    "record": record_swarm,
-    "verify": verify_scenario,
-    "calibrate": calibrate_profile,
-    "report": regenerate_report,
-    "schema": print_schema,
-    "warmup": compile_engine,
+_COMMANDS_BY_HEADING: dict[str, dict[str, Callable[..., None]]] = {
+    "Main commands": {
+        "run": run_scenario,
+        "check": check_scenario,
+        "sweep": run_sweep,
+        "fix": fix_scenario,
+        "plan": plan_capacity,
+    },
+    "Model a real swarm": {
+        "import": import_scenario,
+        "record": record_swarm,
+        "verify": verify_scenario,
+        "calibrate": calibrate_profile,
+    },
+    "Other commands": {
+        "init": create_scenario,
+        "compare": compare_scenarios,
+        "trace": trace_request,
+        "serve": serve_what_if_page,
+        "report": regenerate_report,
+        "schema": print_schema,
+    },
 }
-for _name, _function in _COMMANDS.items():
-    app.command(_name, cls=NetsimCommand)(_function)
+for _heading, _commands in _COMMANDS_BY_HEADING.items():
+    for _name, _function in _commands.items():
+        app.command(_name, cls=NetsimCommand, rich_help_panel=_heading)(_function)
+app.command("warmup", cls=NetsimCommand, hidden=True)(compile_engine)
 
 
 def _print_version(*, requested: bool) -> None:
@@ -98,7 +106,7 @@ def declare_global_options(
         ),
     ] = None,
     debug: Annotated[
-        bool, typer.Option("--debug", help="Print the traceback of an internal error.")
+        bool, typer.Option("--debug", help="Print the traceback of an internal error.", hidden=True)
     ] = False,
     version: Annotated[
         bool,

@@ -10,13 +10,16 @@ from typing import TYPE_CHECKING, Annotated, Any, TypeVar
 import typer
 
 from netsim.cli.errors import UsageError, print_stderr
+from netsim.core.metrics import MAX_SPARES
 
 if TYPE_CHECKING:
     from netsim.analysis.experiment.runner import Execution
+    from netsim.scenario.goals import Goals
     from netsim.scenario.overrides import Overrides
 
 # Titles of the option groups in the help.
 SCENARIO_HELP_HEADING = "Scenario options"
+GOAL_HELP_HEADING = "Goal options"
 SIMULATION_HELP_HEADING = "Simulation options"
 ANALYSIS_HELP_HEADING = "Analysis options"
 OUTPUT_HELP_HEADING = "Output options"
@@ -44,18 +47,6 @@ def declare_option(usage: str, help: str, panel: str | None = None, **settings: 
     names = usage.split()
     metavar = None if names[-1].startswith("-") else names.pop()
     return typer.Option(*names, metavar=metavar, help=help, rich_help_panel=panel, **settings)
-
-
-def declare_accept_option(heading: str) -> Any:
-    """Declare `--accept`, which sets a known risk aside."""
-    text = "Accept outages of this service, such as a database without a standby. Repeatable."
-    return declare_option("--accept SERVICE", text, heading)
-
-
-def declare_spine_down_option(heading: str) -> Any:
-    """Declare `--spine-down`."""
-    text = "Require the thresholds to be met with one spine switch down."
-    return declare_option("--spine-down", text, heading)
 
 
 def declare_out_directory_option(files: str) -> Any:
@@ -124,6 +115,52 @@ CpuOption = Annotated[
         SCENARIO_HELP_HEADING,
     ),
 ]
+ThresholdOption = Annotated[
+    list[str] | None,
+    declare_option(
+        "--threshold CONDITION",
+        'A condition to meet, such as "p99 < 300ms". Repeatable. Replaces the thresholds in the '
+        "scenario.",
+        GOAL_HELP_HEADING,
+    ),
+]
+ZeroDowntimeOption = Annotated[
+    bool,
+    declare_option(
+        "--zero-downtime",
+        "Require rolling updates without failed requests. Short for the threshold "
+        '"failure_matrix.update.failed_requests <= 0".',
+        GOAL_HELP_HEADING,
+    ),
+]
+NPlusOption = Annotated[
+    int,
+    declare_option(
+        "--n-plus N",
+        "Require the thresholds to be met with any N nodes down. Short for the threshold "
+        '"redundancy.nodes >= N".',
+        GOAL_HELP_HEADING,
+        min=0,
+        max=MAX_SPARES["nodes"],
+    ),
+]
+SpineDownOption = Annotated[
+    bool,
+    declare_option(
+        "--spine-down",
+        'The same with one spine switch down: "redundancy.spines >= 1".',
+        GOAL_HELP_HEADING,
+    ),
+]
+AcceptOption = Annotated[
+    list[str] | None,
+    declare_option(
+        "--accept SERVICE",
+        "Accept outages of this service, such as a database without a standby. Adds "
+        '"except SERVICE" to these thresholds. Repeatable.',
+        GOAL_HELP_HEADING,
+    ),
+]
 SeedOption = Annotated[
     int | None,
     declare_option(
@@ -164,7 +201,7 @@ EngineOption = Annotated[
         "--engine NAME",
         "Simulation engine: auto (default), fast (compiled) or flow (approximate, only for large "
         "file transfers). The slower engines 'checked' and 'reference' are for debugging.",
-        SIMULATION_HELP_HEADING,
+        hidden=True,
     ),
 ]
 DaskOption = Annotated[
@@ -224,6 +261,30 @@ def parse_overrides(
     return Overrides(
         values, _parse_assignments("--add", add_values), *parse_load(load), check_nodes(nodes)
     )
+
+
+def override_thresholds(
+    files: Sequence[Path],
+    overrides: Overrides,
+    texts: Sequence[str] | None,
+    goals: Goals | None = None,
+) -> Overrides:
+    """Add `--threshold` and the goal options to the changes to a scenario.
+
+    Raises:
+        ScenarioError: The scenario is invalid.
+        EngineError: A threshold is invalid.
+    """
+    added = goals.list_thresholds() if goals else []
+    if not (texts or added):
+        return overrides
+    from netsim.analysis.loading import load
+    from netsim.analysis.plan.thresholds import parse_threshold_option
+
+    scenario = load(files, overrides)
+    given = [parse_threshold_option(scenario, text).text for text in texts or ()]
+    thresholds = dict.fromkeys([*(given or scenario.thresholds), *added])
+    return overrides.with_values({"thresholds": list(thresholds)})
 
 
 def parse_load(text: str | None) -> tuple[float, float | None]:

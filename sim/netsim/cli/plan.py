@@ -1,4 +1,4 @@
-"""`netsim plan`: search for the maximum load or the minimum number of nodes."""
+"""`netsim plan`: find the nodes and machines that a load needs."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def plan_capacity(
     max_load: Annotated[
         str | None,
         declare_option(
-            "--max-load WORKLOAD", "Find the maximum load of this workload.", PLANNING_HELP_HEADING
+            "--max-load WORKLOAD", "Find the max load of this workload alone.", hidden=True
         ),
     ] = None,
     min_nodes: Annotated[
@@ -68,30 +68,6 @@ def plan_capacity(
             PLANNING_HELP_HEADING,
         ),
     ] = None,
-    n_plus: Annotated[
-        int,
-        declare_option(
-            "--n-plus N",
-            "Require the thresholds to be met with any N nodes down. Without a search option such "
-            "as --min-nodes, this tests the current cluster at the current load.",
-            PLANNING_HELP_HEADING,
-            min=0,
-            max=10,
-        ),
-    ] = 0,
-    spine_down: Annotated[bool, options.declare_spine_down_option(PLANNING_HELP_HEADING)] = False,
-    accept: Annotated[
-        list[str] | None, options.declare_accept_option(PLANNING_HELP_HEADING)
-    ] = None,
-    thresholds: Annotated[
-        list[str] | None,
-        declare_option(
-            "--threshold CONDITION",
-            'A condition to meet, such as "p99 < 50ms". Repeatable. Default: the thresholds in '
-            "the scenario.",
-            PLANNING_HELP_HEADING,
-        ),
-    ] = None,
     growth: Annotated[
         str | None,
         declare_option(
@@ -109,25 +85,29 @@ def plan_capacity(
             PLANNING_HELP_HEADING,
         ),
     ] = None,
+    thresholds: options.ThresholdOption = None,
+    n_plus: options.NPlusOption = 0,
+    spine_down: options.SpineDownOption = False,
+    accept: options.AcceptOption = None,
     set_values: options.SetOverrideOption = None,
     add_values: options.AddOverrideOption = None,
     load_text: options.LoadOption = None,
     nodes: options.NodesOption = None,
     cpu_times: options.CpuOption = None,
     tolerance: Annotated[
-        str,
+        str | None,
         declare_option(
             "--tolerance PERCENT",
-            "Search until the maximum load is known within this margin. Default: 2%.",
-            options.SIMULATION_HELP_HEADING,
+            "Search until the maximum load is known within this margin.",
+            hidden=True,
         ),
-    ] = "2%",
+    ] = None,
     max_runs: Annotated[
         int,
         declare_option(
             "--max-runs N",
             "Maximum number of runs for each load or node count. Default: 40.",
-            options.SIMULATION_HELP_HEADING,
+            hidden=True,
             min=2,
             max=options.MAX_RUNS,
         ),
@@ -144,29 +124,30 @@ def plan_capacity(
     verbose: options.VerboseOption = False,
     quiet: options.QuietOption = False,
 ) -> None:
-    """Plan for growth, or find the max load, node count or cheapest machines.
+    """Find what to buy: how many nodes, which machines, and by when.
 
     Simulates the scenario at different loads or sizes until it finds the point at which the
     thresholds fail. Exits with code 0 if it finds an answer, 98 if the result is inconclusive, and
-    99 if the thresholds cannot be met.
+    99 if the thresholds cannot be met. For the max load of the current swarm, use netsim run.
 
     Examples:
         netsim plan scenario.yaml --growth 8%/month -o out
-        netsim plan scenario.yaml --max-load users --threshold "p99 < 200ms"
-        netsim plan scenario.yaml --min-nodes worker --n-plus 1
+        netsim plan scenario.yaml --min-nodes worker --n-plus 1 --threshold "p99 < 200ms"
         netsim plan scenario.yaml --cheapest worker --catalog hetzner --n-plus 1
     """
-    from netsim.analysis.plan.planner import SearchOptions
+    from netsim.analysis.plan.planner import DEFAULT_TOLERANCE, SearchOptions
     from netsim.analysis.plan.result import PlanPoint
     from netsim.analysis.progress import ProgressCallbacks
     from netsim.api.plan import plan
     from netsim.core.units import parse_relative_precision
     from netsim.report.text.plan import describe_verdict, render_plan_text
 
-    precision = options.parse_quantity("--tolerance", tolerance, parse_relative_precision)
+    precision = None
+    if tolerance is not None:
+        precision = options.parse_quantity("--tolerance", tolerance, parse_relative_precision)
     create_output_directory(out)
     with (
-        show_search_progress(precision, quiet=quiet) as show_point,
+        show_search_progress(precision or DEFAULT_TOLERANCE, quiet=quiet) as show_point,
         prepare_report_in_background(out, "plan.html.j2") as prepare_report,
     ):
 

@@ -20,6 +20,7 @@ from netsim.cli.output import (
     save_report,
 )
 from netsim.cli.progress import show_progress
+from netsim.core.extras import require_extra
 from netsim.core.formatting import format_count, join_with_conjunction
 
 if TYPE_CHECKING:
@@ -27,8 +28,6 @@ if TYPE_CHECKING:
     from netsim.network.model.entities import Model
     from netsim.results.result import ResultData
     from netsim.scenario.schema.root import Scenario
-
-PRECISION_HELP_HEADING = "Precision options"
 
 
 def run_scenario(
@@ -47,6 +46,11 @@ def run_scenario(
             options.SCENARIO_HELP_HEADING,
         ),
     ] = False,
+    thresholds: options.ThresholdOption = None,
+    zero_downtime: options.ZeroDowntimeOption = False,
+    n_plus: options.NPlusOption = 0,
+    spine_down: options.SpineDownOption = False,
+    accept: options.AcceptOption = None,
     effort: options.EffortOption = None,
     advice: options.AdviceOption = None,
     failure_matrix: Annotated[
@@ -74,7 +78,7 @@ def run_scenario(
         declare_option(
             "--first-run N",
             "Start with this run, to repeat one run of an earlier result. Default: 1.",
-            options.SIMULATION_HELP_HEADING,
+            hidden=True,
             min=1,
             max=options.MAX_RUNS,
         ),
@@ -90,7 +94,7 @@ def run_scenario(
             "--precision PERCENT",
             "Add runs until the 95% confidence intervals of throughput, mean latency and p99 are "
             "within this margin, such as 5%.",
-            PRECISION_HELP_HEADING,
+            options.SIMULATION_HELP_HEADING,
         ),
     ] = None,
     max_runs: Annotated[
@@ -98,7 +102,7 @@ def run_scenario(
         declare_option(
             "--max-runs N",
             "Maximum number of runs for --precision. Default: 100.",
-            PRECISION_HELP_HEADING,
+            hidden=True,
             min=2,
             max=options.MAX_RUNS,
         ),
@@ -108,7 +112,7 @@ def run_scenario(
         declare_option(
             "--max-time DURATION",
             "Time budget for --precision, such as 10m.",
-            PRECISION_HELP_HEADING,
+            hidden=True,
         ),
     ] = None,
     out: Annotated[
@@ -136,7 +140,7 @@ def run_scenario(
     verbose: options.VerboseOption = False,
     quiet: options.QuietOption = False,
 ) -> None:
-    """Simulate a scenario and report its capacity, latency and bottleneck.
+    """Simulate a swarm: its max load, bottleneck and worst failures.
 
     Exits with code 0 if all thresholds pass, 99 if one fails and 98 if one is inconclusive, which
     means that the threshold lies within the confidence interval. By default, the error rate must
@@ -148,17 +152,23 @@ def run_scenario(
         netsim run scenario.yaml -o out
         netsim run scenario.yaml --load 2x --set services.web.replicas=6
         netsim run docker-stack.yml --nodes 3x4 --load 120/s --cpu web=25ms
+        netsim run scenario.yaml --zero-downtime --accept db --effort verdict
     """
     from netsim.analysis.loading import load
     from netsim.api.run import run
     from netsim.report.presentation.verdict import describe_verdict
     from netsim.report.text.terminal import IncrementalRunText
+    from netsim.scenario.goals import Goals
 
     if exports and out is None:
         raise UsageError("--export requires --out, the directory for the exported files")
-    scenario = load(
-        files, options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times)
-    )
+    if exports and ExportFormat.OPENMETRICS in exports:
+        require_extra("openmetrics", "--export openmetrics")
+    if accept and not (zero_downtime or n_plus):
+        raise UsageError("--accept requires --zero-downtime or --n-plus N")
+    overrides = options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times)
+    goals = Goals(zero_downtime, n_plus, accept or (), spine_down)
+    scenario = load(files, options.override_thresholds(files, overrides, thresholds, goals))
     stopping = _parse_stopping_rule(scenario, precision, max_runs, max_time)
     model = _build_model_within_limits(scenario, ignore_limits=ignore_limits)
     create_output_directory(out)

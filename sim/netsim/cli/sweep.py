@@ -48,6 +48,9 @@ def run_sweep(
     ] = None,
     set_values: options.SetOverrideOption = None,
     add_values: options.AddOverrideOption = None,
+    load_text: options.LoadOption = None,
+    nodes: options.NodesOption = None,
+    cpu_times: options.CpuOption = None,
     runs: options.RunsOption = None,
     seed: options.SeedOption = None,
     engine: options.EngineOption = "auto",
@@ -96,7 +99,7 @@ def run_sweep(
     verbose: options.VerboseOption = False,
     quiet: options.QuietOption = False,
 ) -> None:
-    """Simulate a scenario with many combinations of values and tabulate them.
+    """Simulate many variants of a scenario, for example in CI.
 
     Each combination is a point. Results are cached, so an interrupted sweep continues where it
     stopped. Without --fail-on, it exits with code 0 even if points fail their thresholds. It exits
@@ -121,7 +124,7 @@ def run_sweep(
     with show_progress(quiet=quiet) as progress:
         result = sweep(
             file,
-            overrides=options.parse_overrides(set_values, add_values),
+            overrides=options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times),
             seed=seed,
             runs=runs,
             engine=engine,

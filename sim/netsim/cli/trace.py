@@ -27,6 +27,9 @@ def trace_request(
     *,
     set_values: options.SetOverrideOption = None,
     add_values: options.AddOverrideOption = None,
+    load_text: options.LoadOption = None,
+    nodes: options.NodesOption = None,
+    cpu_times: options.CpuOption = None,
     out: options.OutFileOption = None,
     output_format: options.FormatOption = OutputFormat.TEXT,
     verbose: options.VerboseOption = False,
@@ -43,7 +46,8 @@ def trace_request(
     from netsim.api.trace import trace
     from netsim.report.text.trace import render_trace
 
-    result = trace(files, source, target, overrides=options.parse_overrides(set_values, add_values))
+    overrides = options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times)
+    result = trace(files, source, target, overrides=overrides)
     print_result(
         result.to_json,
         lambda: render_trace(result, verbose=verbose),

@@ -5,19 +5,18 @@ from __future__ import annotations
 import os
 import stat
 
+from platformdirs import user_cache_dir
+
 
 def get_cache_root() -> str:
     """Return the path of the directory in which netsim keeps all its cached files.
 
-    It is named `netsim` and lies in `$NETSIM_CACHE_DIR` if that variable is set. Otherwise it lies
-    in the user's cache directory.
+    It is `$NETSIM_CACHE_DIR/netsim` if that variable is set, and otherwise where the platform
+    expects a user's caches.
     """
-    return os.path.join(
-        os.environ.get("NETSIM_CACHE_DIR")
-        or os.environ.get("XDG_CACHE_HOME")
-        or os.path.expanduser("~/.cache"),
-        "netsim",
-    )
+    if parent := os.environ.get("NETSIM_CACHE_DIR"):
+        return os.path.join(parent, "netsim")
+    return user_cache_dir("netsim", appauthor=False)
 
 
 def get_or_create_cache_dir(name: str) -> str | None:

@@ -9,6 +9,7 @@ from netsim.core.errors import NetsimError
 #: The module that each extra in `pyproject.toml` provides.
 MODULE_BY_PIP_EXTRA = {
     "dask": "distributed",
+    "openmetrics": "prometheus_client",
     "parquet": "pyarrow",
     "sensitivity": "SALib",
     "serve": "uvicorn",

@@ -14,11 +14,20 @@ from typing import Literal, NamedTuple
 LATENCY_QUANTILES = {"p50": 0.5, "p90": 0.9, "p95": 0.95, "p99": 0.99, "p999": 0.999, "max": 1.0}
 #: The keys of a workload's `latency_s`.
 LATENCY_STATISTICS = ("mean", *LATENCY_QUANTILES)
+#: The highest limit of each threshold on the redundancy.
+MAX_SPARES = {"nodes": 10, "spines": 1}
 
 #: A share is at most 1, and a ratio can exceed it. A count has no unit.
 MetricUnit = Literal["s", "share", "ratio", "/s", "bit/s", ""]
 MetricCheck = Literal[
-    "latency", "errors", "cpu", "utilization", "failure_matrix", "availability", "other"
+    "latency",
+    "errors",
+    "cpu",
+    "utilization",
+    "failure_matrix",
+    "availability",
+    "redundancy",
+    "other",
 ]
 
 
@@ -139,6 +148,7 @@ METRICS: dict[str, dict[str, Metric]] = {
         _count("failed", path="failed", label="failed", check="errors", allows_baseline=True),
     ),
     "availability": _index(Metric("availability", "share", check="availability")),
+    "redundancy": _index(*(_matrix(name, "", check="redundancy") for name in MAX_SPARES)),
     "resource": _index(
         _usage("utilization", path="utilization", check="utilization", is_steady=True),
         Metric("wait", "s", "wait_s.mean", allows_baseline=True),

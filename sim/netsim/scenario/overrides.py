@@ -54,6 +54,17 @@ class Overrides:
         """Return a copy that also sets the given values, which take precedence."""
         return replace(self, set={**self.set, **values})
 
+    def merge(self, other: Overrides) -> Overrides:
+        """Return these changes followed by those of `other`, which take precedence."""
+        return Overrides(
+            set={**self.set, **other.set},
+            add={**self.add, **other.add},
+            load=self.load * other.load,
+            load_rps=other.load_rps or self.load_rps,
+            nodes=other.nodes or self.nodes,
+            from_file=(*self.from_file, *other.from_file),
+        )
+
     def filter_by_top_key(self, keys: Collection[str], *, invert: bool = False) -> Overrides:
         """Return a copy with only the overrides whose path starts with one of `keys`.
 

@@ -89,7 +89,6 @@ load: {jobs: {from: src, to: a, rate: 50/s, connection: {pool: 2000}}}
 
     assert plan.status == "found"
     assert plan.summary.low <= expected_rps <= plan.summary.high
-    assert plan.summary.value == plan.summary.low
     assert (plan.summary.low + plan.summary.high) / 2 == pytest.approx(expected_rps, rel=0.03)
     assert plan.limited_by.bottleneck == "host-2/cpu"
     assert plan.limited_by.worst_threshold.text == "jobs.latency.p99 < 150ms"
@@ -139,7 +138,8 @@ load: {jobs: {from: src, to: a, rate: {constant: 5/s}, connection: {pool: 1}}}
 
     assert plan.summary.low <= 6 <= plan.summary.high
     assert seen[0].runs == 1
-    assert [point.runs for point in plan.points if point.at == plan.summary.value] == [4]
+    highest_pass = max(point.at for point in plan.points if point.status == "pass")
+    assert [point.runs for point in plan.points if point.at == highest_pass] == [4]
 
 
 def compute_mva_response_time_s(users: int, think_s: float, service_s: float) -> float:
@@ -302,7 +302,7 @@ def test_long_run_sustains_the_max_load_found_with_short_runs() -> None:
     plan = netsim.plan(
         file, max_load="shoppers", overrides=overrides, execution=netsim.Execution(jobs=2)
     )
-    overrides |= {"duration": "20s", "load.shoppers.rate": f"{{poisson: {plan.summary.value}/s}}"}
+    overrides |= {"duration": "20s", "load.shoppers.rate": f"{{poisson: {plan.summary.low}/s}}"}
     summary = netsim.run(
         loads(file.read_text(), overrides=overrides), effort="quick", failure_matrix=False
     ).summary

@@ -15,13 +15,13 @@ import netsim
 from netsim.analysis.advice.patch import Patcher
 from netsim.analysis.experiment.stopping import LOAD, StoppingRule
 from netsim.analysis.fix.fixer import Fixer
-from netsim.analysis.fix.goals import FixGoals
 from netsim.analysis.plan.planner import CapacityPlanner
 from netsim.analysis.search import root_cause
 from netsim.analysis.search.capacity import LoadSearch, MaxLoad
 from netsim.analysis.search.goals import NPlus
 from netsim.results.metrics.backlog import measure_backlog_growth
 from netsim.results.metrics.periods import Period
+from netsim.scenario.goals import Goals
 from tests.analysis.search.fake_runner import BASE, TEXT, FakeRunner, make_evidence
 
 
@@ -87,7 +87,7 @@ def test_fewest_nodes_that_pass_are_found(needed: int) -> None:
 def test_fix_is_verified_with_a_seed_that_its_search_has_not_seen(tmp_path: Path) -> None:
     (file := tmp_path / "scenario.yaml").write_text(TEXT)
     lucky = FakeRunner(lambda each: 3 if each.seed_offset else 0.5)
-    goals = FixGoals(zero_downtime=True, accept=["web"])
+    goals = Goals(zero_downtime=True, accept=["web"])
     fixer = Fixer(Patcher(netsim.load(file), netsim.Overrides()), goals, lucky, lambda _: None)
     fixer.find_patch()
     assert fixer.verify(fixer.aims[0]).status == "fail"

@@ -3,6 +3,7 @@
 | Step             | `verdict`     | `quick`                        | `full`                       |
 |------------------|---------------|--------------------------------|------------------------------|
 | `thresholds`     | Until decided | The same                       | The same                     |
+| `redundancy`     | If required   | The same                       | The same                     |
 | `max_load`       |               | With its bottleneck            | Never with low precision     |
 | `capacity_range` |               | If inputs are assumed          | The same                     |
 | `cure`           |               | One, if the verdict fails      | Several                      |

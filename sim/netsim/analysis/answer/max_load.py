@@ -14,9 +14,11 @@ from netsim.analysis.answer.curve import draw_curve, fill_curve
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.answer.verdict_summary import describe_load
+from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.rates import has_only_users_without_think_time
 from netsim.analysis.experiment.run_length import EXPENSIVE_EVENTS
+from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import LOAD
 from netsim.analysis.search.capacity import TOLERANCE, LoadSearch
 from netsim.analysis.search.defaults.table import find_in_max_load
@@ -71,14 +73,22 @@ def _run(answer: Answer) -> None:
     answer.max_load_work_s = answer.runner.work_s - started_s
 
 
-def _search(answer: Answer, base: Experiment, summary: Summary) -> CapacityLimit | None:
-    """Return the max load of an experiment, or None if one of its peaks cannot be deployed."""
-    runner = answer.runner
-    peaks = runner.list_peaks(base, answer.original)
+def prepare_search(runner: Runner, base: Experiment, original: Evidence) -> LoadSearch | None:
+    """Return the search for a max load, or None if one of the peaks cannot be deployed.
+
+    `original` is the evidence of the scenario's own runs.
+    """
+    peaks = runner.list_peaks(base, original)
     if not all(peak.length for peak in peaks):
         return None
-    search = LoadSearch(runner, peaks, LOAD, TOLERANCE, not runner.effort.is_thorough)
-    return explain_max_load(runner, search.run(answer.verdict), summary)
+    return LoadSearch(runner, peaks, LOAD, TOLERANCE, not runner.effort.is_thorough)
+
+
+def _search(answer: Answer, base: Experiment, summary: Summary) -> CapacityLimit | None:
+    search = prepare_search(answer.runner, base, answer.original)
+    if search is None:
+        return None
+    return explain_max_load(answer.runner, search.run(answer.verdict), summary)
 
 
 def _add_limit(answer: Answer, limit: CapacityLimit) -> None:

@@ -13,6 +13,7 @@ from netsim.analysis.answer.headroom import HEADROOM
 from netsim.analysis.answer.max_load import MAX_LOAD
 from netsim.analysis.answer.other_values import OTHER_VALUES
 from netsim.analysis.answer.plain_runs import PLAIN_RUNS
+from netsim.analysis.answer.redundancy import REDUNDANCY
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.answer.thresholds import MATRIX_THRESHOLDS, THRESHOLDS
@@ -32,6 +33,7 @@ STEPS = (
     EVENT_FIXES,
     OTHER_VALUES,
     MATRIX_THRESHOLDS,
+    REDUNDANCY,
     FIGURES,
     PLAIN_RUNS,
     FAILURE_FIX,
@@ -50,7 +52,7 @@ def select_steps(effort: Effort, *, failure_matrix: bool | None) -> list[Step]:
     """
     wanted = set(STEPS)
     if effort.level == "verdict":
-        wanted = {THRESHOLDS, MATRIX_THRESHOLDS}
+        wanted = {THRESHOLDS, MATRIX_THRESHOLDS, REDUNDANCY}
     if failure_matrix is True:
         wanted |= set(MATRIX_STEPS)
     if failure_matrix is False:

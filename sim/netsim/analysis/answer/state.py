@@ -17,6 +17,7 @@ from netsim.analysis.search.recommendations import CapacityLimit
 from netsim.core.cause import Cause
 from netsim.core.messages import message
 from netsim.results.schema.summary import OpenProblem, Recommendation, StepName, Summary
+from netsim.results.schema.thresholds import ThresholdResult
 from netsim.simulation.runner.work import RunSize
 
 
@@ -36,6 +37,7 @@ class Answer:
         max_load_work_s: The work that finding them took.
         defaults: The defaults that decide the verdict or the max load.
         matrix: The failure matrix, once its cases have been screened.
+        redundancy_checks: The thresholds on the redundancy that are decided.
     """
 
     runner: Runner
@@ -49,6 +51,7 @@ class Answer:
     max_load_work_s: float = 0.0
     defaults: list[DefaultUse] = field(default_factory=list)
     matrix: FailureMatrix | None = None
+    redundancy_checks: list[ThresholdResult] = field(default_factory=list)
 
     @property
     def original(self) -> Evidence:

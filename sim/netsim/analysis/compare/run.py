@@ -35,12 +35,16 @@ def compare(
     effort: str | None,
     execution: Execution | None,
     progress: ProgressCallbacks | None,
+    shared_overrides: Overrides | None = None,
 ) -> ComparisonData:
     """Compare two results or scenarios. `netsim.compare` documents the arguments."""
     changes = Overrides.coerce(overrides)
     names = _get_input_name(a), " ".join([_get_input_name(b), *changes.describe()])
-    first = _load_comparison_input(a, Overrides())
-    second = _load_comparison_input(b, changes)
+    shared = shared_overrides or Overrides()
+    first = _load_comparison_input(a, shared)
+    second = _load_comparison_input(b, shared.merge(changes))
+    if isinstance(first, ResultData) and isinstance(second, ResultData) and shared != Overrides():
+        raise EngineError("--load, --nodes and --cpu need a scenario, but both are saved results")
     if isinstance(second, ResultData) and changes != Overrides():
         raise EngineError(
             f"--set and --add need a scenario, but {_get_input_name(b)} is a saved result"

@@ -35,7 +35,7 @@ from netsim.results.schema.thresholds import Status, ThresholdResult, combine_st
 from netsim.results.thresholds.baseline import BaselineAndCurrentSamples
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
 from netsim.results.thresholds.judge import judge, select_reported
-from netsim.results.thresholds.verdict import build_condition_verdict
+from netsim.results.thresholds.verdict import build_condition_verdict, build_verdict
 from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.thresholds import parse_thresholds
@@ -84,7 +84,7 @@ def judge_matrix(base: Experiment, matrix: Summary) -> Evidence:
     """Return the evidence on a scenario's thresholds that refer to the failure matrix."""
     checks = []
     for index, threshold in enumerate(parse_thresholds(base.system)):
-        if threshold.needs_matrix:
+        if threshold.reads_matrix_rows:
             line, column = base.system.get_position(("thresholds", index))
             check = evaluate_failure_matrix_threshold(threshold, matrix)
             checks.append(check.model_copy(update={"line": line, "column": column}))
@@ -126,11 +126,14 @@ def _judge_losses(runs: Sequence[CaseRun]) -> ThresholdResult:
     return build_condition_verdict("lossless", "lossless", message("implicit.lossless"), reason)
 
 
-def list_reported_checks(verdict: Sequence[Evidence], matrix: Summary) -> list[ThresholdResult]:
+def list_reported_checks(
+    verdict: Sequence[Evidence], matrix: Summary, redundancy: Sequence[ThresholdResult] = ()
+) -> list[ThresholdResult]:
     """Return the checks that a result lists, given the evidence of `Runner.iter_verdict`."""
     original, *peaks = verdict
     texts = [each.text for each in parse_thresholds(original.experiment.system)]
     checks = [*original.checks, *judge_matrix(original.experiment, matrix).checks]
+    checks += _complete_redundancy_checks(original.experiment, redundancy)
     # The scenario's thresholds keep their order, and the default checks follow.
     checks.sort(key=lambda check: len(texts) if check.implicit else texts.index(check.text))
     reported = select_reported(checks)
@@ -141,6 +144,21 @@ def list_reported_checks(verdict: Sequence[Evidence], matrix: Summary) -> list[T
     if peak.worst_check and is_peak_worse:
         reported.append(_build_peak_check(peak, peak.worst_check))
     return reported
+
+
+def _complete_redundancy_checks(
+    base: Experiment, decided: Sequence[ThresholdResult]
+) -> list[ThresholdResult]:
+    """Return a check for each threshold on the redundancy, also if it has not been simulated."""
+    by_text = {check.text: check for check in decided}
+    checks = []
+    for index, threshold in enumerate(parse_thresholds(base.system)):
+        if threshold.kind == "redundancy":
+            undecided = build_verdict(threshold, "inconclusive", message("matrix.no_failure_runs"))
+            check = by_text.get(threshold.text, undecided)
+            line, column = base.system.get_position(("thresholds", index))
+            checks.append(check.model_copy(update={"line": line, "column": column}))
+    return checks
 
 
 def _build_peak_check(peak: Evidence, worst_check: ThresholdResult) -> ThresholdResult:

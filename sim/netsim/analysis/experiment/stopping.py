@@ -225,6 +225,8 @@ CHANGE = StoppingRule(1, 4, may_extend=True, trusts_one_pass=True)
 PATCH = StoppingRule(1, 24, may_extend=True, may_shorten=True)
 #: A crash or update that must do no harm. Harm in a third of all runs is seen 96% of the time.
 EVENT = StoppingRule(1, 8, is_zero_failure_test=True)
+#: The state after each crash that a threshold on the redundancy tolerates.
+SPARES = StoppingRule(4, 40, may_extend=True, may_shorten=True)
 #: The hot spot that an update leaves.
 HOT_SPOT = StoppingRule(1, 3, trusts_one_pass=True)
 

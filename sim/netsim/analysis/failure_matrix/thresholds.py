@@ -24,7 +24,7 @@ BATCH_SIZE = 4
 
 def has_matrix_thresholds(scenario: Scenario) -> bool:
     """Return whether a threshold refers to the failure matrix or to the availability."""
-    return any(threshold.needs_matrix for threshold in parse_thresholds(scenario))
+    return any(threshold.reads_matrix_rows for threshold in parse_thresholds(scenario))
 
 
 def estimate_thresholds_work_s(matrix: FailureMatrix) -> float:

@@ -30,7 +30,6 @@ from netsim.analysis.experiment.stopping import (
     StoppingRule,
 )
 from netsim.analysis.fix.goals import (
-    FixGoals,
     describe_assessment,
     iter_alternatives,
     iter_event_goals,
@@ -43,6 +42,7 @@ from netsim.analysis.search.violations import Violations
 from netsim.core.messages import Message, message
 from netsim.network.model.deployments import LIKELY_SHARE
 from netsim.results.impact.outcome import is_missed
+from netsim.scenario.goals import Goals
 from netsim.scenario.guesses import Choice
 from netsim.scenario.problems import format_key_path
 from netsim.scenario.schema.root import Scenario
@@ -96,7 +96,7 @@ class Fixer:
     """
 
     patcher: Patcher
-    options: FixGoals
+    options: Goals
     runner: Runner
     on_step: Callable[[Message], None]
     aims: list[Aim] = field(default_factory=list)

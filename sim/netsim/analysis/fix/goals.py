@@ -6,7 +6,7 @@ import math
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import Any, NamedTuple
+from typing import Any
 
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.explain import explain_failure
@@ -18,7 +18,6 @@ from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import PROBE, StoppingRule
 from netsim.analysis.experiment.zero_failure import count_lossless_runs
 from netsim.analysis.failure_matrix.series import CaseSeries, screen_cases
-from netsim.analysis.failure_matrix.thresholds import has_matrix_thresholds
 from netsim.analysis.fix.result import GoalFigures, GoalName
 from netsim.analysis.search.changes import Assessment, Goal
 from netsim.analysis.search.goals import (
@@ -38,21 +37,14 @@ from netsim.network.limits.restart_policies import (
 )
 from netsim.scenario.assumptions import Guess
 from netsim.scenario.fan_out import list_unreached_services
+from netsim.scenario.goals import Goals, read_goals
 from netsim.scenario.guesses import REPLACEMENT_KINDS, Choice, list_choices
 from netsim.scenario.schema.root import Scenario
-
-
-class FixGoals(NamedTuple):
-    """The goals beyond the thresholds. `netsim.fix` documents them."""
-
-    zero_downtime: bool = False
-    n_plus: int = 0
-    accept: Sequence[str] = ()
-    spine_down: bool = False
+from netsim.scenario.thresholds import parse_thresholds
 
 
 def iter_event_goals(
-    runner: Runner, options: FixGoals, original: Evidence
+    runner: Runner, options: Goals, original: Evidence
 ) -> Iterator[tuple[GoalName, Goal[Any] | None, bool]]:
     """Yield the name of each goal on crashes and updates, the goal, and whether it is required.
 
@@ -79,13 +71,14 @@ def iter_event_goals(
             yield GoalName(kind="update"), None, True
         return
     has_explicit_goal = options.zero_downtime or options.n_plus or spine_down
-    wants_all = not has_explicit_goal or has_matrix_thresholds(base.system)
+    others = [each for each in parse_thresholds(base.system) if read_goals(each) is None]
+    wants_all = not has_explicit_goal or any(each.needs_matrix for each in others)
     yield from _iter_lossless_goals(runner, options, base, cases, wants_all=wants_all)
 
 
 def _iter_lossless_goals(
     runner: Runner,
-    options: FixGoals,
+    options: Goals,
     base: Experiment,
     cases: Sequence[CaseSeries],
     *,

@@ -147,6 +147,7 @@ class FixData(AnalysisModel):
         status: The worst status of the required goals after the patch.
         load_rps: The load at which the goals apply.
         goals: The required goals, and the others for which something was changed.
+        thresholds: The goal options as thresholds, which `netsim run` can check.
         changes: The changes in the patch.
         manual_steps: Further changes that helped.
         patch: A unified diff for `git apply`. It is empty if there are no changes.
@@ -165,6 +166,7 @@ class FixData(AnalysisModel):
     status: Status
     load_rps: float | None = None
     goals: tuple[GoalResult, ...]
+    thresholds: tuple[str, ...] = ()
     changes: tuple[FixChange, ...] = ()
     manual_steps: tuple[ManualStep, ...] = ()
     patch: str = ""

@@ -17,7 +17,6 @@ from netsim.analysis.experiment.runner import Execution, open_runner
 from netsim.analysis.experiment.stopping import EVENT
 from netsim.analysis.first_estimate import estimate_capacity
 from netsim.analysis.fix.fixer import Aim, Fixer
-from netsim.analysis.fix.goals import FixGoals
 from netsim.analysis.fix.result import (
     Alternative,
     FixData,
@@ -44,6 +43,7 @@ from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import combine_statuses
 from netsim.scenario.fan_out import list_unreached_services
+from netsim.scenario.goals import Goals
 from netsim.scenario.load_factor import list_counted_workloads
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.peaks import get_peak_rates
@@ -56,7 +56,7 @@ from netsim.simulation.runner.precompile import precompile_engine
 
 def fix(
     files: InputFiles,
-    goals: FixGoals,
+    goals: Goals,
     *,
     overrides: Mapping[str, object] | Overrides | None,
     seed: int | None,
@@ -67,6 +67,7 @@ def fix(
     """Find and verify a patch, and return it with its evidence. `netsim.fix` has the details."""
     scenario = load(files, overrides)
     _validate(scenario, list_input_files(files), goals)
+    goals = goals.include(parse_thresholds(scenario))
     patcher = Patcher(scenario, Overrides.coerce(overrides))
     precompile_engine(progress.on_compile, scenario)
     first_seed = scenario.seed if seed is None else seed
@@ -107,6 +108,7 @@ def fix(
         status="inconclusive" if is_interrupted else status,
         load_rps=sum(rates.get(name, 0.0) for name in counted) or None,
         goals=tuple(results),
+        thresholds=tuple(goals.list_thresholds()),
         changes=changes,
         manual_steps=tuple(manual_steps),
         patch=patch.format_diff(),
@@ -130,7 +132,7 @@ def fix(
     return data, patch
 
 
-def _validate(scenario: Scenario, files: list[str], goals: FixGoals) -> None:
+def _validate(scenario: Scenario, files: list[str], goals: Goals) -> None:
     for file in files:
         if not os.path.isfile(file):
             raise EngineError(f"{file} cannot be patched: save it as a regular file first")

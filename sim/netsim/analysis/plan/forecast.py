@@ -31,7 +31,7 @@ from netsim.analysis.experiment.observation import CaseRun
 from netsim.analysis.experiment.rates import compute_load_rps
 from netsim.analysis.experiment.replay import describe_command
 from netsim.analysis.experiment.stopping import CHANGE, LOAD, PROBE, Stopping, StoppingRule
-from netsim.analysis.plan.planner import CapacityPlanner
+from netsim.analysis.plan.planner import DEFAULT_TOLERANCE, CapacityPlanner
 from netsim.analysis.plan.result import Forecast, ForecastStep, Growth, Runway
 from netsim.analysis.search.capacity import TOLERANCE, LoadSearch, MaxLoad
 from netsim.analysis.search.changes import MAX_STEPS, Changes, ChangeSearch, Goal
@@ -229,7 +229,9 @@ class Forecaster:
         else:
             rule = LOAD
             tolerance = min(self.growth.per_month, TOLERANCE)
-        return rule.at_most(options.max_runs), max(tolerance, options.tolerance)
+        return rule.at_most(options.max_runs), max(
+            tolerance, options.tolerance or DEFAULT_TOLERANCE
+        )
 
     def _find_changes(
         self, base: Experiment, max_load: MaxLoad, capacity: float, first_month: int, months: int

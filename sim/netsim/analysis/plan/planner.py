@@ -9,17 +9,17 @@ from dataclasses import dataclass, field, replace
 
 from netsim.analysis.advice.slowdowns import explain_slowdowns
 from netsim.analysis.advice.trial import get_trial
+from netsim.analysis.answer.max_load import prepare_search
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.experiment import SATURATION_THRESHOLD, Experiment
 from netsim.analysis.experiment.judging import reject
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.experiment.stopping import LOAD, StoppingRule
+from netsim.analysis.experiment.stopping import LOAD, Stopping, StoppingRule
 from netsim.analysis.plan.result import (
     PlanPoint,
     PlanStatus,
     PlanSummary,
 )
-from netsim.analysis.plan.thresholds import parse_scenario_threshold
 from netsim.analysis.plan.variants import resize_group
 from netsim.analysis.result_base import get_hostnames
 from netsim.analysis.search.bisection import (
@@ -46,10 +46,16 @@ from netsim.core.messages import Message, message
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.scenario.safety import suggest_fix_for_stored_data
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.thresholds import ThresholdSyntaxError
+from netsim.scenario.thresholds import (
+    ThresholdSyntaxError,
+    parse_scenario_threshold,
+    parse_thresholds,
+)
 
 # The search stays within this factor of the scenario's node count.
 MAX_NODE_COUNT_FACTOR = 64
+#: The relative precision of a max load with nodes down, or of one workload among several.
+DEFAULT_TOLERANCE = 0.02
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -57,14 +63,15 @@ class SearchOptions:
     """Settings of the search in `netsim.plan`.
 
     Attributes:
-        tolerance: The search ends when the maximum load is known within this fraction.
+        tolerance: The search ends when the maximum load is known within this fraction. By default,
+            it is the max load of `netsim.run`, if that answers the question.
         max_runs: The maximum number of runs for each load or node count.
         seed: The random seed, which all points share. Defaults to the scenario's seed.
         engine: The simulation engine, as for `netsim.run`.
         on_point: Receives each point as soon as it is evaluated.
     """
 
-    tolerance: float = 0.02
+    tolerance: float | None = None
     max_runs: int = 40
     seed: int | None = None
     engine: str = "auto"
@@ -117,9 +124,14 @@ class CapacityPlanner:
 
         summary = PlanSummary(unit="/s" if scenario.load[name].rate else "users", current=current)
         search = None
-        base = replace(base, workload=name)
+        tolerance = self.options.tolerance
+        is_that_of_run = len(scenario.load) == 1 and not (tolerance or self.goal.has_events)
         with suppress(Interrupted):
-            search = self.search_loads(base, self.rule, self.options.tolerance, scale)
+            if is_that_of_run:
+                search = self._search_as_run(base, scale)
+            else:
+                alone = replace(base, workload=name)
+                search = self.search_loads(alone, self.rule, tolerance or DEFAULT_TOLERANCE, scale)
         if search is None:
             passed = (x.at or 0 for x in self.evaluated_points if x.runs > 1 and x.status == "pass")
             return summary.model_copy(update={"low": max(passed, default=None)})
@@ -130,18 +142,32 @@ class CapacityPlanner:
             low = None
             bracket = bracket._replace(end_reason="wide")
             self.notes.append(message("summary.rare_failure"))
+        elif search.factor.value and tolerance is None:  # The interval tells its precision.
+            bracket = bracket._replace(end_reason="found")
         self._conclude(bracket._replace(passing_bound=low, failing_bound=high))
-        if search.bracket.end_reason == "all_pass":
+        if bracket.end_reason == "all_pass":
             self.notes.append(message("analysis.search_range_exhausted"))
         judged = {text for each in search.peaks for text in each.list_thresholds()}
+        judged.update(each.text for each in parse_thresholds(scenario) if each.kind == "redundancy")
         if others := [text for text in scenario.thresholds if text not in judged]:
             self.notes.append(message("analysis.without_events", thresholds=others))
-        if high:
-            high = scale(search.factor.high)
-        # The answer is the load that passed, because an interpolated one was never simulated and
-        # might fail in a longer run. Without a load that fails, there is no answer.
-        value = low if high else high
-        return summary.model_copy(update={"value": value, "low": low, "high": high})
+        factor = search.factor
+        value = scale(factor.value) if factor.low else None
+        update = {"value": value, "low": scale(factor.low or None), "high": scale(factor.high)}
+        return summary.model_copy(update=update)
+
+    def _search_as_run(
+        self, base: Experiment, scale: Callable[[float], float | None]
+    ) -> MaxLoad | None:
+        """Take the first steps of `netsim run`, and record each load as `scale(factor)`."""
+
+        def record(factor: float, found: Sequence[Evidence]) -> None:
+            self._record(scale(factor), found)
+
+        rule = self.runner.choose_rule(base, None, Stopping())
+        verdict = list(self.runner.iter_verdict(base, rule))
+        search = prepare_search(self.runner, verdict[0].experiment, verdict[0])
+        return replace(search, on_load=record).run(verdict) if search else None
 
     def search_loads(
         self,

@@ -14,6 +14,7 @@ from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.results.schema.summary import ResourceLimit, Slowdown
 from netsim.results.schema.thresholds import Status, ThresholdResult
+from netsim.scenario.goals import Goals
 
 PlanStatus = Literal["found", "impossible", "pass", "fail", "inconclusive"]
 
@@ -64,6 +65,11 @@ class PlanQuestion(AnalysisModel):
     growth: Growth | None = None
     months: int | None = None
 
+    @property
+    def goals(self) -> Goals:
+        """The failures that the answer must survive."""
+        return Goals(n_plus=self.n_plus, accept=self.accept, spine_down=self.spine_down)
+
 
 class PlanSummary(AnalysisModel):
     """The load or node count that the search found. Unknown values are None.
@@ -71,7 +77,7 @@ class PlanSummary(AnalysisModel):
     Attributes:
         unit: "/s" (requests per second), "users" or "nodes".
         current: The load or node count in the scenario.
-        value: The highest load, or the lowest node count, that was simulated and passed.
+        value: The max load, or the lowest node count that was simulated and passed.
         low: Lower end of the 95% confidence interval.
         high: Upper end of the 95% confidence interval.
     """

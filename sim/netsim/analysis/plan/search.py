@@ -20,7 +20,12 @@ from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.plan.catalog import MachineType, load_machine_types
 from netsim.analysis.plan.cheapest import CheapestMachineSearch, compute_cpu_demand
 from netsim.analysis.plan.forecast import DEFAULT_MONTHS, MAX_MONTHS, Forecaster
-from netsim.analysis.plan.planner import CapacityPlanner, SearchOptions, get_scalable_load
+from netsim.analysis.plan.planner import (
+    DEFAULT_TOLERANCE,
+    CapacityPlanner,
+    SearchOptions,
+    get_scalable_load,
+)
 from netsim.analysis.plan.result import (
     PlanCandidate,
     PlanData,
@@ -53,6 +58,7 @@ from netsim.scenario.instance_types import load_machine_catalog
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.thresholds import parse_thresholds
 from netsim.simulation.runner.engines import resolve_engine
 from netsim.simulation.runner.precompile import precompile_engine
 
@@ -92,8 +98,7 @@ def plan(
     all_thresholds = expand_thresholds(original, thresholds, question.max_load)
     base = Experiment(original, thresholds=all_thresholds)
     scenario = base.system
-    spine_down = must_survive_spine(scenario, is_requested=question.spine_down)
-    question = question.model_copy(update={"spine_down": spine_down})
+    question = _include_redundancy_thresholds(question, scenario)
     _validate_swarm(question, base)
     types: list[MachineType] = []
     catalog_notes: list[Message] = []
@@ -107,7 +112,7 @@ def plan(
     answer = _Answer(PlanSummary(unit="/s" if question.max_load else "nodes"))
     is_interrupted = True
     with open_runner(execution, SEARCH_EFFORT, seed, engine) as runner, suppress(Interrupted):
-        goal = NPlus(question.n_plus, question.accept, spine_down)
+        goal = NPlus(question.n_plus, question.accept, question.spine_down)
         planner = CapacityPlanner(runner, goal, search)
         _run_search(planner, base, question, types, answer)
         is_interrupted = runner.stop()
@@ -115,11 +120,12 @@ def plan(
     planner.notes += _list_closing_notes(planner, scenario, question, answer.summary)
     checks = (each for point in planner.evaluated_points for each in point.thresholds)
     implicit = dict.fromkeys(each.text for each in checks if each.implicit and each.unit)
+    stated = dict.fromkeys([*scenario.thresholds, *question.goals.list_thresholds()])
     change = answer.change
     result = PlanData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
         question=question,
-        thresholds=(*scenario.thresholds, *implicit),
+        thresholds=(*stated, *implicit),
         implicit_thresholds=len(implicit),
         status="inconclusive" if is_interrupted else planner.status,
         summary=answer.summary,
@@ -140,13 +146,22 @@ def plan(
             runs=runner.runs,
             events=runner.events,
             wall_s=time.perf_counter() - started_at_s,
-            tolerance=search.tolerance,
+            tolerance=search.tolerance or DEFAULT_TOLERANCE,
             interrupted=is_interrupted,
         ),
     )
     if types:
         result = _add_cheapest_machine_to_plan(result, answer.candidates, types)
     return result.model_copy(update={"price": _estimate_price(scenario, result, types)})
+
+
+def _include_redundancy_thresholds(question: PlanQuestion, scenario: Scenario) -> PlanQuestion:
+    """Return the question with the spare nodes and spines that the thresholds ask for."""
+    thresholds = [each for each in parse_thresholds(scenario) if each.kind == "redundancy"]
+    goals = question.goals.include(thresholds)
+    spine_down = must_survive_spine(scenario, is_requested=goals.spine_down)
+    update = {"n_plus": goals.n_plus, "accept": goals.accept, "spine_down": spine_down}
+    return question.model_copy(update=update)
 
 
 def _run_search(
@@ -258,8 +273,8 @@ def _validate_plan_goal(question: PlanQuestion, *, has_catalog: bool) -> None:
         raise EngineError("--max-load, --min-nodes and --cheapest cannot be used together")
     if not (goals or question.n_plus or question.spine_down or question.growth):
         raise EngineError(
-            "nothing to plan: pass --growth 5%/month, --max-load WORKLOAD, --min-nodes GROUP, "
-            "--cheapest GROUP or --n-plus 1"
+            "nothing to plan: pass --growth 5%/month, --min-nodes GROUP or --cheapest GROUP; "
+            "netsim run reports the max load"
         )
     if question.months is not None and not (question.growth and 0 < question.months <= MAX_MONTHS):
         raise EngineError(f"--months requires --growth, and must be from 1 to {MAX_MONTHS}")

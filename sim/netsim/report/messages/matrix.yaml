@@ -31,7 +31,7 @@ warmup_events: the scenario already has faults or operations in its warm-up
 never_settles: the swarm does not settle after the crash
 errors_continue: requests still failed or piled up after {{ observed_s | duration }} ({{ target }})
 may_be_overloaded: >-
-  the swarm may stay overloaded afterward ({{ target }}), so more requests could fail later; check with netsim plan --n-plus 1
+  the swarm may stay overloaded afterward ({{ target }}), so more requests could fail later; check with --n-plus 1
 hot_spot: >-
   the update can send most connections to a few tasks, and in that state
   (`--set just_updated=[{{ service }}]`) {{ effect }}
@@ -39,3 +39,7 @@ thresholds_unmet: >-
   the thresholds were {{ "" if is_certain else "probably " }}no longer met afterward ({{ thresholds | join(", ") }})
   {%- if reason %}: {{ reason }}{% endif %}
 no_spine_left: no other spine connects the racks
+no_failure_runs: the failures were not simulated
+not_redundant: >-
+  {% if down %}with {{ down | listed }} down, {% endif %}
+  {%- if reason %}{{ reason }}{% else %}{{ threshold }} is {{ "missed" if is_certain else "undecided" }}{% endif %}

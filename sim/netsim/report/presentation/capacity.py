@@ -24,6 +24,7 @@ from netsim.report.messages import render
 from netsim.report.presentation.causes import describe_failures_without_event, has_negligible_errors
 from netsim.report.presentation.guesses import describe_fact
 from netsim.report.presentation.phrases import (
+    format_headroom,
     format_max_load,
     format_rps_range,
     join_range,
@@ -124,16 +125,9 @@ def _describe_headroom(result: ResultData, capacity: Capacity, load_rps: float) 
     if not math.isclose(capacity.rps.value or 0.0, factor * load_rps, rel_tol=0.1):
         # The request rate of closed-loop users is not proportional to their number.
         return f"reached with {format_number(factor, 2)} times as many users"
-    if round(factor, 2) == 1:
-        return "no headroom"
     ranges = (summary.range_per_s, capacity.rps)
-    if any(each and (each.low or 0) <= load_rps < (each.high or 0) for each in ranges):
-        return "no certain headroom" if factor > 1 else "probably below the current load"
-    if factor < 1:
-        return f"only {format_percent(factor, 2)} of the current load"
-    if factor < 2:
-        return f"{format_percent(factor - 1, 2)} headroom"
-    return f"{format_number(factor, 2)}x the current load"
+    is_close = any(each and (each.low or 0) <= load_rps < (each.high or 0) for each in ranges)
+    return format_headroom(factor, is_within_interval=is_close)
 
 
 def describe_bottleneck(result: ResultData) -> KeyFigure | None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.formatting import format_duration, format_number, format_rps
+from netsim.core.formatting import format_duration, format_number, format_percent, format_rps
 from netsim.core.stats.intervals import Estimate
 
 
@@ -37,6 +37,24 @@ def format_max_load(rps: Estimate, digits: int = 3) -> str:
     if rps.low is not None:
         return f"more than {format_rps(rps.low, digits)}"
     return f"less than {format_rps(rps.high, digits)}"
+
+
+def format_headroom(factor: float, *, is_within_interval: bool) -> str:
+    """Compare a max load with the current load, as in `20% headroom`.
+
+    Args:
+        factor: The max load as a multiple of the current load.
+        is_within_interval: Whether the range of the max load includes the current load.
+    """
+    if round(factor, 2) == 1:
+        return "no headroom"
+    if is_within_interval:
+        return "no certain headroom" if factor > 1 else "probably below the current load"
+    if factor < 1:
+        return f"only {format_percent(factor, 2)} of the current load"
+    if factor < 2:
+        return f"{format_percent(factor - 1, 2)} headroom"
+    return f"{format_number(factor, 2)}x the current load"
 
 
 def format_seconds(seconds: float | None) -> str:

@@ -68,12 +68,23 @@ def render_fix_text(fix: FixData, next_step: str = "", *, verbose: bool = False)
         ),
         _format_remaining_failures(fix, verbose=verbose),
         format_notes(_list_notes(fix)),
+        _format_thresholds(fix),
     )
     return format_command_output(
         f"{fix.scenario.name}: {format_count(len(fix.changes), 'change')}{load}",
         format_section("CHANGES", *_list_steps(fix.changes), format_diff(fix.diff)),
         *(replace_node_names(each, fix.hostnames) for each in sections),
         verdict=(word, f"{verdict} {next_step}".strip()),
+    )
+
+
+def _format_thresholds(fix: FixData) -> str:
+    if not fix.thresholds:
+        return ""
+    return format_section(
+        "CHECK IT IN CI (give netsim run the same options, or add this to your scenario)",
+        "  thresholds:",
+        *(f"    - {text}" for text in fix.thresholds),
     )
 
 

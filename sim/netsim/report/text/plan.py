@@ -18,7 +18,7 @@ from netsim.core.formatting import (
 from netsim.core.prices import HOURS_PER_MONTH, format_monthly_cost
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
-from netsim.report.presentation.phrases import drop_period, to_sentence
+from netsim.report.presentation.phrases import drop_period, format_headroom, join_range, to_sentence
 from netsim.report.text.forecast import ForecastText, name_tolerated_failures
 from netsim.report.text.layout import format_diff, format_section, format_table, wrap
 from netsim.report.text.page import (
@@ -106,7 +106,7 @@ def describe_header(plan: PlanData) -> str:
     """Return the first line of a plan's output, which names the scenario and the search goal."""
     question = plan.question
     if question.max_load is not None:
-        subject = f"maximum load of workload {question.max_load}"
+        subject = f"max load of workload {question.max_load}"
     elif question.min_nodes is not None:
         subject = f"minimum size of node group {question.min_nodes}"
     elif question.cheapest is not None:
@@ -177,8 +177,8 @@ def _compare_to_current_scenario(plan: PlanData) -> str:
     value = plan.summary.value or 0.0
     current = plan.summary.current or 1.0
     if plan.question.max_load is not None:
-        margin = format_percent(abs(value / current - 1), 2)
-        return f"{margin} headroom" if value >= current else f"{margin} below the current load"
+        is_close = (plan.summary.low or 0) <= current < (plan.summary.high or 0)
+        return format_headroom(value / current, is_within_interval=is_close)
     change = round(value - current)
     return f"{abs(change)} {'more' if change > 0 else 'fewer'} than now" if change else "unchanged"
 
@@ -200,10 +200,9 @@ def list_plan_key_figures(plan: PlanData) -> Iterator[tuple[str, str, str]]:
     elif summary.value is not None:
         detail = _compare_to_current_scenario(plan)
         if summary.high is not None and summary.low != summary.high:
-            detail += (
-                f", 95% CI {format_number(summary.low)}"
-                f"-{format_load_or_node_count(plan, summary.high)}"
-            )
+            low = format_load_or_node_count(plan, summary.low)
+            high = format_load_or_node_count(plan, summary.high)
+            detail = f"95% CI {join_range(low, high)}, {detail}"
         yield (
             "Max load" if is_load else "Minimum size",
             format_load_or_node_count(plan, summary.value),

@@ -20,6 +20,7 @@ CheckKind = Literal[
     "utilization",
     "failure_matrix",
     "availability",
+    "redundancy",
     "other",
     # Only default checks have these.
     "backlog",
@@ -88,8 +89,8 @@ class ThresholdResult(ResultModel):
 
     @property
     def needs_matrix(self) -> bool:
-        """Whether it is judged on the failure matrix, and not on the scenario's own runs."""
-        return self.kind in ("failure_matrix", "availability")
+        """Whether it is judged on simulated failures, and not on the scenario's own runs."""
+        return self.kind in ("failure_matrix", "availability", "redundancy")
 
     @property
     def is_model_caveat(self) -> bool:

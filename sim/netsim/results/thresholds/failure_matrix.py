@@ -172,6 +172,8 @@ def threshold_covers_node_or_service(threshold: Threshold, names: Iterable[str])
 
 def does_threshold_cover_case(threshold: Threshold, case: FailureCase) -> bool:
     """Return whether a threshold on the failure matrix applies to a case."""
+    if case.target in threshold.accepted:
+        return False
     return fnmatchcase(case.kind, threshold.case_kind) and threshold_covers_node_or_service(
         threshold, (case.target, *case.equivalent)
     )

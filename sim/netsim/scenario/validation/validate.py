@@ -9,7 +9,7 @@ from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import (
     BASELINE_THRESHOLD_PREFIX,
     ThresholdSyntaxError,
-    parse_threshold,
+    parse_scenario_threshold,
 )
 from netsim.scenario.validation.availability import check_availability
 from netsim.scenario.validation.calls import check_calls, check_queues
@@ -78,13 +78,7 @@ def _check_thresholds(collector: ProblemCollector) -> None:
     scenario = collector.scenario
     for index, text in enumerate(scenario.thresholds):
         try:
-            threshold = parse_threshold(text, scenario.load, scenario.list_node_selectors())
-            if threshold.kind == "availability" and not scenario.availability.rates:
-                raise ThresholdSyntaxError(
-                    "MISSING",
-                    "the availability depends on how often events happen, and no rate is given",
-                    'add a rate, such as "availability: {node: {mtbf: 365d, mttr: 1h}}"',
-                )
+            parse_scenario_threshold(scenario, text)
         except ThresholdSyntaxError as error:
             collector.problems.append(
                 _convert_threshold_error_to_problem(collector.tree, index, error)
