@@ -12,17 +12,18 @@ import re
 import shutil
 import sys
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
-from playwright.sync_api import sync_playwright
-from plotly.offline import get_plotlyjs, get_plotlyjs_version
+from playwright.sync_api import Page, sync_playwright
 
 from netsim.cli.errors import ExitCode
 from netsim.results.io import REPORT_FILE
 from netsim.simulation.runner.precompile import precompile_engine
 from tools.pages import CodeBlock, read_code_blocks, run_block
+from tools.static_charts import make_charts_static
 from tools.tables import ROOT
 
 
@@ -77,7 +78,9 @@ def run_example(name: str, directory: Path) -> str:
 
 def shorten_output(output: str) -> str:
     """Return the README's excerpt: the first lines of the main sections, and the verdict."""
-    header, *sections, verdict = re.sub(r"(?m)^Report: .*\n+", "", output).split("\n\n")
+    header, *sections, verdict = re.sub(r"(?m)^(Report|More with -v): .*\n+", "", output).split(
+        "\n\n"
+    )
     excerpts = []
     for section in sections:
         lines = section.splitlines()
@@ -90,29 +93,26 @@ def shorten_output(output: str) -> str:
     return "\n\n".join([header, *excerpts, verdict])
 
 
-def take_screenshot(browser: str, html: str, example: Example) -> None:
-    """Save the picture of an example's report."""
-    if example.shown:
-        style = f"{example.hidden} {{display: none !important}} {example.shown} {{padding: 12px}}"
-        html = html.replace("</head>", f"<style>{style}</style></head>", 1)
+@contextmanager
+def open_report(browser: str, html: str) -> Iterator[Page]:
+    """Yield a page that shows a report with its charts. `browser` is the path of Chromium."""
     with sync_playwright() as playwright:
         chromium = playwright.chromium.launch(executable_path=browser, args=["--disable-gpu"])
         page = chromium.new_page(viewport={"width": 1280, "height": 1100}, device_scale_factor=1.5)
         page.set_default_timeout(300_000)
         page.set_content(html)
         page.wait_for_selector("html.drawn")
+        yield page
+
+
+def take_screenshot(browser: str, html: str, example: Example) -> None:
+    """Save the picture of an example's report."""
+    if example.shown:
+        style = f"{example.hidden} {{display: none !important}} {example.shown} {{padding: 12px}}"
+        html = html.replace("</head>", f"<style>{style}</style></head>", 1)
+    with open_report(browser, html) as page:
         part = page.locator(example.shown) if example.shown else page
         part.screenshot(path=ROOT / "docs/images" / example.image)
-
-
-def link_plotly_from_cdn(html: str) -> str:
-    """Replace a report's embedded copy of Plotly (over 4 MB) with a link to the same version."""
-    url = f"https://cdn.plot.ly/plotly-{get_plotlyjs_version()}.min.js"
-    embedded = get_plotlyjs().replace("</script", "<\\/script")
-    before, after = html.split(f"<script>{embedded}</script>")
-    # The page's content security policy would block the link.
-    before = before.replace("script-src ", f"script-src {url} ", 1)
-    return f'{before}<script src="{url}" charset="utf-8"></script>{after}'
 
 
 def update_readme(output: str, cpu_s: float) -> None:
@@ -145,7 +145,9 @@ def record_reports(names: Sequence[str] = ()) -> None:
             html = Path(scratch, "out", name, REPORT_FILE).read_text(encoding="utf-8")
         if name == README_EXAMPLE:
             update_readme(output, _read_children_cpu_s() - start_s)
-        (ROOT / "reports" / f"{name}.html").write_text(link_plotly_from_cdn(html), encoding="utf-8")
+        with open_report(browser, html) as page:
+            static_html = make_charts_static(page, html)
+        (ROOT / "reports" / f"{name}.html").write_text(static_html, encoding="utf-8")
         take_screenshot(browser, html, EXAMPLES[name])
 
 

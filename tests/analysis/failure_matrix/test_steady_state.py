@@ -96,7 +96,7 @@ def test_stack_lists_its_assumed_client(tmp_path: Path) -> None:
     (client,) = (each for each in result.setup.assumptions if each.code == "modeling.client")
     assert client.params["pool"] == scenario.load["users"].connection.max_kept_connections == 40
     guesses = [each for each in result.summary.guesses if each.kind != "stop"]
-    path_note, client_note, *guess_notes = build_run_view(result).assumption_notes
+    path_note, *guess_notes, client_note = build_run_view(result).assumption_notes
     assert "users -> web" in path_note
     assert client_note == render(client)
     assert len(guess_notes) == len(guesses)

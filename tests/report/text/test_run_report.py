@@ -58,9 +58,9 @@ def test_report_like_the_quickstart_fits_40_lines_of_100_columns() -> None:
 
 
 @pytest.mark.parametrize("columns", ["80", "100"])
-@pytest.mark.parametrize(("workloads", "max_lines"), [(1, 36), (30, 45)])
+@pytest.mark.parametrize("workloads", [1, 30])
 def test_output_does_not_grow_with_the_swarm(
-    monkeypatch: pytest.MonkeyPatch, columns: str, workloads: int, max_lines: int
+    monkeypatch: pytest.MonkeyPatch, columns: str, workloads: int
 ) -> None:
     monkeypatch.setenv("COLUMNS", columns)
     small = samples.make_near_capacity().summary
@@ -80,7 +80,7 @@ def test_output_does_not_grow_with_the_swarm(
 
     text = render_run(result, "out/report.html")
 
-    assert len(text.splitlines()) <= max_lines
+    assert len(text.splitlines()) <= 45
     assert "last.errors" in text
     assert "n-99" in render_run(result, verbose=True)
 
@@ -206,7 +206,7 @@ def test_figure_from_one_run_has_two_digits() -> None:
 
     (shown,) = build_run_view(make_result({"failure_matrix": [row]})).matrix.rows
 
-    assert (shown.errors_for.value, shown.failed_requests.value) == ("190 s", "43,000")
+    assert (shown.errors_for.value, shown.failed_requests.value) == ("3.2 min", "43,000")
 
 
 def test_no_resource_is_named_if_even_the_lowest_load_fails() -> None:

@@ -18,7 +18,7 @@ from netsim.analysis.experiment.rates import (
     has_only_users_without_think_time,
     measure_rps,
 )
-from netsim.analysis.search.assumption_ranges import describe_guess, list_assumed_inputs
+from netsim.analysis.search.assumption_ranges import describe_guesses, list_assumed_inputs
 from netsim.core.cause import Cause
 from netsim.core.criteria import BUSY_UTILIZATION
 from netsim.core.messages import Message, message
@@ -48,7 +48,7 @@ def summarize_verdict(verdict: Sequence[Evidence]) -> Summary:
         slowdowns=explain_slowdowns(trial) if records[0].connections else (),
         causes=tuple(measure_causes(records)),
         assumptions=tuple(list_assumed_inputs(scenario, {})),
-        guesses=tuple(map(describe_guess, scenario.guesses)),
+        guesses=describe_guesses(scenario),
         monthly_cost=compute_monthly_cost(trial.model),
         not_modeled=scenario.not_modeled,
         hostnames=_list_hostnames(trial.model),

@@ -57,6 +57,7 @@ def build_failure_matrix_row(
         **dict(case.description),
         **fields,
         method=known.method,
+        has_hot_spot=known.has_hot_spot,
         has_few_requests=known.coverage == "none",
         errors_for_s=_estimate_outage_s(runs),
         failed=estimate_failures(runs, lambda place: place.kind in WORK_KINDS),

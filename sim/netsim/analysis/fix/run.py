@@ -29,7 +29,7 @@ from netsim.analysis.fix.result import (
 from netsim.analysis.loading import InputFiles, list_input_files, load
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.analysis.result_base import get_hostnames, require_known_name
-from netsim.analysis.search.assumption_ranges import describe_guess
+from netsim.analysis.search.assumption_ranges import describe_guesses
 from netsim.analysis.search.goals import list_redundancy_caveats
 from netsim.core.errors import EngineError, Interrupted
 from netsim.core.file_patch import FilePatch
@@ -118,7 +118,7 @@ def fix(
         price_per_h=(_estimate_price_per_h(scenario), _estimate_price_per_h(patched)),
         currency=scenario.price.currency if scenario.price else None,
         failure_matrix=matrix.failure_matrix,
-        guesses=tuple(map(describe_guess, scenario.guesses)),
+        guesses=describe_guesses(scenario),
         notes=(*_list_caveats(fixer, patched), *filter(None, notes)),
         hostnames=get_hostnames(patched),
         manifest=FixManifest(

@@ -182,6 +182,24 @@ def describe_guess(guess: Guess) -> GuessedFact:
     return GuessedFact(kind=guess.kind, subject=guess.subject, values=tuple(values))
 
 
+def describe_guesses(scenario: Scenario) -> tuple[GuessedFact, ...]:
+    """Return the guesses of a scenario, each label with the placement that follows from it."""
+    facts = []
+    for guess in scenario.guesses:
+        nodes = _find_required_nodes(scenario, guess.subject) if guess.kind == "label" else {}
+        facts.append(describe_guess(guess).model_copy(update={"nodes_by_service": nodes}))
+    return tuple(facts)
+
+
+def _find_required_nodes(scenario: Scenario, label: str) -> dict[str, tuple[str, ...]]:
+    return {
+        name: tuple(scenario.match_nodes(f"{label}={value}"))
+        for value in scenario.list_label_values(label)
+        for name, spec in scenario.services.items()
+        if f"node.labels.{label} == {value}" in spec.placement.constraints
+    }
+
+
 def _list_startups(scenario: Scenario) -> list[Assumption]:
     """Return the startups that a preset assumes because the program's real one is not known."""
     return [

@@ -23,7 +23,7 @@ from netsim.report.presentation.verdict import (
     format_measured_threshold_value,
     format_threshold,
 )
-from netsim.report.presentation.view import KeyFigure, RunView, ThresholdRow
+from netsim.report.presentation.view import Essential, KeyFigure, RunView, ThresholdRow
 from netsim.results.result import ResultData
 
 
@@ -80,7 +80,7 @@ def build_run_view(result: ResultData) -> RunView:
         recommendations=list_recommendations(result),
         assumptions=[capacity.describe_assumption(each) for each in summary.estimates],
         assumption_notes=[
-            *describe_request_path(result.findings),
+            *map(Essential, describe_request_path(result.findings)),
             *capacity.list_assumption_notes(result),
         ],
         default_notes=list_default_notes(summary),

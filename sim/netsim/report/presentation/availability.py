@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from netsim.core.formatting import (
-    format_duration,
     format_number,
     format_share,
     join_with_conjunction,
 )
 from netsim.report.messages import render
 from netsim.report.presentation.failure_matrix import label_class
-from netsim.report.presentation.phrases import to_sentence
+from netsim.report.presentation.phrases import format_seconds, to_sentence
 from netsim.report.presentation.verdict import find_absolute_threshold_for_metric
 from netsim.report.presentation.view import AvailabilityView, BudgetRow, Detail
 from netsim.results.result import ResultData
@@ -48,7 +47,7 @@ def _describe(result: ResultData, name: str, found: Availability) -> Availabilit
     total = min(1.0, sum(share for *_, share in parts))
     threshold = find_absolute_threshold_for_metric(result, f"{name}.availability")
     budget = 1 - threshold.limit if threshold else 0.0
-    downtime = format_duration(total * S_PER_MONTH)
+    downtime = format_seconds(total * S_PER_MONTH)
     if found.value is None:
         value = f"at most {format_share(found.high)}"
         downtime = f"over {downtime}"
@@ -64,7 +63,7 @@ def _describe(result: ResultData, name: str, found: Availability) -> Availabilit
         "the error budget" if budget else "the downtime",
         [
             BudgetRow(
-                label, frequency, format_duration(share * S_PER_MONTH), share / (budget or total)
+                label, frequency, format_seconds(share * S_PER_MONTH), share / (budget or total)
             )
             for label, frequency, share in sorted(parts, key=lambda each: -each[2])
             if share

@@ -31,7 +31,7 @@ from netsim.report.presentation.phrases import (
     to_sentence,
 )
 from netsim.report.presentation.verdict import list_failed_without_events
-from netsim.report.presentation.view import AssumptionRow, Detail, KeyFigure
+from netsim.report.presentation.view import AssumptionRow, Detail, Essential, KeyFigure
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import AssumedInput, Capacity, Summary
 from netsim.results.schema.workloads import WorkloadMetrics
@@ -107,7 +107,8 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
         uncertainty = f"95% CI {format_rps_range(rps.low, rps.high)}"
     by_placement = ""
     placed = summary.capacity.placement_range_rps
-    if placed and placed.high > MIN_PLACEMENT_RATIO_TO_SHOW_RANGE * placed.low:
+    is_covered = spread is not None and spread.low != spread.high
+    if placed and not is_covered and placed.high > MIN_PLACEMENT_RATIO_TO_SHOW_RANGE * placed.low:
         by_placement = f"{format_rps_range(placed.low, placed.high, 2)} by placement"
     detail = ", ".join(filter(None, (uncertainty, headroom, by_placement)))
     prefix = "about " if summary.estimates else ""
@@ -142,7 +143,8 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
     if summary.capacity is not None and summary.capacity.cause is not None:
         utilization = summary.capacity.utilization
         detail = f"{format_percent(utilization, 2)} utilized at {load}" if utilization else ""
-        if utilization and utilization < MAX_UTILIZATION_FAR_FROM_LIMIT:
+        is_far = utilization and utilization < MAX_UTILIZATION_FAR_FROM_LIMIT
+        if is_far and not summary.is_load_assumed:
             detail = f"{detail}, and the first to reach its limit"
         if utilization and utilization > 1:
             detail = f"{format_percent(utilization - 1, 2)} over capacity at {load}"
@@ -215,11 +217,14 @@ def list_slowdowns(result: ResultData) -> Iterator[str]:
     uneven = names & {each.where for each in imbalances}
     names |= {x.name for x in result.setup.services if not uneven.isdisjoint(x.callees)}
     kinds = group_by_key(((x.code, x in imbalances and x.where not in names), x) for x in slowdowns)
+    is_missed = any(x.status != "pass" and not x.needs_matrix for x in result.thresholds)
     for (_, is_detail), same in kinds.items():
         count = 1 if same[0] in imbalances else MAX_SLOWDOWNS_PER_KIND
         sentences = [*map(render, same[:count])]
         if others := dict.fromkeys(each.where for each in same[count:]):
             sentences.append(f"The same applies to {join_with_conjunction(others, limit=4)}.")
+        if is_missed or same[0] in imbalances:
+            sentences[0] = Essential(sentences[0])
         yield from map(Detail, sentences) if is_detail else sentences
 
 
@@ -275,16 +280,17 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
     if reason and (result.failovers or reason.code not in MEASURED_OVERLOAD_MESSAGE_CODES):
         sentence = _state_effect("At the current load", render(reason))
         shown = (render(each.reason) for each in result.thresholds if each.reason)
-        yield Detail(sentence) if any(render(reason) in each for each in shown) else sentence
+        is_repeated = any(render(reason) in each for each in shown)
+        yield Detail(sentence) if is_repeated else sentence
     if failures := describe_failures_without_event(result):
-        yield Detail(failures) if has_negligible_errors(result) else failures
+        yield Detail(failures) if has_negligible_errors(result) else Essential(failures)
     if summary.capacity is not None:
         yield from _iter_max_load_notes(result, summary.capacity)
         yield from _iter_other_resource_notes(summary, summary.capacity)
     for cause in summary.causes:
         is_unexplained = all(event.outcome_cause != cause for event in result.failovers)
         if is_unexplained and cause.message.code in ("impact.retry_storm", "cause.health_check"):
-            yield to_sentence(render(cause.message))
+            yield Essential(to_sentence(render(cause.message)))
     if summary.failing_workloads:
         yield f"With {_quote_all(summary.failing_workloads)}, requests fail at any load."
     elif summary.load_rps and len(result.workload_metrics) > 1:
@@ -348,9 +354,6 @@ def list_assumption_notes(result: ResultData) -> Iterator[str]:
     """Yield sentences on the clients, reverse proxy and guesses that a stack is given."""
     summary = result.summary
     command = result.manifest.command
-    by_code = group_by_key((each.code, each) for each in result.setup.assumptions)
-    if "modeling.client" in by_code and command and command.has_failure_matrix:
-        yield from map(render, by_code["modeling.client"])
     if any(each.name == EXTERNAL_PROXY_SERVICE_NAME for each in summary.estimates):
         yield (
             "The stack needs a reverse proxy but does not define one, so netsim added the service "
@@ -364,7 +367,10 @@ def list_assumption_notes(result: ResultData) -> Iterator[str]:
         if others:
             names = join_with_conjunction([each.subject for each in others], limit=5)
             note += f" This key is also guessed for {names}."
-        yield note
+        yield Detail(note) if first.kind == "startup" else note
+    by_code = group_by_key((each.code, each) for each in result.setup.assumptions)
+    if "modeling.client" in by_code and command and command.has_failure_matrix:
+        yield from map(render, by_code["modeling.client"])
 
 
 def describe_assumption(assumed: AssumedInput) -> AssumptionRow:

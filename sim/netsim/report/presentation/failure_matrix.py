@@ -9,26 +9,31 @@ from netsim.core.cause import CauseCode
 from netsim.core.criteria import MAX_NEGLIGIBLE_FAILURES
 from netsim.core.formatting import (
     format_count,
-    format_number,
     join_with_conjunction,
 )
 from netsim.network.model.names import parse_task_name
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.report.presentation.causes import describe_causes
-from netsim.report.presentation.events import WORK_NOUNS, describe_job_and_session_effects
+from netsim.report.presentation.events import describe_job_and_session_effects
+from netsim.report.presentation.matrix_figures import (
+    count_failures,
+    format_error_duration,
+    format_failures,
+    format_lasting_share,
+    name_work,
+)
 from netsim.report.presentation.phases import add_longest_phase
 from netsim.report.presentation.phrases import format_seconds, to_sentence
 from netsim.report.presentation.view import (
     Detail,
     FailureMatrixRow,
     FailureMatrixView,
-    ImpactFigure,
     Reproduction,
     Tone,
 )
+from netsim.results.impact.outcome import is_missed
 from netsim.results.result import ResultData
-from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failure_matrix import (
     LEADER_TARGET,
     FailureCase,
@@ -40,6 +45,8 @@ from netsim.results.schema.outcome import Outcome
 #: The verdict names a second event if it fails this many times as many requests as the worst row.
 MIN_RATIO_FOR_SECOND_CASE = 10
 MAX_NODE_LABEL_LENGTH = 30
+#: A longer label leaves no room for the result in 100 columns.
+MAX_ROW_LABEL_LENGTH = 49
 # Two crashes are shown as one unless their numbers of failed requests differ by this factor.
 MAX_SIMILAR_IMPACT_RATIO = 1.2
 MAX_SKIPPED_CASES_NAMED = 4
@@ -75,6 +82,14 @@ _TEXT_AND_TONE_BY_OUTCOME: dict[Outcome, tuple[str, Tone]] = {
     Outcome.PARTLY_TESTED: ("partly simulated", "neutral"),
     Outcome.NO_IMPACT: ("no impact", "good"),
     Outcome.NOT_TESTED: ("not simulated", "neutral"),
+}
+_HOT_SPOT_TEXT = "leaves a hot spot"
+_STATE_BY_MISSED_CHECK = {
+    "latency": "stays too slow",
+    "errors": "keeps too many errors",
+    "cpu": "stays above its CPU threshold",
+    "utilization": "stays too busy",
+    "capacity": "stays saturated",
 }
 
 
@@ -190,7 +205,8 @@ def _describe_harm(result: ResultData, row: FailureImpact) -> str:
         if others:
             return f"{format_failure_condition(row, in_past=True)}, {others}"
     if tone in ("warning", "bad"):
-        subject = "update" if row.result in (Outcome.STUCK, Outcome.ROLLED_BACK) else "swarm"
+        is_unfinished = row.result in (Outcome.STUCK, Outcome.ROLLED_BACK)
+        subject = "update" if is_unfinished or outcome == _HOT_SPOT_TEXT else "swarm"
         effects.append(f"the {subject} {outcome.removeprefix('update ')}")
     return f"{condition}, {' and '.join(effects)}" if effects else ""
 
@@ -200,15 +216,10 @@ def describe_consequence(result: ResultData, row: FailureImpact) -> tuple[str, s
     condition = format_failure_condition(row)
     if row.is_ongoing:
         nodes = name_single_points_of_failure(result) if row.kind == "node" else ""
-        return (
-            f"if {nodes} crashes" if nodes else condition,
-            "the errors do not stop"
-            if row.result == Outcome.NO_RECOVERY
-            else f"{_name_work(row)}s keep failing",
-        )
-    failed = round(round_to_row_precision(row, row.failed.value or 0))
-    about = "about " * _has_too_few_runs_for_interval(row)
-    noun = _name_work(row)
+        return f"if {nodes} crashes" if nodes else condition, _describe_lasting_errors(result, row)
+    failed = count_failures(row)
+    about = "" if row.has_interval and failed < 100 else "about "
+    noun = name_work(row)
     effects = {
         0: f"{'almost ' * (row.method == 'estimated')}no requests fail",
         1: f"1 {noun} fails",
@@ -216,9 +227,21 @@ def describe_consequence(result: ResultData, row: FailureImpact) -> tuple[str, s
     return condition, effects.get(failed, f"{about}{failed:,} {noun}s fail")
 
 
-def _name_work(row: FailureImpact) -> str:
-    """Return a noun for most of what has failed."""
-    return WORK_NOUNS[max(WORK_NOUNS, key=row.count_failed)]
+def _describe_lasting_errors(result: ResultData, row: FailureImpact) -> str:
+    # A sentence that names several nodes can give only a share that they have in common.
+    fatal = [x for x in result.summary.failure_matrix if x.kind == "node" and x.is_ongoing]
+    is_shared = row.kind == "node" and name_single_points_of_failure(result)
+    shares = {
+        format_lasting_share(x, result.workload_metrics) for x in (fatal if is_shared else [row])
+    }
+    share = shares.pop() if len(shares) == 1 else ""
+    if share == "100%":
+        return "every request fails until the repair"
+    if share:
+        return f"{share} of requests fail until the repair"
+    if row.result == Outcome.OVERLOADED:
+        return "the swarm stays overloaded"
+    return f"{name_work(row)}s fail until the repair"
 
 
 def _has_followers(result: ResultData) -> bool:
@@ -247,32 +270,14 @@ def name_single_points_of_failure(result: ResultData) -> str:
     return join_with_conjunction(sorted(fatal), "or")
 
 
-def _has_too_few_runs_for_interval(row: FailureImpact) -> bool:
-    """Return whether a simulated failure or update has too few runs for confidence intervals.
-
-    Return False if requests still failed at the end of a run, because the results are then shown as
-    lower bounds.
-    """
-    return row.method == "estimated" or not (row.has_interval or row.is_ongoing)
-
-
-def round_to_row_precision(row: FailureImpact, value: float) -> float:
-    """Round `value`, a result of the simulated failure or update `row`, for display.
-
-    It is rounded to two significant digits if there were too few runs for a confidence interval
-    (see `_has_too_few_runs_for_interval`). Otherwise it is returned unchanged.
-    """
-    return float(f"{value:.2g}") if _has_too_few_runs_for_interval(row) else value
-
-
 def describe_client_impact(row: FailureImpact) -> str:
     """Describe the effect of a node failure or update on clients, such as `35 s of errors`."""
     if row.is_ongoing:
         return "no recovery"
     if row.errors_for_s.value:
         return f"{format_seconds(row.errors_for_s.value)} of errors"
-    failed = round(round_to_row_precision(row, row.failed.value or 0))
-    return format_count(failed, f"failed {_name_work(row)}") if failed else "no errors"
+    failed = count_failures(row)
+    return format_count(failed, f"failed {name_work(row)}") if failed else "no errors"
 
 
 def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
@@ -327,7 +332,7 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         names = join_with_conjunction(
             dict.fromkeys(map(_name_target, unjudged)), limit=MAX_SKIPPED_CASES_NAMED
         )
-        notes.append(f"Thresholds were not checked without {names}; use netsim plan --n-plus 1.")
+        notes.append(f"Thresholds were not checked without {names}; use --n-plus 1.")
     if undecided := list(filter(_has_close_threshold, recovered)):
         events = map(format_failure_case_name, undecided)
         names = join_with_conjunction(events, limit=MAX_SKIPPED_CASES_NAMED)
@@ -417,12 +422,23 @@ def _label_row(result: ResultData, row: FailureImpact, leaders: Container[str]) 
     if row.screening and row.screening.services_down and len(row.services) > 1:
         counted = f"{node} ({row.screening.services_down[0]} and {len(row.services) - 1} more)"
     label = named if len(named) <= max(MAX_NODE_LABEL_LENGTH, len(counted)) else counted
+    if len(label) + len(verb) >= MAX_ROW_LABEL_LENGTH:
+        label = node
     return f"{label} {verb}"
 
 
 def describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
     """Return how a failure or update ends, and the color for that text."""
-    return _TEXT_AND_TONE_BY_OUTCOME[row.result]
+    text, tone = _TEXT_AND_TONE_BY_OUTCOME[row.result]
+    missed = [check for check in row.thresholds if is_missed(check)]
+    if not missed or row.result not in (Outcome.MISSES_THRESHOLDS, Outcome.OVERLOADED):
+        return text, tone
+    if row.has_hot_spot:
+        return _HOT_SPOT_TEXT, tone
+    if row.result == Outcome.MISSES_THRESHOLDS:
+        worst = max(missed, key=lambda check: check.severity)
+        text = _STATE_BY_MISSED_CHECK.get(worst.kind, text)
+    return text, tone
 
 
 def _describe_screening(row: FailureImpact) -> str:
@@ -506,8 +522,8 @@ def _describe_row(
     return FailureMatrixRow(
         label=_label_row(result, row, leaders),
         equivalent=join_with_conjunction(others, limit=MAX_EQUIVALENT_NODES_NAMED),
-        errors_for=_format_impact(row, row.errors_for_s, " s"),
-        failed_requests=_format_impact(row, row.failed, ""),
+        errors_for=format_error_duration(row),
+        failed_requests=format_failures(row, result.workload_metrics),
         result=outcome,
         cause=add_longest_phase(_describe_cause(row), None if row.is_ongoing else row),
         tone=tone,
@@ -532,48 +548,6 @@ def _describe_reproduction(result: ResultData, row: FailureImpact) -> Reproducti
         else f"a typical run, with {failed}"
     )
     return Reproduction(expected, command.model_copy(update=update).format_for_shell())
-
-
-def has_client_figures(row: FailureImpact) -> bool:
-    """Return whether a row's errors were counted. An outage that takes the clients has none."""
-    is_unobserved = (row.is_ongoing or row.has_few_requests) and not row.failed.value
-    return row.is_tested and row.method != "screened" and not is_unobserved
-
-
-def _format_impact(row: FailureImpact, estimate: SampledEstimate, unit: str) -> ImpactFigure:
-    """Format the error duration or failed request count of a simulated failure or update.
-
-    The value is like `35 s`, or `over 35 s` if the errors outlasted a run. `unit` is appended to
-    the number, and is " s" or "".
-    """
-    if not has_client_figures(row):
-        return ImpactFigure("-", "")
-    if unit and not estimate.value and (row.failed.value or 0) > MAX_NEGLIGIBLE_FAILURES:
-        return ImpactFigure("sporadic", "(under 1% fail)")
-    value, low, high = (
-        format_number(round(round_to_row_precision(row, number or 0), 1 if unit else 0), 2)
-        for number in (estimate.value, estimate.low, estimate.high)
-    )
-    noun = _name_work(row)
-    if not unit and noun != "request":
-        value += f" {noun.split()[-1]}s"
-    if row.method == "estimated":
-        if row.is_ongoing or (row.may_be_overloaded and estimate.value):
-            return ImpactFigure(f"over ~{value}{unit}", "")
-        if not (estimate.value or unit or row.may_be_overloaded):  # The sample had no failure.
-            return ImpactFigure(f"under ~{high}", "")
-        return ImpactFigure(f"~{value}{unit}", "" if unit else f"(roughly {low} to {high})")
-    if row.is_ongoing or (row.result == Outcome.OVERLOADED and estimate.value):
-        return ImpactFigure(f"over {value}{unit}", "")
-    if not estimate.value:
-        return ImpactFigure(value + unit, "")
-    if value == "0":
-        return ImpactFigure("under 0.1 s" if unit else "under 1", "")
-    if _has_too_few_runs_for_interval(row):
-        return ImpactFigure(
-            value + unit, f"({format_count(len(row.failed_requests.samples), 'run')})"
-        )
-    return ImpactFigure(value + unit, f"(95% CI {low} to {high})")
 
 
 def list_senders_on_lost_nodes(result: ResultData) -> list[str]:

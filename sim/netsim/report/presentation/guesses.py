@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from netsim.core.formatting import join_with_conjunction
+from netsim.core.grouping import group_by_key
 from netsim.core.portability import quote_arguments
 from netsim.results.schema.summary import GuessedFact
 
@@ -23,7 +25,19 @@ _PHRASES = {
 
 def state_fact(fact: GuessedFact, value: str) -> str:
     """Return a clause such as "web ignores SIGTERM"."""
+    if fact.nodes_by_service and value == fact.values[0].value:
+        return _state_placement(fact)
     return _state(fact.kind, fact.subject, value)
+
+
+def _state_placement(fact: GuessedFact) -> str:
+    clauses = []
+    groups = group_by_key((nodes, name) for name, nodes in fact.nodes_by_service.items())
+    for nodes, services in groups.items():
+        subject = join_with_conjunction(services, limit=3)
+        verb = "run" if services[1:] else "runs"
+        clauses.append(f"{subject} {verb} on {join_with_conjunction(nodes, 'or', limit=3)}")
+    return "; ".join(clauses)
 
 
 def state_stop_behavior(subject: str, shutdown_time: str) -> str:
@@ -44,6 +58,9 @@ def format_confirmation(fact: GuessedFact, value: str) -> str:
 
 def describe_fact(fact: GuessedFact) -> str:
     """Return a sentence with a guess, the options that confirm it, and its alternatives."""
+    if fact.nodes_by_service:
+        keys = ", ".join(fact.values[0].set)
+        return f"Guessed that {_state_placement(fact)} ({keys})."
     value, *others = (each.value for each in fact.values)
     options = format_confirmation(fact, value).replace("--set ", "--set=")  # No line break there.
     return f"Guessed that {state_fact(fact, value)}: `{options}` (or {' or '.join(others)})."

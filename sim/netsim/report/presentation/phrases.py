@@ -57,6 +57,21 @@ def format_headroom(factor: float, *, is_within_interval: bool) -> str:
     return f"{format_number(factor, 2)}x the current load"
 
 
+def round_to_two_digits(value: float) -> float:
+    """Round a figure of a failure, which no model knows more precisely."""
+    return float(f"{value:.2g}")
+
+
 def format_seconds(seconds: float | None) -> str:
-    """Format a recovery time with two significant digits, since it is not known more precisely."""
-    return format_duration(seconds and float(format_number(seconds, 2).replace(",", "")))
+    """Format a recovery time or a downtime with two significant digits, in a natural unit.
+
+    Example:
+        >>> format_seconds(93.4), format_seconds(1189), format_seconds(30_000)
+        ('93 s', '20 min', '8.3 h')
+    """
+    if not seconds:
+        return format_duration(seconds)
+    for unit_s, unit in ((86_400, "days"), (3600, "h"), (60, "min")):
+        if seconds >= 2 * unit_s:
+            return f"{format_number(round_to_two_digits(seconds / unit_s))} {unit}"
+    return format_duration(round_to_two_digits(seconds))

@@ -22,9 +22,8 @@ from netsim.report.presentation.events import format_recovery_outcome, refer_to_
 from netsim.report.presentation.failure_matrix import (
     describe_outcome,
     format_failure_condition,
-    round_to_row_precision,
 )
-from netsim.report.presentation.phrases import format_max_load, to_sentence
+from netsim.report.presentation.phrases import format_max_load, round_to_two_digits, to_sentence
 from netsim.report.presentation.view import FindingRow, RecommendationEffect, RecommendationView
 from netsim.results.impact.outcome import is_missed
 from netsim.results.result import ResultData
@@ -63,7 +62,7 @@ def list_recommendations(result: ResultData) -> list[RecommendationView]:
 
 def list_advice_notes(result: ResultData, findings: Sequence[FindingRow]) -> list[str]:
     """Say why the verdict or the worst failure has no recommendation, or that none is needed."""
-    texts = _describe_skipped_steps(result)
+    texts = []
     for each in result.summary.open_problems:
         reason = render(each.reason)
         if (index := each.failure_matrix_index) is not None:
@@ -73,6 +72,7 @@ def list_advice_notes(result: ResultData, findings: Sequence[FindingRow]) -> lis
             event = refer_to_event(result, result.failovers[each.failover_index])
             reason = f"For {event}: {reason}"
         texts.append(reason)
+    texts += _describe_skipped_steps(result)
     summary = result.summary
     if texts or summary.recommendations or not summary.capacity or result.interrupted:
         return texts
@@ -177,8 +177,8 @@ def _format_failed_requests(
     recommendation: Recommendation, row: FailureImpact | None, count: float
 ) -> str:
     if recommendation.is_estimate:
-        return f"~{float(f'{count:.2g}'):,.0f}"
-    return f"{round_to_row_precision(row, count) if row else count:,.0f}"
+        return f"~{round_to_two_digits(count):,.0f}"
+    return f"{round_to_two_digits(count) if row else count:,.0f}"
 
 
 def _iter_recommendation_effects(

@@ -151,16 +151,17 @@ def describe_verdict(result: ResultData) -> Verdict:
     if list_failed_without_events(result) and not problem:  # The worst case is not the reason.
         has_room = capacity and (capacity.factor.value or 0) > 1
         warning = "The max load does not account for that." if has_room else None
+    deciding = _name_deciding_threshold(result)
     if result.status == "fail":
-        sentence = f"{counts['fail']} of {total} failed."
+        sentence = f"{counts['fail']} of {total} failed{deciding}."
         return Verdict("FAIL", f"{sentence} {warning}" if warning else sentence, "bad")
     is_alarming = problem or any(row.is_ongoing for row in result.summary.failure_matrix)
     suffix = f" {'Warning: ' if is_alarming else ''}{warning}" if warning else ""
     if result.status == "inconclusive":
-        sentence = f"{counts['inconclusive']} of {total} could not be decided.{suffix}"
+        sentence = f"{counts['inconclusive']} of {total} undecided{deciding}.{suffix}"
         return Verdict("INCONCLUSIVE", sentence, "warning")
     if result.status == "estimate":
-        sentence = f"No load was given, so there is no PASS or FAIL.{suffix}"
+        sentence = f"No --load was given, so there is no PASS or FAIL.{suffix}"
         return Verdict("ESTIMATE", sentence, "warning" if is_alarming else "neutral")
     if result.thresholds:
         scope = describe_threshold_scope(result)
@@ -171,9 +172,42 @@ def describe_verdict(result: ResultData) -> Verdict:
     return Verdict("PASS", sentence, "warning" if is_alarming else "neutral")
 
 
+def _name_deciding_threshold(result: ResultData) -> str:
+    """Return the end of the verdict's first sentence, such as `: users.errors < 1% (was 3%)`."""
+    deciding = [each for each in result.thresholds if each.status == result.status]
+    if not deciding:
+        return ""
+    worst = max(deciding, key=lambda check: (not check.implicit, check.severity))
+    lead = ", such as" if deciding[1:] else ":"
+    if worst.value is None and worst.implicit:
+        condition = render(worst.implicit).replace('"', "")
+        return f'{lead} "{condition}"'
+    if worst.value is None or worst.relative:
+        return f"{lead} {worst.text}"
+    return f"{lead} {worst.text} (was {format_quantity(worst.value, worst.unit)})"
+
+
+def _iter_load_problems(result: ResultData) -> Iterator[str]:
+    """Yield what the search for the max load adds. It claims no more than the thresholds show."""
+    summary = result.summary
+    load = "assumed load" if summary.is_load_assumed else "current load"
+    has_failed = any(x.status == "fail" and not x.needs_matrix for x in result.thresholds)
+    if summary.load_status == "overloaded":
+        may_suffice = summary.capacity and (summary.capacity.factor.high or 0) > 1
+        is_certain = has_failed or not (may_suffice or result.status == "inconclusive")
+        excess = "is above the max load" if is_certain else "may be too high"
+        backlogs = _describe_growing_queues(result)
+        yield " ".join([f"The {load} {excess}.", *backlogs[:1]])
+    if summary.load_status != "failing":
+        return
+    if summary.capacity and summary.capacity.factor.value == 0:
+        yield "Even the lowest load does not pass."
+    elif not has_failed:
+        yield f"Some runs at the {load} miss a threshold."
+
+
 def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
     """Yield a sentence for each thing that went wrong in the runs, the most serious first."""
-    summary = result.summary
     if any(finding.code == FINDING_WILL_NOT_DEPLOY for finding in result.findings):
         yield "Docker would reject this stack file."
     if any(each.kind == "upstreams" for each in result.thresholds):
@@ -183,14 +217,7 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
             yield f"The swarm did not recover from {refer_to_event(result, event)}."
     if errors := _describe_high_error_rate(result):
         yield errors
-    backlogs = _describe_growing_queues(result)
-    if summary.load_status == "overloaded":
-        may_suffice = summary.capacity and (summary.capacity.factor.high or 0) > 1
-        verb = "may exceed" if may_suffice and result.status != "fail" else "exceeds"
-        yield " ".join([f"The current load {verb} the capacity of the swarm.", *backlogs[:1]])
-    if summary.load_status == "failing":
-        is_always = summary.capacity and summary.capacity.factor.value == 0
-        yield f"The swarm misses its thresholds at {'any' if is_always else 'the current'} load."
+    yield from _iter_load_problems(result)
     for event in result.failovers:
         if event.outcome == "degraded" and event.rolled_back:
             yield to_sentence(f"{refer_to_event(result, event)} was rolled back")
@@ -198,7 +225,7 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
             name = refer_to_event(result, event)
             effects = describe_job_and_session_effects(event)
             yield f"After {name}, {effects or 'the swarm only partly recovered'}."
-    yield from backlogs
+    yield from _describe_growing_queues(result)
 
 
 def _describe_high_error_rate(result: ResultData) -> str:

@@ -17,6 +17,12 @@ class Detail(str):
     __slots__ = ()
 
 
+class Essential(str):
+    """A sentence that explains the verdict or a main figure, which even a short report keeps."""
+
+    __slots__ = ()
+
+
 class Verdict(NamedTuple):
     """The overall result, which matches the exit code.
 

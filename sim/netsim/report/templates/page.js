@@ -1,6 +1,8 @@
 "use strict";
 
-const charts = [...document.querySelectorAll(".chart")];
+// A chart without a figure is already a picture.
+const CHART = ".chart[data-figure]";
+const charts = [...document.querySelectorAll(CHART)];
 const textColor = () => getComputedStyle(document.body).getPropertyValue("--muted").trim();
 const resizer = new ResizeObserver((entries) => {
   for (const { target } of entries) {
@@ -13,14 +15,28 @@ function size(chart) {
 }
 
 function drawChart(chart) {
-  if (chart.layout) return;
+  if (chart.layout || chart.classList.contains("failed")) return;
+  plot(chart).catch((error) => showFailure(chart, error));
+}
+
+function showFailure(chart, error) {
+  resizer.unobserve(chart);
+  chart.classList.add("failed", "muted");
+  chart.setAttribute("role", "note");
+  chart.style.minHeight = "";
+  const reason = window.Plotly ? error.message : "the Plotly library is missing";
+  chart.textContent = `This chart could not be drawn: ${reason}.`;
+}
+
+async function plot(chart) {
   const { data, layout } = JSON.parse(chart.dataset.figure);
   layout.font.color = textColor();
   // On a touch screen, dragging over a chart must scroll the page.
   if (matchMedia("(pointer: coarse)").matches) layout.dragmode = false;
-  Plotly.newPlot(chart, data, { ...layout, ...size(chart) }, { displayModeBar: false });
+  const drawing = Plotly.newPlot(chart, data, { ...layout, ...size(chart) }, { displayModeBar: false });
   resizer.observe(chart);
   if (layout.meta === "time") chart.on("plotly_relayout", (change) => shareZoom(chart, change));
+  await drawing;
 }
 
 // Zooming into one time series shows the same interval in all the others.
@@ -49,7 +65,7 @@ matchMedia("screen and (prefers-color-scheme: dark)").addEventListener("change",
 });
 // The charts in a closed section are drawn when it is opened.
 addEventListener("toggle", ({ target }) => {
-  if (target.open) target.querySelectorAll(".chart").forEach(drawChart);
+  if (target.open) target.querySelectorAll(CHART).forEach(drawChart);
 }, true);
 
 // Paper cannot be clicked, so the closed sections are printed too, except for the many timelines.

@@ -27,14 +27,13 @@ from netsim.report.messages import render
 from netsim.report.presentation.failure_matrix import (
     describe_outcome,
     format_failure_condition,
-    has_client_figures,
     list_distinct_rows,
 )
 from netsim.report.presentation.guesses import describe_fact, format_confirmation, state_fact
+from netsim.report.presentation.matrix_figures import format_failures
 from netsim.report.presentation.phrases import drop_period, to_sentence
 from netsim.report.text.layout import format_diff, format_section, format_table, wrap
 from netsim.report.text.page import format_command_output, format_notes, replace_node_names
-from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.thresholds import ThresholdResult
 
 MAX_MATRIX_ROWS_SHOWN = 6
@@ -193,7 +192,7 @@ def _format_remaining_failures(fix: FixData, *, verbose: bool) -> str:
     rows = [
         (
             drop_period(to_sentence(format_failure_condition(row))),
-            _format_failed_requests(row),
+            format_failures(row, {}).value,
             describe_outcome(row)[0],
         )
         for row in shown
@@ -204,15 +203,6 @@ def _format_remaining_failures(fix: FixData, *, verbose: bool) -> str:
         format_table([("Event", "Failed requests", "Result"), *rows], right=(1,)) if rows else ""
     )
     return format_section("REMAINING FAILURES (failure matrix of the patched files)", table, more)
-
-
-def _format_failed_requests(row: FailureImpact) -> str:
-    if not has_client_figures(row):
-        return MISSING_VALUE_TEXT
-    text = format_number(row.failed.value, 2)
-    if row.method == "estimated":
-        text = f"~{text}"
-    return f"over {text}" if row.is_ongoing else text
 
 
 def _list_notes(fix: FixData) -> Iterator[str]:

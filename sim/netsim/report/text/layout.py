@@ -10,6 +10,7 @@ from collections.abc import Collection, Sequence
 INDENT_COLUMNS = 2
 COLUMN_GAP = "   "
 MIN_OUTPUT_COLUMNS, MAX_OUTPUT_COLUMNS = 60, 100
+MIN_WRAPPED_COLUMNS = 30
 # A line does not break inside a short command, between a number and its unit, or inside `key: 1`.
 _UNBREAKABLE_PATTERN = re.compile(r"`[^`]{1,40}`|\d (?:m?s|req/s)\b|\": \d| ==? \S")
 _PLACEHOLDER = "\0"
@@ -33,7 +34,7 @@ def wrap(text: str, prefix: str = " " * INDENT_COLUMNS) -> str:
     text = _UNBREAKABLE_PATTERN.sub(lambda match: match[0].replace(" ", _PLACEHOLDER), text)
     return textwrap.fill(
         text.replace(" ::", f"{_PLACEHOLDER}::"),  # It would start a GitHub workflow command.
-        max(get_output_width(), len(prefix) + 30),
+        max(get_output_width(), len(prefix) + MIN_WRAPPED_COLUMNS),
         initial_indent=prefix,
         subsequent_indent=" " * len(prefix),
         break_long_words=False,
@@ -45,6 +46,8 @@ def format_table(
     rows: Sequence[Sequence[str]], right: Collection[int] = (), indent: int = INDENT_COLUMNS
 ) -> str:
     """Align cells in columns. The last column wraps if it is left-aligned and too long.
+
+    If the other columns leave it little room, it continues below its row.
 
     Args:
         rows: Rows of equal length, including the header if there is one.
@@ -65,7 +68,26 @@ def format_table(
         )
         prefix = " " * indent + "".join(cell + gap for cell in cells)
         can_wrap = len(cells) not in right and last.strip()
-        lines.append(wrap(last, prefix) if can_wrap else (prefix + last).rstrip())
+        room = get_output_width() - len(prefix)
+        if not can_wrap:
+            lines.append((prefix + last).rstrip())
+        elif room < min(len(last.rstrip()), MIN_WRAPPED_COLUMNS):
+            lines += [prefix.rstrip(), wrap(last, " " * (indent + 2 * INDENT_COLUMNS))]
+        else:
+            lines.append(wrap(last, prefix))
+    return "\n".join(lines)
+
+
+def break_long_lines(text: str) -> str:
+    """Break each line that is wider than the terminal, if necessary inside a word."""
+    width = get_output_width()
+    lines = []
+    for line in text.split("\n"):
+        if len(line) <= width:
+            lines.append(line)
+            continue
+        # The marker also keeps a name that contains "::" from starting a GitHub workflow command.
+        lines += textwrap.wrap(line, width, subsequent_indent="  ... ", break_on_hyphens=False)
     return "\n".join(lines)
 
 

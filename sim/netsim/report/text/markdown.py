@@ -39,12 +39,10 @@ def render_run_markdown(result: ResultData) -> str:
         f"{view.header} ({view.runs})",
     ]
     sections = (each.shorten(LENGTHS[0]) for each in build_sections(result, view, verbose=False))
-    for title, scope, blocks in (each for each in sections if each.blocks):
+    for title, scope, blocks, _ in (each for each in sections if each.blocks):
         paragraphs.append(f"### {title} ({escape_markdown(scope)})" if scope else f"### {title}")
         paragraphs += map(_format_block, blocks)
-    notes = [("Warning", render(warning)) for warning in result.warnings]
-    notes.append(("Next", view.next_step))
-    paragraphs += [f"**{label}:** {escape_markdown(text)}" for label, text in notes if text]
+    paragraphs += [f"**Warning:** {escape_markdown(render(each))}" for each in result.warnings]
     return "\n\n".join(paragraphs) + "\n"
 
 

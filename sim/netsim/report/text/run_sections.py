@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from netsim.core.criteria import MIN_THROTTLED_FRACTION
 from netsim.core.formatting import (
     MISSING_VALUE_TEXT,
-    format_bit_rate,
     format_count,
     format_duration,
     format_number,
@@ -18,17 +16,15 @@ from netsim.core.formatting import (
 )
 from netsim.core.grouping import group_by_key
 from netsim.network.model.names import parse_task_name
-from netsim.report.messages import render
 from netsim.report.presentation.capacity import list_bottleneck_names
-from netsim.report.presentation.causes import has_negligible_errors
-from netsim.report.presentation.events import format_event, name_all_events
+from netsim.report.presentation.events import format_event
 from netsim.report.presentation.findings import list_findings, summarize_not_modeled
 from netsim.report.presentation.limits import describe_next_limit
 from netsim.report.presentation.phrases import format_seconds
-from netsim.report.presentation.verdict import explain_differing_throughput_figures
 from netsim.report.presentation.view import (
     AssumptionRow,
     Detail,
+    Essential,
     EventsView,
     FailureMatrixView,
     FindingRow,
@@ -36,13 +32,15 @@ from netsim.report.presentation.view import (
 )
 from netsim.report.text.sections import (
     DiffText,
-    Essential,
     ListEntry,
+    Rank,
     SectionContentBlock,
     TextSection,
     TextTable,
     UnwrappedCommandText,
+    list_table,
 )
+from netsim.report.text.workloads import build_workloads_section
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.services import AutoscalingMetrics, JobMetrics
@@ -50,9 +48,7 @@ from netsim.results.schema.summary import Summary
 from netsim.results.schema.workloads import WorkloadMetrics
 
 MAX_TASKS_LISTED = 8
-MAX_FAILED_THRESHOLDS_KEPT = 8
-# Unfinished requests get a column if they are at least this fraction of a workload.
-MIN_UNFINISHED_FRACTION_SHOWN = 0.005
+MAX_FAILED_THRESHOLDS_KEPT = 5
 HEADLINE_LATENCY_PERCENTILES = ("p50", "p95", "p99")
 RECOVERY_MILESTONE_LABELS = {
     "exit_detected_s": "Exit detected",
@@ -78,40 +74,27 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         view: The formatted text for that result, from `build_run_view`.
         verbose: Whether to include further columns and tables.
     """
-    has_events = bool(result.failovers)
-    workloads = list(_iter_workload_tables(result))
+    workloads = build_workloads_section(result, verbose=verbose)
     main = result.workload_metrics.get(result.summary.workload or "")
-    is_single = len(result.workload_metrics) == 1
-    if (
-        main
-        and is_single
-        and _can_omit_workload_table(result, main)
-        and not (has_events or verbose)
-    ):
-        workloads = []  # The line with the current load says it all.
+    capacity = _list_capacity_section_content(
+        view, None if workloads.blocks else main, result.summary
+    )
+    services = _list_service_load_table(result, verbose=verbose)
     service_tables = list(list_service_tables(result))
-    thresholds = sorted(view.thresholds, key=lambda row: row.status)  # FAIL comes first.
-    failed = sum(row.status == "FAIL" for row in thresholds)
     sections = [
         _build_assumptions_section(view, verbose=verbose),
+        _build_thresholds_section(result, view),
+        TextSection("Capacity", _describe_capacity_scope(result, view), list(capacity)),
+        workloads,
+        TextSection("Network uncertainty", "", list(view.network_range_notes), Rank.SUPPORTING),
+        TextSection("Sessions", "per run", list(list_session_tables(result)), Rank.SUPPORTING),
+        TextSection("Services", "", services, Rank.BACKGROUND),
         TextSection(
-            "Thresholds",
-            view.threshold_scope,
-            _list_table((), thresholds, min_rows=min(failed, MAX_FAILED_THRESHOLDS_KEPT)),
+            "Requests by task", "in all runs", _list_unbalanced_services(result), Rank.BACKGROUND
         ),
         TextSection(
-            "Capacity",
-            _describe_capacity_scope(result, view),
-            list(_list_capacity_section_content(view, None if workloads else main, result.summary)),
+            _name_service_tables(service_tables), "mean per run", service_tables, Rank.SUPPORTING
         ),
-        TextSection(
-            "Workloads", f"including {name_all_events(result)}" if has_events else "", workloads
-        ),
-        TextSection("Network uncertainty", "", list(view.network_range_notes)),
-        TextSection("Sessions", "per run", list(list_session_tables(result))),
-        TextSection("Services", "", _list_service_load_table(result, verbose=verbose)),
-        TextSection("Requests by task", "in all runs", _list_unbalanced_services(result)),
-        TextSection(_name_service_tables(service_tables), "mean per run", service_tables),
     ]
     if view.events:
         sections.append(_build_events_section(view.events))
@@ -122,32 +105,46 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
         sections.append(_build_matrix_section(view.matrix, verbose=verbose))
     sections.append(_build_availability_section(view, verbose=verbose))
     if view.costs:
-        costs = _list_table((), view.costs, min_rows=len(view.costs))
-        sections.append(TextSection("Cost", "per month", [*costs, view.cost_note]))
+        costs = list_table((), view.costs, min_rows=len(view.costs))
+        sections.append(TextSection("Cost", "per month", [*costs, view.cost_note], Rank.SUPPORTING))
     sections.append(TextSection("Defaults", "assumed, and they may matter", [*view.default_notes]))
     if view.recommendations or not result.interrupted:
         scope = "simulated" if view.recommendations else ""
         recommendations = list(_list_recommendations(view, verbose=verbose))
         sections.append(TextSection("Recommendations", scope, recommendations))
+    findings = list(_list_findings(view.findings, verbose=verbose))
+    has_error = any(row.severity == "error" for row in view.findings)
+    details = list(_list_run_details(result, verbose=verbose))
     sections += [
-        TextSection("Findings", "", list(_list_findings(view.findings, verbose=verbose))),
-        TextSection("Not modeled", "", _list_not_modeled(result, verbose=verbose)),
-        TextSection("Simulation", "", list(_list_run_details(result, verbose=verbose))),
+        TextSection("Findings", "", findings, Rank.MAIN if has_error else Rank.SUPPORTING),
+        TextSection("Not modeled", "", _list_not_modeled(result, verbose=verbose), Rank.SUPPORTING),
+        TextSection("Simulation", "", details, Rank.SUPPORTING),
     ]
-    return [section for section in sections if section.blocks]
+    return [
+        each for each in sections if any(verbose or not isinstance(x, Detail) for x in each.blocks)
+    ]
+
+
+def _build_thresholds_section(result: ResultData, view: RunView) -> TextSection:
+    """List the failed thresholds first, and then those that are closest to their limits."""
+    pairs = zip(result.thresholds, view.thresholds, strict=True)
+    rows = [row for _, row in sorted(pairs, key=lambda pair: pair[0].severity, reverse=True)]
+    failed = sum(check.status == "fail" for check in result.thresholds)
+    table = list_table((), rows, min_rows=min(failed, MAX_FAILED_THRESHOLDS_KEPT))
+    return TextSection("Thresholds", view.threshold_scope, table)
 
 
 def _build_assumptions_section(view: RunView, *, verbose: bool) -> TextSection:
-    shown = [row for row in view.assumptions if verbose or row.is_prominent]
+    shown = sorted(view.assumptions, key=lambda row: not row.is_prominent)
     rows = [
         (row.input, _format_assumed_value(row, verbose=verbose), row.effect, row.flag)
         for row in shown
     ]
-    table = _list_table(("Input", "Assumed", "Possible max load", "Set it with"), rows)
-    hidden = _mention_hidden(len(view.assumptions) - len(shown), has_shown=bool(shown))
-    return TextSection(
-        "Assumptions", "values that you did not specify", [*table, *hidden, *view.assumption_notes]
-    )
+    header = ("Input", "Assumed", "Possible max load", "Set it with")
+    prominent = sum(row.is_prominent for row in shown)
+    table = [TextTable(header, rows, max_rows=max(1, prominent))] if rows else []
+    notes = list(filter(None, [*view.assumption_notes, view.next_step]))
+    return TextSection("Assumptions", "values that you did not specify", [*table, *notes])
 
 
 def _describe_capacity_scope(result: ResultData, view: RunView) -> str:
@@ -160,33 +157,8 @@ def _format_assumed_value(row: AssumptionRow, *, verbose: bool) -> str:
     return f"{row.assumed} (could be {row.plausible})" if verbose and row.plausible else row.assumed
 
 
-def _can_omit_workload_table(result: ResultData, workload: WorkloadMetrics) -> bool:
-    """Return whether a workload is simple enough to leave its table out of the report.
-
-    This is the case if almost all requests succeeded, and it has at most one URL route.
-    """
-    has_errors = workload.failed and not has_negligible_errors(result)
-    return not (has_errors or _has_unfinished_requests(workload) or len(workload.routes) > 1)
-
-
-def _has_unfinished_requests(workload: WorkloadMetrics) -> bool:
-    return (
-        workload.sent - workload.completed - workload.failed
-        > MIN_UNFINISHED_FRACTION_SHOWN * workload.sent
-    )
-
-
-def _list_table(
-    header: Sequence[str],
-    rows: Sequence[Sequence[str]],
-    right: Collection[int] = (),
-    min_rows: int = 0,
-) -> list[SectionContentBlock]:
-    return [TextTable(header, rows, right, min_rows)] if rows else []
-
-
-def _mention_hidden(count: int, *, has_shown: bool = True) -> list[str]:
-    return [f"Use -v to see {count} {'more' if has_shown else 'of them'}."] if count else []
+def _mention_hidden(count: int) -> list[str]:
+    return [f"Use -v to see {count} more."] if count else []
 
 
 def _list_capacity_section_content(
@@ -212,56 +184,9 @@ def _list_capacity_section_content(
     required = len(rows)
     if limit := describe_next_limit(summary.capacity):
         rows.append(("Next limit", limit))
-    yield from _list_table((), rows, min_rows=required)
-    yield from view.capacity_notes
-    yield from view.slowdowns
-
-
-def _iter_workload_tables(result: ResultData) -> Iterator[SectionContentBlock]:
-    """Yield the result tables of request workloads and bulk transfers, and notes on them.
-
-    Requests are counted by their start time, so the succeeded, failed and unfinished rates add up
-    to the rate sent. Workloads with errors come first.
-    """
-    measured_s = result.manifest.runs * result.setup.duration_s
-    requests: list[tuple[str, WorkloadMetrics]] = []
-    transfers = []
-    for name, workload in sorted(result.workload_metrics.items(), key=lambda x: not x[1].failed):
-        if workload.speed_bps is None or workload.transfer_time_s is None:
-            requests.append((name, workload))
-            if len(workload.routes) > 1:
-                requests += [(f"  {route}", each) for route, each in workload.routes.items()]
-        else:
-            time_s = workload.transfer_time_s.value
-            duration = "not finished" if time_s is None else format_duration(time_s)
-            transfers.append((name, format_bit_rate(workload.speed_bps.value), duration))
-    has_unfinished = any(_has_unfinished_requests(each) for _, each in requests)
-    rate_titles = ("Sent", "Succeeded", "Failed", "Unfinished")[: 4 if has_unfinished else 3]
-    rows = []
-    for name, each in requests:
-        counts = (each.sent, each.completed, each.failed, each.sent - each.completed - each.failed)
-        rates = [f"{format_number(count / measured_s)} req/s" for count in counts]
-        latencies = (format_duration(each.latency_s[p].value) for p in ("p50", "p99"))
-        error_rate = format_percent(each.error_rate.value)
-        rows.append((name, *rates[: len(rate_titles)], error_rate, *latencies))
-    header = ("Workload", *rate_titles, "Error rate", "p50", "p99")
-    yield from _list_table(header, rows, range(1, len(header)))
-    yield from _list_table(("Transfer", "Speed", "Duration"), transfers, (1, 2))
-    for name, workload in result.workload_metrics.items():
-        if workload.errors:
-            errors = Counter(workload.errors).most_common(3)
-            shares = (f"{error} ({format_percent(n / workload.failed, 2)})" for error, n in errors)
-            yield (
-                f'Errors in workload "{name}": {", ".join(shares)}.'
-                if errors[1:]
-                else f'All failed requests of "{name}" had the error "{errors[0][0]}".'
-            )
-        reason = result.null_reasons.get(f"workloads.{name}.latency_s.p99")
-        is_missing = workload.latency_s["p99"].value is None
-        if reason and is_missing and workload.completed and workload.speed_bps is None:
-            yield f'No p99 for "{name}": {render(reason).removeprefix("no value: ")}.'
-        if note := explain_differing_throughput_figures(result, name):
-            yield note
+    yield from list_table((), rows, min_rows=required)
+    notes = [*view.capacity_notes, *view.slowdowns]
+    yield from sorted(notes, key=lambda note: not isinstance(note, Essential))
 
 
 def _list_service_load_table(result: ResultData, *, verbose: bool) -> list[SectionContentBlock]:
@@ -289,7 +214,7 @@ def _list_service_load_table(result: ResultData, *, verbose: bool) -> list[Secti
         if service.rps.value and name in shown
     ]
     header = ("Service", "Requests", "p99", "CPUs used", "Throttled periods")
-    return _list_table(header, rows, (1, 2, 3, 4))
+    return list_table(header, rows, (1, 2, 3, 4))
 
 
 def _list_unbalanced_services(result: ResultData) -> list[SectionContentBlock]:
@@ -309,7 +234,7 @@ def _list_unbalanced_services(result: ResultData) -> list[SectionContentBlock]:
         for name, service in sorted(result.services.items(), key=lambda x: -(x[1].cpu.value or 0))
         if service.replicas > 1 and service.busiest_task_share >= MIN_BUSIEST_TASK_SHARE_SHOWN
     ]
-    return _list_table(
+    return list_table(
         ("Service", "Share of the busiest task", "Requests per task"),
         rows,
         (1,),
@@ -333,9 +258,9 @@ def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
         elif isinstance(service, AutoscalingMetrics):
             figures = (service.replicas_mean, service.replicas_max, service.decisions)
             scaled.append((name, *(format_number(each.value) for each in figures)))
-    yield from _list_table(("Job", "Completed tasks", "Failed tasks", "Finished at"), jobs, (1, 2))
+    yield from list_table(("Job", "Completed tasks", "Failed tasks", "Finished at"), jobs, (1, 2))
     header = ("Autoscaled service", "Mean replicas", "Max replicas", "Scaling steps")
-    yield from _list_table(header, scaled, (1, 2, 3))
+    yield from list_table(header, scaled, (1, 2, 3))
     queues = []
     redeliveries = []
     for name, queue in result.queues.items():
@@ -359,9 +284,9 @@ def list_service_tables(result: ResultData) -> Iterator[SectionContentBlock]:
         "Max backlog",
         "Longest wait",
     )
-    yield from _list_table(queue_header, queues, range(1, 7))
+    yield from list_table(queue_header, queues, range(1, 7))
     redelivery_header = ("Queue", "Redelivered", "Longest redelivery")
-    yield from _list_table(redelivery_header, redeliveries, (1, 2))
+    yield from list_table(redelivery_header, redeliveries, (1, 2))
 
 
 def _name_service_tables(tables: Sequence[SectionContentBlock]) -> str:
@@ -400,18 +325,19 @@ def list_session_tables(result: ResultData) -> Iterator[SectionContentBlock]:
         "Longest gap",
         "Peak reconnects",
     )
-    yield from _list_table(header, rows, range(1, len(header)))
-    yield from _list_table(
+    yield from list_table(header, rows, range(1, len(header)))
+    yield from list_table(
         ("Workload", "Service", "Connections per task at the end (first run)"), tasks
     )
 
 
 def _build_events_section(events: EventsView) -> TextSection:
     rows = [(row.event, row.errors_for, row.failed_requests, row.result) for row in events.rows]
-    blocks = _list_table(("Event", "Error duration", "Failed requests", "Result"), rows, (1, 2))
+    blocks = list_table(("Event", "Error duration", "Failed requests", "Result"), rows, (1, 2))
     if all(row.failed_requests == MISSING_VALUE_TEXT for row in events.rows):  # There is no load.
-        blocks = _list_table(("Event", "Result"), [row[:2] for row in events.rows])
-    blocks += [row.cause for row in events.rows if row.cause]
+        blocks = list_table(("Event", "Result"), [row[:2] for row in events.rows])
+    causes = [row.cause for row in events.rows if row.cause]
+    blocks += [*map(Essential, causes[:1]), *causes[1:]]
     return TextSection("Events in the scenario", events.scope, [*blocks, *events.notes])
 
 
@@ -427,17 +353,18 @@ def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSe
         )
         for row in matrix.rows
     ]
-    blocks = _list_table(header, rows, () if verbose else (1, 2))
+    blocks = list_table(header, rows, () if verbose else (1, 2))
     causes = [row.cause for row in matrix.rows if row.cause]
     # Each kind of result is explained by its worst row, and further causes are details.
-    by_result = group_by_key((row.result, row.cause) for row in matrix.rows if row.cause)
+    by_result = group_by_key((row.impact.result, row.cause) for row in matrix.rows if row.cause)
     main = [texts[0] for texts in by_result.values()]
+    main[:1] = map(Essential, main[:1])
     effects = [row.other_effects for row in matrix.rows if row.other_effects]
     blocks += dict.fromkeys([*main[:2], *matrix.notes, *effects, *main, *map(Detail, causes)])
     if not verbose:
         return TextSection("Failure matrix", matrix.scope, blocks)
     alike = [(row.label, row.equivalent) for row in matrix.rows if row.equivalent]
-    blocks += _list_table(("Event", "Also stands for"), alike)
+    blocks += list_table(("Event", "Also stands for"), alike)
     for row in matrix.rows:
         if row.reproduction:
             title = f'To reproduce "{row.label}" ({row.reproduction.expected}):'
@@ -450,7 +377,7 @@ def _build_availability_section(view: RunView, *, verbose: bool) -> TextSection:
         (x.workload, x.value, x.downtime, x.rows[0].label if x.rows else "-")
         for x in view.availability
     ]
-    blocks = _list_table(("Workload", "Availability", "Downtime per month", "Largest part"), rows)
+    blocks = list_table(("Workload", "Availability", "Downtime per month", "Largest part"), rows)
     if verbose:
         for each in view.availability:
             header = (
@@ -459,7 +386,7 @@ def _build_availability_section(view: RunView, *, verbose: bool) -> TextSection:
                 "Downtime per month",
                 f"Share of {each.budget}",
             )
-            blocks += _list_table(header, [(*x[:3], format_percent(x.share, 2)) for x in each.rows])
+            blocks += list_table(header, [(*x[:3], format_percent(x.share, 2)) for x in each.rows])
     return TextSection(
         "Availability", "overlapping failures are left out", [*blocks, *view.availability_notes]
     )
@@ -476,7 +403,7 @@ def _list_recovery_milestones(result: ResultData) -> Iterator[SectionContentBloc
         for label, time in sorted(reached, key=lambda milestone: milestone[1].value):
             rows.append((name, label, _format_recovery_milestone_time(time)))
             name = ""
-    yield from _list_table(("Event", "Milestone", "Mean (range)"), rows)
+    yield from list_table(("Event", "Milestone", "Mean (range)"), rows)
 
 
 def _format_recovery_milestone_time(time_s: SampledEstimate) -> str:
@@ -498,7 +425,7 @@ def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[SectionCo
     for number, each in enumerate(view.recommendations, 1):
         details: list[str | UnwrappedCommandText | DiffText] = []
         if each.note:
-            details.append(each.note)
+            details.append(Detail(each.note))
         effects = []
         for effect in each.effects:
             suffix = " (worse)" if effect.is_trade_off else ""
@@ -527,7 +454,7 @@ def _list_findings(
     for row in shown:
         details = [row.problem]
         if row.fix:
-            details.append(f"Fix: {row.fix}")
+            details.append(Detail(f"Fix: {row.fix}"))
         title = f"{row.severity}[{row.code}]"
         if row.location:
             title += f" {row.location}"

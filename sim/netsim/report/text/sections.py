@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from enum import IntEnum, auto
 from typing import NamedTuple
 
-from netsim.report.presentation.view import Detail
+from netsim.report.presentation.view import Detail, Essential
 
 
 class TextTable(NamedTuple):
-    """Rows of cells, of which a short report shows at least `min_rows`.
+    """Rows of cells, of which a short report shows at least `min_rows` and at most `max_rows`.
 
     `right` has the indexes of the right-aligned columns.
     """
@@ -18,16 +19,11 @@ class TextTable(NamedTuple):
     rows: Sequence[Sequence[str]]
     right: Collection[int] = ()
     min_rows: int = 0
-
-
-class Essential(str):
-    """A paragraph that is left out only of the shortest form of a section."""
-
-    __slots__ = ()
+    max_rows: int | None = None
 
 
 class UnwrappedCommandText(NamedTuple):
-    """Command-line text, which is never wrapped."""
+    """Command-line text, which is broken only between options."""
 
     text: str
 
@@ -40,7 +36,10 @@ class DiffText(NamedTuple):
 
 
 class ListEntry(NamedTuple):
-    """A line that starts with a marker such as `1.`, with details indented below it."""
+    """A line that starts with a marker such as `1.`, with details indented below it.
+
+    A brief form of the section leaves out the details that are a `Detail`.
+    """
 
     marker: str
     text: str
@@ -50,12 +49,26 @@ class ListEntry(NamedTuple):
 SectionContentBlock = str | TextTable | UnwrappedCommandText | DiffText | ListEntry
 
 
+def list_table(
+    header: Sequence[str],
+    rows: Sequence[Sequence[str]],
+    right: Collection[int] = (),
+    min_rows: int = 0,
+) -> list[SectionContentBlock]:
+    """Return a list with a table, or an empty list if there are no rows."""
+    return [TextTable(header, rows, right, min_rows)] if rows else []
+
+
 class Length(NamedTuple):
-    """How much of a section is shown: the rows of each table, and the other blocks."""
+    """How much of a section is shown: the rows of each table, and the other blocks.
+
+    Essential paragraphs are counted separately, and one more of them is shown.
+    """
 
     rows: int
     paragraphs: int
     has_diffs: bool = False
+    is_brief: bool = False
 
 
 #: The forms of a section without `--verbose`, from the longest to the shortest.
@@ -65,8 +78,19 @@ LENGTHS = (
     Length(5, 2),
     Length(4, 2),
     Length(3, 1),
-    Length(2, 0),
 )
+#: The forms for a full screen, and for one that overflows even then.
+BRIEF = Length(3, 1, is_brief=True)
+BRIEFER = Length(2, 0, is_brief=True)
+MINIMAL = Length(1, 0, is_brief=True)
+
+
+class Rank(IntEnum):
+    """How much a section matters. A full screen loses the lowest ranks first."""
+
+    BACKGROUND = auto()
+    SUPPORTING = auto()
+    MAIN = auto()
 
 
 class TextSection(NamedTuple):
@@ -79,23 +103,26 @@ class TextSection(NamedTuple):
     title: str
     scope: str
     blocks: list[SectionContentBlock]
+    rank: Rank = Rank.MAIN
 
     def shorten(self, length: Length) -> TextSection:
         """Return the start of the section, without details. Its scope says what else is missing."""
         kept = list[SectionContentBlock]()
         hidden = 0
         paragraphs = 0
+        essentials = 0
         hidden_rows = 0
         for block in (each for each in self.blocks if not isinstance(each, Detail)):
             if isinstance(block, TextTable):
-                rows = block.rows[: max(length.rows, block.min_rows)]
+                rows = block.rows[: max(length.rows, block.min_rows)][: block.max_rows]
                 hidden_rows += len(block.rows) - len(rows)
                 kept.append(block._replace(rows=rows))
-            elif isinstance(block, Essential) and length.paragraphs:
+            elif isinstance(block, Essential) and essentials <= length.paragraphs:
+                essentials += 1
                 kept.append(block)
             elif paragraphs < length.paragraphs or not kept:
                 paragraphs += 1
-                kept.append(block if length.has_diffs else _replace_diffs(block))
+                kept.append(_shorten_entry(block, length))
             else:
                 hidden += 1
         # Readers add the number to the rows that they see, so it must not include paragraphs.
@@ -107,13 +134,14 @@ class TextSection(NamedTuple):
         elif hidden and is_list and not has_table:
             more = f"{hidden:,} more with -v"
         else:
-            more = "more with -v" if hidden else ""
+            more = "more with -v" if hidden or (length.is_brief and kept != self.blocks) else ""
         scope = "; ".join(part for part in (self.scope, more) if part)
-        return TextSection(self.title, scope, kept)
+        return TextSection(self.title, scope, kept, self.rank)
 
 
-def _replace_diffs(block: SectionContentBlock) -> SectionContentBlock:
-    if not isinstance(block, ListEntry):
+def _shorten_entry(block: SectionContentBlock, length: Length) -> SectionContentBlock:
+    if length.has_diffs or not isinstance(block, ListEntry):
         return block
-    short = (UnwrappedCommandText(x.flags) if isinstance(x, DiffText) else x for x in block.details)
+    details = [x for x in block.details if not (length.is_brief and isinstance(x, Detail))]
+    short = (UnwrappedCommandText(x.flags) if isinstance(x, DiffText) else x for x in details)
     return block._replace(details=list(dict.fromkeys(short)))

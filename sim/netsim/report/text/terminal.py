@@ -2,22 +2,27 @@
 
 from __future__ import annotations
 
+import re
 import textwrap
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import takewhile
 
+from netsim.core.portability import IS_WINDOWS
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.presentation import build_run_view
+from netsim.report.presentation.view import Verdict
 from netsim.report.text.layout import (
     INDENT_COLUMNS,
+    break_long_lines,
     format_section,
     format_table,
+    get_output_width,
     join_sections,
     wrap,
 )
 from netsim.report.text.run_sections import build_sections
+from netsim.report.text.screen import count_lines, fit_sections, name_omitted_sections
 from netsim.report.text.sections import (
-    LENGTHS,
     DiffText,
     ListEntry,
     SectionContentBlock,
@@ -28,20 +33,15 @@ from netsim.report.text.sections import (
 from netsim.results.result import ResultData
 
 SECTIONS_KNOWN_AFTER_RUNS: tuple[str, ...] = ("Header", "Thresholds")
-SECTIONS_KNOWN_WITH_CAPACITY = (
-    *SECTIONS_KNOWN_AFTER_RUNS,
-    "Assumptions",
-    "Capacity",
-    "Workloads",
-    "Services",
-)
-#: What the user has not specified, or netsim ignores, is not shortened further and not counted.
-SECTIONS_ON_INPUTS = ("Assumptions", "Not modeled", "Next")
-#: The lines for a report of up to `USUAL_SECTIONS` and for a longer one. With the estimate and a
-#: warning on standard error, they fit screens of 40 and 50 lines.
-USUAL_SECTIONS, USUAL_LINES, MAX_LINES = 4, 36, 45
-#: How many of them may be used by the time that the runs, and the search for the max load, end.
-LINES_AFTER_RUNS, LINES_WITH_CAPACITY = 9, 23
+SECTIONS_KNOWN_WITH_CAPACITY = (*SECTIONS_KNOWN_AFTER_RUNS, "Assumptions", "Capacity")
+#: The height of the output without `--verbose`.
+MAX_LINES = 45
+#: Sections that are printed early cannot yield to later ones. These are the usual and the most
+#: lines that have been used after the thresholds, and after the capacity.
+LINES_AFTER_RUNS, LINES_WITH_CAPACITY = (9, 16), (19, 26)
+#: The lines above the verdict for a warning that does not fit next to it.
+MAX_WARNING_LINES = 3
+MAX_OPTION_LINES = 3
 
 
 def render_run(result: ResultData, report_path: str | None = None, *, verbose: bool = False) -> str:
@@ -108,39 +108,79 @@ def _render_parts(result: ResultData, report_path: str | None, *, verbose: bool)
     """Return the text of each part of the output by its title, in order. Some can be empty."""
     view = build_run_view(result)
     sections = build_sections(copy_result_with_node_hostnames(result), view, verbose=verbose)
-    forms = {
-        "Header": [f"{view.name}: {view.header} ({view.runs})"],
-        **{
-            each.title: [*map(_format_section, [each] if verbose else map(each.shorten, LENGTHS))]
-            for each in sections
-        },
-        "Next": [wrap(view.next_step, "Next: ") if view.next_step else ""],
-        "Verdict": [f"{view.verdict.word}  {view.verdict.sentence}"],
-    }
-    total = USUAL_LINES if len(sections) <= USUAL_SECTIONS else MAX_LINES
-    _fit(forms, SECTIONS_KNOWN_AFTER_RUNS, LINES_AFTER_RUNS)
-    _fit(forms, SECTIONS_KNOWN_WITH_CAPACITY, LINES_WITH_CAPACITY)
-    _fit(forms, forms, total - 1)  # The report's path does not change what else is shown.
-    parts = {title: texts[0] for title, texts in forms.items()}
-    if report_path:
-        parts["Verdict"] = f"Report: {report_path}\n{parts['Verdict']}"
-    return parts
+    header = wrap(f"{view.name}: {view.header} ({view.runs})", "")
+    verdict = _format_verdict(view.verdict)
+    if verbose:
+        parts = {"Header": header} | {each.title: _format_section(each) for each in sections}
+    else:
+        # The report's path always counts, so that it does not change what else is shown.
+        max_lines = MAX_LINES - 1 - len(verdict.splitlines())
+        has_search = result.summary.capacity is not None
+        parts = _fit(break_long_lines(header), sections, max_lines, has_search=has_search)
+    closing = (name_omitted_sections(parts), report_path and f"Report: {report_path}", verdict)
+    return parts | {"Verdict": "\n".join(filter(None, closing))}
 
 
-def _fit(forms: dict[str, list[str]], titles: Collection[str], max_lines: int) -> None:
-    """Leave each of some parts only one form, by shortening the longest part until they all fit."""
-    parts = [x for title, x in forms.items() if title in titles and title not in SECTIONS_ON_INPUTS]
-    while len(join_sections(*(texts[0] for texts in parts)).splitlines()) > max_lines:
-        if not (shrinkable := [texts for texts in parts if texts[1:]]):
-            break
-        # A part loses its last explanation only when no other can be shortened.
-        del max(shrinkable, key=lambda texts: (len(texts) > 2, texts[0].count("\n")))[0]
-    for texts in parts:
-        del texts[1:]
+def _fit(
+    header: str, sections: Sequence[TextSection], max_lines: int, *, has_search: bool
+) -> dict[str, str]:
+    """Fit the sections in the order in which they become known."""
+    titles = ("Header", *(each.title for each in sections))
+    stages = [(SECTIONS_KNOWN_AFTER_RUNS, LINES_AFTER_RUNS)]
+    if has_search:
+        stages.append((SECTIONS_KNOWN_WITH_CAPACITY, LINES_WITH_CAPACITY))
+    stages.append((titles, (max_lines, max_lines)))
+    parts = {"Header": header}
+    for known, (usual, most) in stages:
+        new = [each for each in sections if each.title in known and each.title not in parts]
+        used = count_lines(parts)
+        parts |= fit_sections(new, _format_narrow_section, most - used, usual_lines=usual - used)
+    return {title: parts[title] for title in titles}
+
+
+def _format_verdict(verdict: Verdict) -> str:
+    """Return the last line. If it would be too long, its warning moves to the lines above."""
+    width = get_output_width()
+    line = f"{verdict.word}  {verdict.sentence}"
+    if len(line) <= width:
+        return line
+    headline, *warnings = re.split(r"(?<=\.) ", verdict.sentence, maxsplit=1)
+    lines = break_long_lines(wrap("".join(warnings), "")).splitlines()[:MAX_WARNING_LINES]
+    headline = textwrap.shorten(headline, width - len(verdict.word) - 2, placeholder=" ...")
+    return "\n".join([*lines, f"{verdict.word}  {headline}"])
+
+
+def _format_narrow_section(section: TextSection) -> str:
+    """Lay out a section so that no line is wider than the terminal."""
+    blocks = [_narrow_entry(x) if isinstance(x, ListEntry) else x for x in section.blocks]
+    return break_long_lines(_format_section(section._replace(blocks=blocks)))
+
+
+def _narrow_entry(entry: ListEntry) -> ListEntry:
+    """Replace a diff that is too wide by its options, and give long options a line each."""
+    width = get_output_width() - 2 * INDENT_COLUMNS - len(entry.marker) - 1
+    details: list[str | UnwrappedCommandText | DiffText] = []
+    for detail in entry.details:
+        if isinstance(detail, str) or _fits(detail.text, width):
+            details.append(detail)
+            continue
+        options = detail.flags if isinstance(detail, DiffText) else detail.text
+        if not _fits(options, width):
+            continuation = "`" if IS_WINDOWS else "\\"
+            options = options.replace(" --set ", f" {continuation}\n--set ")
+        if _fits(options, width) and options.count("\n") < MAX_OPTION_LINES:
+            details.append(UnwrappedCommandText(options))
+        else:
+            details.append("Use -v to see the options for this change.")
+    return entry._replace(details=list(dict.fromkeys(details)))
+
+
+def _fits(text: str, width: int) -> bool:
+    return all(len(line) <= width for line in text.splitlines())
 
 
 def _format_section(section: TextSection) -> str:
-    title, scope, blocks = section
+    title, scope, blocks, _ = section
     heading = f"{title.upper()} ({scope})" if scope else title.upper()
     return format_section(heading, *_format_blocks(blocks))
 
@@ -157,7 +197,7 @@ def _format_block(block: SectionContentBlock, indent: int = INDENT_COLUMNS) -> s
         rows = [block.header, *block.rows] if block.header else list(block.rows)
         return format_table(rows, block.right, indent)
     if isinstance(block, UnwrappedCommandText):
-        return margin + block.text
+        return textwrap.indent(block.text, margin)
     if isinstance(block, DiffText):
         return textwrap.indent(block.text.rstrip("\n"), margin)
     if isinstance(block, ListEntry):

@@ -140,6 +140,8 @@ class FailureImpact(ExplainedEvent, FailureCase):
     requests pile up. The figures are then lower bounds."""
     may_be_overloaded: bool = False
     """Whether such an overload is possible, but the runs could not decide it."""
+    has_hot_spot: bool = False
+    """Whether `thresholds` describe the uneven balancing that an update can leave behind."""
     has_few_requests: bool = False
     """Whether requests are so rare that an outage can fail none of them."""
     observed_s: RoundedFloat

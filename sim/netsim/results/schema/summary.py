@@ -299,6 +299,8 @@ class GuessedFact(ResultModel):
     """The service, node label or first workload."""
     values: tuple[FactValue, ...]
     """The value that was simulated, followed by its alternatives."""
+    nodes_by_service: dict[str, tuple[str, ...]] = {}
+    """For a label: the services that require it, and the nodes on which they can therefore run."""
 
 
 class TrafficCost(ResultModel):

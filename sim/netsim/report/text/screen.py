@@ -1,0 +1,82 @@
+"""Fits the sections of a report into a number of lines.
+
+Sections are cut step by step, the least important content first, until they fit. Each cut that
+turns out to be unnecessary is then undone. If even the shortest forms are too long, their last
+lines are dropped, so the limit holds for any content.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+
+from netsim.report.text.layout import wrap
+from netsim.report.text.sections import BRIEF, BRIEFER, LENGTHS, MINIMAL, Length, Rank, TextSection
+
+#: Each step gives the sections up to a rank a length. None leaves them out.
+_CUTS: tuple[tuple[Rank, Length | None], ...] = (
+    *((Rank.MAIN, length) for length in LENGTHS[1:]),
+    (Rank.BACKGROUND, None),
+    (Rank.MAIN, BRIEF),
+    (Rank.MAIN, BRIEFER),
+    (Rank.SUPPORTING, None),
+    (Rank.MAIN, MINIMAL),
+)
+_ELLIPSIS = "  ... (more with -v)"
+
+
+def fit_sections(
+    sections: Sequence[TextSection],
+    format_section: Callable[[TextSection], str],
+    max_lines: int,
+    *,
+    usual_lines: int | None = None,
+) -> dict[str, str]:
+    """Return the text of each section by its title. It is empty if the section is left out.
+
+    Args:
+        sections: The sections, with different titles.
+        format_section: Lays out a section.
+        max_lines: The limit for `count_lines`.
+        usual_lines: A lower limit, which only essential content may exceed.
+    """
+    wanted_lines = min(max_lines, usual_lines or max_lines)
+    texts = {each.title: format_section(each.shorten(LENGTHS[0])) for each in sections}
+    earlier: list[tuple[str, str]] = []
+    for section, length in _iter_cuts(sections):
+        if count_lines(texts) <= (max_lines if length is MINIMAL else wanted_lines):
+            break
+        if texts[section.title]:
+            earlier.append((section.title, texts[section.title]))
+            texts[section.title] = format_section(section.shorten(length)) if length else ""
+    for title, text in reversed(earlier):
+        if count_lines(texts | {title: text}) <= wanted_lines:
+            texts[title] = text
+    while count_lines(texts) > max_lines and any(texts.values()):
+        longest = max(reversed(texts), key=lambda title: len(texts[title].splitlines()))
+        texts[longest] = _drop_line(texts[longest])
+    return texts
+
+
+def count_lines(texts: Mapping[str, str]) -> int:
+    """Count the lines of sections, the empty line after each, and the note on those left out."""
+    shown = sum(len(text.splitlines()) + 1 for text in texts.values() if text)
+    return shown + len(name_omitted_sections(texts).splitlines())
+
+
+def name_omitted_sections(texts: Mapping[str, str]) -> str:
+    """Return a note on the sections that were left out, or "" if there are none."""
+    titles = [title.lower() for title, text in texts.items() if not text]
+    return wrap(f"More with -v: {', '.join(titles)}.", "") if titles else ""
+
+
+def _iter_cuts(sections: Sequence[TextSection]) -> Iterator[tuple[TextSection, Length | None]]:
+    least_important_first = sorted(sections, key=lambda section: -section.rank)[::-1]
+    for rank, length in _CUTS:
+        for section in least_important_first:
+            if section.rank <= rank:
+                yield section, length
+
+
+def _drop_line(text: str) -> str:
+    kept = text.splitlines()[:-2]
+    return "\n".join([*kept, _ELLIPSIS]) if kept[1:] else ""

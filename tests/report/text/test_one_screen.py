@@ -1,0 +1,109 @@
+"""The default output fits one screen whatever its content, and keeps what decides."""
+
+from __future__ import annotations
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from netsim.analysis.loading import loads
+from netsim.analysis.search.assumption_ranges import describe_guesses
+from netsim.report.presentation import build_run_view
+from netsim.report.presentation.view import Essential
+from netsim.report.text.screen import count_lines, fit_sections
+from netsim.report.text.sections import Rank, TextSection
+from netsim.report.text.terminal import render_run
+from tests.report.text import sample_results as samples
+
+
+def format_plainly(section: TextSection) -> str:
+    return "\n".join([section.title, *section.blocks])
+
+
+@settings(max_examples=50, deadline=None)
+@given(
+    st.lists(st.tuples(st.sampled_from(Rank), st.integers(1, 30)), max_size=18), st.integers(3, 45)
+)
+def test_any_sections_fit_any_height(shapes: list[tuple[Rank, int]], max_lines: int) -> None:
+    sections = [
+        TextSection(f"s{index}", "", [Essential("\n".join("x" * height))] * 3, rank)
+        for index, (rank, height) in enumerate(shapes)
+    ]
+
+    assert count_lines(fit_sections(sections, format_plainly, max_lines)) <= max_lines
+
+
+def test_background_and_notes_go_before_the_deciding_sentence() -> None:
+    sections = [
+        TextSection("Background", "", ["figure"], Rank.BACKGROUND),
+        TextSection("Main", "", [Essential("cause"), "note", "note"]),
+    ]
+
+    assert fit_sections(sections, format_plainly, 4) == {"Background": "", "Main": "Main\ncause"}
+
+
+@pytest.mark.parametrize("name_length", [8, 63, 300])
+def test_crowded_result_fits_45_lines_of_100_columns(name_length: int) -> None:
+    name = "n" * name_length
+    stack = samples.make_stack_estimate()
+    first = samples.make_near_capacity().summary.recommendations[0]
+    options = {f"services.{name}{index}.replicas": "2" for index in range(3)}
+    summary = dict(stack.summary) | {
+        "failure_matrix": [samples.make_matrix_row(f"{name}-{i}", 9, 90) for i in range(20)],
+        "notes": [samples.fixed_text(f"{name} " * 40)] * 5,
+        "recommendations": [first.model_copy(update={"set": options})] * 4,
+    }
+    result = samples.make_result(
+        summary,
+        thresholds=[samples.make_threshold(f"{name}{i}.errors < 1%", "fail", 1) for i in range(20)],
+        failovers=samples.make_with_faults().failovers,
+        findings=stack.findings,
+    )
+
+    lines = render_run(result, "out/report.html").splitlines()
+
+    assert len(lines) <= 45
+    assert max(map(len, lines)) <= 100
+    assert lines[-1].split()[0] == result.status.upper()
+
+
+def test_last_line_names_the_threshold_that_decides() -> None:
+    thresholds = [
+        samples.make_threshold("users.errors < 1%", "pass", 0),
+        samples.make_threshold("users.failed < 1", "inconclusive", 1),
+    ]
+
+    last = render_run(samples.make_result(thresholds=thresholds)).splitlines()[-1]
+
+    assert "users.failed < 1" in last
+
+
+@pytest.mark.parametrize("failed", [3000, 72_444])
+def test_lasting_outage_shows_the_final_share_whatever_its_count(failed: int) -> None:
+    place = {"kind": "workload", "name": "users"}
+    row = samples.make_matrix_row(
+        "worker-1",
+        60,
+        failed,
+        outcome="not_recovered",
+        is_ongoing=True,
+        error_rates=[1.0] * 20 + [0.25] * 20,
+        harms=[{"place": place, "failed": failed, "outage_s": 60, "is_ongoing": True}],
+    )
+
+    view = build_run_view(samples.make_result({"failure_matrix": [row]}))
+
+    assert view.matrix.rows[0].failed_requests.value == "25%"
+    assert "25%" in view.verdict.sentence
+
+
+def test_guessed_label_says_where_its_service_runs() -> None:
+    scenario = loads("""netsim: 1
+nodes: {node: {count: 3, role: manager, labels: {disk: [other, ssd, other]}}}
+services: {db: {placement: {constraints: [node.labels.disk == ssd]}}}
+assumed: {nodes.node.labels.disk: {value: [other, ssd, other], alternatives: [ssd]}}
+""")
+
+    (fact,) = (each for each in describe_guesses(scenario) if each.kind == "label")
+
+    assert fact.nodes_by_service == {"db": ("node-2",)}
