@@ -39,6 +39,7 @@ validation:
 nav:
   - Home: index.md
   - Tutorial: tutorial.md
+  - Core keys: core.md
   - How-to guides:
       - howto/stack-file.md
       - howto/proxies.md

@@ -20,6 +20,9 @@ A scenario is a YAML file that describes a swarm, the load on it, and the thresh
 meet. This page lists every key. Each example is a complete scenario that you can pass to
 `netsim check`. For completion in your editor, `netsim schema` prints the JSON Schema.
 
+Most scenarios need only the [core keys](core.md). Keys that are marked as
+[experimental](core.md#experimental-features) may still change.
+
 Quantities always need a unit:
 
 | Type | Examples |

@@ -132,7 +132,7 @@ def run_scenario(
         declare_option(
             "--export FORMAT",
             "Export data to the --out directory: otlp (sampled request traces in traces.jsonl) or "
-            "openmetrics (time series in metrics.txt). Repeatable.",
+            "openmetrics (time series in metrics.txt). Repeatable. Experimental.",
             OUTPUT_HELP_HEADING,
         ),
     ] = None,

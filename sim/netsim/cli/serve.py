@@ -31,7 +31,7 @@ def serve_what_if_page(
         ),
     ] = DEFAULT_PORT,
 ) -> None:
-    """Serve a local web page on which you can try changes and failures.
+    """Try changes and failures on a local web page (experimental).
 
     Change the load, nodes, replicas and limits, crash a node or deploy a service, and see the
     result at once. The page reloads when you save the file. The server listens only on 127.0.0.1

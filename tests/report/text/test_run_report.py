@@ -86,13 +86,13 @@ def test_output_does_not_grow_with_the_swarm(
 
 
 @pytest.mark.parametrize(("kind", "target"), [("zone", "rack=a"), ("update", "db")])
-def test_last_line_names_the_first_row_of_the_matrix(kind: str, target: str) -> None:
+def test_verdict_names_the_first_row_of_the_matrix(kind: str, target: str) -> None:
     rows = [
         samples.make_matrix_row(target, 9, 900, kind=kind),
         samples.make_matrix_row("n-1", 1, 5),
     ]
 
-    assert target in render_run(make_result({"failure_matrix": rows})).splitlines()[-1]
+    assert target in render_run(make_result({"failure_matrix": rows})).split("\n\n")[-1]
 
 
 def test_request_rates_add_up_under_overload() -> None:

@@ -234,6 +234,9 @@ def _describe_high_error_rate(result: ResultData) -> str:
     worst = max(rates, key=rates.__getitem__, default="")
     if rates.get(worst, 0.0) < MAX_ERROR_RATE:
         return ""
+    failed_checks = [each for each in result.thresholds if each.status == "fail"]
+    if [(each.kind, each.unit) for each in failed_checks] == [("errors", "share")]:
+        return ""  # The verdict already gives the rate.
     metrics = [threshold.metric for threshold in result.thresholds if not threshold.implicit]
     is_checked = any(metric.endswith(_ERROR_METRIC_SUFFIXES) for metric in metrics)
     has_passed = result.status == "pass"

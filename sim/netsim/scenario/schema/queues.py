@@ -12,6 +12,7 @@ from netsim.scenario.schema.types import (
     StrictBoolean,
     ValidatedName,
     choice,
+    experimental_field,
     make_integer_range_parser,
     make_number_range_parser,
 )
@@ -76,24 +77,24 @@ class QueueSpec(SchemaModel):
         description="What happens when the queue is full. `reject` returns an error to the "
         "publisher, `block` makes the publisher wait, and `drop` discards the oldest message.",
     )
-    ack: Annotated[str, choice("early", "late")] | None = Field(
+    ack: Annotated[str, choice("early", "late")] | None = experimental_field(
         default=None,
         description="When a consumer acknowledges a message. With `early`, it does so before the "
         "job runs, so the job is lost if the consumer dies. With `late`, the job runs again. "
         "Default: as in the consumer's `software`. Otherwise, `late` is assumed.",
     )
-    prefetch: Annotated[int, make_integer_range_parser(0, MAX_PREFETCH)] = Field(
+    prefetch: Annotated[int, make_integer_range_parser(0, MAX_PREFETCH)] = experimental_field(
         default=0,
         description="Number of messages that each consumer task holds in addition to those that "
         "it is processing.",
     )
-    redeliver: RedeliverySpec | None = Field(
+    redeliver: RedeliverySpec | None = experimental_field(
         default=None,
         description="When the messages of a dead consumer return. Default with `ack` or "
         "a `prefetch` above 0: as in RabbitMQ, at once if the connection closes, and otherwise "
         "after two to three heartbeats of 60s.",
     )
-    broker_timeout: RandomDuration | None = Field(
+    broker_timeout: RandomDuration | None = experimental_field(
         default=ZERO_DURATION,
         description="Time until a consumer notices that a `dnsrr` broker has gone silent, and "
         "connects to its replacement. `null` means never. Behind a VIP, it reconnects at once.",

@@ -52,6 +52,7 @@ from netsim.scenario.schema.types import (
     ValueParser,
     build_any_of_json_schema,
     choice,
+    experimental_field,
     make_integer_range_parser,
     make_schema_error,
     wrap_in_list,
@@ -114,14 +115,14 @@ class Scenario(SchemaModel):
     description: NonEmptyText | None = Field(
         default=None, description="Free text that describes the scenario."
     )
-    stack: StackFiles = Field(
+    stack: StackFiles = experimental_field(
         default=(),
         description="Stack files to include, merged as by `docker stack deploy -c A -c B`. Their "
         "services and networks become part of the scenario. Values in the scenario take "
         "precedence. For several stacks on one swarm, give each its name, as in `{shop: shop.yml, "
         "blog: blog.yml}`. Their services are then called `shop_web` and `blog_web`.",
     )
-    env_file: FilePathList = Field(
+    env_file: FilePathList = experimental_field(
         default=(),
         description="Files with variables to substitute in the stack files. Environment variables "
         "take precedence. Note that `docker stack deploy` itself reads no such file.",
@@ -196,7 +197,7 @@ class Scenario(SchemaModel):
     services: dict[ValidatedName, ServiceSpec] = Field(
         default={}, description="Swarm services, by name."
     )
-    replica_sets: dict[ValidatedName, ReplicaSetSpec] = Field(
+    replica_sets: dict[ValidatedName, ReplicaSetSpec] = experimental_field(
         default={}, description="Replicated services with one primary, by name."
     )
     queues: dict[ValidatedName, QueueSpec] = Field(

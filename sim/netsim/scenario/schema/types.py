@@ -10,6 +10,7 @@ from typing import Annotated, Any, ClassVar, Self
 from pydantic import (
     BaseModel,
     ConfigDict,
+    Field,
     GetCoreSchemaHandler,
     GetJsonSchemaHandler,
     model_validator,
@@ -401,6 +402,15 @@ Subnet = Annotated[
     str, ValueParser(_parse_subnet, build_string_json_schema(r"^[0-9]+(\.[0-9]+){3}/[0-9]+$"))
 ]
 PortNumber = Annotated[int, make_integer_range_parser(1, 65535)]
+
+
+def experimental_field(*, default: Any, description: str) -> Any:
+    """Declare a key that may still change. The JSON Schema and the reference mark it."""
+    return Field(
+        default=default,
+        description=f"Experimental. {description}",
+        json_schema_extra={"x-experimental": True},
+    )
 
 
 class SchemaModel(BaseModel):
