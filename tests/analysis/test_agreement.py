@@ -136,7 +136,11 @@ def test_crash_that_takes_idle_clients_down_has_no_figures() -> None:
     idle = netsim.load("egress-ports.yaml", {"load.provider.rate": "1/s", "outside.rtt": "1ms"})
     result = netsim.run(idle, effort="verdict", failure_matrix=True)
     (row,) = (x for x in describe_failure_matrix(result).rows if x.impact.kind == "node")
-    assert (row.errors_for.value, row.failed_requests.value, row.tone) == ("-", "-", "bad")
+    assert (row.errors_for.value, row.failed_requests.value, row.tone) == (
+        "until repair",
+        "-",
+        "bad",
+    )
 
 
 @pytest.mark.full
