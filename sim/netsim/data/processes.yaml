@@ -25,6 +25,15 @@ package_managers:
   bun: {command: 'bun( run)? (?P<script>[\w:-]+)', forwards: true, has_shell: false, source: inferred from pnpm}
   node --run: {command: 'node --run (?P<script>\S+)', forwards: false, has_shell: true, source: "measured: Node.js 26.10.0"}
 
+# A parent exits with the code of its child, or with 128 plus the number of the signal that ended
+# the child. These parents `always` have one code instead, or have another one `after_signal` if they
+# are PID 1, because they cannot end themselves with the same signal.
+exit_codes:
+  npm: {after_signal: 1, source: "measured: npm 11.19.1 and 11.21.3"}
+  npx: {after_signal: 1, source: inferred from npm}
+  pnpm: {always: 143, source: "measured: pnpm 12.30.1"}
+  supervisord: {always: 0, source: "measured: Supervisor 4.3.0"}
+
 # `sh` is the first shell whose `images` match. `sh -c SCRIPT` replaces itself with the last command
 # unless the script matches `stays_if`. No shell does that with a script file.
 shells:

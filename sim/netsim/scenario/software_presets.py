@@ -187,6 +187,8 @@ def _apply_to_operation(scenario: Scenario, operation: OperationSpec) -> Operati
             image["shutdown_time"] = "never" if time_ps is None else format_exact_duration(time_ps)
             if old.drain_timeout and "shutdown_time" not in changes["image"]:
                 image["drain_timeout"] = format_exact_duration(old.drain_timeout)
+        if "shutdown_time" in image and "stop_exit_code" in old.model_fields_set:
+            image["stop_exit_code"] = old.stop_exit_code
         if defaults := {key: value for key, value in image.items() if value != "never"}:
             updates[name] = changes | {"image": defaults | changes["image"]}
     return operation.model_copy(update={"update": updates}) if updates else operation

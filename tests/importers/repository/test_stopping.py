@@ -9,12 +9,13 @@ import pytest
 
 import netsim
 from netsim.importers.stack.programs import identify_service
+from netsim.scenario.schema.services import Image
 from tests.importers.repository.helpers import read_repository
 
 DATA = Path(__file__).parents[2] / "data/stop_behavior"
-RUNS, SHELLS = (
+RUNS, EXITS, SHELLS = (
     [json.loads(line) for line in (DATA / name).read_text().splitlines()]
-    for name in ("stop-signal.jsonl", "shell-exec.jsonl")
+    for name in ("stop-signal.jsonl", "exit-codes.jsonl", "shell-exec.jsonl")
 )
 FILES = {
     "noexec.sh": "node n.js",
@@ -24,9 +25,7 @@ FILES = {
 }
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("run", [r for r in RUNS if r["mode"] == "full"], ids=lambda r: r["case"])
-def test_stop_matches_measurement(run: dict, tmp_path: Path) -> None:
+def import_image(run: dict, tmp_path: Path) -> Image:
     case = run["case"]
     base = "alpine" if "busybox" in case else "php:apache" if "apache" in case else "debian"
     dockerfile = f"FROM {base}\nCOPY . .\nSTOPSIGNAL {run['signal']}\n"
@@ -40,13 +39,24 @@ def test_stop_matches_measurement(run: dict, tmp_path: Path) -> None:
     if program.name in ("node", "pm2", "bun", "deno") and "no-handler" not in case:
         settings["x-netsim"] = {"software_options": {"sigterm_handler": True}}
     stack = read_repository(tmp_path, files, **settings)
+    return netsim.load(stack.files[0]).services["web"].image
 
-    shutdown_ps = netsim.load(stack.files[0]).services["web"].image.shutdown_time
+
+@pytest.mark.slow
+@pytest.mark.parametrize("run", [r for r in RUNS if r["mode"] == "full"], ids=lambda r: r["case"])
+def test_stop_matches_measurement(run: dict, tmp_path: Path) -> None:
+    image = import_image(run, tmp_path)
 
     is_cut = run["inflight"][0] == "cut"
     is_serving = str(run["new"][0]) == "200"
     measured = "cuts" if is_cut else "ignores" if is_serving else "drains"
-    assert {None: "ignores", 0: "cuts"}.get(shutdown_ps, "drains") == measured
+    assert {None: "ignores", 0: "cuts"}.get(image.shutdown_time, "drains") == measured
+    assert run["exit"] in ("killed", image.stop_exit_code)
+
+
+@pytest.mark.parametrize("run", EXITS, ids=lambda run: run["case"])
+def test_exit_code_below_a_parent_matches_measurement(run: dict, tmp_path: Path) -> None:
+    assert import_image(run, tmp_path).stop_exit_code == run["exit"]
 
 
 @pytest.mark.parametrize("row", SHELLS, ids=lambda row: row["command"])

@@ -10,6 +10,11 @@ stop_signals: {usual: [SIGTERM, SIGINT], source: documented}
 image.startup_time: {value: 1.2s, source: measured}
 image.startup_cpu: {value: 500ms, source: "measured with a minimal application"}
 image.shutdown_time: {after_last_request: 0s, source: measured}
+image.stop_exit_code:
+  formula: "143 if has_parent and workers == 1 else none"
+  source: >-
+    measured below tini and uv: a single process ends itself with the signal after its last request.
+    As PID 1, or with several workers, it exits with 0
 work.backlog: {value: 2048, source: measured}
 options:
   workers:

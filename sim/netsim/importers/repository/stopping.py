@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from itertools import takewhile
 from typing import Literal, NamedTuple
 
 from netsim.importers.repository.dockerfile import Setting
 from netsim.importers.repository.files import Location
 from netsim.importers.repository.processes import Process, load_process_rules
 from netsim.scenario.programs import Program
+
+#: A process that a signal ends is reported with this exit code plus the number of the signal.
+SIGNAL_EXIT_CODE_BASE = 128
 
 
 class StopBehavior(NamedTuple):
@@ -58,6 +62,30 @@ def find_stop_behavior(
             return StopBehavior("unknown", "signal", name, signal.location)
     unknown = next((each for each in process.parents if each.forwards is None), None)
     return StopBehavior("unknown", "parent", unknown.name, process.location) if unknown else None
+
+
+def find_exit_code(
+    process: Process, stop: StopBehavior | None, signal: Setting | None, own_code: int
+) -> int:
+    """Follow the exit up to PID 1, and return the container's exit code after the stop signal.
+
+    `own_code` is that of the main process if the signal reaches its handler.
+    """
+    rules = load_process_rules()
+    name = name_signal(signal).removeprefix("SIG") if signal else "TERM"
+    signal_code: int = SIGNAL_EXIT_CODE_BASE + rules["signals"].get(name, rules["signals"]["TERM"])
+    if name == "KILL":
+        return signal_code
+    lacks_handler = stop and stop.outcome == "cuts" and stop.cause != "signal"
+    code = signal_code if lacks_handler else own_code
+    parents = [each for each in process.parents if each.forwards is not None]
+    waiting = list(takewhile(lambda each: each.forwards, parents))
+    for parent in reversed(waiting):
+        rule = rules["exit_codes"].get(parent.name, {})
+        if lacks_handler and parent is parents[0]:
+            code = rule.get("after_signal", code)
+        code = rule.get("always", code)
+    return code
 
 
 def name_signal(signal: Setting) -> str:

@@ -11,7 +11,12 @@ from netsim.core.portability import make_relative_path
 from netsim.importers.command_line import match_command
 from netsim.importers.repository.dockerfile import Setting
 from netsim.importers.repository.files import Location
-from netsim.importers.repository.stopping import StopBehavior, find_stop_behavior, name_signal
+from netsim.importers.repository.stopping import (
+    StopBehavior,
+    find_exit_code,
+    find_stop_behavior,
+    name_signal,
+)
 from netsim.importers.stack.conventions import is_one_shot
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import (
@@ -54,6 +59,27 @@ def infer_stop_behavior(stack: Stack, service: StackService) -> StopBehavior | N
     is_custom = program.role == "app" and program.product in ("", "python")
     shutdown = settings.get("image.shutdown_time", "never" if is_custom else "")
     return find_stop_behavior(service.process, program, signal, has_handler=shutdown != "never")
+
+
+def infer_stop_exit_code(stack: Stack, service: StackService) -> int | None:
+    """Return a container's exit code after the stop signal, or None if its preset says it."""
+    if not service.stop_signal and not service.process.parents:
+        return None
+    program = identify_service(service)
+    options = read_service_options(stack, service).values
+
+    def compute_own_code(*, has_parent: bool) -> int:
+        settings = program.compute_settings(options, cores=1, has_parent=has_parent)
+        return int(settings.get("image.stop_exit_code", 0))
+
+    stop = infer_stop_behavior(stack, service)
+    if stop and stop.outcome == "ignores":
+        return None
+    own_code = compute_own_code(has_parent=any(each.forwards for each in service.process.parents))
+    code = find_exit_code(service.process, stop, service.stop_signal, own_code)
+    if code and stop and stop.outcome == "cuts":
+        return code  # The code of a preset can depend on its way of stopping.
+    return None if code == compute_own_code(has_parent=False) else code
 
 
 def iter_container_guesses(stack: Stack, service: StackService, name: str) -> Iterator[Guess]:

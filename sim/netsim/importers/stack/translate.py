@@ -18,7 +18,7 @@ from pydantic import ValidationError
 from netsim.core.messages import message
 from netsim.core.units import UnitError
 from netsim.importers.stack.call_graph import list_proxies, list_replica_sets
-from netsim.importers.stack.container_facts import infer_stop_behavior
+from netsim.importers.stack.container_facts import infer_stop_behavior, infer_stop_exit_code
 from netsim.importers.stack.conventions import (
     has_finished,
     is_singleton,
@@ -143,6 +143,9 @@ class StackTranslator:
         stop = infer_stop_behavior(self.stack, service)
         if stop and stop.outcome != "unknown":
             image["shutdown_time"] = "0s" if stop.outcome == "cuts" else None
+        exit_code = infer_stop_exit_code(self.stack, service)
+        if exit_code is not None:
+            image["stop_exit_code"] = exit_code
         if image:
             yield "image", _make_mapping_entry(_locate(service, "image"), image)
 
