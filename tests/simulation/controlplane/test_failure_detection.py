@@ -38,6 +38,16 @@ def test_crashed_node_is_marked_down_after_two_to_three_heartbeat_periods() -> N
     assert np.mean(down_s) == pytest.approx(12.5, abs=1.2)
 
 
+def test_node_that_is_marked_down_during_a_short_outage_registers_again() -> None:
+    """The outage is longer than three heartbeat periods, but ends before the agent's timeout."""
+    body = "swarm: {dispatcher_heartbeat: 1s}\nfaults: [{at: 3s, link_down: worker-2, for: 4.8s}]"
+    cluster = swarm_from_yaml(scenario_yaml(body))
+    cluster.env.run_until_ps(round(7.79 * PS_PER_S))
+    assert cluster.store.nodes[4].state == "down"
+    cluster.env.run_until_ps(12 * PS_PER_S)
+    assert cluster.store.nodes[4].state == "ready"
+
+
 def test_detection_time_scales_with_heartbeat_period() -> None:
     scenario = scenario_yaml(
         "swarm: {dispatcher_heartbeat: 1s}\nfaults: [{at: 3s, crash: worker-2}]"

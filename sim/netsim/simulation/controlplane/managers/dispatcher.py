@@ -139,7 +139,13 @@ class Dispatcher(SwarmComponent):
         return () if manager is None or leader is None else (node, manager, leader)
 
     def is_connected(self, node: int) -> bool:
-        """Return whether assignments reach a node's agent and its reports reach the leader."""
+        """Return whether assignments reach a node's agent and its reports reach the leader.
+
+        The dispatcher forgets the session of a node that it marks Down, until that registers again.
+        """
+        return self.store.nodes[node].state != "down" and self._can_reach_leader(node)
+
+    def _can_reach_leader(self, node: int) -> bool:
         manager = self.sessions[node].manager
         leader = self.raft.leader
         return (
@@ -203,6 +209,8 @@ class Dispatcher(SwarmComponent):
                 if period_ps is None:
                     break
                 wait_ps = period_ps
+            elif self._can_reach_leader(session.node):
+                break  # The dispatcher replies that the node is not registered.
             elif unreachable_since_ps is None:
                 # TCP keeps retransmitting, so the heartbeat survives a short outage.
                 unreachable_since_ps = self.env.now_ps
@@ -224,8 +232,7 @@ class Dispatcher(SwarmComponent):
         request_ps += max(0, session.blocked_until_ps - self.env.now_ps)
         if request_ps:
             yield self.env.timeout_ps(min(request_ps, timeout_ps))
-            is_dropped = self.store.nodes[session.node].state == "down"
-            if request_ps > timeout_ps or is_dropped or not self.is_connected(session.node):
+            if request_ps > timeout_ps or not self.is_connected(session.node):
                 return None
         period_ps = self._renew_heartbeat_deadline(session)
         response_ps = self.context.tcp.draw_congestion_and_loss_delay_ps("beat", *reversed(path))
@@ -279,7 +286,7 @@ class Dispatcher(SwarmComponent):
             # SYNs go out at 0, 1 and 3 s, and the attempt times out after 5 s.
             deadline_ps = self.env.now_ps + constants.rpc_timeout_ps
             retry_ps = constants.redial_ps
-            while not self.is_connected(node) and self.env.now_ps < deadline_ps:
+            while not self._can_reach_leader(node) and self.env.now_ps < deadline_ps:
                 is_leaderless = self.raft.get_known_leader(manager) is None
                 if is_leaderless and self.underlay.can_connect(node, manager):
                     break  # The manager replies at once: "The swarm does not have a leader".
@@ -298,13 +305,13 @@ class Dispatcher(SwarmComponent):
                 self.context.tcp.draw_round_trip_ps("handshake", node, manager) for _ in range(2)
             )
             is_too_slow = handshake_ps > deadline_ps - self.env.now_ps
-            if is_too_slow and self.is_connected(node):
+            if is_too_slow and self._can_reach_leader(node):
                 yield self.env.timeout_ps(max(1, deadline_ps - self.env.now_ps))
                 if session.connection_generation != epoch:
                     return
             if (
                 is_too_slow
-                or not self.is_connected(node)
+                or not self._can_reach_leader(node)
                 or self._is_registration_rate_limited(session)
             ):
                 session.failed_managers.add(manager)
@@ -314,7 +321,7 @@ class Dispatcher(SwarmComponent):
             yield self.env.timeout_ps(handshake_ps)
             self.raft.charge("register")
             yield from self.raft.commit()
-            if session.connection_generation != epoch or not self.is_connected(node):
+            if session.connection_generation != epoch or not self._can_reach_leader(node):
                 session.manager = None
                 continue
             session.reconnect_backoff_ps = 0
