@@ -85,12 +85,18 @@ class _Batch:
         return self._fill_nodes(self._find_best_nodes(branch.eligible_nodes, count), count)
 
     def _split(self, branches: list[Branch], count: int) -> list[SwarmNode]:
-        """Split tasks among branches. One that is far behind can take more than `count`."""
+        """Split tasks among branches.
+
+        One that is far behind can take more than `count`. Swarm stops only at the exact count, so
+        such a branch is then filled again, with tasks that were meant for other parts of the tree.
+        """
         placed: list[list[SwarmNode]] = [[] for _ in branches]
         tasks_in_open_branches = dict(enumerate(map(self._count_earlier_tasks, branches)))
-        while count > 0 and self._unplaced and tasks_in_open_branches:
+        while count and self._unplaced and tasks_in_open_branches:
             total = sum(tasks_in_open_branches.values()) + count
             mean, remainder = divmod(total, len(tasks_in_open_branches))
+            if min(tasks_in_open_branches.values()) * len(tasks_in_open_branches) >= total:
+                break  # No branch is below the mean.
             for index in sorted(tasks_in_open_branches, key=lambda _: self._draw()):
                 target = mean + 1 if remainder else mean
                 share = target - tasks_in_open_branches[index]
