@@ -12,7 +12,7 @@ from validation.swarm_lab.sequences.replay import Replay, read_groups
 FOLDER = Path(__file__).parents[2] / "data/orchestration"
 GROUPS = {
     name: rows
-    for file in ("two-nodes.jsonl", "cases.jsonl", "random.jsonl")
+    for file in ("two-nodes.jsonl", "cases.jsonl", "rules.jsonl", "random.jsonl")
     for name, rows in read_groups(FOLDER / file).items()
 }
 #: Most sequences need one or two. The rest keep a rare tie from failing when random draws shift.

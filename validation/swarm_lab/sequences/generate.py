@@ -19,7 +19,14 @@ NODE_LABELS = {
     "node-4": {"zone": "b"},
     "node-5": {"zone": "c"},
 }
-NODE_VERBS = ("drain", "pause", "activate")
+#: What each command for nodes changes in their specs. Only chosen cases change a role.
+NODE_VERBS = {
+    "drain": {"Availability": "drain"},
+    "pause": {"Availability": "pause"},
+    "activate": {"Availability": "active"},
+    "promote": {"Role": "manager"},
+    "demote": {"Role": "worker"},
+}
 SERVICES_PER_GROUP = 15
 STEPS_PER_GROUP = 8
 

@@ -17,7 +17,7 @@ from collections import Counter
 
 import docker
 
-from validation.swarm_lab.sequences.generate import NODE_LABELS, Group, Json, draw_group
+from validation.swarm_lab.sequences.generate import NODE_LABELS, NODE_VERBS, Group, Json, draw_group
 from validation.swarm_lab.sequences.specs import apply_changes, make_spec
 
 #: A step is over when nothing has changed for this long, which exceeds the timers of the services.
@@ -70,7 +70,7 @@ class Recorder:
             sent = dict.fromkeys(names, {"at": self._now_s(), "do": step, "gap": COMMAND_GAP_S})
             ((verb, nodes),) = step.items()
             for node in nodes.split():
-                self._update_node(node, {"Availability": "active" if verb == "activate" else verb})
+                self._update_node(node, NODE_VERBS[verb])
                 time.sleep(COMMAND_GAP_S)
             return sent
         sent = {}

@@ -10,6 +10,7 @@ import json
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from functools import cache, partial
+from itertools import pairwise
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -93,7 +94,7 @@ def make_scenario(group: Sequence[Json]) -> Json:
         services[name] = row["service"] | {"networks": []}
         operations += _iter_service_operations(row)
         first = row["steps"][0]
-        if row["service"]["mode"] == "replicated" and "slots" in first:
+        if row["service"]["mode"].startswith("replicated") and "slots" in first:
             for slot, (_, node) in enumerate(first["slots"], start=1):
                 placement[f"node-{node}"].append(f"{name}.{slot}")
         if first.get("pending") and "replicas" in row["service"]:
@@ -146,10 +147,10 @@ def simulate(model: Model, group: Sequence[Json], seed: int) -> dict[str, list[J
     swarm.membership.is_running = True  # This keeps gossip from starting, which is not needed.
     states: dict[str, list[Json]] = {row["name"]: [] for row in group}
     for row in group:
-        for at_s, verb, code in _iter_commands(row):
-            if verb == "exit":
-                end = partial(_end_first_process, swarm, row["name"], _STATE_BY_EXIT_CODE[code])
-                swarm.env.call_later(round(at_s * PS_PER_S), end)
+        for before, step in pairwise(row["steps"]):
+            if "exit" in (step["do"] or {}):
+                end = partial(_end_process, swarm, row["name"], step["do"]["exit"], before)
+                swarm.env.call_later(round((_LEAD_S + step["at"]) * PS_PER_S), end)
     for step in group[0]["steps"][1:]:
         # The next command can have the same rounded time.
         swarm.env.run_until_ps(round((_LEAD_S + step["until"]) * PS_PER_S) - 1)
@@ -158,10 +159,22 @@ def simulate(model: Model, group: Sequence[Json], seed: int) -> dict[str, list[J
     return states
 
 
-def _end_first_process(swarm: SwarmCluster, name: str, state: TaskState) -> None:
-    if running := swarm.store.services[name].running_tasks:
-        first = min(running, key=lambda task: (task.slot, task.node))
-        swarm.agents.kill_task(first, state)
+def _end_process(swarm: SwarmCluster, name: str, exit_code: int, before: Json) -> None:
+    """End the task that corresponds to the recorder's choice in the state `before`.
+
+    The recorder takes the first slot, whose node is random. The same command is therefore to end
+    the first task on a node with as many tasks.
+    """
+    running = swarm.store.services[name].running_tasks
+    if not running:
+        return
+    count = None
+    if before.get("slots"):
+        _, node_number = before["slots"][0]
+        count = before["nodes"][node_number - 1]
+    by_node = Counter(task.node for task in running)
+    first = min(running, key=lambda task: (by_node[task.node] != count, task.slot, task.node))
+    swarm.agents.kill_task(first, _STATE_BY_EXIT_CODE[exit_code])
 
 
 def _observe(swarm: SwarmCluster, name: str) -> Json:

@@ -20,9 +20,6 @@ def make_spec(name: str, service: Json) -> Json:
     task["RestartPolicy"] = _translate(service["restart_policy"])
     for key in service.keys() & {"update_config", "rollback_config"}:
         spec[_to_camel_case(key)] = _translate(service[key])
-    if "resources" in service:
-        nano_cpus = round(service["resources"]["reservations"]["cpus"] * 1e9)
-        task["Resources"] = {"Reservations": {"NanoCPUs": nano_cpus}}
     if "ports" in service:
         spec["EndpointSpec"] = {"Ports": [_translate_port(port) for port in service["ports"]]}
     return apply_changes(spec, service)
@@ -39,6 +36,9 @@ def apply_changes(spec: Json, changes: Json) -> Json:
         container["Healthcheck"] = _translate(changes["healthcheck"]) | test
     if "placement" in changes:
         spec["TaskTemplate"]["Placement"] = _translate_placement(changes["placement"])
+    if "resources" in changes:
+        nano_cpus = round(changes["resources"]["reservations"]["cpus"] * 1e9)
+        spec["TaskTemplate"]["Resources"] = {"Reservations": {"NanoCPUs": nano_cpus}}
     if "replicas" in changes:
         _scale(spec["Mode"], changes["replicas"])
     return spec

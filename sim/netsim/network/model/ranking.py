@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import replace
 from enum import StrEnum
 from typing import NamedTuple
 
@@ -104,6 +105,12 @@ class TaskPlacementRanker:
         other._eligible = self._eligible
         other._trees = self._trees
         return other
+
+    def set_role(self, index: int, role: str) -> None:
+        """Give the node at an index of `nodes` another role, which constraints can refer to."""
+        self.nodes[index] = replace(self.nodes[index], role=role)
+        self._eligible = {}
+        self._trees = {}
 
     def eligible_nodes(self, service: ServiceSpec) -> list[SwarmNode]:
         """Return the nodes that meet a service's placement constraints. Callers share the list."""

@@ -64,6 +64,7 @@ fails_to_start: the process exits with an error during its startup
 not_restarted: "the task {{ 'exited with code 0' if succeeded else 'failed' }}, and {{ setting }}"
 dropped_by_scheduler: Swarm no longer schedules tasks that had no suitable node when the service was scaled
 not_moved: "the task's node {{ 'was drained' if is_drained else 'went down' }}, and {{ setting }}"
+rejected_on_node: "Swarm stopped the task, because {{ node }} no longer meets its {{ setting }}"
 cpu_limit_rejected: >-
   Docker rejects the CPU limit of {{ limit | number }} on {{ node }}, which has {{ cpus | plural("CPU") }}
 no_image: "the registry is unavailable, so {{ image }} cannot be pulled"

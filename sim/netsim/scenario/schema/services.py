@@ -513,6 +513,10 @@ class ExtensionSpec(SchemaModel):
     )
 
 
+#: Swarm changes these keys of a service without replacing its tasks.
+KEYS_THAT_KEEP_CONTAINERS = {"replicas", "placement", "update_config", "rollback_config"}
+
+
 class ServiceSpec(SchemaModel):
     """A swarm service: its deployment settings and the work that its tasks do per request."""
 

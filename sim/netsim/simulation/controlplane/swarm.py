@@ -27,6 +27,7 @@ from netsim.simulation.controlplane.gossip.traffic import GossipTraffic
 from netsim.simulation.controlplane.managers.allocator import AddressAllocator
 from netsim.simulation.controlplane.managers.autoscale import Autoscaler
 from netsim.simulation.controlplane.managers.dispatcher import Dispatcher, SessionTracker
+from netsim.simulation.controlplane.managers.enforcer import ConstraintEnforcer
 from netsim.simulation.controlplane.managers.jobs import JobOrchestrator
 from netsim.simulation.controlplane.managers.orchestrator import Orchestrator
 from netsim.simulation.controlplane.managers.raft import RaftGroup
@@ -90,6 +91,7 @@ class SwarmCluster(SwarmComponent):
             on_task_end=self.on_task_end,
         )
         self.orchestrator = Orchestrator(context, self.tasks)
+        self.enforcer = ConstraintEnforcer(context, self.tasks)
         self.jobs = JobOrchestrator(context, self.orchestrator)
         self.updater = ServiceUpdater(context, self.jobs, self.blockers, self.failovers)
         self.autoscaler = Autoscaler(context, self.updater)
@@ -227,6 +229,11 @@ class SwarmCluster(SwarmComponent):
             ):
                 self.agents.handle_assignment(task)
         self.failovers.on_node_registered(node)
+        self.on_node_update(node)
+
+    def on_node_update(self, node: int) -> None:
+        """Check the tasks of a node that has registered, become active or changed its role."""
+        self.enforcer.check_node(node)
         self.env.process(self.orchestrator.reconcile_node(node))
 
     def on_leader_change(self, leader: int | None) -> None:

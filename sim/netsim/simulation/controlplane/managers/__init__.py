@@ -5,7 +5,7 @@
    managers' CPU `work`.
 3. `orchestrator` decides which tasks to create or stop. `restarts` applies the restart policy.
    `updates` takes the changes of a service and starts a `rollout`, or hands them to `jobs`.
-   `autoscale` makes such changes by rule.
+   `autoscale` makes such changes by rule. The `enforcer` rejects tasks that a node may not run.
 4. `tasks` creates a task, has the `allocator` give it IP addresses and the `scheduler` a node,
    sends it to the agent, and applies the agent's status reports.
 """

@@ -121,7 +121,8 @@ class TaskScheduler(SwarmComponent):
     def _schedule_pending_tasks(self) -> None:
         nodes = zip(self.underlay.names, self.store.nodes, strict=True)
         unavailable = {name for name, node in nodes if not node.accepts_tasks}
-        queued = [task for task in self.pending_tasks if task not in self.dropped_tasks]
+        pending = (task for task in self.pending_tasks if task.state == TaskState.PENDING)
+        queued = [task for task in pending if task not in self.dropped_tasks]
         for task in queued:
             if task.is_removed:  # The task reaper deletes it.
                 self._end_without_node(task)
@@ -175,6 +176,8 @@ class TaskScheduler(SwarmComponent):
     def _can_take(self, node: int, task: StoredTask) -> bool:
         """Return whether a node is available and has room for the task of a global service."""
         if not self.store.nodes[node].accepts_tasks:
+            return False
+        if not self.store.meets_constraints(node, task.spec):
             return False
         replicas = self.replicas_by_node[task.service]
         host = self.ranking.nodes[node]

@@ -123,11 +123,13 @@ class TaskLifecycle(SwarmComponent):
         self.context.notify_store_change()
         self._remove_from_running_tasks(task)
         self.scheduler.update_node_reservations(task)
+        # The constraint enforcer rejects a task without stopping its container.
+        may_have_container = task.state <= TaskState.RUNNING or task.state == TaskState.REJECTED
         if task.state == TaskState.NEW:
             self.scheduler.release_addresses(task)
         elif task.state == TaskState.PENDING:
             self.scheduler.reconsider(task)
-        elif task.node is not None and task.state <= TaskState.RUNNING:
+        elif task.node is not None and may_have_container:
             self.send_assignment(task)
         self.failovers.update_replacement_milestones()
 
