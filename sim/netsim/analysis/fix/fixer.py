@@ -16,6 +16,7 @@ from typing import Any
 from netsim.analysis.advice.change import ScenarioChange, add_change, join_changes
 from netsim.analysis.advice.patch import Patcher
 from netsim.analysis.advice.placement_range import find_worst_likely_placement
+from netsim.analysis.advice.rebalancing import list_rebalancing_notes
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
@@ -276,9 +277,13 @@ class Fixer:
             if each.path[:2] in owners or (change.cost != "free" and each.path[0] != "services")
         )
         aims = (*self.aims, *self.alternatives)
+        notes = change.list_notes()
+        if change.adds_nodes:
+            grown = change.apply_to(self.patcher.apply(tuple(self.changes)))
+            notes += list_rebalancing_notes(self.patcher.apply(()), grown)
         return FixChange(
             title=change.title,
-            notes=change.list_notes(),
+            notes=notes,
             cost=change.cost,
             goal=goal or next(a.name for a in aims if a.goal is self._search.get_reason(change)),
             set=dict(change.cli_overrides),

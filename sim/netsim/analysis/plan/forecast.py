@@ -22,6 +22,7 @@ from dataclasses import dataclass, field, replace
 
 from netsim.analysis.advice.change import ScenarioChange, can_scale, change_replicas, join_changes
 from netsim.analysis.advice.explain import explain_failure
+from netsim.analysis.advice.rebalancing import list_rebalancing_notes
 from netsim.analysis.advice.trial import get_trial
 from netsim.analysis.experiment.cases import explain_unsupported
 from netsim.analysis.experiment.evidence import Evidence, find_worst, take_until_failure
@@ -165,8 +166,6 @@ class Forecaster:
         for step in self._iter_later_steps(base, max_load, today, months):
             steps = (*self.forecast.steps, step)
             self.forecast = self.forecast.model_copy(update={"steps": steps})
-            if step.adds_nodes:
-                planner.notes.append(message("analysis.rebalance"))
         if today.status != "pass":
             planner.status = today.status
         elif self.forecast.stages[-1].end_month == months:
@@ -182,6 +181,7 @@ class Forecaster:
     ) -> Iterator[ForecastStep]:
         """Yield the steps. Changes that do not gain a whole month become part of the next one."""
         step = today
+        running = base.system
         first_month = today.end_month + 1
         pending: Changes = ()
         for _ in range(MAX_STEPS):
@@ -197,7 +197,12 @@ class Forecaster:
             step = self._evaluate_step(base, max_load, pending, first_month, months)
             new_capacity = step.capacity.factor.value or 0
             if step.last_month is not None:
-                yield step
+                notes = tuple(
+                    message("analysis.in_month", month=step.month, note=note)
+                    for note in list_rebalancing_notes(running, base.system)
+                )
+                yield step.model_copy(update={"notes": step.notes + notes})
+                running = base.system
                 first_month = step.last_month + 1
                 pending = ()
             elif new_capacity <= old_capacity:
@@ -385,7 +390,6 @@ class Forecaster:
             month=max(0, first_month - 1),
             last_month=last_month,
             status=runs[reported_month].status,
-            adds_nodes=any(each.adds_nodes for each in changes),
             changes=join_changes(changes).instructions if changes else (),
             notes=join_changes(changes).list_notes() if changes else (),
             set=overrides,

@@ -170,8 +170,7 @@ class ForecastStep(AnalysisModel):
         status: The verdict of that run or, without one, of today's.
         command: The command for that run.
         changes: What to change or buy.
-        adds_nodes: Whether the changes grow a node group.
-        notes: The side effects of the changes.
+        notes: The side effects of the changes, and where the tasks go if they add nodes.
         set: The changes of this and all earlier steps, as values for `--set`.
         monthly_cost: The cost of nodes and traffic in its first month. None if a price is unknown.
         capacity: The max load, with the crashes that `n_plus` tolerates.
@@ -187,7 +186,6 @@ class ForecastStep(AnalysisModel):
     status: Status
     command: str
     changes: tuple[Message, ...] = ()
-    adds_nodes: bool = Field(default=False, exclude=True)
     notes: tuple[Message, ...] = ()
     set: dict[str, str] = {}
     monthly_cost: RoundedFloat | None = None

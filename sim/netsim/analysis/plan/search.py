@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 
 from netsim.analysis.advice.change import ScenarioChange
 from netsim.analysis.advice.patch import describe_edits
+from netsim.analysis.advice.rebalancing import list_rebalancing_notes
 from netsim.analysis.experiment.effort import SEARCH_EFFORT
 from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
 from netsim.analysis.experiment.rates import has_only_users_without_think_time
@@ -152,7 +153,9 @@ def plan(
     )
     if types:
         result = _add_cheapest_machine_to_plan(result, answer.candidates, types)
-    return result.model_copy(update={"price": _estimate_price(scenario, result, types)})
+    all_notes = result.notes + _list_notes_on_new_nodes(scenario, result, types, change)
+    price = _estimate_price(scenario, result, types)
+    return result.model_copy(update={"price": price, "notes": all_notes})
 
 
 def _include_redundancy_thresholds(question: PlanQuestion, scenario: Scenario) -> PlanQuestion:
@@ -402,6 +405,22 @@ def _list_caveats(
     if is_smaller or question.cheapest:
         return [message("analysis.no_redundancy")]
     return []
+
+
+def _list_notes_on_new_nodes(
+    scenario: Scenario, plan: PlanData, types: Sequence[MachineType], change: ScenarioChange | None
+) -> tuple[Message, ...]:
+    """Say where the tasks go if the answer keeps a group's machines, and adds more of them."""
+    group = _get_resized_group(plan.question)
+    count = round(plan.summary.value or 0)
+    if group is None or count <= scenario.nodes[group].count:
+        return ()
+    old = scenario.nodes[group]
+    new = next((each.spec for each in types if each.name == plan.machine), old)
+    if (new.machine, new.cores, new.memory) != (old.machine, old.cores, old.memory):
+        return ()
+    sized = change.apply_to(scenario) if change else scenario
+    return list_rebalancing_notes(scenario, add_nodes(sized, group, count))
 
 
 def _estimate_price(

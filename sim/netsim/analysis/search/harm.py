@@ -24,6 +24,7 @@ from netsim.analysis.advice.diagnosis import (
 )
 from netsim.analysis.advice.load_generator import edits_load_generator
 from netsim.analysis.advice.patch import describe_edits
+from netsim.analysis.advice.rebalancing import list_rebalancing_notes
 from netsim.analysis.advice.remedies import propose_changes
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Event, Experiment
@@ -394,11 +395,12 @@ def build_recommendation(
     after: Performance,
 ) -> Recommendation:
     """Describe a change to a scenario that helped, with the edits of its files."""
-    price = estimate_price(change.apply_to(scenario))
+    changed = change.apply_to(scenario)
+    price = estimate_price(changed)
     return Recommendation(
         goal=goal,
         title=change.title,
-        notes=change.list_notes(),
+        notes=change.list_notes() + list_rebalancing_notes(scenario, changed),
         set=dict(change.cli_overrides),
         **describe_edits(scenario, change),
         before=before,

@@ -48,11 +48,19 @@ class Deployments:
     Two instances are equal if the scheduler cannot distinguish their scenarios.
     """
 
-    def __init__(self, scenario: Scenario, nodes: Iterable[SwarmNode]) -> None:
-        """Prepare to deploy the services of a scenario on its nodes."""
+    def __init__(
+        self,
+        scenario: Scenario,
+        nodes: Iterable[SwarmNode],
+        running: Mapping[tuple[str, int], SwarmNode] | None = None,
+    ) -> None:
+        """Prepare to deploy the services of a scenario on its nodes.
+
+        `running` has the nodes of existing tasks by service and slot. It replaces `swarm.tasks`.
+        """
         self._nodes = sorted(nodes, key=lambda node: (node.role, node.group, node.index))
         self._services = dict(sorted(scenario.services.items()))
-        self._running = find_listed_tasks(scenario, self._nodes)
+        self._running = find_listed_tasks(scenario, self._nodes) if running is None else running
         self._ranker = TaskPlacementRanker(self._nodes)
         self._results: dict[object, Deployment] = {}
         self._key = (

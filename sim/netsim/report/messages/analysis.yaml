@@ -92,7 +92,7 @@ unexplained: no assumption in the scenario explains this
 grown: The answer is for month {{ month }}, when all workloads have grown to {{ factor | number }}x.
 all_grow: With --growth, all workloads grow, so --max-load has no effect.
 assumed_forecast: The months depend on values that netsim has assumed. `netsim run` lists them with their effect.
-rebalance: Swarm moves no running task to a new node, so run `docker service update --force` after adding nodes. Scaling up alone can put most new tasks on one node.
+in_month: "{{ 'Month ' ~ month if month else 'Now' }}: {{ note }}"
 exceeded_in_month: "A calculated limit is exceeded by month {{ month }}. {{ problem }}{% if fix %} {{ fix }}{% endif %}"
 one_group: >-
   Only the {{ group | node }}s were changed. If another group is the limit, use --growth alone or netsim fix, which can

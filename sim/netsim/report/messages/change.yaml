@@ -7,6 +7,15 @@ machine: >-
 hypervisor_cores: give hypervisor {{ hypervisor }} {{ new }} CPUs instead of {{ old }}
 nodes: >-
   run {{ new }} {{ group | node }}s instead of {{ old }}
+rebalance: >-
+  Swarm moves no running task, so the new {{ "node gets" if nodes == 1 else "nodes get" }}
+  {{ uneven[:3] | join("; ") }}{{ ", and " if uneven and absent else "" }}
+  {%- if absent %}no task of {{ absent | listed(limit=5) }}{% endif %}. The figures are for a new deployment.
+  {%- if movable %} To spread the tasks, run `docker service update --force` for {{ movable | listed(limit=5) }}.{% endif %}
+new_tasks: >-
+  {% if counts[0] == counts[-1] %}{{ counts[0] | plural("task") }} of {{ service }}{{ " each" if counts[1:] else "" }}
+  {%- elif counts[5:] %}{{ counts[-1] }} to {{ counts[0] }} tasks of {{ service }} each
+  {%- else %}{{ counts | map("string") | list | listed }} tasks of {{ service }}{% endif %}
 managers: run {{ new }} managers instead of {{ old }}
 replicas: scale {{ service }} from {{ old }} to {{ new }} replicas
 spare_replicas: scale {{ service }} from {{ old }} to {{ new }} replicas, to have some in reserve
