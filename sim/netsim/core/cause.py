@@ -41,6 +41,7 @@ class CauseCode(StrEnum):
     WAN_LATENCY = auto()
     SLOW_START = auto()
     EXTERNAL = auto()
+    IMBALANCE = auto()
 
     # Why tasks or nodes are missing.
     NO_MAJORITY = auto()
@@ -70,6 +71,7 @@ class CauseCode(StrEnum):
     LOW_THROUGHPUT = auto()
     THRESHOLD = auto()
     NO_BACKEND = auto()
+    NO_ENTRY_NODE = auto()
     LINK_DOWN = auto()
     PARTITION = auto()
     PACKET_LOSS = auto()

@@ -81,6 +81,7 @@ remedies:
   dead_connection: [close_on_timeout, client_options, call_timeouts, follow_primary, no_retries, call_retries, nodes]
   no_backend: [first_replica, lenient_active_check, lenient_passive_check, start_first, one_at_a_time, routing_mesh,
     call_retries]
+  no_entry_node: [entry_nodes]
   reconnect_backoff: [shorter_backoff]
   degraded_task: [faster_active_check, active_check, passive_check, least_connections, call_retries, retries]
   dockerd: [balancer_check, faster_balancer_check, dns_cache, retries]
@@ -118,6 +119,7 @@ reasons:
   degraded_task: no_change.degraded
   exit_code: no_change.exits
   undetected_node: no_change.undetected
+  no_entry_node: no_change.one_entry
   no_image: no_change.no_image
   rejoin_failed: no_change.by_hand
   stays_exited: no_change.by_hand

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
+from itertools import chain
 from typing import NamedTuple
 
 from netsim.core.grouping import sum_by_key
@@ -304,3 +305,37 @@ def find_required_endpoints(scenario: Scenario) -> set[str]:
             calls = (call for _, call in iter_calls(spec) if call.wait and not call.optional)
             pending += (resolve_target_to_endpoint(scenario, call.to) for call in calls)
     return required
+
+
+def list_indispensable_endpoints(scenario: Scenario, workload: WorkloadSpec) -> list[str]:
+    """Return the endpoints without which no request of a workload succeeds, callers first.
+
+    Calls that only some requests make, or that have a choice of services, are not followed.
+    """
+    known: dict[tuple[str, str | None], list[str]] = {}
+
+    def follow(client: WorkloadSpec | CallSpec) -> list[str]:
+        name = resolve_target_to_endpoint(scenario, client.to, workload.from_)
+        spec = get_endpoint_spec(scenario, name)
+        if spec is None or len(list_targets(client.to)) > 1:
+            return []
+        key = name, client.route
+        if key in known:
+            return known[key]
+        known[key] = [name]
+        handlers = (each for each in list_route_handlers(spec) if each.get_share(client.route))
+        by_route = [list_callees(each) for each in handlers]
+        for callee in dict.fromkeys(chain.from_iterable(by_route)):
+            if all(callee in callees for callees in by_route):
+                known[key].append(callee)
+        return known[key]
+
+    def list_callees(handler: RouteHandler) -> list[str]:
+        callees = []
+        for call in handler.calls:
+            is_always_made = call.share == 1 and call.mean_calls_per_request >= 1
+            if is_always_made and call.wait and not call.optional:
+                callees += [call.to.name] if call.publish else follow(call)
+        return callees
+
+    return follow(workload)

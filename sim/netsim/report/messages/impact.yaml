@@ -4,6 +4,7 @@ other_nodes: >-
   {{ cause }}, and likewise for {{ nodes | length | plural("other node") if nodes[2:] else nodes | listed }}
 other_links: '{{ cause }}, and likewise for {{ count | plural("other link") }}'
 tied_up: "{{ cause }}, which tied up {{ queue }}"
+left_backlog: "{{ cause }}, which left a backlog"
 workers_of: the workers of {{ service }}
 pool_of: the connection pool of {{ caller }}
 unexplained: netsim recorded no reason
@@ -22,12 +23,15 @@ caller_exited: the task that sent the requests of {{ caller }} stopped
 undetected_node: Swarm kept routing to the tasks {{ "in" if "=" in node else "on" }} {{ node }} until it detected the failure
 external_balancer: >-
   the external load balancer kept sending to {{ node }}
-  {%- if healthcheck_s %} until its health check failed
+  {%- if has_check %} until its health check failed
   {%- else %}, because it has no health check{% endif %}
 kept_alive: >-
   keep-alive connections through the external load balancer still led to {{ node }} after its health check
   had failed
 floating_address: clients kept sending to {{ node }} until they reached the new holder of its floating address
+no_entry_node: >-
+  {{ caller }} could enter only through {{ nodes | listed(limit=3) }}, which {{ "were" if nodes[1:] else "was" }}
+  unavailable
 node_on_path: traffic had to pass {{ node }}, which was down
 failover: replica set "{{ replica_set }}" had no primary until it promoted another member
 degraded_task: the degraded task {{ task }} kept getting requests
@@ -51,6 +55,7 @@ reconnect_backoff: "{{ caller }} was still waiting to reconnect when {{ service 
 
 # Capacity and limits.
 overload: the remaining {{ service }} tasks could not handle the load ({{ shortage }})
+imbalance: uneven balancing overloaded some tasks of {{ service }} while the others had room
 retry_storm: >-
   the retries of {{ clients | listed }} keep the swarm overloaded after the trigger is gone (a retry
   storm), and {{ error_rate | percent }} of the requests still fail at the end

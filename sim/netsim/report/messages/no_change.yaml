@@ -18,3 +18,5 @@ undetected: Requests that are sent to a lost node before that is noticed fail, u
 only_node: There is no other node that could take over.
 clients: >-
   No change to the swarm alone helps enough. If your real clients allow it, {{ change }}. That helped in a simulation.
+one_entry: >-
+  Clients need a way in besides {{ where }}: a load balancer or a floating address with another node.

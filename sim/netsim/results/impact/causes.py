@@ -13,9 +13,8 @@ from netsim.core.arrays import Float64Array
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.grouping import group_by_key, sum_by_key
 from netsim.core.messages import Message, message
-from netsim.network.model.names import parse_resource_name
 from netsim.results.impact.history import History
-from netsim.results.records.failures import FailedRequests
+from netsim.results.records.failures import FailedRequests, Mechanism, describe_lost_node
 from netsim.results.records.run_record import RunRecord
 
 #: The text of a cause mentions a second mechanism, or a queue, from this share of its requests.
@@ -100,7 +99,7 @@ def rank_causes(
     ordered = sorted(losses, key=lambda each: -each.total)
     groups = group_by_key(((x.failure.cause.code, x.failure.cause.where), x) for x in ordered)
     alike = group_by_key(
-        (_identify_apart_from_node(group[0].failure.cause), group)
+        (_identify_apart_from_node(group[0].failure), group)
         for group in sorted(groups.values(), key=_sum, reverse=True)
     )
     total = _sum(ordered)
@@ -122,19 +121,18 @@ def rank_causes(
 
 def _move_to_zone(loss: Loss, zone: str) -> Loss:
     cause = loss.failure.cause
-    text = Message(code=cause.message.code, params=cause.message.params | {"node": zone})
+    text = describe_lost_node(loss.failure.mechanism, zone)
     failure = loss.failure._replace(cause=cause.model_copy(update={"message": text}))
     return loss._replace(failure=failure)
 
 
-def _identify_apart_from_node(cause: Cause) -> tuple[str, str]:
-    if cause.code == CauseCode.UNDETECTED_NODE:  # Chance decides which balancer loses more.
-        return cause.code, ""
-    link = parse_resource_name(cause.link) if cause.link else None
-    is_at_link = link is not None and cause.where in (link.place, link.port)
-    params = cause.message.params
-    is_on_node = is_at_link or cause.where == params.get("node")
-    return cause.code, cause.message.code if is_on_node else cause.where
+def _identify_apart_from_node(failure: FailedRequests) -> tuple[CauseCode, Mechanism | str | None]:
+    code = failure.cause.code
+    if code == CauseCode.UNDETECTED_NODE:  # Chance decides which balancer loses more.
+        return code, None
+    if failure.is_at_node:
+        return code, failure.mechanism
+    return code, failure.cause.where
 
 
 def measure_causes(records: Sequence[RunRecord]) -> list[Cause]:
@@ -161,11 +159,13 @@ def _sum(losses: Iterable[Loss]) -> float:
 
 def _describe(losses: Sequence[Loss]) -> Message:
     limit = MIN_MENTIONED_SHARE * _sum(losses)
-    by_code = group_by_key((each.failure.cause.message.code, each) for each in losses)
-    first, *others = sorted(by_code.values(), key=_sum, reverse=True)
+    by_mechanism = group_by_key((each.failure.mechanism, each) for each in losses)
+    first, *others = sorted(by_mechanism.values(), key=_sum, reverse=True)
     text = first[0].failure.cause.message
-    if others and _sum(others[0]) >= limit:
+    if others and _sum(others[0]) >= limit and others[0][0].failure.cause.message != text:
         return message("impact.both", first=text, second=others[0][0].failure.cause.message)
+    if _sum(each for each in losses if each.failure.is_backlog) >= limit:
+        return message("impact.left_backlog", cause=text)
     queued = [each for each in losses if each.failure.queue]
     # A shortage of CPU time always fills the workers, and a refined cause is long enough.
     if _sum(queued) >= limit and losses[0].failure.cause.code in (

@@ -5,16 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from statistics import fmean
-from typing import get_args
+from typing import NamedTuple, get_args
 
 import numpy as np
 
 from netsim.core.cause import CauseCode
-from netsim.core.grouping import sum_by_key
+from netsim.core.grouping import group_by_key, sum_by_key
 from netsim.core.time_units import PS_PER_S
 from netsim.results.impact.causes import Loss, list_losses
 from netsim.results.impact.outcome import ClientImpact
 from netsim.results.impact.recovery import WorkloadRecovery, get_fault_and_next_fault_times_ps
+from netsim.results.records.failures import FailedRequests, Mechanism
 from netsim.results.records.recovery_steps import BALANCER_CHECK_SETTING, RecoveryStep, Repair
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.outcome import RECOVERY_STATES_WORST_FIRST
@@ -28,12 +29,21 @@ _WAITS: tuple[tuple[str, tuple[PhaseKind, ...], PhaseKind], ...] = (
     ("undetected_node link_down partition", ("fault", "detection"), "detection"),
     ("dead_connection stale_backends failover", (), "reconnection"),
     ("overload", get_args(PhaseKind), "backlog"),
-    ("cpu cpu_limit threads workers backlog", (), "backlog"),
+    ("cpu cpu_limit threads workers backlog imbalance", (), "backlog"),
+    ("no_entry_node", ("fault",), "other"),
     ("single_replica no_suitable_node", get_args(PhaseKind), "other"),
 )
 _WAITS_BY_CAUSE = {
     CauseCode(code): (steps, kind) for codes, steps, kind in _WAITS for code in codes.split()
 }
+
+
+class _Wait(NamedTuple):
+    """The steps whose end removes a cause, and the phase and its setting outside those steps."""
+
+    steps: tuple[PhaseKind, ...]
+    kind: PhaseKind
+    setting: str | None = None
 
 
 def find_typical_run(impacts: Sequence[ClientImpact]) -> int:
@@ -114,16 +124,12 @@ def _split_outage(
     steps, gaps = _cover(outage, (each for each in repairs if each.is_blocking))
     yield from steps
     for gap in gaps:
-        for (code, setting), period in _split_by_cause(gap, losses, bucket_ps):
-            awaited, kind = _WAITS_BY_CAUSE.get(code, ((), "other"))
-            if setting:
-                awaited = ()
-                kind = "reconnection"
-            elif kind == "other" and outage[1] >= run_ps:
-                kind = "unrecovered"
+        for (awaited, kind, setting), period in _split_by_cause(gap, losses, bucket_ps):
+            is_endless = kind == "other" and outage[1] >= run_ps
+            name: PhaseKind = "unrecovered" if is_endless else kind
             chains = (tuple(s for s in each.steps if s.kind in awaited) for each in repairs)
             steps, rest = _cover(period, (Repair(chain) for chain in chains if chain))
-            yield from (*steps, *(RecoveryStep(kind, *each, setting) for each in rest))
+            yield from (*steps, *(RecoveryStep(name, *each, setting) for each in rest))
 
 
 def _select_repairs(record: RunRecord, losses: Sequence[Loss]) -> list[Repair]:
@@ -131,8 +137,8 @@ def _select_repairs(record: RunRecord, losses: Sequence[Loss]) -> list[Repair]:
     failed = sum_by_key((name, each.total) for each in losses for name in _list_places(each))
     repairs = (each for each in record.repairs if not each.callee or each.callee in failed)
     # Swarm and the load balancer need about as long to detect a crash, so timing cannot decide.
-    totals = sum_by_key((each.failure.cause.message.code, each.total) for each in losses)
-    if totals.get("impact.undetected_node", 0) > totals.get("impact.external_balancer", 0):
+    totals = sum_by_key((each.failure.mechanism, each.total) for each in losses)
+    if totals.get(Mechanism.SWARM_ROUTING, 0) > totals.get(Mechanism.BALANCER, 0):
         repairs = (each for each in repairs if each.steps[0].setting != BALANCER_CHECK_SETTING)
     return sorted(repairs, key=lambda each: -failed.get(each.callee, 0))
 
@@ -142,17 +148,29 @@ def _list_places(loss: Loss) -> set[str]:
     return {loss.failure.cause.where, *(hop.callee for hop in last_hops)}
 
 
+def _get_wait(failure: FailedRequests) -> _Wait:
+    if failure.is_backlog:
+        return _Wait((), "backlog")
+    if failure.client_setting:
+        return _Wait((), "reconnection", failure.client_setting)
+    if failure.mechanism is Mechanism.UNCHECKED_BALANCER:  # It never detects anything.
+        return _Wait(("fault",), "other")
+    return _Wait(*_WAITS_BY_CAUSE.get(failure.cause.code, ((), "other")))
+
+
 def _split_by_cause(
     period: _Period, losses: Sequence[Loss], bucket_ps: int
-) -> Iterator[tuple[tuple[CauseCode, str | None], _Period]]:
+) -> Iterator[tuple[_Wait, _Period]]:
     """Yield each stretch of a period that has one main cause, from its first to its last error."""
     first = -(-period[0] // bucket_ps)
-    counts = np.array([each.by_bucket[first : -(-period[1] // bucket_ps)] for each in losses])
+    end = -(-period[1] // bucket_ps)
+    by_wait = group_by_key((_get_wait(x.failure), x.by_bucket[first:end]) for x in losses)
+    waits = list(by_wait)
+    counts = np.array([np.sum(each, axis=0) for each in by_wait.values()])
     failed = np.flatnonzero(counts.sum(axis=0) > 0).tolist()
-    causes = [(each.failure.cause.code, each.failure.client_setting) for each in losses]
-    for cause, group in groupby(failed, lambda n: causes[counts[:, n].argmax()]):
+    for wait, group in groupby(failed, lambda n: waits[counts[:, n].argmax()]):
         times_ps = [(first + n) * bucket_ps for n in group]
-        yield cause, (times_ps[0], min(times_ps[-1] + bucket_ps, period[1]))
+        yield wait, (times_ps[0], min(times_ps[-1] + bucket_ps, period[1]))
 
 
 def _split_disconnections(record: RunRecord, name: str, period: _Period) -> Iterator[RecoveryStep]:

@@ -2,11 +2,54 @@
 
 from __future__ import annotations
 
+from enum import Enum, auto
 from typing import NamedTuple
 
 from netsim.core.cause import Cause
-from netsim.core.messages import Message
+from netsim.core.messages import Message, message
 from netsim.results.schema.causes import SampleRequest
+
+
+class Mechanism(Enum):
+    """How a cause failed requests, for the causes that can do so in several ways."""
+
+    # What kept sending requests to a lost node.
+    SWARM_ROUTING = auto()
+    BALANCER = auto()
+    UNCHECKED_BALANCER = auto()
+    KEPT_ALIVE = auto()
+    FLOATING_ADDRESS = auto()
+    NODE_ON_PATH = auto()
+    # What kept a caller from the running tasks.
+    STALE_DNS = auto()
+    STALE_TASK_LIST = auto()
+    RECONNECT_BACKOFF = auto()
+    DEAD_CONNECTION = auto()
+    OLD_PRIMARY = auto()
+    # Why a node was short of CPU time, other than its own load.
+    FROZEN = auto()
+    CPU_STEAL = auto()
+    # The less common forms of `link`, `timeout`, `dns`, `connection_reset` and `task_stopped`.
+    LINK_DELAY = auto()
+    SLOW_NETWORK = auto()
+    RESOLVER_LIMIT = auto()
+    IPVS_EXPIRED = auto()
+    CALLER_EXITED = auto()
+
+
+def describe_lost_node(mechanism: Mechanism | None, node: str) -> Message:
+    """Return why requests were sent to a lost node, or to a lost zone such as `rack=a`."""
+    match mechanism:
+        case Mechanism.BALANCER | Mechanism.UNCHECKED_BALANCER:
+            has_check = mechanism is Mechanism.BALANCER
+            return message("impact.external_balancer", node=node, has_check=has_check)
+        case Mechanism.KEPT_ALIVE:
+            return message("impact.kept_alive", node=node)
+        case Mechanism.FLOATING_ADDRESS:
+            return message("impact.floating_address", node=node)
+        case Mechanism.NODE_ON_PATH:
+            return message("impact.node_on_path", node=node)
+    return message("impact.undetected_node", node=node)
 
 
 class FailedRequests(NamedTuple):
@@ -14,7 +57,7 @@ class FailedRequests(NamedTuple):
 
     Attributes:
         workload: The name of the workload.
-        cause: The deepest reason.
+        cause: The root cause.
         queue: The workers or the pool for which they waited while that reason held others up.
         counts: By outage bucket: the failed requests, and then the columns of
             `WorkloadRecord.stalls_by_outage_bucket`. Empty buckets are left out.
@@ -22,7 +65,9 @@ class FailedRequests(NamedTuple):
         client_setting: If a caller lagged behind the swarm, the scenario key that controls that.
         is_per_connection: Whether they found a kept connection of a call dead, or replaced it.
             That happens once for each connection, whatever the load is.
-        is_resolver_full: Whether the embedded DNS server had too many queries in progress.
+        mechanism: How the cause failed them. None for its usual way.
+        is_at_node: Whether the cause is at one node or link, so that others can have it too.
+        is_backlog: Whether they waited behind the requests that the cause had held up earlier.
     """
 
     workload: str
@@ -32,4 +77,6 @@ class FailedRequests(NamedTuple):
     samples: tuple[SampleRequest, ...]
     client_setting: str | None = None
     is_per_connection: bool = False
-    is_resolver_full: bool = False
+    mechanism: Mechanism | None = None
+    is_at_node: bool = False
+    is_backlog: bool = False

@@ -15,8 +15,8 @@ from netsim.network.model.entities import Model
 from netsim.network.path.blockages import list_traffic_blockages
 from netsim.simulation.controlplane.reporting.outcomes import find_blocked_services
 from netsim.simulation.controlplane.swarm import SwarmCluster
-from netsim.simulation.dataplane.failures.causes import NamedFailure
 from netsim.simulation.dataplane.failures.history import TaskHistory
+from netsim.simulation.dataplane.failures.named import NamedFailure
 from netsim.simulation.dataplane.tables import NEVER
 
 _NO_TASK_CODES = (CauseCode.SINGLE_REPLICA, CauseCode.NO_BACKEND)

@@ -34,6 +34,7 @@ from netsim.network.limits.open_files import open_connections_per_task
 from netsim.network.model.entities import Task
 from netsim.network.model.resource_labels import resource_label
 from netsim.results.metrics.connection_limits import add_response_time_to_think_time
+from netsim.results.records.failures import Mechanism
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
 from netsim.scenario.call_graph import (
     count_calls_per_request,
@@ -169,7 +170,8 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
             yield candidate
             # Bursts exceed a limit before the mean rate does, and a run shows that.
             if any(
-                (code == "dns" and x.is_resolver_full) or code == "conntrack" == x.cause.code
+                (code == "dns" and x.mechanism is Mechanism.RESOLVER_LIMIT)
+                or code == "conntrack" == x.cause.code
                 for run in trial.records
                 for x in run.failures
             ):

@@ -7,6 +7,7 @@ from bisect import bisect_right
 from collections import defaultdict
 from dataclasses import dataclass, field
 
+from netsim.scenario.fan_out import list_indispensable_endpoints
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import NEVER
@@ -69,6 +70,8 @@ class TaskHistory:
         self._steals: dict[str, list[tuple[int, float]]] = defaultdict(lambda: [(-NEVER, 0.0)])
         self._tasks_by_endpoint: dict[str, list[str]] = defaultdict(list)
         self._indexed_count = 0
+        self._down_nodes: set[str] = set()
+        self._needed_by_workload: dict[str, list[str]] = {}
         # Valid until the next change.
         self._serving_counts: dict[tuple[str, int], int] = {}
         self._last_lost: dict[str, str] = {}
@@ -116,7 +119,10 @@ class TaskHistory:
         """Record a change of a node, the network or a primary. Return whether there is one."""
         name = command.subject
         match command.kind:
+            case CommandKind.NODE_UP:
+                self._down_nodes.discard(name)
             case CommandKind.NODE_DOWN:
+                self._down_nodes.add(name)
                 for server in self._topology.servers.values():
                     if server.node == name:
                         self._stop(server.name, now_ps, lost_node=True)
@@ -166,6 +172,40 @@ class TaskHistory:
             ends = ((min(life.stopped_ps, life.removed_ps), task) for life, task in lives)
             self._last_lost[endpoint] = max((x for x in ends if x[0] < NEVER), default=(0, ""))[1]
         return self._last_lost[endpoint]
+
+    def find_missing_service(self, workload: str, time_ps: int) -> str:
+        """Return a service that all requests of a workload need and that had lost its tasks."""
+        if not self.change_times_ps:
+            return ""
+        if workload not in self._needed_by_workload:
+            scenario = self._topology.scenario
+            needed = list_indispensable_endpoints(scenario, scenario.workloads[workload])
+            self._needed_by_workload[workload] = needed
+        for service in self._needed_by_workload[workload]:
+            if not self.count_serving(service, time_ps) and self.find_last_lost(service):
+                return service
+        return ""
+
+    def is_start_premature(self, endpoint: str, time_ps: int) -> bool:
+        """Return whether a health check could have kept requests at tasks that were ready.
+
+        It could not if the service had already lost all of those when the starting ones appeared.
+        """
+        if self.count_serving(endpoint, time_ps):
+            return True
+        for task in self.list_tasks(endpoint):
+            life = self.lives[task]
+            is_starting = life.listed_ps <= time_ps < min(life.listening_ps, life.stopped_ps)
+            is_new = not life.earlier_periods_ps
+            if is_starting and is_new and self.count_serving(endpoint, life.listed_ps):
+                return True
+        return False
+
+    def is_entry_closed(self, node: str) -> bool:
+        """Return whether a node is down now, or fails the load balancer's check of the node."""
+        check = self._topology.model.outside.load_balancer.healthcheck
+        checks_node = check is not None and not check.through_mesh
+        return node in self._down_nodes or (checks_node and node in self.out_of_rotation_ps)
 
     def has_primary(self, replica_set: str, time_ps: int) -> bool:
         """Return whether a replica set had a running primary at that time."""

@@ -2,21 +2,26 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import Any
 
 import numpy as np
 
 from netsim.core.arrays import Int64Array
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.grouping import group_by_key
 from netsim.core.time_units import PS_PER_S
+from netsim.results.records.accounts import Account
 from netsim.results.records.failures import FailedRequests
-from netsim.results.records.run_record import REQUEST_OUTCOMES, STALLED_REQUEST_AGE_PS
+from netsim.results.records.run_record import REQUEST_OUTCOMES, STALLED_REQUEST_AGE_PS, RunRecord
 from netsim.results.schema.causes import SampleHop, SampleRequest
-from netsim.simulation.dataplane.failures.causes import Failure, NamedFailure, RecordedReason
+from netsim.simulation.dataplane.failures.backlog import BacklogFinder
+from netsim.simulation.dataplane.failures.causes import name_failure
+from netsim.simulation.dataplane.failures.failure import Failure, RecordedReason
 from netsim.simulation.dataplane.failures.history import TaskHistory
+from netsim.simulation.dataplane.failures.imbalance import ImbalanceFinder
+from netsim.simulation.dataplane.failures.named import FailuresInSecond, NamedFailure
 from netsim.simulation.dataplane.failures.names import RowNames
 from netsim.simulation.dataplane.randomness.keys import hash_name
 from netsim.simulation.dataplane.setup.builder import TableBuilder
@@ -30,6 +35,17 @@ _HASH_FACTORS = np.array([hash_name(name) | 1 for name in RecordedReason._fields
 _START, _FINISH, _OUTCOME, _HOP_COUNT = (
     FailureRow.PLACES[name] for name in ("start_ps", "finish_ps", "outcome", "hop_count")
 )
+#: These name a node, but are between nodes.
+_CAUSES_BETWEEN_NODES = (CauseCode.PARTITION, CauseCode.BLOCKED)
+
+
+@dataclass(slots=True)
+class _Tally:
+    """The requests with one name in one second: one of them, their number, and their `counts`."""
+
+    sample: Int64Array
+    total: int = 0
+    counts: dict[int, list[int]] = field(default_factory=dict)
 
 
 class FailureLog:
@@ -43,9 +59,8 @@ class FailureLog:
         # Valid until the history changes.
         self._number_by_hash: dict[int, int] = {}
         self._change_count = 0
-        # By the number of a failure, and then by bucket or by the second in which it ended.
-        self._counts: dict[int, dict[int, list[int]]] = defaultdict(dict)
-        self._samples: dict[int, dict[int, Int64Array]] = defaultdict(dict)
+        # By the number of a failure and the second whose state explains it.
+        self._tallies: dict[tuple[int, int], _Tally] = {}
 
     def add(self, run: RunState, rows: Int64Array) -> None:
         """Count `FailureRow`s, all of which must have ended since the history last changed."""
@@ -56,9 +71,8 @@ class FailureLog:
         is_long = finish_ps - start_ps >= STALLED_REQUEST_AGE_PS
         is_open = outcome == IN_FLIGHT_SENTINEL
         # A request that hangs is explained by the state during most of its wait.
-        numbers = self._identify(
-            run, rows, np.where(is_long, (start_ps + finish_ps) // 2, start_ps)
-        )
+        explained_ps = np.where(is_long, (start_ps + finish_ps) // 2, start_ps)
+        tallies, indexes = self._add_to_tallies(run, rows, explained_ps)
         is_stall = is_long & ~is_open
         deadlines_ps = self._stats.deadlines_ps[rows[:, FailureRow.PLACES["workload_id"]]]
         is_failed = outcome > 0  # Completed requests have 0, and open ones a negative number.
@@ -71,12 +85,27 @@ class FailureLog:
             (2, -1, finish_ps, is_stall & (finish_ps < self._stats.duration_ps)),
             (3, 1, start_ps, is_late),
         ):
-            for number, bucket, _, count in _group(
-                numbers[selected], times_ps[selected] // self._stats.outage_ps
-            ):
-                self._counts[number].setdefault(bucket, [0, 0, 0, 0])[column] += sign * count
-        for number, second, first, _ in _group(numbers, finish_ps // PS_PER_S):
-            self._samples[number].setdefault(second, rows[first].copy())
+            buckets = times_ps[selected] // self._stats.outage_ps
+            for index, bucket, count in _group(indexes[selected], buckets):
+                tallies[index].counts.setdefault(bucket, [0, 0, 0, 0])[column] += sign * count
+
+    def _add_to_tallies(
+        self, run: RunState, rows: Int64Array, times_ps: Int64Array
+    ) -> tuple[list[_Tally], Int64Array]:
+        """Add rows to the totals. Return the tallies concerned, and each row's index in them."""
+        numbers = self._identify(run, rows, times_ps)
+        keys, firsts, indexes, counts = np.unique(
+            numbers << 32 | times_ps // PS_PER_S,
+            return_index=True,
+            return_inverse=True,
+            return_counts=True,
+        )
+        tallies = []
+        for key, first, count in np.column_stack([keys, firsts, counts]).tolist():
+            tally = self._tallies.setdefault(divmod(key, 1 << 32), _Tally(rows[first].copy()))
+            tally.total += count
+            tallies.append(tally)
+        return tallies, indexes
 
     def _identify(self, run: RunState, rows: Int64Array, times_ps: Int64Array) -> Int64Array:
         """Return the number of each row's cause. Equal rows between two changes are named once."""
@@ -93,7 +122,7 @@ class FailureLog:
         )
         for first, key in sorted(zip(firsts.tolist(), hashes.tolist(), strict=True)):
             if key not in known:
-                named = self._resolve(run, rows[first], int(times_ps[first])).name()
+                named = name_failure(self._resolve(run, rows[first], int(times_ps[first])))
                 known[key] = self._numbers.setdefault(named, len(self._numbers))
         return np.array([known[key] for key in hashes.tolist()], np.int64)[inverse]
 
@@ -102,36 +131,70 @@ class FailureLog:
         return Failure(run, self._names, self.history, reason, time_ps)
 
     def collect(
-        self, run: RunState, refine: Callable[[NamedFailure], Cause], event_times_s: Sequence[float]
+        self,
+        run: RunState,
+        record: RunRecord,
+        collect_task_accounts: Callable[[], Mapping[str, Account]],
+        refine: Callable[[NamedFailure], Cause],
+        event_times_s: Sequence[float],
     ) -> list[FailedRequests]:
-        """Return the failures with the causes that `refine` gives, and a sample for each event."""
+        """Return the failures of a finished run by root cause, with a sample for each event.
+
+        `refine` adds what only the control plane knows.
+        """
+        if not self._tallies:
+            return []
+        names = list(self._numbers)
+        tallies = {(names[n], second): x for (n, second), x in sorted(self._tallies.items())}
+        roots = self._find_root_causes(tallies, record, collect_task_accounts())
         records = []
-        for named, number in self._numbers.items():
-            rows = list(self._samples[number].values())
-            events = np.searchsorted(
-                event_times_s, [row[_FINISH] / PS_PER_S for row in rows], "right"
-            )
-            # The first failures after an event are not typical, because they were in flight.
-            by_event = group_by_key(zip(events.tolist(), rows, strict=True))
-            samples = tuple(
-                self._build_sample(run, each[len(each) // 2])
-                for event, each in by_event.items()
-                if event
-            )
-            counts = dict(sorted(self._counts[number].items()))
+        for root, keys in group_by_key((roots[key], key) for key in tallies).items():
+            # A request that met the cause itself shows it better than one that waited behind it.
+            direct = [(named, second) for named, second in keys if named.cause == root.cause]
+            rows = [tallies[key].sample for key in direct or keys]
+            cause = refine(root)
+            is_at_node = cause.link is not None or cause.where in self._names.topology.model.nodes
             records.append(
                 FailedRequests(
-                    named.workload,
-                    refine(named),
-                    named.queue,
-                    counts,
-                    samples,
-                    named.client_setting,
-                    named.is_per_connection,
-                    named.is_resolver_full,
+                    workload=root.workload,
+                    cause=cause,
+                    queue=root.queue,
+                    counts=_sum_counts([tallies[key] for key in keys]),
+                    samples=self._select_samples(run, rows, event_times_s),
+                    client_setting=root.client_setting,
+                    is_per_connection=root.is_per_connection,
+                    mechanism=root.mechanism,
+                    is_at_node=is_at_node and cause.code not in _CAUSES_BETWEEN_NODES,
+                    is_backlog=root.is_backlog,
                 )
             )
         return records
+
+    def _find_root_causes(
+        self,
+        tallies: Mapping[FailuresInSecond, _Tally],
+        record: RunRecord,
+        task_accounts: Mapping[str, Account],
+    ) -> dict[FailuresInSecond, NamedFailure]:
+        topology = self._names.topology
+        totals = {key: tally.total for key, tally in tallies.items()}
+        roots = BacklogFinder(topology.scenario, record, self.history).find_outages(totals)
+        imbalance = ImbalanceFinder(topology, record, self.history, task_accounts)
+        for key in tallies:
+            if key not in roots:
+                named, second = key
+                roots[key] = imbalance.explain(named, second) or named._replace(busy_task="")
+        return roots
+
+    def _select_samples(
+        self, run: RunState, rows: Sequence[Int64Array], event_times_s: Sequence[float]
+    ) -> tuple[SampleRequest, ...]:
+        rows = sorted(rows, key=lambda row: row[_FINISH])
+        events = np.searchsorted(event_times_s, [row[_FINISH] / PS_PER_S for row in rows], "right")
+        by_event = group_by_key(zip(events.tolist(), rows, strict=True))
+        # The first failures after an event are not typical, because they were in flight.
+        middles = (each[len(each) // 2] for event, each in by_event.items() if event)
+        return tuple(self._build_sample(run, row) for row in middles)
 
     def _build_sample(self, run: RunState, row: Int64Array) -> SampleRequest:
         start_ps = int(row[_START])
@@ -161,8 +224,16 @@ class FailureLog:
 
 
 def _group(numbers: Int64Array, buckets: Int64Array) -> list[Any]:
-    """Return each distinct number and bucket, with its first index and its count."""
+    """Return each distinct number and bucket, with its count."""
     if not len(numbers):
         return []
-    keys, firsts, counts = np.unique(numbers << 32 | buckets, return_index=True, return_counts=True)
-    return list(np.column_stack([*np.divmod(keys, 1 << 32), firsts, counts]).tolist())
+    keys, counts = np.unique(numbers << 32 | buckets, return_counts=True)
+    return list(np.column_stack([*np.divmod(keys, 1 << 32), counts]).tolist())
+
+
+def _sum_counts(tallies: Sequence[_Tally]) -> dict[int, list[int]]:
+    by_bucket = group_by_key(item for tally in tallies for item in tally.counts.items())
+    sums = {}
+    for bucket, rows in sorted(by_bucket.items()):
+        sums[bucket] = [sum(column) for column in zip(*rows, strict=True)]
+    return sums

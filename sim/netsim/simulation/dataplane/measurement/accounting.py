@@ -74,19 +74,12 @@ class Accounting:
         if not self._readings:
             return {}
         run = self._memory.run
-        times_ps = np.array(list(self._readings))
-        stacks = []
-        for readings, rows in zip(
-            zip(*self._readings.values(), strict=True),
-            (run.clients.rows, run.servers.rows, run.message_queues.rows),
-            strict=True,
-        ):
-            stacks.append(np.zeros((len(readings[0]), len(readings), rows), np.int64))
-            for index, reading in enumerate(readings):  # New tasks have added rows.
-                stacks[-1][:, index, : reading.shape[1]] = reading
+        sizes = run.clients.rows, run.servers.rows, run.message_queues.rows
+        stacks = [self._stack_readings(table, size) for table, size in enumerate(sizes)]
         rows_by_place: dict[tuple[Place, int], list[int]] = {}
         for place, table, row in self._iter_rows():
             rows_by_place.setdefault((place, table), []).append(row)
+        times_ps = np.array(list(self._readings))
         accounts = {}
         for (place, table), row_ids in rows_by_place.items():
             started, completed, failed, in_progress, waiting = stacks[table][..., row_ids].sum(2)
@@ -100,6 +93,23 @@ class Accounting:
                 waiting,
             )
         return accounts
+
+    def collect_task_accounts(self) -> dict[str, Account]:
+        """Return the account of each task's workers. Their totals include the warm-up."""
+        if not self._readings:
+            return {}
+        times_ps = np.array(list(self._readings))
+        stack = self._stack_readings(table=1, row_count=self._memory.run.servers.rows)
+        rows = self._memory.builder.server_ids
+        return {task: Account(times_ps, *stack[..., row]) for task, row in rows.items()}
+
+    def _stack_readings(self, table: int, row_count: int) -> Int64Array:
+        """Return the readings of one table, by total, time and row."""
+        readings = [each[table] for each in self._readings.values()]
+        stack = np.zeros((len(readings[0]), len(readings), row_count), np.int64)
+        for index, reading in enumerate(readings):  # New tasks have added rows.
+            stack[:, index, : reading.shape[1]] = reading
+        return stack
 
     def collect_connection_usage(self) -> dict[Place, ConnectionUsage]:
         """Return how each workload and call has used its connections."""

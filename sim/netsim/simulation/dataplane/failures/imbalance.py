@@ -1,0 +1,118 @@
+"""Books the failures at a few full tasks to the balancing, if their service has room on average.
+
+What a full task serves is its capacity, whichever resource limits it. If that is clearly more than
+an even share of the service's requests, even balancing would have been enough.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Mapping
+from functools import cached_property
+from math import inf, sqrt
+
+from netsim.core.cause import Cause, CauseCode
+from netsim.core.criteria import MIN_IMBALANCE_RATIO, MIN_SIGNIFICANT_Z_SCORE
+from netsim.core.grouping import sum_by_key
+from netsim.core.messages import message
+from netsim.core.time_units import PS_PER_S
+from netsim.results.records.accounts import Account
+from netsim.results.records.run_record import RunRecord
+from netsim.results.schema.place import Place
+from netsim.scenario.fan_out import count_requests_by_endpoint
+from netsim.simulation.dataplane.failures.history import TaskHistory
+from netsim.simulation.dataplane.failures.named import NamedFailure
+from netsim.simulation.dataplane.setup.topology import Topology
+
+#: The load of a task is measured over this many readings of the accounts on each side of a failure.
+READINGS_AROUND_FAILURE = 3
+#: A task with a smaller share of a full node's CPU time only suffers from its neighbors.
+MIN_SHARE_OF_NODE_CPU = 0.2
+
+
+class ImbalanceFinder:
+    """Compares full tasks with the others of their service. `accounts` has one for each task."""
+
+    def __init__(
+        self,
+        topology: Topology,
+        record: RunRecord,
+        history: TaskHistory,
+        accounts: Mapping[str, Account],
+    ) -> None:
+        self._topology = topology
+        self._record = record
+        self._history = history
+        self._accounts = accounts
+        self._even_shares: dict[tuple[str, int, int], float] = {}
+
+    def explain(self, failure: NamedFailure, second: int) -> NamedFailure | None:
+        """Return the failure with the balancing as its cause, or None if that is not to blame."""
+        task = failure.busy_task
+        if task not in self._accounts or not failure.is_congestion:
+            return None
+        if failure.cause.code == CauseCode.CPU and task not in self._main_cpu_users:
+            return None
+        times_ps = self._accounts[task].times_ps
+        following = bisect_right(times_ps, second * PS_PER_S)
+        first = max(0, following - READINGS_AROUND_FAILURE)
+        last = min(len(times_ps), following + READINGS_AROUND_FAILURE) - 1
+        if not self._serves_more_than_its_share(task, first, last):
+            return None
+        service = self._topology.servers[task].task.endpoint
+        text = message("impact.imbalance", service=service)
+        cause = Cause(code=CauseCode.IMBALANCE, where=service, message=text)
+        return NamedFailure(failure.workload, cause)
+
+    def _serves_more_than_its_share(self, task: str, first: int, last: int) -> bool:
+        """Compare what a task served between two readings with an even share."""
+        key = self._topology.servers[task].task.endpoint, first, last
+        if key not in self._even_shares:
+            self._even_shares[key] = self._compute_even_share(*key)
+        share = self._even_shares[key]
+        completed = self._accounts[task].completed
+        limit = max(MIN_IMBALANCE_RATIO * share, share + MIN_SIGNIFICANT_Z_SCORE * sqrt(share))
+        return bool(completed[last] - completed[first] > limit)
+
+    def _compute_even_share(self, service: str, first: int, last: int) -> float:
+        """Return a service's requests between two readings, per task that ran all that time."""
+        accounts = self._record.accounts
+        account = accounts[Place("service", service)]
+        since_ps, until_ps = account.times_ps[[first, last]].tolist()
+        lives = (self._history.lives[task] for task in self._history.list_tasks(service))
+        task_count = sum(life.serves_at(since_ps) and life.serves_at(until_ps) for life in lives)
+        if task_count < 2:
+            return inf
+        arrived = account.started[last] - account.started[first]
+        # Callers that wait for a full task send less than the workloads ask for.
+        offered = 0.0
+        for place, visits in self._visits_by_workload.items():
+            started = accounts[place].started
+            offered += (started[last] - started[first]) * visits.get(service, 0.0)
+        return float(max(arrived, offered) / task_count)
+
+    @cached_property
+    def _visits_by_workload(self) -> dict[Place, dict[str, float]]:
+        """The requests that each service gets for one request of each workload."""
+        scenario = self._topology.scenario
+        visits = {}
+        for place in self._record.accounts:
+            if place.kind == "workload":
+                load = scenario.load[place.name]
+                visits[place] = count_requests_by_endpoint(
+                    scenario, load.to, load.from_, load.route
+                )
+        return visits
+
+    @cached_property
+    def _main_cpu_users(self) -> set[str]:
+        """The tasks that used a large part of the CPU time on their nodes."""
+        servers = self._topology.servers
+        endpoints = self._record.endpoints.values()
+        cpu_ps = {name: task.cpu_ps for each in endpoints for name, task in each.tasks.items()}
+        by_node_ps = sum_by_key((servers[name].node, used_ps) for name, used_ps in cpu_ps.items())
+        return {
+            name
+            for name, used_ps in cpu_ps.items()
+            if used_ps >= MIN_SHARE_OF_NODE_CPU * by_node_ps[servers[name].node]
+        }

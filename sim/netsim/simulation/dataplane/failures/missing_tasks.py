@@ -1,0 +1,233 @@
+"""Names the cause of a call that met no task, or one that had stopped or was not ready."""
+
+from __future__ import annotations
+
+from netsim.core.cause import Cause, CauseCode
+from netsim.core.messages import message
+from netsim.core.time_units import PS_PER_S
+from netsim.results.records.failures import Mechanism
+from netsim.scenario.call_graph import iter_clients
+from netsim.scenario.problems import format_key_path
+from netsim.scenario.schema.services import EndpointSpec, estimate_startup_ps
+from netsim.scenario.schema.targets import get_replica_set_name
+from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
+from netsim.simulation.dataplane.failures.failure import Failure
+from netsim.simulation.dataplane.failures.named import NamedFailure
+from netsim.simulation.dataplane.tables import NEVER
+from netsim.simulation.dataplane.tables.failures import ConnectionPhase, Reason
+
+_MISSING_TASK_REASONS = (Reason.NODE_DOWN, Reason.TASK_GONE, Reason.NO_BACKEND, Reason.PORT_CLOSED)
+#: With these, a new connection is likely to reach a task that works.
+_CAUSES_AT_ONE_TASK = (
+    CauseCode.DEAD_CONNECTION,
+    CauseCode.UNDETECTED_NODE,
+    CauseCode.TASK_STOPPED,
+    CauseCode.NOT_READY,
+)
+_CLIENT_KEY_BY_MECHANISM: dict[Mechanism | None, str] = {
+    Mechanism.STALE_DNS: "dns",
+    Mechanism.STALE_TASK_LIST: "discovery",
+    Mechanism.RECONNECT_BACKOFF: "connection.reconnect",
+    Mechanism.DEAD_CONNECTION: "connection.keepalive",
+    Mechanism.KEPT_ALIVE: "connection",
+    Mechanism.OLD_PRIMARY: "connection.on_promotion",
+}
+
+
+def explain_unavailable_task(failure: Failure) -> NamedFailure | None:
+    """Return why a call's task could not answer, or None if it was running."""
+    if _is_task_missing(failure):
+        named = _explain_missing_task(failure)
+        return named._replace(
+            task=named.task or failure.task,
+            client_setting=_find_client_setting(failure, named.mechanism),
+            is_per_connection=_is_per_connection(failure, named.cause),
+        )
+    server = failure.call.server
+    life = failure.life
+    is_starting = failure.time_ps < life.listening_ps and life.stopped_ps == NEVER
+    if server and is_starting and failure.row.reason in (Reason.WORKERS, Reason.BACKLOG):
+        return _explain_startup(failure, server.task.spec)
+    return None
+
+
+def _find_client_setting(failure: Failure, mechanism: Mechanism | None) -> str | None:
+    """Return the scenario key that decides how long the caller lags behind the swarm."""
+    if key := _CLIENT_KEY_BY_MECHANISM.get(mechanism):
+        for path, source, spec in iter_clients(failure.topology.model.scenario):
+            if failure.call.caller in (path[1], source) and spec.to == failure.call.client.spec.to:
+                return f"{format_key_path(path)}.{key}"
+    return None
+
+
+def _is_per_connection(failure: Failure, cause: Cause) -> bool:
+    client = failure.call.client
+    policy = client.spec.connection
+    is_pooled = client.call and policy.max_kept_connections and not policy.is_channel
+    chooses_task = client.discovery_interval_ps is not None
+    if (
+        not is_pooled
+        or chooses_task
+        or failure.row.queue_reason
+        or cause.code not in _CAUSES_AT_ONE_TASK
+    ):
+        return False
+    if failure.row.connection_phase == ConnectionPhase.ESTABLISHED:
+        return not failure.was_in_flight
+    return not policy.connects_per_request and policy.max_idle is None
+
+
+def _is_task_missing(failure: Failure) -> bool:
+    reason = failure.row.reason
+    call = failure.call
+    if reason in (Reason.RESET, Reason.IPVS_EXPIRED):
+        is_gone = min(failure.life.stopped_ps, failure.life.removed_ps) < NEVER
+        return is_gone or (
+            reason == Reason.RESET and bool(get_replica_set_name(call.client.spec.to))
+        )
+    if reason in (Reason.DNS, Reason.DISCONNECTED):  # A name is withdrawn with its last task.
+        return bool(failure.task) and not failure.history.count_serving(
+            call.callee, failure.time_ps
+        )
+    if reason == Reason.PORT_CLOSED and call.server and failure.life.stopped_ps == NEVER:
+        is_new = failure.life.listening_ps > -NEVER
+        return is_new or bool(get_replica_set_name(call.client.spec.to))
+    return reason in _MISSING_TASK_REASONS
+
+
+def _explain_missing_task(failure: Failure) -> NamedFailure:
+    """Explain a call that found no task, or one that had stopped or was not ready."""
+    call = failure.call
+    life = failure.life
+    history = failure.history
+    service = call.callee
+    is_established = failure.row.connection_phase == ConnectionPhase.ESTABLISHED
+    if name := get_replica_set_name(call.client.spec.to):
+        if is_established and life.lost_node and history.has_primary(name, failure.time_ps):
+            text = message("impact.old_primary", caller=call.caller, replica_set=name)
+            return failure.blame(CauseCode.DEAD_CONNECTION, name, text, Mechanism.OLD_PRIMARY)
+        return failure.blame(CauseCode.FAILOVER, name, message("impact.failover", replica_set=name))
+    if failure.topology.scenario.is_external(service):  # The caller's own node is gone.
+        return failure.blame_lost_node(call.client.node, Mechanism.NODE_ON_PATH)
+    if failure.row.reason == Reason.PORT_CLOSED and call.server and life.stopped_ps == NEVER:
+        return _explain_startup(failure, call.server.task.spec)
+    was_cut_off = is_established and failure.was_in_flight and not life.lost_node
+    is_unlisted = failure.row.reason == Reason.NO_BACKEND
+    # Swarm takes a task out of the load balancers a moment before it stops the task.
+    is_leaving = is_unlisted and life.removed_ps < NEVER and life.serves_at(failure.time_ps)
+    if not was_cut_off and not is_leaving and not history.count_serving(service, failure.time_ps):
+        return explain_outage(failure, service, failure.task)
+    if closed := _explain_closed_entry(failure):
+        return closed
+    if failure.node and not (call.server and call.server.node == failure.node != call.entry_node):
+        return _explain_lost_entry_node(failure)
+    return _explain_outdated_caller(failure) or _explain_lost_task(failure)
+
+
+def _explain_startup(failure: Failure, spec: EndpointSpec) -> NamedFailure:
+    service = failure.call.callee
+    lost_task = failure.history.find_last_lost(service)
+    time_ps = max(failure.time_ps, failure.life.listed_ps)
+    if lost_task and not failure.history.is_start_premature(service, time_ps):
+        return explain_outage(failure, service, lost_task)
+    startup_s = estimate_startup_ps(spec) / PS_PER_S
+    text = message("impact.not_ready", service=service, startup_s=startup_s)
+    return failure.blame(CauseCode.NOT_READY, service, text)
+
+
+def _explain_lost_entry_node(failure: Failure) -> NamedFailure:
+    node = failure.node
+    balancer = failure.topology.model.outside.load_balancer
+    is_established = failure.row.connection_phase == ConnectionPhase.ESTABLISHED
+    is_kept_alive = is_established and failure.call.client.spec.connection.pool is not None
+    if node != failure.call.entry_node:
+        mechanism = Mechanism.NODE_ON_PATH
+    elif is_kept_alive and failure.history.out_of_rotation_ps.get(node, NEVER) <= failure.time_ps:
+        mechanism = Mechanism.KEPT_ALIVE
+    elif balancer.vrrp:
+        mechanism = Mechanism.FLOATING_ADDRESS
+    elif balancer.healthcheck:
+        mechanism = Mechanism.BALANCER
+    else:
+        mechanism = Mechanism.UNCHECKED_BALANCER
+    return failure.blame_lost_node(node, mechanism)
+
+
+def explain_outage(failure: Failure, service: str, lost_task: str) -> NamedFailure:
+    """Blame a service that has had no task since it lost this one."""
+    text = message("impact.no_task", service=service)
+    return failure.blame(CauseCode.SINGLE_REPLICA, service, text)._replace(task=lost_task)
+
+
+def _explain_closed_entry(failure: Failure) -> NamedFailure | None:
+    """Explain a request from outside for which no entry node was left."""
+    client = failure.call.client
+    model = failure.topology.model
+    if client.node in model.nodes:
+        return None
+    nodes = client.get_reachability(client.networks[0]).entry_nodes or model.entry_nodes()
+    if not nodes or not all(map(failure.history.is_entry_closed, nodes)):
+        return None
+    text = message("impact.no_entry_node", caller=failure.call.caller, nodes=nodes)
+    return failure.blame(CauseCode.NO_ENTRY_NODE, nodes[0], text)
+
+
+def _explain_outdated_caller(failure: Failure) -> NamedFailure | None:
+    """Return what kept a caller from using the running tasks, although Swarm knew them."""
+    life = failure.life
+    phase = failure.row.connection_phase
+    (client, caller, service, server, _) = failure.call
+    is_removed = server is None or life.removed_ps <= failure.time_ps
+    if client.is_udp and server and failure.row.reason == Reason.NO_BACKEND:
+        text = message("impact.stale_flow", caller=caller, service=service)
+        return failure.blame(CauseCode.STALE_BACKENDS, service, text)
+    if phase == ConnectionPhase.ESTABLISHED:
+        if life.lost_node and is_removed and client.discovery_interval_ps is None:
+            text = message(
+                "impact.dead_connection",
+                caller=caller,
+                service=service,
+                has_timeout=client.spec.timeout is not None,
+            )
+            return failure.blame(
+                CauseCode.DEAD_CONNECTION, service, text, Mechanism.DEAD_CONNECTION
+            )
+        if not life.lost_node:
+            return None
+    if not client.get_reachability(client.networks[0]).balancer or client.discovery_interval_ps:
+        interval_ps = client.discovery_interval_ps
+        dns = client.spec.dns
+        is_unlisted = server is None or not life.lost_node or life.unlisted_ps <= failure.time_ps
+        if interval_ps and failure.topology.flow_tables.polls_dns(client.source):
+            is_unlisted |= is_removed
+        if interval_ps and is_unlisted and failure.task:
+            text = message(
+                "impact.stale_task_list",
+                caller=caller,
+                service=service,
+                interval_s=interval_ps / PS_PER_S,
+            )
+            return failure.blame(CauseCode.STALE_BACKENDS, service, text, Mechanism.STALE_TASK_LIST)
+        is_once = interval_ps == DISCOVERY_ONLY_AT_STARTUP or dns.once
+        if not interval_ps and is_removed and failure.task and (is_once or dns.cache):
+            text = message("impact.stale_dns", caller=caller, service=service, is_once=is_once)
+            return failure.blame(CauseCode.STALE_BACKENDS, service, text, Mechanism.STALE_DNS)
+    if phase == ConnectionPhase.BACKOFF and is_removed:
+        text = message("impact.reconnect_backoff", caller=caller, service=service)
+        return failure.blame(
+            CauseCode.RECONNECT_BACKOFF, service, text, Mechanism.RECONNECT_BACKOFF
+        )
+    return None
+
+
+def _explain_lost_task(failure: Failure) -> NamedFailure:
+    _, caller, service, server, _ = failure.call
+    if failure.row.reason == Reason.NO_BACKEND or (server and failure.life.stopped_ps == NEVER):
+        text = message("impact.no_backend", caller=caller, service=service)
+        return failure.blame(CauseCode.NO_BACKEND, service, text)
+    if failure.life.lost_node:
+        node = failure.topology.servers[failure.task].node
+        return failure.blame_lost_node(node, Mechanism.SWARM_ROUTING)
+    is_open = failure.row.connection_phase == ConnectionPhase.ESTABLISHED
+    text = message("impact.task_stopped", service=service, is_established=is_open)
+    return failure.blame(CauseCode.TASK_STOPPED, service, text)
