@@ -19,7 +19,6 @@ from netsim.results.impact.outcome import (
 )
 from netsim.results.records.accounts import BACKGROUND_KINDS, Account
 from netsim.results.records.run_record import QueueRecord, RecoveryOutcome, RunRecord
-from netsim.results.schema.failovers import RecoveryState
 from netsim.results.schema.outcome import (
     MATRIX_OUTCOMES_WORST_FIRST,
     RECOVERY_STATES_WORST_FIRST,
@@ -57,7 +56,7 @@ def measure(
         workloads={},
         resources={},
         failovers=[{"kind": "crash", "target": "a", "at_s": EVENT_S, "recovered_s": 20}],
-        outcomes=[RecoveryOutcome(**{"state": "recovered"} | swarm)],
+        outcomes=[RecoveryOutcome(**{"result": Outcome.RECOVERS} | swarm)],
         accounts={PLACES[kind]: account},
         queues={"orders": QueueRecord()},
     )
@@ -110,16 +109,16 @@ def test_endless_outage_is_no_recovery(kind: str, result: Outcome, *, hangs: boo
         (5, {}, {"is_nearly_full": True}, Outcome.MAY_BE_OVERLOADED),
         (5, {}, {"method": "estimated", "overload": OVERLOAD}, Outcome.OVERLOADED),
         (5, {}, {"kind": "spine", "overload": OVERLOAD}, Outcome.OVERLOADED),
-        (5, {"state": "not_recovered"}, {}, Outcome.FEWER_REPLICAS),
-        (5, {"state": "not_recovered"}, {"kind": "update"}, Outcome.STUCK),
-        (5, {"state": "degraded", "is_rolled_back": True}, {}, Outcome.ROLLED_BACK),
+        (5, {"result": Outcome.FEWER_REPLICAS}, {}, Outcome.FEWER_REPLICAS),
+        (5, {"result": Outcome.FEWER_REPLICAS}, {"kind": "update"}, Outcome.STUCK),
+        (5, {"result": Outcome.DEGRADED, "is_rolled_back": True}, {}, Outcome.ROLLED_BACK),
         (
             5,
-            {"state": "not_recovered"},
+            {"result": Outcome.FEWER_REPLICAS},
             {"method": "estimated", "overload": OVERLOAD},
             Outcome.OVERLOADED,
         ),
-        (5, {"state": None}, {}, Outcome.DEGRADED),
+        (5, {"result": None}, {}, Outcome.DEGRADED),
     ],
 )
 def test_outcome_table(
@@ -153,20 +152,18 @@ def test_failed_check_is_an_overload_if_requests_wait_there(
 
 
 @pytest.mark.parametrize(
-    ("result", "state", "coarse"),
+    ("result", "worst_run", "coarse"),
     [
-        (Outcome.NO_IMPACT, "recovered", "unaffected"),
-        (Outcome.PARTLY_TESTED, "recovered", "unaffected"),
-        (Outcome.NOT_TESTED, "recovered", "not_simulated"),
-        (Outcome.SHOULD_RECOVER, "recovered", "recovered"),
-        (Outcome.LOSES_JOBS, "not_recovered", "not_recovered"),
+        (Outcome.NO_IMPACT, Outcome.RECOVERS, "unaffected"),
+        (Outcome.PARTLY_TESTED, Outcome.RECOVERS, "unaffected"),
+        (Outcome.NOT_TESTED, Outcome.RECOVERS, "not_simulated"),
+        (Outcome.SHOULD_RECOVER, Outcome.RECOVERS, "recovered"),
+        (Outcome.LOSES_JOBS, Outcome.FEWER_REPLICAS, "not_recovered"),
         (Outcome.DEGRADED, None, "degraded"),
     ],
 )
-def test_coarse_outcome_is_derived(
-    result: Outcome, state: RecoveryState | None, coarse: str
-) -> None:
-    assert result.summarize(state) == coarse
+def test_coarse_outcome_is_derived(result: Outcome, worst_run: Outcome | None, coarse: str) -> None:
+    assert result.summarize(worst_run) == coarse
 
 
 def test_outcomes_rank_from_lasting_damage_to_no_evidence() -> None:

@@ -17,6 +17,7 @@ from netsim.results.records.run_record import (
     RequestOutcome,
     RunRecord,
 )
+from netsim.results.schema.outcome import Outcome
 from tests.results.fake_results import (
     IN_FLIGHT,
     S,
@@ -28,9 +29,9 @@ from tools.examples import EXAMPLE_FILES
 
 NO_NODE = Cause(code="no_suitable_node", where="db", message=Message(code="a.a", text="no node"))
 NO_QUORUM = Cause(code="no_majority", where="managers", message=Message(code="a.b", text="quorum"))
-RECOVERED = RecoveryOutcome("recovered")
+RECOVERED = RecoveryOutcome(Outcome.RECOVERS)
 MISSED = frozenset({"replaced_s", "recovered_s"})
-PINNED = RecoveryOutcome("not_recovered", NO_NODE, MISSED)
+PINNED = RecoveryOutcome(Outcome.FEWER_REPLICAS, NO_NODE, MISSED)
 PINNED_FOREVER = replace(PINNED, is_permanent=True)
 LEADERLESS = replace(PINNED, cause=NO_QUORUM)
 UNEXPLAINED = replace(PINNED, cause=None)

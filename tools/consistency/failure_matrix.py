@@ -103,6 +103,7 @@ def simulate_explicit(
         for n, index in zip(failed, indexes, strict=True)
     ]
     is_harmless = fmean(caused) < 0.5 and not (reported.jobs or reported.sessions)
+    is_harmless &= not any(each.delay_s for each in reported.harms)
     outcome = reported.outcome or "degraded"
     if outcome == "recovered" and any(map(is_missed, checks)):  # For example, jobs now pile up.
         outcome = "degraded"

@@ -80,7 +80,7 @@ def run_as_large_matrix() -> netsim.Result:
 
 
 def test_pinned_service_is_lost_with_its_node_and_its_zone() -> None:
-    lost = {name: each for name, each in predict().items() if each.outcome == "not_recovered"}
+    lost = {name: each for name, each in predict().items() if each.outcome.state == "not_recovered"}
 
     assert lost.keys() == {"app-1", "zone=a"}
     for each in lost.values():
@@ -92,7 +92,7 @@ def test_pinned_service_is_lost_with_its_node_and_its_zone() -> None:
 def test_smallest_zone_gets_half_of_the_load_when_another_is_lost(rate: int, outcome: str) -> None:
     zone = predict({"load.users.rate": f"{rate}/s"})["zone=b"]
 
-    assert (zone.outcome, zone.screening.busiest_resource) == (outcome, "app-3/cpu")
+    assert (zone.outcome.state, zone.screening.busiest_resource) == (outcome, "app-3/cpu")
     # The kernel adds about 1%.
     assert zone.screening.utilization == pytest.approx(rate * 0.060 / 2, rel=0.03)
 
@@ -114,7 +114,7 @@ def test_zone_whose_tasks_cannot_be_replaced_does_not_recover(
 ) -> None:
     zone = predict(overrides)["zone=b"]
 
-    assert (zone.outcome, zone.is_ongoing) == ("not_recovered", False)
+    assert (zone.outcome.state, zone.is_ongoing) == ("not_recovered", False)
     assert zone.cause.code == code
 
 

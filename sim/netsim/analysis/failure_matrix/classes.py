@@ -55,7 +55,7 @@ def group_similar_cases(
             frozenset(roles[node] for node in case.nodes),
             case.services_only_on_this_node,
             frozenset(x for name in row.services for x in reaching.get(name, ())),
-            prediction.outcome,
+            prediction.outcome.state,
             prediction.cause and prediction.cause.code,
             prediction.screening.utilization >= NEARLY_FULL,
             frozenset(prediction.screening.doubts) - {"utilization"},

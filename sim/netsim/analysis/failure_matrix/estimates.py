@@ -26,6 +26,7 @@ from netsim.analysis.failure_matrix.classes import split_by_traffic
 from netsim.analysis.failure_matrix.series import CaseSeries
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
+from netsim.results.schema.outcome import Outcome
 from netsim.scenario.load_factor import list_request_workloads
 from netsim.scenario.schema.services import ServiceSpec, estimate_startup_ps
 from netsim.simulation.runner.work import RunSize, measure_run
@@ -90,7 +91,7 @@ def plan_estimate(series: CaseSeries, work_s: float) -> PlannedEstimate:
 
     prediction = series.prediction
     will_recover = (
-        prediction.outcome == "recovered" and "replacement" not in prediction.screening.doubts
+        prediction.outcome is Outcome.RECOVERS and "replacement" not in prediction.screening.doubts
     )
     load = series.screener.model.scenario.load
     sample = sample._replace(
@@ -111,7 +112,7 @@ def _sample_event(
     case = series.case
     if case.drained:
         return _sample_drain(series, max_tasks, max_s)
-    if case.description.kind == "update" and series.prediction.outcome == "recovered":
+    if case.description.kind == "update" and series.prediction.outcome is Outcome.RECOVERS:
         return _sample_update(series, work_s, max_tasks, max_s)
     whole = Sample(recovery_s=series.prediction.duration_s)
     return whole, _count_tasks(series.screener.model, case)

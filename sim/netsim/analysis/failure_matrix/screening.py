@@ -38,9 +38,8 @@ from netsim.network.model.links import iter_link_groups
 from netsim.network.model.names import find_owner
 from netsim.network.model.rescheduling import Move, Rescheduler
 from netsim.network.model.swarm_constants import load_swarm_constants
-from netsim.results.schema.failovers import RecoveryState
 from netsim.results.schema.failure_matrix import Imbalance, Screening, ScreeningDoubt
-from netsim.results.schema.outcome import MATRIX_OUTCOMES_WORST_FIRST
+from netsim.results.schema.outcome import MATRIX_OUTCOMES_WORST_FIRST, Outcome
 from netsim.scenario.fan_out import find_required_endpoints, list_unreached_services
 from netsim.scenario.open_load import list_awaited_endpoints
 from netsim.scenario.replica_sets import find_replica_set_of
@@ -60,7 +59,7 @@ class Prediction(NamedTuple):
     Attributes:
         screening: The figures that a row shows.
         duration_s: About how long the swarm needs to settle.
-        outcome: The state in which it settles.
+        outcome: How it ends.
         cause: Why the swarm does not recover, or is degraded.
         is_ongoing: Whether requests fail for good.
         imbalance: The placement after a drain.
@@ -69,7 +68,7 @@ class Prediction(NamedTuple):
 
     screening: Screening
     duration_s: float
-    outcome: RecoveryState = "recovered"
+    outcome: Outcome = Outcome.RECOVERS
     cause: Cause | None = None
     is_ongoing: bool = False
     imbalance: Imbalance | None = None
@@ -78,7 +77,7 @@ class Prediction(NamedTuple):
     @property
     def rank(self) -> tuple[int, bool, float]:
         """A key that sorts the worst prediction first."""
-        outcome = MATRIX_OUTCOMES_WORST_FIRST.index(self.outcome)
+        outcome = MATRIX_OUTCOMES_WORST_FIRST.index(self.outcome.state)
         return outcome, not self.is_ongoing, -self.screening.requests_at_risk
 
 
@@ -218,13 +217,17 @@ class Screener:
         if is_ongoing:
             cause = cause or _explain_nothing_left(case, gone)
             return Prediction(
-                screening, PERMANENT_OUTAGE_OBSERVATION_S, "not_recovered", cause, is_ongoing=True
+                screening,
+                PERMANENT_OUTAGE_OBSERVATION_S,
+                Outcome.NO_RECOVERY,
+                cause,
+                is_ongoing=True,
             )
         duration_s = max(exposure.duration_s, _estimate_election_s(case), *waits_s.values())
         if cause is None:
             return _judge_load(Prediction(screening, duration_s), after)
         is_incomplete = any(move.unplaced and not self._has_peers(move.service) for move in moves)
-        outcome: RecoveryState = "not_recovered" if is_incomplete else "degraded"
+        outcome = Outcome.FEWER_REPLICAS if is_incomplete else Outcome.DEGRADED
         return _judge_load(Prediction(screening, duration_s, outcome, cause), after)
 
     def _measure_loss(self, case: Case, moves: Sequence[Move]) -> _Loss:
@@ -326,7 +329,7 @@ class Screener:
             text = message("matrix.no_spine_left")
             screening = self._describe(Exposure(rps * time_s, time_s), PeakDemand(), (), ())
             cause = Cause(code=CauseCode.LINK_DOWN, where=case.subject, message=text)
-            return Prediction(screening, time_s, "not_recovered", cause, is_ongoing=True)
+            return Prediction(screening, time_s, Outcome.NO_RECOVERY, cause, is_ongoing=True)
         placed = {
             name: PlacedService(specs[name], tuple(nodes))
             for name, nodes in self.model.placement.items()
@@ -358,9 +361,9 @@ class Screener:
         screening = self._describe(Exposure(requests, duration_s), peak, down, [name])
         if text := self._stuck_updates.get(name):
             cause = Cause(code=CauseCode.NO_SUITABLE_NODE, where=name, message=text)
-            return Prediction(screening, step_s, "not_recovered", cause)
+            return Prediction(screening, step_s, Outcome.STUCK, cause)
         if failing := self._explain_failing_start(name):
-            return Prediction(screening, step_s, "not_recovered", failing)
+            return Prediction(screening, step_s, Outcome.STUCK, failing)
         networks = self.model.services[name][0].addresses.keys() & self._free_addresses.keys()
         may_lack_addresses = any(self._free_addresses[network] < batch for network in networks)
         if may_lack_addresses and "replacement" not in screening.doubts:
@@ -398,7 +401,7 @@ class Screener:
         for name in names:
             cause = self._explain_failing_start(name)
             if cause:
-                return Prediction(screening, duration_s, "not_recovered", cause)
+                return Prediction(screening, duration_s, Outcome.STUCK, cause)
         return _judge_load(Prediction(screening, duration_s, imbalance=imbalance), peak)
 
     def may_wait_for(self, workload: str, resource: str) -> bool:
@@ -561,4 +564,4 @@ def _judge_load(prediction: Prediction, after: PeakDemand) -> Prediction:
     cause = Cause(code=CauseCode.OVERLOAD, where=after.resource, message=text)
     if prediction.cause:
         return prediction._replace(overload=cause)
-    return prediction._replace(outcome="degraded", cause=cause, overload=cause)
+    return prediction._replace(outcome=Outcome.OVERLOADED, cause=cause, overload=cause)

@@ -10,9 +10,9 @@ low_throughput: >-
   earlier throughput
 request_backlog: >-
   all tasks are running again, but {{ count | plural("request") }} of "{{ workload }}" are still
-  queued
-waiting_for_task: >-
-  {{ count | plural("request") }} of "{{ workload }}" are still waiting: {{ cause }}
+  unanswered
+still_waiting: >-
+  {{ count | plural("request") }} of "{{ workload }}" are still waiting or being retried, because {{ cause }}
 message_backlog: >-
   all tasks are running again, but {{ count | plural("message") }} are still waiting in the queue
   "{{ queue }}"

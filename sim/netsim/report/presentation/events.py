@@ -19,15 +19,16 @@ from netsim.report.presentation.view import EventRow, EventsView, Tone
 from netsim.results.docker_releases import list_bugs_fixed_in_later_releases
 from netsim.results.records.accounts import BACKGROUND_KINDS
 from netsim.results.result import ResultData
-from netsim.results.schema.failovers import FailoverMetrics, RecoveryState
+from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.failure_matrix import FailureImpact
+from netsim.results.schema.outcome import RecoveryState
 
 # Errors that last until this close to the end of a run probably continue after it.
 ONGOING_ERRORS_END_OF_RUN_MARGIN_S = 1.0
 # The wording and tone of each outcome, the worst first.
 TEXT_AND_TONE_BY_RECOVERY_STATE: dict[RecoveryState | None, tuple[str, Tone]] = {
     "not_recovered": ("no recovery", "bad"),
-    "degraded": ("partial recovery", "warning"),
+    "degraded": ("stays degraded", "warning"),
     None: ("still recovering at the end", "warning"),
     "recovered": ("recovered", "good"),
 }
@@ -110,8 +111,11 @@ def _describe_recovery(
 
 
 def describe_job_and_session_effects(impact: FailoverMetrics | FailureImpact) -> str:
-    """Return a clause such as `5 jobs were lost`, or "" if only requests were affected."""
+    """Return a clause such as `5 jobs were lost`, or "" if failed requests say it all."""
     parts = []
+    delay_s = max((each.delay_s for each in impact.harms), default=0.0)
+    if delay_s and not round(impact.count_failed("workload")):
+        parts.append(f"requests took up to {format_seconds(delay_s)}")
     for kind in BACKGROUND_KINDS:
         lost = impact.jobs.lost if impact.jobs and kind == "queue" else 0  # They are named below.
         if (count := round(impact.count_failed(kind) - lost)) > 0:
@@ -202,6 +206,8 @@ def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
         text += f" in {len(samples) - samples.count(None)} of {len(samples)} runs"
     if event.outcome == "recovered" and event.superseded:
         text = "superseded before it completed"
+    if event.outcome == "degraded" and any(each.is_ongoing for each in event.harms):
+        text = "errors continue"
     if event.outcome == "degraded" and event.rolled_back:
         text = "rolled back, all replicas running"
     if event.outcome == "degraded" and event.jobs and event.jobs.lost:

@@ -77,6 +77,7 @@ _TEXT_AND_TONE_BY_OUTCOME: dict[Outcome, tuple[str, Tone]] = {
     Outcome.FEWER_REPLICAS: ("recovers with fewer replicas", "warning"),
     Outcome.DEGRADED: ("stays degraded", "warning"),
     Outcome.MAY_BE_OVERLOADED: ("may be overloaded", "warning"),
+    Outcome.DELAYS_REQUESTS: ("delays requests", "neutral"),
     Outcome.RECOVERS: ("recovers", "neutral"),
     Outcome.SHOULD_RECOVER: ("should recover", "neutral"),
     Outcome.PARTLY_TESTED: ("partly simulated", "neutral"),
@@ -200,7 +201,7 @@ def _describe_harm(result: ResultData, row: FailureImpact) -> str:
     if round(row.failed.value or 0):
         duration_s = row.errors_for_s.value if row.kind == "node" else None
         effects.append(f"{effect} in {format_seconds(duration_s)}" if duration_s else effect)
-    elif row.cause:
+    elif row.cause or row.result == Outcome.DELAYS_REQUESTS:
         others = describe_job_and_session_effects(row)
         if others:
             return f"{format_failure_condition(row, in_past=True)}, {others}"

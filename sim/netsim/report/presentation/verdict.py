@@ -224,7 +224,7 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
         elif event.outcome == "degraded":
             name = refer_to_event(result, event)
             effects = describe_job_and_session_effects(event)
-            yield f"After {name}, {effects or 'the swarm only partly recovered'}."
+            yield f"After {name}, {effects or 'the swarm did not return to normal'}."
     yield from _describe_growing_queues(result)
 
 

@@ -14,11 +14,17 @@ from netsim.core.cause import Cause, CauseCode
 from netsim.core.grouping import group_by_key, sum_by_key
 from netsim.core.messages import Message, message
 from netsim.results.impact.history import History
-from netsim.results.records.failures import FailedRequests, Mechanism, describe_lost_node
+from netsim.results.records.failures import (
+    CONGESTION_CAUSES,
+    FailedRequests,
+    Mechanism,
+    describe_lost_node,
+)
 from netsim.results.records.run_record import RunRecord
 
 #: The text of a cause mentions a second mechanism, or a queue, from this share of its requests.
 MIN_MENTIONED_SHARE = 0.25
+_QUEUEING_CAUSES = {*CONGESTION_CAUSES, CauseCode.IMBALANCE, CauseCode.LINK, CauseCode.UNEXPLAINED}
 
 
 class Loss(NamedTuple):
@@ -143,13 +149,19 @@ def measure_causes(records: Sequence[RunRecord]) -> list[Cause]:
 
 
 def find_cause_of_waiting(record: RunRecord, workload: str, at_ps: int) -> Cause | None:
-    """Return what held up most of the requests of a workload that were stalled at that time."""
+    """Return what held up most of the requests of a workload that were stalled at that time.
+
+    The result is None if most of them were queued behind other requests.
+    """
     bucket = at_ps // record.workloads[workload].outage_bucket_duration_ps
-    stalled: Counter[Cause] = Counter()
+    stalled: Counter[Cause | None] = Counter()
     for failure in record.failures:
-        if failure.workload == workload:
-            earlier = (counts for each, counts in failure.counts.items() if each < bucket)
-            stalled[failure.cause] += sum(hung + stalls for _, hung, stalls, _ in earlier)
+        if failure.workload != workload:
+            continue
+        is_queued = failure.is_backlog or failure.cause.code in _QUEUEING_CAUSES
+        cause = None if is_queued else failure.cause
+        earlier = (counts for each, counts in failure.counts.items() if each < bucket)
+        stalled[cause] += sum(hung + stalls for _, hung, stalls, _ in earlier)
     return next((cause for cause, count in stalled.most_common(1) if count > 0), None)
 
 

@@ -43,9 +43,6 @@ from netsim.results.impact.sessions import (
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.place import Place
 
-#: A place that loses more than this fraction of its work is not expected to recover by itself.
-_SEVERE_ERROR_RATE = 0.5
-
 
 class Segment(NamedTuple):
     """A part of a shortened update or drain, which lasts until the next part.
@@ -111,6 +108,7 @@ class Harm(NamedTuple):
         problem: Why the place is still badly served at the end, if it is.
         final_error_rate: The fraction that is not served at the end. None without any demand.
         losses: For requests, `failed` by cause and time.
+        delay_s: The longest that a successful request took, if the event held requests up.
     """
 
     failed: float = 0.0
@@ -120,6 +118,7 @@ class Harm(NamedTuple):
     problem: ClientProblem | None = None
     final_error_rate: float | None = None
     losses: Sequence[Loss] = ()
+    delay_s: float = 0.0
 
     @property
     def is_ongoing(self) -> bool:
@@ -167,6 +166,7 @@ def _measure_work_harm(recovery: Recovery, index: int, scale: Scale) -> Harm:
         problem=problem,
         final_error_rate=recovery.measure_excess_error_rate(settled_ps, until_ps),
         losses=losses,
+        delay_s=recovery.measure_delay_ps(start_ps, until_ps) / PS_PER_S,
     )
 
 
@@ -237,12 +237,12 @@ def _find_remaining_problem(
 
     cause = _find_cause_of_last_failures(recovery, settled_ps, next_ps)
     has_dead_connections = cause is not None and cause.code == CauseCode.DEAD_CONNECTION
-    is_severe = (
-        problem.error_rate > _SEVERE_ERROR_RATE
-        or has_dead_connections
-        or recovery.has_stuck_users(settled_ps)
-    )
+    is_severe = problem.is_severe or has_dead_connections or recovery.has_stuck_users(settled_ps)
     is_lasting = until_ps - settled_ps >= MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
+    # Swarm does not replace an entry node, so there is nothing to wait for.
+    is_locked_out = cause is not None and cause.code == CauseCode.NO_ENTRY_NODE
+    if is_locked_out and problem.persists and next_ps is None:
+        is_lasting |= until_ps - settled_ps >= RECOVERY_CHECK_WINDOW_PS
     return problem._replace(cause=cause, is_final=is_severe and is_lasting)
 
 

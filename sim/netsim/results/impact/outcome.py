@@ -41,7 +41,6 @@ from netsim.results.records.run_record import (
     RunRecord,
     get_milestone_s,
 )
-from netsim.results.schema.failovers import RecoveryState
 from netsim.results.schema.failure_matrix import MatrixMethod
 from netsim.results.schema.outcome import RECOVERY_STATES_WORST_FIRST, MatrixOutcome, Outcome
 from netsim.results.schema.place import Place
@@ -52,6 +51,8 @@ _OUTCOME_BY_CAUSE = {
     CauseCode.JOBS_LOST: Outcome.LOSES_JOBS,
     CauseCode.THRESHOLD: Outcome.MISSES_THRESHOLDS,
 }
+#: Waiting does not help against these.
+_LASTING_FAULTS = (CauseCode.PERMANENT_FAULT, CauseCode.BLOCKED)
 #: The outcome if the work at a kind of place keeps failing, the worst first.
 _OUTCOME_BY_FAILING_PLACE = {
     "workload": Outcome.NO_RECOVERY,
@@ -139,10 +140,10 @@ class Circumstances(NamedTuple):
 
 
 class Ending(NamedTuple):
-    """How an event ends. `state` is that of the swarm, and `FailureImpact` describes the rest."""
+    """How an event ends. `worst_run` gives its coarse form, and `FailureImpact` has the rest."""
 
     result: Outcome
-    state: RecoveryState | None
+    worst_run: Outcome | None
     outcome_cause: Cause | None = None
     is_ongoing: bool = False
     may_be_overloaded: bool = False
@@ -150,12 +151,12 @@ class Ending(NamedTuple):
     @property
     def outcome(self) -> MatrixOutcome:
         """The coarse form of `result`."""
-        return self.result.summarize(self.state)
+        return self.result.summarize(self.worst_run)
 
     def to_row_fields(self) -> dict[str, Any]:
         """Return the fields of a `FailureImpact` that say how its event ends."""
         fields = self._asdict()
-        del fields["state"]
+        del fields["worst_run"]
         return fields | {"outcome": self.outcome}
 
 
@@ -181,7 +182,7 @@ def _get_swarm_outcome(record: RunRecord, index: int, scale: Scale) -> RecoveryO
     """Return the control plane's view of an event, which ignores the clients."""
     swarm = record.outcomes[index] if index < len(record.outcomes) else RecoveryOutcome(None)
     if scale.is_cut_off and swarm.state is None:
-        return RecoveryOutcome("recovered")  # The other batches would go as the first did.
+        return RecoveryOutcome(Outcome.RECOVERS)  # The other batches would go as the first did.
     return swarm
 
 
@@ -195,9 +196,16 @@ def _downgrade_for_clients(
 ) -> RecoveryOutcome | None:
     """Return a worse outcome if the swarm's tasks run while its clients are still badly served."""
     code = swarm.cause.code if swarm.cause else None
-    is_serving = swarm.state == "recovered" or code in (CauseCode.MEMBER_LOST, CauseCode.BLOCKED)
+    is_serving = swarm.result is Outcome.RECOVERS or code in (
+        CauseCode.MEMBER_LOST,
+        CauseCode.BLOCKED,
+    )
     problem = _find_worst_problem(harms.values())
-    if not is_serving or problem is None:
+    if problem is None:
+        return None
+    if code in _LASTING_FAULTS and swarm.result is Outcome.DEGRADED and problem.is_severe:
+        return _downgrade(swarm, Outcome.NO_RECOVERY, swarm.cause)
+    if not is_serving:
         return None
     if code == CauseCode.BLOCKED or is_health_check_cause(swarm.cause):
         # A firewall or killed tasks explain the clients' problem, which is only the symptom.
@@ -205,7 +213,7 @@ def _downgrade_for_clients(
     else:
         cause = problem.cause or Cause(code=problem.code, where=where, message=problem.message)
         cause = cause.model_copy(update={"share": None})
-    return _downgrade(swarm, "not_recovered" if problem.is_final else "degraded", cause)
+    return _downgrade(swarm, Outcome.NO_RECOVERY if problem.is_final else Outcome.DEGRADED, cause)
 
 
 def _downgrade_for_jobs(
@@ -213,16 +221,14 @@ def _downgrade_for_jobs(
 ) -> RecoveryOutcome | None:
     """Return a worse outcome if the swarm recovered, but the event has harmed jobs."""
     cause = explain_job_interruptions(each for each in jobs if not each.is_assumed)
-    if swarm.state != "recovered" or cause is None:
+    if swarm.result is not Outcome.RECOVERS or cause is None:
         return None
-    return _downgrade(swarm, "degraded", cause)
+    return _downgrade(swarm, Outcome.DEGRADED, cause)
 
 
-def _downgrade(
-    swarm: RecoveryOutcome, state: Literal["degraded", "not_recovered"], cause: Cause | None
-) -> RecoveryOutcome:
+def _downgrade(swarm: RecoveryOutcome, result: Outcome, cause: Cause | None) -> RecoveryOutcome:
     missed = swarm.missed_milestones | {"recovered_s"}
-    return replace(swarm, state=state, cause=cause, missed_milestones=missed)
+    return replace(swarm, result=result, cause=cause, missed_milestones=missed)
 
 
 def _measure_recovery_s(event: RecordedEvent, harms: Mapping[Place, Harm]) -> float | None:
@@ -241,20 +247,21 @@ def _measure_recovery_s(event: RecordedEvent, harms: Mapping[Place, Harm]) -> fl
 
 def merge_recovery_outcomes(
     outcomes: Sequence[RecoveryOutcome],
-) -> tuple[RecoveryState | None, Cause | None]:
-    """Combine the outcomes of one fault in several runs into one recovery state and one cause.
+) -> tuple[Outcome | None, Cause | None]:
+    """Combine the outcomes of one fault in several runs into one outcome and one cause.
 
-    The state is the worst of any run, and the cause is the most frequent one among the runs with
+    The outcome is the worst of any run, and the cause is the most frequent one among the runs in
     that state. If some runs do not have this cause, its message says how many runs do.
     """
-    states = [run.state for run in outcomes]
-    state = min(states, key=RECOVERY_STATES_WORST_FIRST.index, default=None)
-    ranked = _count_causes(run.cause for run in outcomes if run.state == state and run.cause)
+    if not outcomes:
+        return None, None
+    worst = min(outcomes, key=lambda run: RECOVERY_STATES_WORST_FIRST.index(run.state))
+    ranked = _count_causes(run.cause for run in outcomes if run.state == worst.state and run.cause)
     if not ranked:
-        return state, None
+        return worst.result, None
     cause, count = ranked[0]
     if count == len(outcomes):
-        return state, cause
+        return worst.result, cause
     explanation = message(
         "recovery.in_some_runs",
         cause=cause.message,
@@ -262,7 +269,7 @@ def merge_recovery_outcomes(
         runs=len(outcomes),
         others=[(other.message, other_count) for other, other_count in ranked[1:]],
     )
-    return state, Cause(code=cause.code, where=cause.where, message=explanation)
+    return worst.result, Cause(code=cause.code, where=cause.where, message=explanation)
 
 
 def _count_causes(causes: Iterable[Cause]) -> list[tuple[Cause, int]]:
@@ -284,7 +291,7 @@ def _count_causes(causes: Iterable[Cause]) -> list[tuple[Cause, int]]:
 
 def classify(runs: Sequence[ClientImpact], known: Circumstances) -> Ending:
     """Decide how an event ends, from the worst of its runs and the state that it leaves."""
-    state, cause = _decide_state(runs, known)
+    worst, cause = _find_worst_outcome(runs, known)
     overload = _judge_overload(known, cause)
 
     failing_kinds = _find_failing_place_kinds(runs)
@@ -292,36 +299,37 @@ def classify(runs: Sequence[ClientImpact], known: Circumstances) -> Ending:
         failing_kinds.add("workload")
     for kind, result in _OUTCOME_BY_FAILING_PLACE.items():
         if kind in failing_kinds:
-            return Ending(result, state, cause, is_ongoing=True)
+            return Ending(result, worst, cause, is_ongoing=True)
 
+    is_final = worst is not None and worst.state == "not_recovered"
     may_be_overloaded = overload == "inconclusive"
-    if state == "recovered":
+    if worst is Outcome.RECOVERS:
         result = _classify_recovery(runs, known, may_be_overloaded=may_be_overloaded)
-    elif state == "not_recovered" and "session" in failing_kinds:
+    elif is_final and "session" in failing_kinds:
         result = Outcome.NO_RECOVERY
     else:
-        result = _name_damage(runs, known, cause, is_final=state == "not_recovered")
-    return Ending(result, state, cause, may_be_overloaded=may_be_overloaded)
+        result = _name_damage(runs, known, cause, is_final=is_final)
+    return Ending(result, worst, cause, may_be_overloaded=may_be_overloaded)
 
 
-def _decide_state(
+def _find_worst_outcome(
     runs: Sequence[ClientImpact], known: Circumstances
-) -> tuple[RecoveryState | None, Cause | None]:
-    """Return the state and cause of the worst run, made worse by what the runs could not show."""
-    state, cause = merge_recovery_outcomes([run.outcome for run in runs])
-    has_recovered = state == "recovered"
+) -> tuple[Outcome | None, Cause | None]:
+    """Return the outcome and cause of the worst run, made worse by what runs cannot show."""
+    worst, cause = merge_recovery_outcomes([run.outcome for run in runs])
+    has_recovered = worst is Outcome.RECOVERS
     if has_recovered and is_negligible([run.failed for run in runs]):
         cause = None
     if known.is_outage:
-        return "not_recovered", cause
+        return Outcome.NO_RECOVERY, cause
     if missed := [check for check in known.checks_after if is_missed(check)]:
         cause = _explain_missed(missed, cause, known, has_recovered=has_recovered)
         if has_recovered:
-            return "degraded", cause
-        return state, cause
+            return Outcome.MISSES_THRESHOLDS, cause
+        return worst, cause
     if has_recovered and known.overload and not known.is_load_tested:
-        return "degraded", known.overload
-    return state, cause
+        return Outcome.OVERLOADED, known.overload
+    return worst, cause
 
 
 def _find_failing_place_kinds(runs: Sequence[ClientImpact]) -> set[str]:
@@ -352,6 +360,8 @@ def _classify_recovery(
         return Outcome.NOT_TESTED
     if known.method == "screened":
         return Outcome.SHOULD_RECOVER
+    if is_harmless and any(harm.delay_s for run in runs for harm in run.select("workload")):
+        return Outcome.DELAYS_REQUESTS
     if not is_harmless or known.has_too_few_runs or known.method == "estimated":
         return Outcome.RECOVERS
     if known.coverage == "all":

@@ -27,10 +27,11 @@ from netsim.results.impact.causes import Loss, find_cause_of_waiting, list_losse
 from netsim.results.impact.history import MIN_STALL_TO_LATENCY_RATIO, History
 from netsim.results.impact.jobs import is_backlog_unaffected
 from netsim.results.records.accounts import BACKGROUND_KINDS
-from netsim.results.records.latency import measure_max_latency_ps
+from netsim.results.records.latency import compute_mean_latency_ps, measure_max_latency_ps
 from netsim.results.records.run_record import (
     NEVER_FINISHED_COLUMN,
     RecordedEvent,
+    RequestOutcome,
     RunRecord,
     get_milestone_s,
 )
@@ -51,6 +52,11 @@ MIN_REQUEST_BACKLOG_S = 1
 MIN_MESSAGE_BACKLOG_S = 5
 #: Up to this many waiting requests or messages are never a backlog.
 MIN_BACKLOG_REQUESTS = 20
+#: A place that loses more than this fraction of its work is not expected to recover by itself.
+SEVERE_ERROR_RATE = 0.5
+#: An event has held requests up if they took this much longer than slow ones usually do. That is
+#: more than one lost SYN costs.
+MIN_DELAY_PS = 2 * PS_PER_S
 
 
 class ServicePeriod(NamedTuple):
@@ -103,6 +109,11 @@ class ClientProblem(NamedTuple):
     persists: bool = True
     cause: Cause | None = None
     is_final: bool = False
+
+    @property
+    def is_severe(self) -> bool:
+        """Whether most of the work fails."""
+        return self.error_rate > SEVERE_ERROR_RATE
 
 
 def get_fault_and_next_fault_times_ps(record: RunRecord, index: int) -> tuple[int, int | None]:
@@ -179,6 +190,10 @@ class Recovery:
             return None
         return max(0.0, half.error_rate - self.usual.error_rate)
 
+    def measure_delay_ps(self, since_ps: int, until_ps: int) -> int:
+        """Return the highest latency of the successes in a period if they were held up, or 0."""
+        return 0
+
     def has_stuck_users(self, before_ps: int) -> bool:
         """Return whether a closed-loop user sent a request before this time that never ended."""
         return False
@@ -201,7 +216,7 @@ class Recovery:
         if problem.code == CauseCode.BACKLOG:
             midway = self._measure(0, until_ps - half.duration_ps)
             is_growing = final.waiting > midway.waiting
-            cause = self._explain_wait_for_task(final.waiting, until_ps)
+            cause = self._explain_wait(final.waiting, until_ps)
             return problem._replace(persists=is_growing, cause=cause)
         end_of_window = self._measure(until_ps - window_ps // 2, until_ps)
         persists = self.compare(end_of_window, z_score=0) is not None
@@ -246,13 +261,13 @@ class Recovery:
             return suspected
         return None
 
-    def _explain_wait_for_task(self, count: float, at_ps: int) -> Cause | None:
-        """Return the cause of a backlog whose requests wait for a service without tasks."""
+    def _explain_wait(self, count: float, at_ps: int) -> Cause | None:
+        """Return the cause of a backlog whose requests wait for a task or for their next retry."""
         name = self.place.name
         cause = find_cause_of_waiting(self.record, name, at_ps)
-        if cause is None or cause.code != CauseCode.NO_BACKEND:
+        if cause is None:
             return None
-        text = message("recovery.waiting_for_task", workload=name, count=count, cause=cause.message)
+        text = message("recovery.still_waiting", workload=name, count=count, cause=cause.message)
         return Cause(code=cause.code, where=cause.where, message=text)
 
     def _measure(self, since_ps: int, until_ps: int) -> ServicePeriod:
@@ -308,6 +323,19 @@ class WorkloadRecovery(Recovery):
         for loss in losses:
             failures += loss.by_bucket
         return failures, losses
+
+    def measure_delay_ps(self, since_ps: int, until_ps: int) -> int:
+        """Use only the time slices whose mean latency is unusual, which one outlier rarely does."""
+        workload = self.workload
+        before_ps = compute_mean_latency_ps(workload, 0, self.usual_ps // workload.slice_ps)
+        slow_ps = MIN_STALL_TO_LATENCY_RATIO * before_ps if before_ps else self.slow_request_ps
+        period = slice(max(0, since_ps) // workload.slice_ps, until_ps // workload.slice_ps)
+        counts = workload.outcome_counts_by_start_slice[period, RequestOutcome.COMPLETED]
+        seconds, remainders_ps, highest_ps = workload.latency_sum_and_max_by_start_slice[period].T
+        means_ps = (seconds * float(PS_PER_S) + remainders_ps) / np.maximum(1, counts)
+        delay_ps = int(highest_ps[means_ps > slow_ps].max(initial=0))
+        usual_ps = max(slow_ps, measure_max_latency_ps(workload, self.usual_ps))
+        return delay_ps if delay_ps >= usual_ps + MIN_DELAY_PS else 0
 
     def has_stuck_users(self, before_ps: int) -> bool:
         """Return whether a closed-loop user sent a request before this time that never ended."""

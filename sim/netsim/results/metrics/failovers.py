@@ -35,6 +35,7 @@ from netsim.results.records.run_record import (
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.causes import ErrorsByCause, EventCauses, PlaceHarm
 from netsim.results.schema.failovers import FailoverMetrics
+from netsim.results.schema.outcome import Outcome
 
 #: The maximum number of nodes in `FailoverMetrics.removed_by_node_s`.
 MAX_NODES_WITH_LISTED_REMOVAL_TIME = 100
@@ -104,7 +105,7 @@ def summarize_event(
         services=first["services"],
         at_s=first["at_s"],
         **milestones,
-        outcome=outcome,
+        outcome=outcome.state if outcome else None,
         rolled_back=any(impact.outcome.is_rolled_back for impact in impacts),
         superseded=any(is_superseded(run, index) for run in runs),
         # A cause that cost neither the recovery nor a request is not worth reporting.
@@ -113,7 +114,7 @@ def summarize_event(
                 runs,
                 index,
                 impacts,
-                None if outcome == "recovered" and not failed else cause,
+                None if outcome is Outcome.RECOVERS and not failed else cause,
                 target,
             )
         ),
@@ -133,11 +134,12 @@ def summarize_event(
 
 def _summarize_harms(impacts: Sequence[ClientImpact]) -> Iterator[PlaceHarm]:
     for place, harms in group_by_key(x for run in impacts for x in run.harms.items()).items():
-        if any(each.failed or each.outage_s for each in harms):
+        if any(each.failed or each.outage_s or each.delay_s for each in harms):
             yield PlaceHarm(
                 place=place,
                 failed=fmean(each.failed for each in harms),
                 outage_s=fmean(each.outage_s for each in harms),
+                delay_s=max(each.delay_s for each in harms),
                 is_ongoing=any(each.is_ongoing for each in harms),
             )
 

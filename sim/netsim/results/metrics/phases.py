@@ -140,6 +140,9 @@ def _select_repairs(record: RunRecord, losses: Sequence[Loss]) -> list[Repair]:
     totals = sum_by_key((each.failure.mechanism, each.total) for each in losses)
     if totals.get(Mechanism.SWARM_ROUTING, 0) > totals.get(Mechanism.BALANCER, 0):
         repairs = (each for each in repairs if each.steps[0].setting != BALANCER_CHECK_SETTING)
+    locked_out = sum(x.total for x in losses if x.failure.cause.code == CauseCode.NO_ENTRY_NODE)
+    if locked_out > sum(totals.values()) / 2:  # With no other way in, a detection changes nothing.
+        repairs = (each for each in repairs if each.callee or each.steps[0].kind != "detection")
     return sorted(repairs, key=lambda each: -failed.get(each.callee, 0))
 
 

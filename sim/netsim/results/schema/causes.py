@@ -85,6 +85,9 @@ class PlaceHarm(ResultModel):
     """How long more than 1% were not served, or the longest disconnection of a session."""
     is_ongoing: bool
     """Whether they still failed at the end of any run."""
+    delay_s: RoundedFloat = 0.0
+    """The longest that a successful request took in any run, if the event held requests up for
+    seconds, as when retries outlast an outage. Otherwise 0."""
 
 
 class ExplainedEvent(EventCauses):

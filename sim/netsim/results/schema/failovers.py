@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Literal
-
 from netsim.core.cause import Cause
 from netsim.core.messages import Message
 from netsim.core.stats.intervals import RoundedFloat
 from netsim.results.schema.base import ResultModel, SampledEstimate
 from netsim.results.schema.causes import ExplainedEvent
+from netsim.results.schema.outcome import RecoveryState
 from netsim.results.schema.sessions import SessionImpact
-
-RecoveryState = Literal["recovered", "degraded", "not_recovered"]
 
 
 class JobImpact(ResultModel):
@@ -69,7 +66,8 @@ class FailoverMetrics(ExplainedEvent):
     """The worst state at the end of any run. `degraded` means that all tasks run, but clients are
     not served as before, the cluster lost redundancy or an update was rolled back.
     `not_recovered` means that tasks are missing, or that most requests are unserved a minute or
-    more after all tasks run. Null if recovery was still in progress."""
+    more after all tasks run or under a fault that never ends.
+    Null if recovery was still in progress."""
     rolled_back: bool = False
     """Whether the event is an update that failed and was rolled back in any run."""
     superseded: bool = False

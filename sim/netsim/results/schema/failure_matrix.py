@@ -115,8 +115,8 @@ class FailureImpact(ExplainedEvent, FailureCase):
     result: Outcome
     """How the event ends, in more detail than `outcome`."""
     outcome: MatrixOutcome
-    """The worst outcome of any run, as in `failovers`. `unaffected` means that the swarm recovered
-    and `failed` rounds to 0. A row that recovers is
+    """The worst outcome of any run, as in `failovers`. `unaffected` means that the swarm recovered,
+    `failed` rounds to 0 and no request was held up for seconds. A row that recovers is
     `degraded` if a threshold that held before the event no longer holds. `not_simulated` means that
     too few requests reach the affected services, so the figures say nothing about their clients.
     Only a simulated row can be `unaffected`."""

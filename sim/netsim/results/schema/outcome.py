@@ -1,7 +1,8 @@
 """How a fault or operation ends.
 
-Each run leaves the swarm in a `RecoveryState`. From the worst of them, `impact.outcome.classify`
-decides the event's one `Outcome`. The coarser `MatrixOutcome` and every ranking are derived here.
+The control plane gives each run an `Outcome`, and so does the screening of the failure matrix.
+`impact.outcome` adds what the clients saw, and decides the event's. `RecoveryState`,
+`MatrixOutcome` and every ranking are coarser forms that are derived here, for the result.
 """
 
 from __future__ import annotations
@@ -9,9 +10,8 @@ from __future__ import annotations
 from enum import StrEnum, auto
 from typing import Literal, get_args
 
-from netsim.results.schema.failovers import RecoveryState
-
-#: From the best to the worst.
+#: From the best to the worst, like the next.
+RecoveryState = Literal["recovered", "degraded", "not_recovered"]
 MatrixOutcome = Literal["not_simulated", "unaffected", RecoveryState]
 MATRIX_OUTCOMES_WORST_FIRST: tuple[MatrixOutcome, ...] = get_args(MatrixOutcome)[::-1]
 #: None (still in progress) is last, so that it is only reported if no run has a definite state.
@@ -35,22 +35,45 @@ class Outcome(StrEnum):
     FEWER_REPLICAS = auto()
     DEGRADED = auto()
     MAY_BE_OVERLOADED = auto()
+    DELAYS_REQUESTS = auto()
     RECOVERS = auto()
     SHOULD_RECOVER = auto()
     PARTLY_TESTED = auto()
     NO_IMPACT = auto()
     NOT_TESTED = auto()
 
-    def summarize(self, state: RecoveryState | None) -> MatrixOutcome:
-        """Return the coarse outcome of an event that ends like this, with the swarm in `state`.
+    @property
+    def state(self) -> RecoveryState:
+        """Whether a run that ends like this has recovered, is degraded, or has not recovered."""
+        if self in _NOT_RECOVERED:
+            return "not_recovered"
+        if self in _DEGRADED:
+            return "degraded"
+        return "recovered"
 
-        The state is needed because jobs, for example, can be lost whether or not tasks are missing.
+    def summarize(self, worst_run: Outcome | None) -> MatrixOutcome:
+        """Return the coarse outcome of an event that ends like this.
+
+        That of its worst run is needed because jobs, for example, can be lost whether or not tasks
+        are missing. It is None if all runs ended during the recovery.
         """
         if self is Outcome.NOT_TESTED:
             return "not_simulated"
         if self in (Outcome.NO_IMPACT, Outcome.PARTLY_TESTED):
             return "unaffected"
-        return state or "degraded"
+        return worst_run.state if worst_run else "degraded"
+
+
+_NOT_RECOVERED = (Outcome.NO_RECOVERY, Outcome.STUCK, Outcome.FEWER_REPLICAS)
+_DEGRADED = (
+    Outcome.OVERLOADED,
+    Outcome.LOSES_JOBS,
+    Outcome.LOSES_CALLS,
+    Outcome.ROLLED_BACK,
+    Outcome.NO_QUORUM,
+    Outcome.MISSES_THRESHOLDS,
+    Outcome.DEGRADED,
+)
 
 
 def is_better_state(new: RecoveryState, old: RecoveryState | None) -> bool:

@@ -11,8 +11,9 @@ from netsim.core.messages import Message
 from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.schema.availability import Availability
 from netsim.results.schema.base import ResultModel
-from netsim.results.schema.failovers import JobImpact, RecoveryState
+from netsim.results.schema.failovers import JobImpact
 from netsim.results.schema.failure_matrix import FailureCase, FailureImpact
+from netsim.results.schema.outcome import RecoveryState
 from netsim.results.schema.place import Place
 from netsim.results.schema.sessions import SessionImpact
 from netsim.results.schema.thresholds import OverallResult, Status, ThresholdResult

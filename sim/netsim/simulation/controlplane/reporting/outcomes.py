@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Literal
 
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.grouping import group_by_key
@@ -11,6 +10,7 @@ from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import PlacedService
 from netsim.results.records.run_record import RecoveryOutcome
+from netsim.results.schema.outcome import Outcome
 from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.simulation.controlplane.managers.store import TaskState
 from netsim.simulation.controlplane.recovery.failover_timeline import FailoverRecord
@@ -46,14 +46,14 @@ def evaluate_recovery_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
             "promoted_s": _list_replica_sets_without_primary(swarm, record),
         }
         missed = {name for name, is_due in due.items() if is_due} - record.milestone_times_s.keys()
-        state, cause = _classify_recovery(
+        result, cause = _classify_recovery(
             swarm, record, incomplete, awaits_leader="leader_elected_s" in missed
         )
-        if state != "recovered" and "recovered_s" not in record.milestone_times_s:
+        if result is not Outcome.RECOVERS and "recovered_s" not in record.milestone_times_s:
             missed.add("recovered_s")
         is_permanent = is_settled and cause is not None and cause.code in PERSISTENT_CAUSE_CODES
         outcomes.append(
-            RecoveryOutcome(state, cause, frozenset(missed), is_permanent, record.is_rolled_back)
+            RecoveryOutcome(result, cause, frozenset(missed), is_permanent, record.is_rolled_back)
         )
     return outcomes
 
@@ -111,8 +111,8 @@ def _has_returning_node(swarm: SwarmCluster) -> bool:
 
 def _classify_recovery(
     swarm: SwarmCluster, record: FailoverRecord, incomplete: Sequence[str], *, awaits_leader: bool
-) -> tuple[Literal["recovered", "degraded", "not_recovered"] | None, Cause | None]:
-    """Classify the swarm after a fault or operation as recovered, degraded or not recovered.
+) -> tuple[Outcome | None, Cause | None]:
+    """Decide how a fault or operation has ended for the swarm, whatever its clients saw.
 
     `incomplete` names the services that still lack replicas, and `awaits_leader` says whether a new
     Raft leader has yet to be elected.
@@ -121,22 +121,22 @@ def _classify_recovery(
     while recovery was still in progress.
     """
     if record.is_operation_refused:
-        return "not_recovered", record.cause
+        return Outcome.STUCK, record.cause
     for replica_set in _list_replica_sets_without_primary(swarm, record):
         if cause := replica_set.explain_missing_primary():
-            return "not_recovered", cause
+            return Outcome.NO_RECOVERY, cause
         reason = message("cause.run_ended_in_election", replica_set=replica_set.name)
         return None, Cause(code=CauseCode.RUN_ENDED, where=replica_set.name, message=reason)
     # A replica set with a primary serves its clients although some of its tasks are missing.
     sets = {name: find_replica_set_of(swarm.scenario, name) for name in incomplete}
     if cause := _explain_missing_replicas(swarm, record, [n for n in sets if not sets[n]]):
-        return "not_recovered", cause
+        return Outcome.FEWER_REPLICAS, cause
     if all(sets.values()):
         cause = _explain_missing_replicas(swarm, record, incomplete)
         if cause:
             name = str(sets[cause.where if cause.where in sets else incomplete[0]])
             reason = message("cause.member_lost", replica_set=name, cause=cause.message)
-            return "degraded", Cause(code=CauseCode.MEMBER_LOST, where=name, message=reason)
+            return Outcome.DEGRADED, Cause(code=CauseCode.MEMBER_LOST, where=name, message=reason)
     no_quorum = swarm.blockers.explain_lost_quorum()
     if incomplete or (awaits_leader and no_quorum is None):
         elapsed_s = (swarm.env.now_ps - record.at_ps) / PS_PER_S
@@ -147,7 +147,7 @@ def _classify_recovery(
         unfinished = Cause(code=CauseCode.RUN_ENDED, where=where, message=reason)
         return None, _explain_health_check_kills(swarm, record) or unfinished
     if no_quorum is not None and _has_caused_quorum_loss(swarm, record):
-        return "degraded", prepend_consequence_to_cause_message(
+        return Outcome.NO_QUORUM, prepend_consequence_to_cause_message(
             no_quorum, message("cause.swarm_frozen")
         )
     return _classify_completed_recovery(swarm, record)
@@ -155,21 +155,21 @@ def _classify_recovery(
 
 def _classify_completed_recovery(
     swarm: SwarmCluster, record: FailoverRecord
-) -> tuple[Literal["recovered", "degraded"], Cause | None]:
+) -> tuple[Outcome, Cause | None]:
     """Classify a swarm that has all of its replicas again, and name any damage that remains."""
     if record.verb == "block" or record.blocked_traffic_cause:
         is_lasting = record.is_fault_active and record.blocked_traffic_cause
-        return "degraded" if is_lasting else "recovered", record.blocked_traffic_cause
+        return Outcome.DEGRADED if is_lasting else Outcome.RECOVERS, record.blocked_traffic_cause
     if cause := record.cause or _explain_degradation(swarm, record):
-        return "degraded", cause
+        return Outcome.DEGRADED, cause
     if cause := _explain_health_check_kills(swarm, record):
-        return "recovered", cause
+        return Outcome.RECOVERS, cause
     for name in record.affected_services:
         kill = swarm.blockers.last_forced_kills.get(name)
         if kill is not None and kill.at_ps >= record.at_ps:
             consequence = message("cause.drops_requests", service=name)
-            return "recovered", prepend_consequence_to_cause_message(kill.cause, consequence)
-    return "recovered", None
+            return Outcome.RECOVERS, prepend_consequence_to_cause_message(kill.cause, consequence)
+    return Outcome.RECOVERS, None
 
 
 def _list_replica_sets_without_primary(

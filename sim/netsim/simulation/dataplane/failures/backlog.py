@@ -89,9 +89,7 @@ class BacklogFinder:
             if second > last_outage_s and not drains:
                 return
             outage = outages.get(second, outage)
-            root = outage._replace(
-                busy_task="", is_per_connection=False, is_backlog=second not in outages
-            )
+            root = outage._replace(is_per_connection=False, is_backlog=second not in outages)
             for failure in failures:
                 if failure.is_congestion and not self._is_outage(failure, second, burst_end_s):
                     yield (failure, second), root

@@ -35,7 +35,8 @@ def name_failure(failure: Failure) -> NamedFailure:
     if named.is_congestion or named.cause.code == CauseCode.UNDETECTED_NODE:
         history = failure.history
         if service := history.find_missing_service(failure.workload, failure.time_ps):
-            return explain_outage(failure, service, history.find_last_lost(service))
+            outage = explain_outage(failure, service, history.find_last_lost(service))
+            return outage._replace(is_indirect=True)
     if failure.row.queue_reason in (Reason.NONE, failure.row.reason):
         return named
     return named._replace(queue=_describe_queue(failure))

@@ -150,7 +150,9 @@ class FailureLog:
         records = []
         for root, keys in group_by_key((roots[key], key) for key in tallies).items():
             # A request that met the cause itself shows it better than one that waited behind it.
-            direct = [(named, second) for named, second in keys if named.cause == root.cause]
+            direct = [
+                (x, second) for x, second in keys if x.cause == root.cause and not x.is_indirect
+            ]
             rows = [tallies[key].sample for key in direct or keys]
             cause = refine(root)
             is_at_node = cause.link is not None or cause.where in self._names.topology.model.nodes
@@ -178,12 +180,12 @@ class FailureLog:
     ) -> dict[FailuresInSecond, NamedFailure]:
         topology = self._names.topology
         totals = {key: tally.total for key, tally in tallies.items()}
-        roots = BacklogFinder(topology.scenario, record, self.history).find_outages(totals)
+        outages = BacklogFinder(topology.scenario, record, self.history).find_outages(totals)
         imbalance = ImbalanceFinder(topology, record, self.history, task_accounts)
-        for key in tallies:
-            if key not in roots:
-                named, second = key
-                roots[key] = imbalance.explain(named, second) or named._replace(busy_task="")
+        roots = {}
+        for named, second in tallies:
+            root = outages.get((named, second)) or imbalance.explain(named, second) or named
+            roots[named, second] = root._replace(busy_task="", is_indirect=False)
         return roots
 
     def _select_samples(

@@ -4,24 +4,9 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from netsim.core.cause import Cause, CauseCode
+from netsim.core.cause import Cause
 from netsim.core.messages import Message
-from netsim.results.records.failures import Mechanism
-
-#: Waits behind other requests. They can be the symptom of an outage elsewhere.
-CONGESTION_CAUSES = frozenset(
-    {
-        CauseCode.CPU,
-        CauseCode.CPU_LIMIT,
-        CauseCode.THREADS,
-        CauseCode.WORKERS,
-        CauseCode.BACKLOG,
-        CauseCode.CLIENT_POOL,
-        CauseCode.CONCURRENCY_LIMIT,
-        CauseCode.TIMEOUT,
-        CauseCode.OVERLOAD,
-    }
-)
+from netsim.results.records.failures import CONGESTION_CAUSES, Mechanism
 
 
 class NamedFailure(NamedTuple):
@@ -34,6 +19,7 @@ class NamedFailure(NamedTuple):
         task: The task whose absence is the cause, or "".
         busy_task: The task that was short of CPU time or workers, or "".
         nodes: The nodes between which traffic was blocked, if that is the cause.
+        is_indirect: Whether the request failed before it got as far as its cause.
     """
 
     workload: str
@@ -46,6 +32,7 @@ class NamedFailure(NamedTuple):
     client_setting: str | None = None
     is_per_connection: bool = False
     is_backlog: bool = False
+    is_indirect: bool = False
 
     @property
     def is_congestion(self) -> bool:
