@@ -11,8 +11,10 @@ from tools.consistency.campaign import FINISHES, SeedReport, check_seed, run_cam
 from tools.consistency.case import Case
 from tools.consistency.causes import BOTH_LISTED, FIRST_IS_RIGHT
 from tools.consistency.claims import CLAIMS
+from tools.consistency.interventions import REMOVAL_HELPS
 from tools.consistency.long_run import iter_failures_in_counts, run_plain
 from tools.consistency.queues import COVERS, QUEUES, Queue
+from tools.consistency.recommendations import is_higher
 from tools.consistency.verdicts import PASS_HOLDS, check_verdict
 
 
@@ -90,3 +92,24 @@ def test_planted_defects_are_named_in_a_fixed_sample(tmp_path: Path) -> None:
 
     assert {FIRST_IS_RIGHT, BOTH_LISTED} <= {each.figure for each in summaries}
     assert [each for each in summaries if not each.is_met] == []
+
+
+@pytest.mark.full
+def test_removing_a_cause_helps_in_a_fixed_sample(tmp_path: Path) -> None:
+    summaries = summarize(check_seed(seed, ["interventions"], tmp_path) for seed in (1, 4, 21))
+
+    assert REMOVAL_HELPS in {each.figure for each in summaries}
+    assert [each for each in summaries if not each.is_met] == []
+
+
+@pytest.mark.parametrize(
+    ("after", "is_worse"),
+    [
+        ([770, 800, 750], True),
+        ([435, 445, 425], False),
+        ([900, 100, 500], False),
+        ([0, 0, 0], False),
+    ],
+)
+def test_recommendation_is_worse_only_beyond_the_noise(after: list[int], *, is_worse: bool) -> None:
+    assert is_higher(after, [430, 440, 420]) == is_worse

@@ -82,16 +82,16 @@ def test_health_check_is_missed_only_if_another_task_is_ready(replicas: int, exp
 
 def test_losing_the_only_entry_node_is_no_recovery() -> None:
     overrides = {
-        "outside.load_balancer.nodes": "[edge-1]",
-        "nodes.edge": "{}",
+        "outside.load_balancer.nodes": "[back-2]",
+        "nodes.back.count": 2,
         f"{DB}.placement.constraints": "[node.hostname == back-1]",
-        "faults": "[{at: 2s, crash: edge-1}]",
+        "faults": "[{at: 2s, crash: back-2}]",
         "duration": "40s",
     }
 
     (event,) = run_chain(overrides).failovers
 
-    assert get_shares(event.causes) == {"no_entry_node edge-1": 1}
+    assert get_shares(event.causes) == {"no_entry_node back-2": 1}
     assert event.outcome == "not_recovered"
     assert {phase.kind for phase in event.phases} == {"unrecovered"}
 
@@ -118,6 +118,7 @@ def test_outage_that_retries_hide_is_a_delay(
         f"{CALL}.connection": "new",
         "faults": "[{at: 2s, degrade_task: db.1, errors: 100%, for: 5s}]",
         "load.users.rate": "{constant: 2/s}",
+        "outside.rtt": "1ms",
         "load.users.retries": "{max: 8, backoff: 100ms}",
         "duration": "30s",
     }

@@ -148,8 +148,10 @@ def measure_causes(records: Sequence[RunRecord]) -> list[Cause]:
     )
 
 
-def find_cause_of_waiting(record: RunRecord, workload: str, at_ps: int) -> Cause | None:
-    """Return what held up most of the requests of a workload that were stalled at that time.
+def find_cause_of_waiting(
+    record: RunRecord, workload: str, at_ps: int, count: float
+) -> Cause | None:
+    """Return what held up most of the `count` requests that a workload had open at that time.
 
     The result is None if most of them were queued behind other requests.
     """
@@ -162,7 +164,9 @@ def find_cause_of_waiting(record: RunRecord, workload: str, at_ps: int) -> Cause
         cause = None if is_queued else failure.cause
         earlier = (counts for each, counts in failure.counts.items() if each < bucket)
         stalled[cause] += sum(hung + stalls for _, hung, stalls, _ in earlier)
-    return next((cause for cause, count in stalled.most_common(1) if count > 0), None)
+    if not stalled or stalled.total() < count / 2:  # Only those that waited long have a cause.
+        return None
+    return max(stalled, key=stalled.__getitem__)
 
 
 def _sum(losses: Iterable[Loss]) -> float:

@@ -264,7 +264,7 @@ class Recovery:
     def _explain_wait(self, count: float, at_ps: int) -> Cause | None:
         """Return the cause of a backlog whose requests wait for a task or for their next retry."""
         name = self.place.name
-        cause = find_cause_of_waiting(self.record, name, at_ps)
+        cause = find_cause_of_waiting(self.record, name, at_ps, count)
         if cause is None:
             return None
         text = message("recovery.still_waiting", workload=name, count=count, cause=cause.message)

@@ -19,7 +19,8 @@ from netsim.core.time_units import PS_PER_S
 from netsim.results.records.accounts import Account
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.place import Place
-from netsim.scenario.fan_out import count_requests_by_endpoint
+from netsim.scenario.fan_out import RequestFanOut, count_requests_by_endpoint
+from netsim.scenario.schema.targets import Target
 from netsim.simulation.dataplane.failures.history import TaskHistory
 from netsim.simulation.dataplane.failures.named import NamedFailure
 from netsim.simulation.dataplane.setup.topology import Topology
@@ -45,6 +46,7 @@ class ImbalanceFinder:
         self._history = history
         self._accounts = accounts
         self._even_shares: dict[tuple[str, int, int], float] = {}
+        self._work_ps: dict[str, float] = {}
 
     def explain(self, failure: NamedFailure, second: int) -> NamedFailure | None:
         """Return the failure with the balancing as its cause, or None if that is not to blame."""
@@ -70,9 +72,23 @@ class ImbalanceFinder:
         if key not in self._even_shares:
             self._even_shares[key] = self._compute_even_share(*key)
         share = self._even_shares[key]
-        completed = self._accounts[task].completed
         limit = max(MIN_IMBALANCE_RATIO * share, share + MIN_SIGNIFICANT_Z_SCORE * sqrt(share))
-        return bool(completed[last] - completed[first] > limit)
+        return self._count_served(task, first, last) > limit
+
+    def _count_served(self, task: str, first: int, last: int) -> float:
+        """Return the requests that a task served in full between two readings."""
+        account = self._accounts[task]
+        ended = float(account.completed[last] - account.completed[first])
+        server = self._topology.servers[task]
+        if not server.work.cancel_on_disconnect:
+            return ended
+        # Canceled requests end early, so count no more than its workers had time for.
+        service = server.task.endpoint
+        if service not in self._work_ps:
+            fan_out = RequestFanOut(self._topology.scenario, Target(service))
+            self._work_ps[service] = max(1.0, fan_out.compute_total_work_ps())
+        period_ps = float(account.times_ps[last] - account.times_ps[first])
+        return min(ended, server.work.workers * period_ps / self._work_ps[service])
 
     def _compute_even_share(self, service: str, first: int, last: int) -> float:
         """Return a service's requests between two readings, per task that ran all that time."""
