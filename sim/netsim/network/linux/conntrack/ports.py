@@ -24,6 +24,9 @@ MAX_EPHEMERAL_PORT_SEARCH_STEP = 8
 PORT_BLOCK_SPAN = 128
 #: Most searches end within this many port numbers, and need not look at whole blocks.
 SHORT_SEARCH_SPAN = 16
+#: The cache is set-associative, so that busy clients do not evict each other's blocks in turn.
+CACHE_WAYS = 4
+CACHE_SET_COUNT = PORT_BLOCK_CACHE_SIZE // CACHE_WAYS
 
 
 def _compute_port_free_at_ps(tables: ConntrackState, flow_id: int) -> int:
@@ -44,9 +47,21 @@ def _compute_port_free_at_ps(tables: ConntrackState, flow_id: int) -> int:
     return closed_ps + tables.client_time_wait_ps
 
 
-def _locate_port_block(pair: int, port: int) -> int:
-    """Return the position of a block's two cache cells: `pair`, and when a port becomes free."""
-    return 2 * ((pair + port // PORT_BLOCK_SPAN * 2 + (port & 1)) & (PORT_BLOCK_CACHE_SIZE - 1))
+def _locate_port_block(tables: ConntrackState, pair: int, port: int) -> int:
+    """Return the position of a block's two cache cells: `pair`, and when a port becomes free.
+
+    If the block is not cached, these are the cells that it should replace.
+    """
+    cache = view_ints_at(tables, tables.port_block_cache_offset)
+    number = port // PORT_BLOCK_SPAN * 2 + (port & 1)
+    first = 2 * CACHE_WAYS * (((pair >> 1) + number) & (CACHE_SET_COUNT - 1))
+    victim = first
+    for cell in range(first, first + 2 * CACHE_WAYS, 2):
+        if cache[cell] == pair:
+            return cell
+        if cache[victim] != 0 and (cache[cell] == 0 or cache[cell + 1] < cache[victim + 1]):
+            victim = cell
+    return victim
 
 
 def forget_port_block(tables: ConntrackState, flow: TrackedFlow) -> None:
@@ -54,8 +69,9 @@ def forget_port_block(tables: ConntrackState, flow: TrackedFlow) -> None:
     if tables.has_cached_port_blocks:
         cache = view_ints_at(tables, tables.port_block_cache_offset)
         pair = hash_pair(flow.client, flow.server)
-        if cache[_locate_port_block(pair, flow.port)] == pair:
-            cache[_locate_port_block(pair, flow.port)] = 0
+        block = _locate_port_block(tables, pair, flow.port)
+        if cache[block] == pair:
+            cache[block] = 0
 
 
 def _compute_block_free_at_ps(
@@ -95,8 +111,8 @@ def find_ephemeral_port(
         while i < ports - parity:
             offset = start + i if start + i < ports else start + i - ports
             port = first + (offset & ~1) + parity
-            block = _locate_port_block(pair, port)
-            if i >= SHORT_SEARCH_SPAN and port < end and block != open_block:
+            if i >= SHORT_SEARCH_SPAN and port < end and port // PORT_BLOCK_SPAN != open_block:
+                block = _locate_port_block(tables, pair, port)
                 if cache[block] != pair or cache[block + 1] <= now_ps:
                     cache[block], tables.has_cached_port_blocks = pair, 1
                     cache[block + 1] = _compute_block_free_at_ps(
@@ -105,7 +121,7 @@ def find_ephemeral_port(
                 if cache[block + 1] > now_ps:
                     i += (min(PORT_BLOCK_SPAN - port % PORT_BLOCK_SPAN, ports - offset) + 1) & ~1
                     continue
-                open_block = block
+                open_block = port // PORT_BLOCK_SPAN
             old_id = find_flow_by_port(tables, client, server, port)
             if port < end and _compute_port_free_at_ps(tables, old_id) <= now_ps:
                 step = (hash_pair(cursors[cursor], client) >> 8) & (
