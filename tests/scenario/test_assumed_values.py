@@ -92,6 +92,7 @@ def test_each_bad_entry_gets_its_line_and_the_next_step() -> None:
         "load.users.timeout: {value: 1s, range: [2s, 1ms]}": "BAD_VALUE",
         "load.users.rate: {value: 200/s, range: [1ms, 1s]}": "BAD_VALUE",
         "nodes.host.cores: {value: 1, range: [0, 8]}": "BAD_VALUE",
+        "services.web.work.workers: {value: 4ms}": "BAD_VALUE",
         "duration: {value: 5s, alternatives: [9s]}": "BAD_VALUE",
     }
     problems = collect_problems(add_entries(*entries))
@@ -119,8 +120,25 @@ def test_round_trip_through_pyyaml_changes_nothing(stack: Path) -> None:
     assert dict(after) == dict(before)
     for key in ("nodes", "services", "load"):  # Their order decides addresses and placement.
         assert list(getattr(after, key)) == list(getattr(before, key))
+    for name, service in before.services.items():
+        assert list(after.services[name].routes) == list(service.routes)
     assert after.assumptions == before.assumptions
     assert after.guesses == before.guesses
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("stack", EXAMPLE_STACKS, ids=lambda path: path.name)
+def test_round_trip_through_pyyaml_keeps_the_result(stack: Path) -> None:
+    text, _ = import_stack(stack).to_yaml(str(stack.parent))
+    source = str(stack.with_name("imported.yaml"))
+    results = []
+    for version in (text, yaml.safe_dump(yaml.safe_load(text))):
+        scenario = loads(version, source=source)
+        results.append(netsim.run(scenario, runs=1, effort="verdict"))
+
+    before, after = results
+    assert after.samples == before.samples
+    assert after.summary == before.summary
 
 
 def test_second_import_keeps_a_deleted_entry_and_adds_those_of_a_new_service(

@@ -138,15 +138,30 @@ def _check_entry(tree: YamlNode, key: str, path: PathTuple, spec: AssumedSpec) -
         help = 'remove "alternatives", or give a "range"'
         yield tree.create_problem(("assumed", key, "alternatives"), "BAD_VALUE", text, help)
     model = find_schema_model_at_path(path[:-1])
-    if model is None or spec.range is None:
+    if model is None:
+        return
+    if spec.range is None:
+        # Such an entry could never count, so a typing error would hide an assumption.
+        if not (_is_in_use(tree, path, spec) or _is_valid(model, path, spec.value)):
+            text = f'"{key}" cannot be {spec.value}'
+            help = "write the value as it is in the scenario"
+            yield tree.create_problem(("assumed", key, "value"), "BAD_VALUE", text, help)
         return
     for index, end in enumerate(spec.range):
-        try:
-            _build_field_parser(model, str(path[-1])).validate_python(end)
-        except ValidationError:
+        if not _is_valid(model, path, end):
             text = f'"{key}" cannot be {end}'
             help = "limit the range to values that this key can have"
             yield tree.create_problem(("assumed", key, "range", index), "BAD_VALUE", text, help)
+
+
+def _is_valid(model: type[SchemaModel], path: PathTuple, value: object) -> bool:
+    """Return whether the last key of a path, which belongs to `model`, can have a value."""
+    written = list(value) if isinstance(value, tuple) else value
+    try:
+        _build_field_parser(model, str(path[-1])).validate_python(written)
+    except ValidationError:
+        return False
+    return True
 
 
 @cache

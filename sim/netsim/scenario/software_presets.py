@@ -142,8 +142,8 @@ def _apply_preset(
 
 
 def _is_imported(scenario: Scenario) -> bool:
-    """Return whether the services come from real ones, so that a start in 0 s was not chosen."""
-    return bool(scenario.stack or scenario.assumptions)
+    """Return whether the services come from a stack file, so that a start in 0 s was not chosen."""
+    return bool(scenario.stack)
 
 
 def _may_have_preset(scenario: Scenario, spec: EndpointSpec) -> bool:

@@ -206,6 +206,8 @@ def _format_service(
 ) -> Iterator[str]:
     settings: dict[str, Any] = deepcopy(draft.services[name])
     calls = draft.calls.get(name, ())
+    if "routes" in settings:  # Their order decides random draws, and many YAML tools sort keys.
+        settings["routes"] = dict(sorted(settings["routes"].items()))
     for route in settings.get("routes", {}).values():
         for each in route.get("calls", ()):
             each |= _complete_call(draft, name, each, is_standalone=is_standalone)
