@@ -275,10 +275,11 @@ def _iter_similar_nodes(series: CaseSeries) -> Iterator[dict[str, Counter[str]]]
     rps = defaultdict[str, float](float)
     tasks = defaultdict[str, Counter[str]](Counter)
     sole = defaultdict[str, Counter[str]](Counter)
+    placement = model.placement
     for name in series.case.description.services:
-        for node, count in Counter(model.placement[name]).items():
+        for node, count in Counter(placement[name]).items():
             tasks[node][name] = count
-            share = count / len(model.placement[name])
+            share = count / len(placement[name])
             rps[node] += share * series.screener.traffic.rps.get(name, 0.0)
             if share == 1:
                 sole[node][name] = count

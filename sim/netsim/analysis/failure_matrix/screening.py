@@ -393,10 +393,11 @@ class Screener:
         peak = PeakDemand(imbalance.utilization_after, f"{imbalance.busiest_node}/cpu")
         peak = max(peak, self._find_surviving_peak(placement))
         during = peak
+        original = model.placement
         for name in names:  # The other replicas stand in while those of one node move.
-            count = max(Counter(model.placement[name]).values())
+            count = max(Counter(original[name]).values())
             during = max(during, self._cpus.find_peak((), Counter({name: count}), {}))
-            during = max(during, self._find_task_peak(name, count / len(model.placement[name])))
+            during = max(during, self._find_task_peak(name, count / len(original[name])))
         screening = self._describe(Exposure(requests, duration_s), during, down, names)
         for name in names:
             cause = self._explain_failing_start(name)
