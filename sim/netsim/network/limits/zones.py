@@ -9,6 +9,7 @@ from netsim.core.messages import message
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.model.entities import Model
 from netsim.network.model.ranking import get_node_label_value, meets_constraints
+from netsim.scenario.schema.services import parse_label_name
 
 #: A zone is undersized if its CPUs get this many times the tasks of those in the other zones.
 MAX_ZONE_LOAD_RATIO = 1.25
@@ -41,7 +42,7 @@ def check_zone_sizes(model: Model) -> Iterator[Limit]:
             share * (1 - cpu_share) >= MAX_ZONE_LOAD_RATIO * cpu_share * (1 - share)
             for share in (task_share, 1 / len(cores))
         ):
-            key = label.split(".", 2)[-1]
+            key = parse_label_name(label)
             members = [n for n in nodes if zone_of[n.name] == zone]
             groups = sorted({node.group for node in nodes})
             detail = message(

@@ -84,6 +84,11 @@ def parse_constraint(value: Any) -> str:
     return f"{key} {operator} {operand}"
 
 
+def parse_label_name(key: str) -> str:
+    """Return the label in the key of a preference: `zone` for `node.labels.zone`."""
+    return key.partition(".labels.")[2]
+
+
 def _parse_placement_preference(value: Any) -> str:
     if isinstance(value, dict) and set(value) == {"spread"}:
         value = value["spread"]
