@@ -35,6 +35,11 @@ class Message(BaseModel):
         """Fill in the English text during serialization, if the context provides a renderer."""
         return info.context(self) if callable(info.context) else text
 
+    def inherit(self, other: Message, names: Sequence[str]) -> Message:
+        """Return a copy with another message's values for the named parameters that both have."""
+        shared = {x: other.params[x] for x in names if x in self.params and x in other.params}
+        return self.model_copy(update={"params": self.params | shared})
+
     def __hash__(self) -> int:
         """Hash the code and parameters, so that duplicates can be removed with a set."""
         return hash((self.code, frozenset(self.params.items())))

@@ -7,7 +7,7 @@
 remedies:
   # Resources and limits
   cpu: &cpu [add_cpu_limit, reuse_connections, server_keepalive, rarer_checks, remove_constraints, to_workers,
-    no_spread, balancer_algorithm, entry_nodes, offloads, usual_mtu, kernel_vpn, cores, scale_out, machine]
+    no_spread, forced_update, balancer_algorithm, entry_nodes, offloads, usual_mtu, kernel_vpn, cores, scale_out, machine]
   cpu_credits: *cpu
   cpu_limit: [balancer_algorithm, reuse_connections, server_keepalive, rarer_checks, replicas, cpu_limit]
   threads: [balancer_algorithm, reuse_connections, server_keepalive, replicas, processes]
@@ -34,7 +34,7 @@ remedies:
   buffer: [balancer_algorithm, receive_buffer, switch_buffers]
   burst_credit: [balancer_algorithm, host_mode, entry_nodes, baseline]
   receive_queue: [receive_buffer, ring, rx_queues, offloads]
-  conntrack: [keep_alive, server_keepalive]
+  conntrack: [keep_alive, server_keepalive, entry_nodes]
   ports: [port_range, keep_alive, server_keepalive, reuse_time_wait]
   port_reuse: [keep_alive]
   gateway_ports: [keep_alive, gateway_ports]
@@ -120,6 +120,7 @@ reasons:
   exit_code: no_change.exits
   undetected_node: no_change.undetected
   no_entry_node: no_change.one_entry
+  conntrack: no_change.conntrack
   no_image: no_change.no_image
   rejoin_failed: no_change.by_hand
   stays_exited: no_change.by_hand
@@ -219,6 +220,7 @@ changes:
   change.same_site: {side_effects: [change.one_site]}
   change.spread: {}
   change.no_spread: {}
+  change.forced_update: {side_effects: [change.restarts_tasks], manual: hosts}
 
   # Proxies and clients
   change.resolve_again: {manual: application}

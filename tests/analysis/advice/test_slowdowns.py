@@ -71,7 +71,7 @@ def test_proxy_is_pinned_to_one_task_by_its_only_connection() -> None:
     found = list_slowdowns(netsim.load(CASES / "proxy-to-vip.yaml"))["imbalance"]
 
     assert (found["caller"], found["service"], found["balancer"]) == ("gateway", "app", "vip")
-    assert (found["share"], found["connections"], found["is_reused"]) == (1, 1, True)
+    assert (found["share"], found["connections"], found["mechanism"]) == (1, 1, "kept_connections")
 
 
 def test_balanced_service_has_no_slowdown() -> None:

@@ -61,7 +61,7 @@ def test_cause_of_a_rare_failure_is_sought_in_the_runs_that_had_it() -> None:
     failure = make_evidence(BASE.at_load(failed_at), 4, 2, metric="healthy")
     lucky = FakeRunner(lambda _: 0.5)
 
-    with mock.patch.object(root_cause, "find_cause_of_failure") as find_cause:
+    with mock.patch.object(root_cause, "find_cause_of_failure", return_value=None) as find_cause:
         root_cause.find_root_cause(lucky, replace(found, evidence=passes | {failed_at: failure}))
 
     _, examined = find_cause.call_args.args

@@ -40,7 +40,7 @@ from netsim.scenario.software_presets import apply_connection_limits
 from netsim.scenario.writing import format_flow_yaml, iter_changed_values
 
 MAX_WORKERS_PER_TASK = 100_000
-_REPLICA_CHANGES = {"change.replicas", "change.spare_replicas"}
+_PARAMS_WITH_OLD_VALUE = ("old", "old_s", "old_bytes", "old_bps")
 _KEYS_THAT_CHANGE_THE_PRICE = (("cores",), ("memory",), ("nic", "rate"), ("nic", "burst"))
 
 
@@ -183,7 +183,7 @@ class ScenarioChange(NamedTuple):
 
     def is_allowed(self, scenario: Scenario) -> bool:
         """Return False if this could lose data, repeat work, or alter an assumed service."""
-        if [step.code for step in self.instructions] == ["change.proxy_vip"]:
+        if self.label and len(self.instructions) == 1:
             return True  # The label is on the user's own service.
         scaled = (str(path[3]) for path in self.values_by_key_path if path[2:3] == ("scale",))
         return all(can_scale(scenario, name) for name in scaled) and all(
@@ -210,20 +210,6 @@ class ScenarioChange(NamedTuple):
             parts,
             self.label or other.label,
         )
-
-    def restate_from_original_value(self, step: Message) -> Message:
-        """Return the instruction `step`, corrected to start from the value in the user's scenario.
-
-        If this change says "from 2 to 4" and `step` says "from 4 to 8" about the same kind of
-        setting, the result says "from 2 to 8". Any other instruction is returned unchanged.
-        """
-        first, *others = self.instructions or (step,)
-        codes = {first.code, step.code}
-        is_same_setting = len(codes) == 1 or codes <= _REPLICA_CHANGES
-        if others or not is_same_setting:
-            return step
-        old = {name: value for name, value in first.params.items() if name.startswith("old")}
-        return step.model_copy(update={"params": step.params | old})
 
 
 def propose_settings(
@@ -254,12 +240,22 @@ def add_change(
         for old in changes:
             keys = old.values_by_key_path.keys()
             if keys and keys <= part.values_by_key_path.keys():
-                steps = tuple(map(old.restate_from_original_value, part.instructions))
-                part = part._replace(instructions=steps)
+                part = _restate(part, old)
             else:
                 kept.append(old)
         changes = [*kept, part]
     return tuple(changes)
+
+
+def _restate(new: ScenarioChange, old: ScenarioChange) -> ScenarioChange:
+    """Make a change "from 4 to 8" that supersedes one "from 2 to 4" say "from 2 to 8"."""
+    # The first instruction of a change is about its first key.
+    is_same_setting = next(iter(new.values_by_key_path)) == next(iter(old.values_by_key_path))
+    if not (is_same_setting and new.instructions) or len(old.instructions) != 1:
+        return new
+    first, *others = new.instructions
+    restated = first.inherit(old.instructions[0], _PARAMS_WITH_OLD_VALUE)
+    return new._replace(instructions=(restated, *others))
 
 
 def join_changes(changes: Sequence[ScenarioChange]) -> ScenarioChange:

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterator
 from statistics import fmean
 
+from netsim.analysis.advice.balancing import explain_balancing
 from netsim.analysis.advice.bottlenecks.base import TrialMeasurements
 from netsim.analysis.advice.bottlenecks.delays import list_largest_delays
 from netsim.analysis.advice.bottlenecks.imbalance import (
@@ -16,10 +17,11 @@ from netsim.analysis.advice.device_slowdowns import explain_full_bond_links, exp
 from netsim.core.criteria import BUSY_UTILIZATION, MIN_THROTTLED_FRACTION
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
-from netsim.network.limits.alignment import ROUND_ROBINS
 from netsim.network.model.names import parse_resource_name
+from netsim.network.model.resource_labels import resource_label
+from netsim.results.metrics.active_periods import list_active_periods_ps
 from netsim.results.metrics.node_groups import explain_busiest_nodes
-from netsim.results.metrics.resources import RESOURCE_KIND_NODE_CPU
+from netsim.results.metrics.resources import HARDWARE_RESOURCE_KINDS, RESOURCE_KIND_NODE_CPU
 from netsim.results.schema.summary import Slowdown
 from netsim.scenario.open_load import list_awaited_endpoints
 
@@ -37,10 +39,11 @@ def explain_slowdowns(trial: TrialMeasurements) -> tuple[Slowdown, ...]:
         *_explain_hot_tasks(trial),
         *_explain_missed_latency(trial),
         *_explain_busy_nodes(trial),
-        *_explain_syn_retransmissions(trial),
+        *explain_syn_retransmissions(trial),
         *_explain_imbalance(trial),
         *_explain_throttling(trial),
         *_explain_mesh_traffic(trial),
+        *_explain_short_workloads(trial),
         *explain_full_bond_links(trial),
         *explain_userland_proxy(trial),
     )
@@ -84,7 +87,7 @@ def _find_longest_wait(trial: TrialMeasurements, workload: str) -> str | None:
 
 
 def _explain_missed_latency(trial: TrialMeasurements) -> Iterator[Slowdown]:
-    has_syn_note = any(_explain_syn_retransmissions(trial))
+    has_syn_note = any(explain_syn_retransmissions(trial))
     endpoints = trial.records[0].endpoints.items()
     throttled = {name for name, x in endpoints if x.throttled_fraction >= MIN_THROTTLED_FRACTION}
     for each in list_largest_delays(trial):
@@ -105,7 +108,8 @@ def _explain_missed_latency(trial: TrialMeasurements) -> Iterator[Slowdown]:
         )
 
 
-def _explain_syn_retransmissions(trial: TrialMeasurements) -> Iterator[Slowdown]:
+def explain_syn_retransmissions(trial: TrialMeasurements) -> Iterator[Slowdown]:
+    """Yield each call or workload of which many requests wait for a second SYN."""
     runs_by_place = group_by_key((place, run) for run in trial.records for place in run.connections)
     for place, runs in runs_by_place.items():
         usage = [run.connections[place] for run in runs]
@@ -129,46 +133,38 @@ def _explain_syn_retransmissions(trial: TrialMeasurements) -> Iterator[Slowdown]
 
 
 def _explain_imbalance(trial: TrialMeasurements) -> Iterator[Slowdown]:
-    connections = trial.records[0].connections
-    callers = group_by_key((each.callee, place) for place, each in connections.items())
-    endpoints = trial.records[0].endpoints
     scenario = trial.scenario
     is_autoscaled = any(spec.autoscale for spec in scenario.services.values())
-    has_events = is_autoscaled or scenario.faults or any(x.scale for x in scenario.operations)
-    cpu_ps = {name: each.sum_over_tasks("cpu_ps") for name, each in endpoints.items()}
-    for service, places in sorted(callers.items(), key=lambda item: -cpu_ps.get(item[0], 0)):
-        place = max(places, key=lambda each: connections[each].requests)
-        usage = connections[place]
-        is_reused = usage.requests >= 2 * usage.opened
-        spec = trial.scenario.services.get(service)
-        takes_turns = (
-            spec
-            and trial.scenario.get_scheduler(service) in ROUND_ROBINS
-            and not spec.ipvs.persistence
-        )
-        if takes_turns and not is_reused and usage.balancer != "dns":
-            continue  # A short run ends before each node has given every task its turn.
-        # Tasks that stop or start during a run also get unequal shares.
-        recorded_tasks = len(endpoints[service].tasks) if service in endpoints else 0
-        if has_events or recorded_tasks != len(trial.model.tasks_of(service)):
+    # Tasks that stop or start during a run also get unequal shares.
+    if is_autoscaled or scenario.faults or any(step.scale for step in scenario.operations):
+        return
+    endpoints = trial.records[0].endpoints
+    for service in sorted(endpoints, key=lambda name: -endpoints[name].sum_over_tasks("cpu_ps")):
+        if len(endpoints[service].tasks) != len(trial.model.tasks_of(service)):
             continue
-        if not usage.balancer:
+        share = measure_excessive_task_share(trial, service)
+        balancing = explain_balancing(trial, service) if share else None
+        if balancing:
+            yield Slowdown.at(service, balancing.to_message())
+
+
+def _explain_short_workloads(trial: TrialMeasurements) -> Iterator[Slowdown]:
+    """Yield the hardware that is full only while a workload runs, which the mean hides."""
+    resources = trial.metrics.resources
+    if (trial.metrics.bottleneck.utilization.value or 0) >= BUSY_UTILIZATION:
+        return
+    for name in trial.scenario.load:
+        periods_ps = list_active_periods_ps(trial.scenario, trial.records, [name])
+        if not periods_ps:
             continue
-        if share := measure_excessive_task_share(trial, service):
-            yield Slowdown.at(
-                service,
-                message(
-                    "slowdown.imbalance",
-                    service=service,
-                    tasks=len(trial.model.tasks_of(service)),
-                    share=share,
-                    caller=place.caller or place.name,
-                    requests=usage.requests,
-                    connections=usage.opened,
-                    balancer=usage.balancer,
-                    is_reused=is_reused,
-                ),
+        hardware = resources.list_by_kind(*HARDWARE_RESOURCE_KINDS)
+        busiest = resources.measure_busiest(hardware, periods_ps)
+        if busiest.mean >= BUSY_UTILIZATION:
+            label = resource_label(busiest.name)
+            text = message(
+                "slowdown.while_active", workload=name, resource=label, share=busiest.mean
             )
+            yield Slowdown.at(name, text)
 
 
 def _explain_idle_new_tasks(trial: TrialMeasurements) -> Iterator[Slowdown]:

@@ -44,7 +44,7 @@ def explain_max_load(runner: Runner, found: MaxLoad, summary: Summary) -> Capaci
         "notes": tuple(_list_notes(found)),
     }
     if at_current_load:
-        summary = add_causes(summary, [at_current_load.bottleneck.to_cause()])
+        summary = add_causes(summary, [at_current_load.to_cause()])
     suspects = _list_suspects(at_current_load, at_max_load)
     return CapacityLimit(found, summary.model_copy(update=update), suspects)
 
@@ -127,7 +127,8 @@ def _describe_bottleneck(current: Evidence, cause: RootCause | None) -> dict[str
         if same and not same.is_detected_by_errors:
             utilization = trial.estimate_offered_utilization(same)
     return {
-        "cause": bottleneck.to_cause(),
+        "cause": cause._replace(bottleneck=bottleneck).to_cause(),
+        "imbalance": cause.imbalance,
         "bottlenecks": tuple(part.to_part() for part in bottleneck.list_limits()),
         "utilization": utilization,
     }

@@ -9,7 +9,7 @@ from netsim.analysis.advice.catalog import explain_lack_of_remedy
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.search.recommendations import CapacityLimit, iter_verdict_fixes
-from netsim.analysis.search.violations import list_causes_to_fix
+from netsim.analysis.search.violations import list_causes_to_fix, list_exhausted
 from netsim.core.messages import Message
 from netsim.results.impact.outcome import is_missed
 from netsim.results.schema.summary import OpenProblem
@@ -37,9 +37,11 @@ def _run(answer: Answer) -> None:
     runner = answer.runner
     limit = _find_exceeded_limit(answer)
     search = partial(iter_verdict_fixes, runner, answer.verdict, answer.summary.workload, limit)
+    is_cured = False
     for fix in islice(search(), runner.effort.max_recommendations):
         answer.recommend(fix)
-    if answer.summary.recommendations:
+        is_cured = True
+    if is_cured:
         return
     if runner.is_over_budget():
         answer.skip("cure")
@@ -50,10 +52,11 @@ def _run(answer: Answer) -> None:
 
 
 def _explain_lack_of_cure(answer: Answer) -> Message:
-    """Return the reason for the main cause of the events' harm, or else of the failed requests."""
+    """Return the reason for an exceeded limit, or for the main cause of the harm."""
     of_events = list_causes_to_fix(answer.original)
     of_requests = [(cause.code.value, cause.where) for cause in answer.summary.causes]
-    return explain_lack_of_remedy([*of_events[:1], *of_requests[:1]])
+    of_limits = [(each.cause_code, each.owner_name) for each in list_exhausted(answer.original)]
+    return explain_lack_of_remedy([*of_limits, *of_events[:1], *of_requests[:1]])
 
 
 CURE = Step(name="cure", is_needed=_is_needed, estimate_work_s=_estimate_work_s, run=_run)

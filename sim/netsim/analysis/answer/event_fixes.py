@@ -29,7 +29,7 @@ def _estimate_work_s(answer: Answer) -> float:
 
 
 def _run(answer: Answer) -> None:
-    cures = answer.list_fixes()
+    cures = [fix for fix in answer.list_fixes() if fix.goal != "final_state"]
     has_storm = _fix_retry_storm(answer)
     for cause, event_index in find_harmful_faults_and_operations(answer.original).items():
         if has_storm and cause.code in OVERLOAD_CAUSES:

@@ -9,6 +9,7 @@ from netsim.analysis.answer.cure import CURE
 from netsim.analysis.answer.event_fixes import EVENT_FIXES
 from netsim.analysis.answer.failure_fix import FAILURE_FIX
 from netsim.analysis.answer.figures import FIGURES
+from netsim.analysis.answer.final_state import FINAL_STATE
 from netsim.analysis.answer.headroom import HEADROOM
 from netsim.analysis.answer.max_load import MAX_LOAD
 from netsim.analysis.answer.other_values import OTHER_VALUES
@@ -29,6 +30,7 @@ STEPS = (
     THRESHOLDS,
     MAX_LOAD,
     CAPACITY_RANGE,
+    FINAL_STATE,
     CURE,
     EVENT_FIXES,
     OTHER_VALUES,

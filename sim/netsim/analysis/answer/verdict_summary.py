@@ -6,8 +6,9 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
+from netsim.analysis.advice.device_slowdowns import explain_userland_proxy
 from netsim.analysis.advice.explain import explain_failure
-from netsim.analysis.advice.slowdowns import explain_slowdowns
+from netsim.analysis.advice.slowdowns import explain_slowdowns, explain_syn_retransmissions
 from netsim.analysis.advice.trial import Trial, get_trial
 from netsim.analysis.answer.state import add_causes
 from netsim.analysis.experiment.evidence import Evidence, find_worst
@@ -29,6 +30,7 @@ from netsim.results.impact.health_checks import (
     explain_health_check_timeouts,
     list_unhealthy_services,
 )
+from netsim.results.metrics.placement import measure_final_placement
 from netsim.results.schema.place import Place
 from netsim.results.schema.summary import Summary
 from netsim.scenario.load_factor import list_counted_workloads, list_request_workloads
@@ -47,6 +49,7 @@ def summarize_verdict(verdict: Sequence[Evidence]) -> Summary:
         is_load_assumed=scenario.is_load_assumed,
         slowdowns=explain_slowdowns(trial) if records[0].connections else (),
         causes=tuple(measure_causes(records)),
+        final_placement=measure_final_placement(trial.model, records[0]),
         assumptions=tuple(list_assumed_inputs(scenario, {})),
         guesses=describe_guesses(scenario),
         monthly_cost=compute_monthly_cost(trial.model),
@@ -131,15 +134,15 @@ def _explain_lack_of_think_time(summary: Summary, trial: Trial) -> Message:
     resource = None
     if busiest and busiest.utilization >= BUSY_UTILIZATION:
         resource = busiest.description
-    codes = {each.code for each in summary.slowdowns}
+    has_counters = bool(trial.records[0].connections)  # The `flow` engine has none.
     # Such clients always fill their own pool, whatever keeps them waiting.
     is_only_pool_full = resource is None or (busiest is not None and busiest.is_on_load_generator)
     return message(
         "summary.no_think_time",
         workload=summary.workload,
         resource=resource,
-        is_delayed="slowdown.syn_retransmitted" in codes,
-        waits_for_proxy=is_only_pool_full and "slowdown.userland_proxy" in codes,
+        is_delayed=any(explain_syn_retransmissions(trial)),
+        waits_for_proxy=is_only_pool_full and has_counters and any(explain_userland_proxy(trial)),
     )
 
 

@@ -38,6 +38,7 @@ from netsim.network.model.links import iter_link_groups
 from netsim.network.model.names import find_owner
 from netsim.network.model.rescheduling import Move, Rescheduler
 from netsim.network.model.swarm_constants import load_swarm_constants
+from netsim.results.metrics.placement import measure_imbalance
 from netsim.results.schema.failure_matrix import Imbalance, Screening, ScreeningDoubt
 from netsim.results.schema.outcome import MATRIX_OUTCOMES_WORST_FIRST, Outcome
 from netsim.scenario.fan_out import find_required_endpoints, list_unreached_services
@@ -415,29 +416,7 @@ class Screener:
 
     def measure_imbalance(self, placement: Placement) -> Imbalance:
         """Compare the nodes' tasks and expected CPU usage under a placement with those at first."""
-        first = self.model.placement
-        before = self._count_replicated_tasks(first)
-        after = self._count_replicated_tasks(placement)
-        utilizations = self._cpus.load.compute_utilizations(placement)
-        busiest = max(self.model.nodes, key=lambda node: (utilizations.get(node, 0.0), after[node]))
-        return Imbalance(
-            emptied_nodes=tuple(
-                node for node in self.model.nodes if before[node] and not after[node]
-            ),
-            max_tasks_before=max(before.values(), default=0),
-            max_tasks_after=max(after.values(), default=0),
-            busiest_node=busiest,
-            utilization_before=self._cpus.load.compute_peak(first),
-            utilization_after=utilizations.get(busiest, 0.0),
-        )
-
-    def _count_replicated_tasks(self, placement: Placement) -> Counter[str]:
-        """Return the number of tasks on each node, without those of global services."""
-        counts = Counter[str]()
-        for name, nodes in placement.items():
-            if not self._scenario.services[name].is_global:
-                counts.update(nodes)
-        return counts
+        return measure_imbalance(self.model, self._cpus.load, placement)
 
     def _describe(
         self,

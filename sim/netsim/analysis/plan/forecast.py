@@ -371,18 +371,17 @@ class Forecaster:
 
         if (capacity.high or math.inf) < (max_load.factor.low or 0):
             # The plain runs fail at a load that the search passed, so they have another cause.
-            bottleneck = None
+            root_cause = None
             limit = explain_failure(find_worst(runs.values()))
         else:
             root_cause = find_root_cause(self.planner.runner, max_load)
-            bottleneck = root_cause.bottleneck if root_cause else None
             limit = explain_limit(max_load)
 
         node_down = None
         single_points: tuple[str, ...] = ()
         joins_next_step = last_month is None and bool(changes)
         if not joins_next_step:
-            owner = bottleneck.owner_name if bottleneck else None
+            owner = root_cause.bottleneck.owner_name if root_cause else None
             node_down, single_points = self._assess_node_crashes(max_load, owner)
 
         overrides = {key: text for each in base.changes for key, text in each.cli_overrides.items()}
@@ -395,7 +394,7 @@ class Forecaster:
             set=overrides,
             monthly_cost=monthly_cost,
             capacity=self._convert_to_months(capacity),
-            bottleneck=bottleneck.to_cause() if bottleneck else None,
+            bottleneck=root_cause.to_cause() if root_cause else None,
             limit=limit,
             node_down=node_down,
             single_points=single_points,

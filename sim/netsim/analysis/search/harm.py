@@ -388,7 +388,7 @@ def recommend(
 
 
 def build_recommendation(
-    goal: Literal["thresholds", "capacity", "fault"],
+    goal: Literal["thresholds", "capacity", "fault", "final_state"],
     scenario: Scenario,
     change: ScenarioChange,
     before: Performance,

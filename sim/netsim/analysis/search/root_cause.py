@@ -9,18 +9,21 @@ from __future__ import annotations
 from itertools import takewhile
 from typing import NamedTuple
 
+from netsim.analysis.advice import balancing
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate
 from netsim.analysis.advice.explain import explain_failure
 from netsim.analysis.advice.trial import Trial, get_trial
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.search.capacity import MaxLoad
+from netsim.core.cause import Cause
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.messages import Message
 from netsim.network.model.names import parse_resource_name
 from netsim.results.impact.health_checks import list_unhealthy_services
 from netsim.results.impact.outcome import is_missed
 from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS, HARDWARE_RESOURCE_KINDS
+from netsim.results.schema.summary import UnevenBalancing
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.scenario.open_load import list_awaited_endpoints
 from netsim.scenario.thresholds import parse_thresholds
@@ -84,11 +87,17 @@ class RootCause(NamedTuple):
         affects_users: False if requests are served well and only a utilization threshold fails.
         is_sufficient: True if removing this limit makes the tested load pass. False if the load
             only fails by less.
+        imbalance: The balancing that fills the resource at a few tasks, if it is idle on average.
     """
 
     bottleneck: BottleneckCandidate
     affects_users: bool = True
     is_sufficient: bool = True
+    imbalance: UnevenBalancing | None = None
+
+    def to_cause(self) -> Cause:
+        """Return what would have to change: the balancing, or else the resource."""
+        return balancing.to_cause(self.imbalance) if self.imbalance else self.bottleneck.to_cause()
 
 
 def find_root_cause(runner: Runner, search: MaxLoad) -> RootCause | None:
@@ -99,6 +108,17 @@ def find_root_cause(runner: Runner, search: MaxLoad) -> RootCause | None:
     """
     if search.exhausted is not None:
         return RootCause(search.exhausted)
+    cause = _find_limiting_resource(runner, search)
+    current = get_trial(search.evidence.get(1.0))
+    failing = get_trial(search.lowest_failure)
+    factor = search.factor.value
+    if not (cause and current and failing and factor):
+        return cause
+    imbalance = balancing.find_limiting_imbalance(current, failing, cause.bottleneck, factor)
+    return cause._replace(imbalance=imbalance)
+
+
+def _find_limiting_resource(runner: Runner, search: MaxLoad) -> RootCause | None:
     capacity = search.factor.value
     if capacity is None:
         return None

@@ -30,6 +30,8 @@ ROUND_ROBINS = ("rr", "wrr")
 MAX_IMBALANCE = 2
 #: With no more nodes or tasks than this, aligned round robins hardly add to random bursts.
 MIN_BURST = 4
+#: Aligned entry nodes each send one request in a row to a task, which can absorb a few.
+MIN_ALIGNED_NODES = 16
 
 
 def find_target_that_stays_aligned(model: Model, renewing: Iterable[Flow]) -> Target | None:

@@ -4,6 +4,7 @@ node_cpu: >-
   {%- if service %} (mostly used by {{ "background threads of " if is_background }}{{ service }}){% endif %}
 hot_node: >-
   CPU on the busiest {{ group | node }} (its tasks of {{ services | listed }} get {{ ratio | round(1) }} times their share)
+imbalance: uneven balancing from {{ caller }} to {{ service }}
 buffer: buffers of the switch ports, which bursts overflow
 socket_buffer: UDP receive buffer of {{ service }}
 hypervisor_cpu: CPU on hypervisor {{ hypervisor }}

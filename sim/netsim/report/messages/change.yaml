@@ -119,6 +119,7 @@ memory_reservation: lower the memory reservation of {{ service }} from {{ old_by
 to_workers: run {{ service }} only on workers
 same_site: run {{ service }} in {{ label }} {{ site }}, with {{ other }}
 spread: spread {{ service }} over {{ label }}
+forced_update: once all nodes are back, run `docker service update --force` for {{ services | listed(limit=4) }}
 no_spread: remove the spread preference of {{ service }}
 quota: get a limit of {{ new | number }} {{ "connections" if kind == "connections" else "req/s" }} at {{ service }}
 
@@ -190,6 +191,7 @@ parallel_probes: >-
 must_be_independent: Do this only if no call needs the result of another.
 buffers_are_fixed: If the switches cannot give a port that much, this needs other switches.
 no_manager_api: Do this only if {{ service }} does not use the Docker API of a manager.
+restarts_tasks: This replaces every task in a rolling update, which spreads them again. It does not help while a node is down.
 one_site: "{{ service }} is then down if that site is lost."
 callers_hang: Without a timeout, calls to a dead task never return.
 slower_detection: Swarm then also takes longer to replace a task that really hangs.

@@ -20,3 +20,6 @@ clients: >-
   No change to the swarm alone helps enough. If your real clients allow it, {{ change }}. That helped in a simulation.
 one_entry: >-
   Clients need a way in besides {{ where }}: a load balancer or a floating address with another node.
+conntrack: >-
+  A conntrack table is too small for these connections. Raise the sysctl net.netfilter.nf_conntrack_max on the hosts.
+  To simulate that, give the nodes a `profile` file that sets kernel.nf_conntrack_max.

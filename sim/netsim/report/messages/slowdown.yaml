@@ -10,11 +10,14 @@ syn_retransmitted: >-
 imbalance: >-
   One of the {{ tasks }} tasks of {{ service }} gets {{ share | percent(2) }} of its requests:
   {% set chooser = {"vip": "a VIP", "ingress": "the routing mesh", "dns": "DNS round robin"}[balancer] -%}
-  {% if is_reused %}{{ chooser }} balances connections, not requests, and {{ caller }} reuses
+  {% if mechanism == "aligned_round_robin" %}the load balancer takes the nodes in strict turns, so the routing mesh of every
+  node sends the connections of {{ caller }} to the same task at the same time.
+  {%- elif mechanism == "kept_connections" %}{{ chooser }} balances connections, not requests, and {{ caller }} reuses
   {{ connections | plural("connection") }} for {{ requests | plural("request") }}.
   {%- else %}{{ caller }} opens {{ connections | plural("connection") }}, but
   {% if balancer == "dns" %}keeps choosing the same address from the DNS answer
   {%- else %}the IPVS scheduler or its persistence keeps choosing the same task{% endif %}.{% endif %}
+while_active: While {{ workload }} runs, the {{ resource }} is {{ share | percent(2) }} utilized.
 hot_tasks: Only some of the {{ tasks }} tasks of {{ service }} are at their limit. On average, they are {{ share | percent(2) }} utilized.
 idle_new_tasks: >-
   The {{ tasks | plural("task") }} added to {{ service }} got only {{ share | percent(2) }} of its requests, because kept

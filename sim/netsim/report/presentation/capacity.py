@@ -15,6 +15,7 @@ from netsim.core.formatting import (
     format_group_node,
     format_number,
     format_percent,
+    format_rps,
     join_with_conjunction,
 )
 from netsim.core.grouping import group_by_key
@@ -140,6 +141,8 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
     summary = result.summary
     busiest = result.bottleneck
     load = "the assumed load" if summary.is_load_assumed else "the current load"
+    if summary.capacity and summary.capacity.imbalance:
+        return _describe_imbalance(summary.capacity, summary.load_rps or 0.0)
     if summary.capacity is not None and summary.capacity.cause is not None:
         utilization = summary.capacity.utilization
         detail = f"{format_percent(utilization, 2)} utilized at {load}" if utilization else ""
@@ -168,7 +171,23 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
     detail = f"{format_percent(busiest.utilization.value, 2)} utilized"
     if parse_resource_name(busiest.resource).device == "conntrack":
         detail = _qualify_table_usage(summary, detail)
+    if busiest.period_s is not None:
+        detail = f"{detail} while there is traffic"
     return KeyFigure("Busiest resource", render(resource_label(busiest.resource)), detail)
+
+
+def _describe_imbalance(capacity: Capacity, load_rps: float) -> KeyFigure:
+    """Name the call whose balancing sets the max load, its mechanism and what it costs."""
+    imbalance = capacity.imbalance
+    assert imbalance is not None
+    assert capacity.cause is not None
+    resources = join_with_conjunction([render(each.cause.message) for each in capacity.bottlenecks])
+    even_load = format_rps(load_rps * (imbalance.even_factor or 0))
+    detail = (
+        f"which overloads the {resources}. {render(imbalance.to_message())} "
+        f"Even balancing would allow up to {even_load} (calculated)."
+    )
+    return KeyFigure("Bottleneck", render(capacity.cause.message), detail)
 
 
 def _qualify_table_usage(summary: Summary, detail: str) -> str:
@@ -216,6 +235,9 @@ def list_slowdowns(result: ResultData) -> Iterator[str]:
     # If few tasks of a caller have requests, so have few of their connections.
     uneven = names & {each.where for each in imbalances}
     names |= {x.name for x in result.setup.services if not uneven.isdisjoint(x.callees)}
+    if capacity := result.summary.capacity:  # The bottleneck already has its own sentence.
+        named = capacity.imbalance.service if capacity.imbalance else None
+        slowdowns = tuple(x for x in slowdowns if x not in imbalances or x.where != named)
     kinds = group_by_key(((x.code, x in imbalances and x.where not in names), x) for x in slowdowns)
     is_missed = any(x.status != "pass" and not x.needs_matrix for x in result.thresholds)
     for (_, is_detail), same in kinds.items():
@@ -303,7 +325,7 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
 
 def _iter_max_load_notes(result: ResultData, capacity: Capacity) -> Iterator[str]:
     """Yield sentences on what happens at and above the max load."""
-    if len(capacity.bottlenecks) > 1:
+    if len(capacity.bottlenecks) > 1 and not capacity.imbalance:
         yield "The bottlenecks appear at about the same load, so you need to fix each of them."
     if not capacity.factor.value:
         return

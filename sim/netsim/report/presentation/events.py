@@ -15,6 +15,7 @@ from netsim.report.messages import render
 from netsim.report.presentation.causes import describe_causes
 from netsim.report.presentation.phases import add_longest_phase
 from netsim.report.presentation.phrases import format_seconds
+from netsim.report.presentation.placement import describe_final_state
 from netsim.report.presentation.view import EventRow, EventsView, Tone
 from netsim.results.docker_releases import list_bugs_fixed_in_later_releases
 from netsim.results.records.accounts import BACKGROUND_KINDS
@@ -181,7 +182,11 @@ def describe_events(result: ResultData) -> EventsView | None:
     scope = f"mean of {runs} runs" if runs > 1 else "1 run"
     rows = [_describe_event(result, event) for event in events]
     return EventsView(
-        scope, rows, notes, [format_event(each, in_sentence=False) for each in result.failovers]
+        scope,
+        rows,
+        notes,
+        [format_event(each, in_sentence=False) for each in result.failovers],
+        describe_final_state(result.summary),
     )
 
 

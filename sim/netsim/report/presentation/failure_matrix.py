@@ -25,6 +25,7 @@ from netsim.report.presentation.matrix_figures import (
 )
 from netsim.report.presentation.phases import add_longest_phase
 from netsim.report.presentation.phrases import format_seconds, to_sentence
+from netsim.report.presentation.placement import describe_placement_after_drains
 from netsim.report.presentation.view import (
     Detail,
     FailureMatrixRow,
@@ -38,7 +39,6 @@ from netsim.results.schema.failure_matrix import (
     LEADER_TARGET,
     FailureCase,
     FailureImpact,
-    Imbalance,
 )
 from netsim.results.schema.outcome import Outcome
 
@@ -56,7 +56,6 @@ MIN_NODES_COUNTED = 5
 # One run leaves most thresholds undecided, so only those within this margin are mentioned.
 CLOSE_THRESHOLD_MARGIN = 0.1
 MAX_EQUIVALENT_NODES_NAMED = 12
-MIN_NAMED_UTILIZATION_RISE = 0.05
 _NOUN_BY_KIND = {
     "node": "crash",
     "zone": "loss",
@@ -457,28 +456,6 @@ def _describe_screening(row: FailureImpact) -> str:
     return to_sentence(f"{format_failure_condition(row)}, {'; '.join(clauses)}") if clauses else ""
 
 
-def _describe_imbalance(imbalance: Imbalance | None) -> str:
-    """Return a sentence on where a drain leaves the tasks, or "" if it changes little."""
-    if imbalance is None:
-        return ""
-    clauses = []
-    before = imbalance.max_tasks_before
-    after = imbalance.max_tasks_after
-    if after > MAX_SIMILAR_IMPACT_RATIO * before:
-        clauses.append(f"the fullest node has {after} tasks instead of {before}")
-    old = round(imbalance.utilization_before, 2)
-    new = round(imbalance.utilization_after, 2)
-    if new > old + MIN_NAMED_UTILIZATION_RISE:
-        clauses.append(f"the busiest needs about {new:.0%} of its CPUs instead of {old:.0%}")
-    if not clauses:
-        return ""
-    if names := join_with_conjunction(imbalance.emptied_nodes, limit=MAX_NODES_NAMED):
-        clauses.insert(
-            0, f"{names} {'stay' if len(imbalance.emptied_nodes) > 1 else 'stays'} empty"
-        )
-    return f"Swarm does not rebalance after the drains: {join_with_conjunction(clauses)}."
-
-
 def _describe_cause(row: FailureImpact) -> str:
     if row.method == "screened":
         return _describe_screening(row)
@@ -530,7 +507,7 @@ def _describe_row(
         tone=tone,
         impact=row,
         reproduction=_describe_reproduction(result, row),
-        other_effects=f"{effects} {_describe_imbalance(row.imbalance)}".strip(),
+        other_effects=f"{effects} {describe_placement_after_drains(row.imbalance)}".strip(),
     )
 
 

@@ -40,7 +40,7 @@ def describe_next_limit(capacity: Capacity | None) -> str:
     if not (capacity and capacity.cause and capacity.factor.value):
         return ""
     cause = capacity.cause
-    if len(capacity.bottlenecks) > 1:  # The cause already names what comes next.
+    if len(capacity.bottlenecks) > 1 or capacity.imbalance:  # These already name what comes next.
         return ""
     others = (
         each

@@ -147,6 +147,8 @@ def describe_recommendation(
 
 def _format_condition(result: ResultData, recommendation: Recommendation) -> str:
     """Return when a change helps, such as ` if worker-1 crashes`, or "" if it always does."""
+    if recommendation.goal == "final_state":
+        return " once the events are over"
     if recommendation.failover_index is not None:
         return f" after {refer_to_event(result, result.failovers[recommendation.failover_index])}"
     index = recommendation.failure_matrix_index

@@ -88,12 +88,14 @@ class EventsView(NamedTuple):
         rows: The events, the worst first.
         notes: Sentences to show below the rows.
         labels: The name and time of each event, in the order of `failovers`.
+        final_state: Where the events leave the tasks, or an empty string if they are spread evenly.
     """
 
     scope: str
     rows: list[EventRow]
     notes: list[str]
     labels: list[str]
+    final_state: str = ""
 
 
 class ImpactFigure(NamedTuple):

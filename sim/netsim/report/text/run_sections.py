@@ -336,6 +336,8 @@ def _build_events_section(events: EventsView) -> TextSection:
     blocks = list_table(("Event", "Error duration", "Failed requests", "Result"), rows, (1, 2))
     if all(row.failed_requests == MISSING_VALUE_TEXT for row in events.rows):  # There is no load.
         blocks = list_table(("Event", "Result"), [row[:2] for row in events.rows])
+    if events.final_state:
+        blocks.append(Essential(events.final_state))
     causes = [row.cause for row in events.rows if row.cause]
     blocks += [*map(Essential, causes[:1]), *causes[1:]]
     return TextSection("Events in the scenario", events.scope, [*blocks, *events.notes])

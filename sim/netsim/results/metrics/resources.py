@@ -6,6 +6,7 @@ import math
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
+from statistics import fmean
 from typing import NamedTuple
 
 import numpy as np
@@ -57,6 +58,8 @@ MIN_WAIT_SAMPLES_FOR_P99 = min_samples_for_quantile(0.99)
 MIN_JOBS_TO_SHOW_SATURATION = 2500
 #: With this many, the busiest resource of a run is more than just the unluckiest.
 MIN_JOBS_TO_RANK = 250
+#: The start and end of a period in each run. None at all stands for the whole runs.
+PeriodByRun = Sequence[tuple[int, int]]
 
 
 class Fullest(NamedTuple):
@@ -258,18 +261,25 @@ class ResourceStatistics(Mapping[str, ResourceMetrics]):
             "drops": self._drops[:, index].tolist(),
         }
 
-    def measure_busiest(self, names: Iterable[str]) -> Busiest:
-        """Find the busiest of some resources in each run. One that does not exist is idle."""
+    def measure_busiest(self, names: Iterable[str], periods_ps: PeriodByRun = ()) -> Busiest:
+        """Find the busiest of some resources in each run, or in a period of each run.
+
+        A resource that does not exist is idle.
+        """
         names = list(names)
         if not (known := [name for name in names if name in self]):
             return Busiest(names[0] if names else "", [0.0] * len(self._tables), Estimate())
-        by_run = self._utilization_by_run[:, [self._index_by_name[name] for name in known]]
+        by_run = self._utilization_by_run
+        if periods_ps:
+            by_run = np.array([self._measure_part(*x)[run] for run, x in enumerate(periods_ps)])
+        by_run = np.minimum(by_run[:, [self._index_by_name[name] for name in known]], 1)
         winners = sorted({known[column] for column in by_run.argmax(axis=1)})
         name = self.find_busiest(winners)
         samples = by_run.max(axis=1).tolist()
-        if len(winners) == 1:
+        tied = tuple(winners) if len(winners) > 1 else ()
+        if not (tied or periods_ps):
             return Busiest(name, samples, self.estimate_utilization(name))
-        return Busiest(name, samples, estimate_mean(samples).clip(0, 1), tuple(winners))
+        return Busiest(name, samples, estimate_mean(samples).clip(0, 1), tied)
 
     def find_fullest(self, names: Sequence[str], since_ps: int, until_ps: int) -> Fullest | None:
         """Return the resource closest to saturation, and its utilization in a part of each run.
@@ -484,13 +494,15 @@ def _compute_batch_utilization(table: ResourceTable, record: RunRecord) -> Float
     return utilization
 
 
-def measure_bottleneck(resources: ResourceStatistics) -> Busiest:
+def measure_bottleneck(resources: ResourceStatistics, periods_ps: PeriodByRun = ()) -> Busiest:
     """Return the busiest of the resources that can limit the load."""
     # A saturated CPU or link is the cause, and the full pools in front of it are symptoms.
-    hardware = resources.measure_busiest(resources.list_by_kind(*HARDWARE_RESOURCE_KINDS))
+    hardware = resources.measure_busiest(
+        resources.list_by_kind(*HARDWARE_RESOURCE_KINDS), periods_ps
+    )
     if hardware.mean >= SATURATED_UTILIZATION:
         return hardware
-    return resources.measure_busiest(resources.list_by_kind(*BOTTLENECK_RESOURCE_KINDS))
+    return resources.measure_busiest(resources.list_by_kind(*BOTTLENECK_RESOURCE_KINDS), periods_ps)
 
 
 def list_node_resources(node: SwarmNode, metric: str) -> Sequence[str]:
@@ -503,14 +515,16 @@ def list_node_resources(node: SwarmNode, metric: str) -> Sequence[str]:
     return resources_by_metric[metric]
 
 
-def find_bottleneck(model: Model, resources: ResourceStatistics) -> Bottleneck:
+def find_bottleneck(
+    model: Model, resources: ResourceStatistics, periods_ps: PeriodByRun = ()
+) -> Bottleneck:
     """Return the busiest resource that can limit the load, and its headroom.
 
     The headroom is the fraction by which the load can grow until that resource is saturated. For a
     CPU with SMT (hyper-threading), it takes into account that a core's second thread adds less
     capacity than its first.
     """
-    busiest = measure_bottleneck(resources)
+    busiest = measure_bottleneck(resources, periods_ps)
     if not busiest.mean:
         return Bottleneck(resource=None, utilization=Estimate(), headroom=Estimate())
     smt_by_cpu = {
@@ -529,8 +543,13 @@ def find_bottleneck(model: Model, resources: ResourceStatistics) -> Bottleneck:
     )
     if headroom.high == math.inf:
         headroom = Estimate(headroom.value)
+    lengths_s = [(until_ps - since_ps) / PS_PER_S for since_ps, until_ps in periods_ps]
     return Bottleneck(
-        resource=busiest.name, tied=busiest.tied, utilization=utilization, headroom=headroom
+        resource=busiest.name,
+        tied=busiest.tied,
+        utilization=utilization,
+        headroom=headroom,
+        period_s=fmean(lengths_s) if lengths_s else None,
     )
 
 

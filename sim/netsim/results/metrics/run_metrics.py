@@ -8,6 +8,7 @@ from functools import cached_property
 
 from netsim.network.build import build_surviving_model
 from netsim.network.model.entities import Model
+from netsim.results.metrics.active_periods import list_active_periods_ps
 from netsim.results.metrics.connection_limits import add_response_time_to_think_time
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.periods import Period, list_calm_periods
@@ -92,7 +93,9 @@ def compute_run_metrics(
         name: compute_workload_metrics(name, load, records, brief=brief)
         for name, load in model.scenario.load.items()
     }
-    return RunMetrics(model, records, workloads, resources, find_bottleneck(model, resources))
+    periods_ps = list_active_periods_ps(model.scenario, records, model.scenario.workloads)
+    bottleneck = find_bottleneck(model, resources, periods_ps)
+    return RunMetrics(model, records, workloads, resources, bottleneck)
 
 
 def _drop_warmup_events(model: Model) -> Model:

@@ -68,14 +68,18 @@ class Screening(ResultModel):
 
 
 class Imbalance(ResultModel):
-    """Where the tasks are after every node was drained. Swarm does not move them back."""
+    """Where the tasks are after drains or other events. Swarm does not move them back."""
 
     emptied_nodes: tuple[str, ...]
     """The nodes that had tasks of replicated services before, and have none afterward."""
+    emptied_zones: tuple[str, ...] = ()
+    """The same for whole zones, such as rack=a."""
+    services_on_one_node: dict[str, str] = {}
+    """The node of each service whose tasks were spread before, and all share it afterward."""
     max_tasks_before: int
-    """The most such tasks on one node before the first drain."""
+    """The most tasks of replicated services on one node before the first event."""
     max_tasks_after: int
-    """The same after the last drain."""
+    """The same after the last event."""
     busiest_node: str
     """The node with the highest expected CPU utilization afterward."""
     utilization_before: RoundedFloat

@@ -50,6 +50,8 @@ class Bottleneck(ResultModel):
     """The utilization of each run's busiest resource, from 0 to 1, averaged over the runs."""
     headroom: Estimate
     """The additional load that would saturate it, as a fraction of the current load."""
+    period_s: RoundedFloat | None = None
+    """If the workloads start late or end early: the time with traffic that these figures cover."""
     line: int = 0
     """The line of the scenario that sets the resource's size, or 0 if there is none."""
     column: int = 0

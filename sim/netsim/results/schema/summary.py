@@ -7,12 +7,12 @@ from typing import Literal
 from pydantic import Field
 
 from netsim.core.cause import Cause
-from netsim.core.messages import Message
+from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.schema.availability import Availability
 from netsim.results.schema.base import ResultModel
 from netsim.results.schema.failovers import JobImpact
-from netsim.results.schema.failure_matrix import FailureCase, FailureImpact
+from netsim.results.schema.failure_matrix import FailureCase, FailureImpact, Imbalance
 from netsim.results.schema.outcome import RecoveryState
 from netsim.results.schema.place import Place
 from netsim.results.schema.sessions import SessionImpact
@@ -42,6 +42,7 @@ DefaultName = Literal[
     "host_profile",
 ]
 DecidedPart = Literal["runs", "max_load", "failure_matrix"]
+BalancingMechanism = Literal["kept_connections", "aligned_round_robin", "dns_answer", "scheduler"]
 ComparedFigure = Literal["failed_requests", "p50", "p99", "max_load"]
 
 
@@ -84,7 +85,7 @@ class BottleneckPart(ResultModel):
     service: str | None = None
     """For the CPUs of a node, the service that uses most of them."""
     resource: str | None = None
-    """For the link of a node, its name."""
+    """For a link, a table or a range of ports, its name."""
 
 
 class Slowdown(Message):
@@ -99,6 +100,46 @@ class Slowdown(Message):
         return cls(**dict(text), where=where, zone=zone)
 
 
+class UnevenBalancing(ResultModel):
+    """A call or workload whose requests reach the tasks of a service unevenly."""
+
+    service: str
+    """The service that receives them."""
+    caller: str
+    """The service or workload that sends most of them."""
+    mechanism: BalancingMechanism
+    """kept_connections: each stays with one task. aligned_round_robin: all entry nodes choose the
+    same task at a time. dns_answer: the caller keeps taking one address. scheduler: the IPVS
+    scheduler or its persistence prefers one task."""
+    balancer: str
+    """What chooses the task for a connection: vip, ingress or dns."""
+    tasks: int
+    """The number of tasks."""
+    busiest_share: RoundedFloat
+    """The busiest task's share of the requests."""
+    connections: int
+    """The connections that the caller used in one run."""
+    requests: int
+    """The requests that they carried."""
+    even_factor: RoundedFloat | None = None
+    """The multiple of the current load that fills the first resource if all calls are evenly
+    balanced. It is calculated, so it is an upper bound on that max load."""
+
+    def to_message(self) -> Message:
+        """Return the sentence on the busiest task's share and the mechanism."""
+        return message(
+            "slowdown.imbalance",
+            service=self.service,
+            tasks=self.tasks,
+            share=self.busiest_share,
+            caller=self.caller,
+            requests=self.requests,
+            connections=self.connections,
+            balancer=self.balancer,
+            mechanism=self.mechanism,
+        )
+
+
 class Capacity(ResultModel):
     """The highest load that meets the thresholds while all nodes are up."""
 
@@ -111,6 +152,9 @@ class Capacity(ResultModel):
     """The bottleneck. Null if none was found."""
     bottlenecks: tuple[BottleneckPart, ...] = ()
     """Its parts. There are several if they must be raised together."""
+    imbalance: UnevenBalancing | None = None
+    """For the cause imbalance: the balancing just above the maximum load. `bottlenecks` then has
+    the resources that it fills."""
     utilization: RoundedFloat | None = None
     """Utilization of the bottleneck at the current load; 1 is saturated."""
     limit: Message | None = None
@@ -180,9 +224,10 @@ class Performance(ResultModel):
 class Recommendation(ResultModel):
     """A change to the scenario that helped when it was simulated."""
 
-    goal: Literal["thresholds", "capacity", "fault", "failure_matrix"]
+    goal: Literal["thresholds", "capacity", "fault", "final_state", "failure_matrix"]
     """What it improves: the thresholds at the current load, the maximum load, the impact of one of
-    the scenario's faults or operations, or a row of the failure matrix."""
+    the scenario's faults or operations, the thresholds once those are over, or a row
+    of the failure matrix."""
     title: Message
     """The change, as an instruction."""
     notes: tuple[Message, ...] = ()
@@ -368,6 +413,11 @@ class Summary(ResultModel):
     causes: tuple[Cause, ...] = ()
     """Why requests failed in all runs, with shares that add up to 1. Other problems at the current
     load and after faults or operations follow, without a share."""
+    final_placement: Imbalance | None = None
+    """Where the scenario's own events leave the tasks in the first run. Null unless an available
+    node stays empty, or all tasks of a service end up on one node."""
+    missed_in_final_state: tuple[ThresholdResult, ...] = ()
+    """The thresholds that this placement misses. It is simulated only if they are in doubt."""
     recommendations: tuple[Recommendation, ...] = ()
     """Changes that helped: first for the verdict, then against failures, then for headroom."""
     open_problems: tuple[OpenProblem, ...] = ()

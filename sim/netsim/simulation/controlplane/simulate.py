@@ -62,10 +62,12 @@ def collect_control_plane_results(swarm: SwarmCluster) -> dict[str, Any]:
     outcomes = evaluate_recovery_outcomes(swarm)
     events = collect_failovers(swarm)
     crashes = (x for x in events if x["kind"] == "crash" and x.get("node_back_s") is None)
+    nodes = zip(swarm.underlay.names, swarm.store.nodes, strict=False)
     return {
         "timeline": list(swarm.timeline),
         "failovers": events,
         "down_nodes": tuple(node for each in crashes for node in each["nodes"]),
+        "unavailable_nodes": tuple(name for name, node in nodes if not node.accepts_tasks),
         "removed_by_node_s": collect_backend_removal_times(swarm),
         "outcomes": outcomes,
         "repairs": collect_repairs(swarm),

@@ -69,11 +69,12 @@ class BottleneckCandidate:
         parts: If it stands for several limits that are reached together, those limits.
         top_service: For the CPUs of a node, the service whose requests use most of them.
         background_service: The service whose background threads use even more.
-        resource: For a link, its name.
+        resource: For a link, a table or a range of ports, its name.
         demand: The multiple of it that the load needs, if the demand model does not know that.
         node: The node that it belongs to.
         services: The services that it concerns, if that is not its owner.
         calls: The key paths of the calls and workloads that it concerns.
+        size: For a limit on each replica, its CPUs, threads or workers.
     """
 
     cause_code: str
@@ -92,6 +93,7 @@ class BottleneckCandidate:
     node: str | None = None
     services: Sequence[str] = ()
     calls: Sequence[PathTuple] = ()
+    size: float | None = None
 
     @classmethod
     def join(cls, parts: Sequence[BottleneckCandidate]) -> BottleneckCandidate:
@@ -140,10 +142,15 @@ class BottleneckCandidate:
         if self.parts:
             return self.join([p.find_candidate_for_same_resource(others) or p for p in self.parts])
         similar = list(filter(self.has_same_cause, others))
-        identical = [each for each in similar if each.description == self.description]
+        identical = [each for each in similar if each._location == self._location]
         if identical:
             return identical[0]
         return similar[0] if similar else None
+
+    @property
+    def _location(self) -> tuple[object, ...]:
+        """What tells it from the other resources of the same kind and owner."""
+        return self.node, self.resource, tuple(self.calls)
 
     def list_limits(self) -> list[BottleneckCandidate]:
         """Return the limits that it stands for. Those on the replicas of one service are one."""
@@ -173,15 +180,15 @@ def _merge_per_replica_limits(parts: Sequence[BottleneckCandidate]) -> Bottlenec
     """Name several limits of one service as one."""
     if len(parts) == 1:
         return parts[0]
-    params = {key: value for part in parts for key, value in part.description.params.items()}
+    sizes = {part.cause_code: part.size for part in parts}
     return replace(
         parts[0],
         description=message(
             "bottleneck.per_replica",
             service=parts[0].owner_name,
-            cpus=params.get("cpus"),
-            threads=params.get("threads"),
-            workers=params.get("workers"),
+            cpus=sizes.get("cpu_limit"),
+            threads=sizes.get("threads"),
+            workers=sizes.get("workers"),
         ),
     )
 

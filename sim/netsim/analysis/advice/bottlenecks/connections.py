@@ -164,6 +164,7 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
                 resource_label(f"{limit.where}/{kind}"),
                 limit.usage,
                 {(*limit.key_path, "connection"): pool},
+                resource=f"{limit.where}/{kind}",
                 calls=[limit.key_path],
                 is_utilization_analytical_estimate=True,
             )

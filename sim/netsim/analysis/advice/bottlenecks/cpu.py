@@ -190,4 +190,5 @@ def find_cpu_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
             demand,
             {("services", name, "resources", "limits", "cpus"): None},
             is_throttling=throttled >= MIN_THROTTLED_FRACTION and any(rates),
+            size=cpus,
         )

@@ -49,6 +49,7 @@ def find_worker_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
             message("bottleneck.workers", service=name, workers=workers, process_setting=setting),
             utilization,
             {path: min(MAX_WORKERS_PER_TASK, plenty)},
+            size=workers,
         )
 
 
@@ -75,6 +76,7 @@ def find_thread_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCand
             message("bottleneck.threads", service=name, threads=threads),
             utilization,
             plenty.values_by_key_path,
+            size=threads,
         )
 
 

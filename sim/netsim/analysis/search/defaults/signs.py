@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from netsim.core.cause import CauseCode
 from netsim.network.demand.compute import compute_demand
-from netsim.network.limits.alignment import find_aligned_entry, list_hot_spots
+from netsim.network.limits.alignment import MIN_ALIGNED_NODES, find_aligned_entry, list_hot_spots
 from netsim.network.model.entities import Model
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.causes import ExplainedEvent
@@ -25,8 +25,6 @@ from netsim.scenario.schema.work import CallSpec
 MIN_EFFECT_RATIO = 1.25
 #: A cause matters if it explains this share of an event's failed requests.
 MIN_CAUSE_SHARE = 1 - 1 / MIN_EFFECT_RATIO
-#: Aligned entry nodes each send one request in a row to a task, which can absorb a few.
-MIN_ALIGNED_NODES = 16
 #: The stages in which the profiles `stock` and `tuned` differ.
 IDLE_DELAY_STAGES = ("irq.moderation", "core.wake")
 
@@ -129,7 +127,10 @@ def find_aligned_entry_nodes(model: Model) -> Iterator[UnwrittenKey]:
     if "algorithm" in model.outside.load_balancer.model_fields_set:
         return
     flow = find_aligned_entry(model)
-    if flow and flow.client.connection.kind == "new" and len(flow.stops[1]) >= MIN_ALIGNED_NODES:
+    if flow is None or len(flow.stops[1]) < MIN_ALIGNED_NODES:
+        return
+    reaches_few_tasks = any(spot.flow.key_path == flow.key_path for spot in list_hot_spots(model))
+    if flow.client.connection.kind == "new" or reaches_few_tasks:
         yield UnwrittenKey(("outside", "load_balancer", "algorithm"))
 
 
