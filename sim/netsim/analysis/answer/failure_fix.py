@@ -1,7 +1,7 @@
 """Step 6: finds a change for the worst row of the failure matrix that one can help.
 
 The rows are tried from the worst on, each for another cause, until one gets a recommendation.
-After that, only cheap searches follow.
+After that, only cheap searches follow, unless a row fails many times as many requests.
 """
 
 from __future__ import annotations
@@ -20,6 +20,8 @@ from netsim.results.schema.summary import OpenProblem
 
 #: Before the rows are known, a search is expected to cost as much as this many trials.
 USUAL_TRIALS = 4
+#: Rows rank by how they end. One that recovers is as bad if it fails this multiple of the requests.
+MIN_HARM_RATIO_FOR_SECOND_FIX = 10
 
 
 def _is_needed(answer: Answer) -> bool:
@@ -49,7 +51,7 @@ class _RowSearch:
         self._runner = answer.runner
         self._started_s = answer.runner.work_s
         self._tried: list[RowProblem] = []
-        self._has_fix = False
+        self._fixed: list[RowProblem] = []
         self._explained: list[RowProblem] = []
 
     def is_worth_trying(self, problem: RowProblem) -> bool:
@@ -65,7 +67,10 @@ class _RowSearch:
         has_room = len(outages) < effort.max_rows_with_fixes
         if problem.is_outage and not (has_room or is_first_update):
             return False
-        if effort.is_thorough or not self._has_fix:
+        if effort.is_thorough or not self._fixed:
+            return True
+        fixed = max(other.failed for other in self._fixed)
+        if has_room and problem.failed > MIN_HARM_RATIO_FOR_SECOND_FIX * fixed:
             return True
         spent_s = self._runner.work_s - self._started_s
         return spent_s + estimate_fix_work_s(self._runner, problem) <= effort.cheap_step_s
@@ -82,7 +87,7 @@ class _RowSearch:
         if runner.runs > runs_before:  # Otherwise it had no remedy to try.
             self._tried.append(problem)
         if fix:
-            self._has_fix = True
+            self._fixed.append(problem)
             self._explained.append(problem)
             self._answer.recommend(fix)
         elif stop():

@@ -264,6 +264,7 @@ def find_remedy(
     guide: Evidence | None = None,
     guards: Sequence[Goal[Any]] = (),
     may_edit_load: bool = False,
+    is_viable: Callable[[Changes], bool] = lambda changes: True,
 ) -> Recommendation | None:
     """Search for changes that remove most of the harm of an event.
 
@@ -277,6 +278,7 @@ def find_remedy(
         guide: A cheaper experiment with the same event, on which the changes are chosen.
         guards: What a change must not make worse.
         may_edit_load: Whether the settings of load generators are tried too.
+        is_viable: Returns False for changes that a calculation rules out.
     """
     guide = guide or known
     # The age of a polled task list at the time of the event is random, so one run is too few.
@@ -299,7 +301,8 @@ def find_remedy(
         if not may_edit_load and edits_load_generator(known.experiment.system, new.cli_overrides):
             return False
         current = search.assess(goal, earlier) or before
-        return _is_worth_adding(new, before, current, is_overload=is_overload)
+        is_wanted = _is_worth_adding(new, before, current, is_overload=is_overload)
+        return is_wanted and is_viable((*earlier, new))
 
     goal = Goal(gather, read, StoppingRule.exactly(runs))
     search = ChangeSearch(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable
 from dataclasses import replace
+from functools import partial
 from typing import NamedTuple
 
 from netsim.analysis.advice.catalog import explain_lack_of_remedy
@@ -15,7 +16,9 @@ from netsim.analysis.experiment.stopping import CHANGE, PROBE
 from netsim.analysis.failure_matrix.estimates import plan_estimate
 from netsim.analysis.failure_matrix.matrix import FailureMatrix
 from netsim.analysis.failure_matrix.runs import MIN_SAVING_FACTOR
+from netsim.analysis.failure_matrix.screening import Screener
 from netsim.analysis.failure_matrix.series import CaseSeries, Rows
+from netsim.analysis.search.changes import Changes
 from netsim.analysis.search.harm import (
     build_recommendation,
     find_remedy,
@@ -25,8 +28,11 @@ from netsim.analysis.search.threshold_fixes import Cure, create_goal, iter_cures
 from netsim.analysis.search.worth import JOB_OR_SESSION_METRIC_BY_CAUSE, is_worth_recommending
 from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
+from netsim.network.demand import compute_demand
 from netsim.results.impact.outcome import is_missed
+from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.summary import Recommendation
+from netsim.scenario.problems import ScenarioError
 
 #: A row that recovers needs a fix only if it loses the requests of this many seconds.
 MIN_OUTAGE_TO_SEEK_FIX_S = 1
@@ -67,6 +73,11 @@ class RowProblem(NamedTuple):
         return self.series.row.kind == "external"
 
     @property
+    def failed(self) -> float:
+        """The requests that fail in the row."""
+        return self.series.row.failed.value or 0.0
+
+    @property
     def key(self) -> Hashable:
         """A value that problems share if the same changes would be tried for them."""
         cause = self.cause
@@ -83,7 +94,7 @@ class RowProblem(NamedTuple):
         min_failed = MIN_OUTAGE_TO_SEEK_FIX_S * self.series.load_rps
         if is_first_update:
             min_failed = min(min_failed, MIN_FAILED_REQUESTS_TO_FIX_UPDATE)
-        return row.has_recovered and (row.failed.value or 0) < min_failed
+        return row.has_recovered and self.failed < min_failed
 
 
 def list_row_problems(matrix: FailureMatrix) -> list[RowProblem]:
@@ -184,7 +195,25 @@ def _fix_outage(
         known = series.during
     calm = create_goal(runner, [series.peak], PROBE)
     guards = [replace(calm, stopped=())]
-    return find_remedy(runner, known, problem.cause, 0, stop, guide=guide, guards=guards)
+    search = partial(find_remedy, runner, known, problem.cause, 0, stop, guide=guide, guards=guards)
+    if series.row.result is not Outcome.OVERLOADED:
+        return search()
+    # A sample has too little load to show the overload, so the calculation must confirm its end.
+    fix = search(is_viable=partial(_ends_overload, runner, series))
+    if fix is None:
+        return None
+    before = fix.before.model_copy(update={"outcome": "degraded", "recovered_s": None})
+    return fix.model_copy(update={"before": before})
+
+
+def _ends_overload(runner: Runner, series: CaseSeries, changes: Changes) -> bool:
+    """Return whether the calculated demand fits the changed swarm after the event of a row."""
+    try:
+        model = runner.models.get(series.peak.with_changes(changes).loaded)
+    except ScenarioError:
+        return False
+    runner.count_calculations(model, 1)
+    return Screener(model, compute_demand(model)).predict(series.case).overload is None
 
 
 def _choose_guide(runner: Runner, series: CaseSeries) -> Evidence | None:
