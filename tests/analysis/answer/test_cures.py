@@ -10,6 +10,7 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.results.schema.summary import Summary
 from tests.analysis.advice.remedies import propose
+from tests.analysis.experiments import set_effort
 
 CASES = Path(__file__).parents[2] / "data" / "advice"
 IDLE = {"load": "{}", "thresholds": "[]"}
@@ -25,6 +26,12 @@ services:
     calls: [{to: api, client: grpcio, timeout: 1s}]
   api: {replicas: 8, networks: [app], work: {io_wait: 20ms, workers: 2}}
 load: {users: {from: outside, to: "web:80", rate: 40/s, connection: {pool: 500}}}
+"""
+SOCKETS = """netsim: 1
+duration: 5s
+nodes: {box: {profile: small.yaml}}
+containers: {chat: {node: box-1, ports: ["80:80"]}}
+load: {sockets: {from: outside, to: "chat:80", sessions: 300, client: ws}}
 """
 TRANSFER = """netsim: 1
 duration: 5s
@@ -143,3 +150,16 @@ def test_full_link_of_a_short_transfer_is_named_among_other_load() -> None:
     slowdowns = netsim.run(loads(text), effort="verdict", runs=1).summary.slowdowns
 
     assert [(each.code, each.where) for each in slowdowns] == [("slowdown.while_active", "copy")]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("budget_s", [0, 100])
+def test_full_conntrack_table_gets_a_reason(budget_s: int, tmp_path: Path, monkeypatch) -> None:
+    set_effort(monkeypatch, budget_s=budget_s)
+    profile = "name: small\nbase: stock\nkernel: {nf_conntrack_max: 256}\n"
+    (tmp_path / "small.yaml").write_text(profile, encoding="utf-8")
+    (tmp_path / "sockets.yaml").write_text(SOCKETS, encoding="utf-8")
+
+    result = netsim.run(tmp_path / "sockets.yaml", effort="quick", runs=1, failure_matrix=False)
+
+    assert [each.reason.code for each in result.summary.open_problems] == ["no_change.conntrack"]

@@ -55,6 +55,11 @@ def list_causes_of_delay(component: str) -> list[str]:
     return list(load_data_table("changes.yaml")["delays"].get(component, ()))
 
 
+def has_reason(code: str) -> bool:
+    """Return whether the table says what to do about a cause that no change has removed."""
+    return code in load_data_table("changes.yaml")["reasons"]
+
+
 def explain_lack_of_remedy(causes: Iterable[tuple[str, str]]) -> Message:
     """Return why no change was found, for the first code and place of a cause that has a reason."""
     reasons = load_data_table("changes.yaml")["reasons"]

@@ -144,7 +144,11 @@ def _explain_imbalance(trial: TrialMeasurements) -> Iterator[Slowdown]:
             continue
         share = measure_excessive_task_share(trial, service)
         balancing = explain_balancing(trial, service) if share else None
-        if balancing:
+        if balancing is None:
+            continue
+        # With a new connection for each request, every task gets its turn in a longer run.
+        is_reused = balancing.requests >= 2 * balancing.connections
+        if is_reused or balancing.mechanism != "aligned_round_robin":
             yield Slowdown.at(service, balancing.to_message())
 
 

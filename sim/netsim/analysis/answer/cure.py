@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from itertools import islice
 
-from netsim.analysis.advice.catalog import explain_lack_of_remedy
+from netsim.analysis.advice.catalog import explain_lack_of_remedy, has_reason
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.search.recommendations import CapacityLimit, iter_verdict_fixes
@@ -35,6 +35,9 @@ def _estimate_work_s(answer: Answer) -> float:
 
 def _run(answer: Answer) -> None:
     runner = answer.runner
+    if not runner.can_afford(_estimate_work_s(answer)):
+        _skip(answer)
+        return
     limit = _find_exceeded_limit(answer)
     search = partial(iter_verdict_fixes, runner, answer.verdict, answer.summary.workload, limit)
     is_cured = False
@@ -44,10 +47,17 @@ def _run(answer: Answer) -> None:
     if is_cured:
         return
     if runner.is_over_budget():
-        answer.skip("cure")
+        _skip(answer)
     elif on_clients := next(search(may_edit_load=True), None):
         answer.recommend(on_clients)
     else:
+        answer.add_open_problem(OpenProblem(reason=_explain_lack_of_cure(answer)))
+
+
+def _skip(answer: Answer) -> None:
+    """Leave out the search. What to do about a calculated limit can be said without any run."""
+    answer.skip("cure")
+    if any(has_reason(each.cause_code) for each in list_exhausted(answer.original)):
         answer.add_open_problem(OpenProblem(reason=_explain_lack_of_cure(answer)))
 
 
@@ -59,4 +69,10 @@ def _explain_lack_of_cure(answer: Answer) -> Message:
     return explain_lack_of_remedy([*of_limits, *of_events[:1], *of_requests[:1]])
 
 
-CURE = Step(name="cure", is_needed=_is_needed, estimate_work_s=_estimate_work_s, run=_run)
+CURE = Step(
+    name="cure",
+    is_needed=_is_needed,
+    estimate_work_s=_estimate_work_s,
+    run=_run,
+    always_starts=True,
+)
