@@ -34,6 +34,7 @@ def measure(p99_s: float, error_rate: float = 0.0, **figures: object) -> Perform
         pytest.param((0.81, 0), (0.79, 0), True, id="met"),
         pytest.param((2.16, 0), (0.2, 0.02), False, id="breaks-another"),
         pytest.param((2.0, 0.3), (9.0, 0), False, id="turns-errors-into-delays"),
+        pytest.param((2.0, 0.97), (None, 1), False, id="no-request-is-left-to-be-slow"),
     ],
 )
 def test_thresholds(before: tuple, after: tuple, *, is_worth: bool) -> None:

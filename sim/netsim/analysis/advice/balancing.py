@@ -12,7 +12,13 @@ from netsim.core.cause import Cause, CauseCode
 from netsim.core.criteria import MIN_IMBALANCE_RATIO
 from netsim.core.messages import message
 from netsim.network.demand import compute_demand
-from netsim.network.limits.alignment import MIN_ALIGNED_NODES, ROUND_ROBINS, find_aligned_entry
+from netsim.network.limits.alignment import (
+    MIN_ALIGNED_NODES,
+    MIN_BURST,
+    ROUND_ROBINS,
+    find_aligned_entry,
+    list_hot_spots,
+)
 from netsim.results.records.accounts import ConnectionUsage
 from netsim.results.schema.summary import BalancingMechanism, UnevenBalancing
 from netsim.scenario.call_graph import list_callers_of
@@ -20,6 +26,8 @@ from netsim.scenario.call_graph import list_callers_of
 #: A full resource is idle on average if even balancing would use at most this much of it. That
 #: includes one full task of two.
 MAX_MEAN_UTILIZATION = 0.55
+#: Round robins at independent positions would not send this fraction of the nodes to one task.
+MIN_AGREEING_NODE_FRACTION = 0.75
 
 
 def explain_balancing(trial: TrialMeasurements, service: str) -> UnevenBalancing | None:
@@ -60,18 +68,29 @@ def _find_mechanism(
 ) -> BalancingMechanism | None:
     if not usage.balancer:
         return None
-    aligned = find_aligned_entry(trial.model)
-    if aligned and aligned.client.to.name == usage.callee and usage.balancer == "ingress":
-        return "aligned_round_robin"
-    if usage.requests >= 2 * usage.opened or _keeps_connections(trial, caller, usage.callee):
-        return "kept_connections"
+    service = usage.callee
+    is_kept = usage.requests >= 2 * usage.opened or _keeps_connections(trial, caller, service)
     if usage.balancer == "dns":
-        return "dns_answer"
+        return "kept_connections" if is_kept else "dns_answer"
     scenario = trial.scenario
-    takes_turns = scenario.get_scheduler(usage.callee) in ROUND_ROBINS
-    if takes_turns and not scenario.services[usage.callee].ipvs.persistence:
+    takes_turns = scenario.get_scheduler(service) in ROUND_ROBINS
+    if not takes_turns or scenario.services[service].ipvs.persistence:
+        return "kept_connections" if is_kept else "scheduler"
+    aligned = find_aligned_entry(trial.model)
+    if aligned and aligned.client.to.name == service and usage.balancer == "ingress":
+        return "aligned_round_robin"
+    if not is_kept:
         return None  # A short run ends before each node has given every task its turn.
-    return "scheduler"
+    return "same_first_tasks" if _do_nodes_agree(trial, usage) else "kept_connections"
+
+
+def _do_nodes_agree(trial: TrialMeasurements, usage: ConnectionUsage) -> bool:
+    """Return whether the busiest task has a connection from nearly every node that balances."""
+    share = _measure_busiest_share(trial, usage.callee)
+    for spot in list_hot_spots(trial.model):
+        if spot.service == usage.callee and min(spot.nodes, share * usage.opened) > MIN_BURST:
+            return share * spot.reached >= MIN_AGREEING_NODE_FRACTION
+    return False
 
 
 def _keeps_connections(trial: TrialMeasurements, caller: str | None, callee: str) -> bool:

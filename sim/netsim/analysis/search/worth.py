@@ -100,6 +100,8 @@ def _is_broken(old: ThresholdResult, new: ThresholdResult) -> bool:
 
 
 def _compare_checks(old: ThresholdResult, new: ThresholdResult) -> _Effect:
+    if new.value is None and old.value is not None and new.status != "pass":
+        return _Effect.WORSE  # If all requests fail, there is no latency.
     if not is_missed(new):
         return _Effect.BETTER
     if old.value is None or new.value is None:

@@ -8,10 +8,12 @@ syn_retransmitted: >-
   {%- elif reason == "backlog_full" %}the listen backlog of {{ callee }} is full.
   {%- else %}the SYN or its reply is lost on the network.{% endif %}
 imbalance: >-
-  One of the {{ tasks }} tasks of {{ service }} gets {{ share | percent(2) }} of its requests:
+  One of the {{ "{:,}".format(tasks) }} tasks of {{ service }} gets {{ share | percent(2) }} of its requests:
   {% set chooser = {"vip": "a VIP", "ingress": "the routing mesh", "dns": "DNS round robin"}[balancer] -%}
   {% if mechanism == "aligned_round_robin" %}the load balancer takes the nodes in strict turns, so the routing mesh of every
   node sends the connections of {{ caller }} to the same task at the same time.
+  {%- elif mechanism == "same_first_tasks" %}{{ chooser }} balances connections, not requests. {{ caller }} keeps only a few on each node,
+  and the round robin of every node starts with the same task.
   {%- elif mechanism == "kept_connections" %}{{ chooser }} balances connections, not requests, and {{ caller }} reuses
   {{ connections | plural("connection") }} for {{ requests | plural("request") }}.
   {%- else %}{{ caller }} opens {{ connections | plural("connection") }}, but

@@ -42,7 +42,9 @@ DefaultName = Literal[
     "host_profile",
 ]
 DecidedPart = Literal["runs", "max_load", "failure_matrix"]
-BalancingMechanism = Literal["kept_connections", "aligned_round_robin", "dns_answer", "scheduler"]
+BalancingMechanism = Literal[
+    "kept_connections", "same_first_tasks", "aligned_round_robin", "dns_answer", "scheduler"
+]
 ComparedFigure = Literal["failed_requests", "p50", "p99", "max_load"]
 
 
@@ -108,7 +110,8 @@ class UnevenBalancing(ResultModel):
     caller: str
     """The service or workload that sends most of them."""
     mechanism: BalancingMechanism
-    """kept_connections: each stays with one task. aligned_round_robin: all entry nodes choose the
+    """kept_connections: each stays with one task. same_first_tasks: in addition, the round
+    robins of all nodes started at the same task. aligned_round_robin: all entry nodes choose the
     same task at a time. dns_answer: the caller keeps taking one address. scheduler: the IPVS
     scheduler or its persistence prefers one task."""
     balancer: str
