@@ -5,5 +5,6 @@
 - `diagnosis` gives bottlenecks, delays and the causes of errors one form. For each, `remedies`
   proposes every `change` that the `catalog` lists.
 - `memory_budget` keeps changes within the nodes' memory, and `patch` writes them into files.
+- `balancing` explains uneven load on tasks, and `load_generator` marks what no advice may edit.
 - `rebalancing` says where the tasks go if a change adds nodes.
 """

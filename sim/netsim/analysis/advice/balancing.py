@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from statistics import fmean
 
 from netsim.analysis.advice.bottlenecks.base import BottleneckCandidate, TrialMeasurements
@@ -11,7 +10,7 @@ from netsim.analysis.advice.trial import Trial
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.criteria import MIN_IMBALANCE_RATIO
 from netsim.core.messages import message
-from netsim.network.demand import compute_demand
+from netsim.network.demand.ranking import find_saturations
 from netsim.network.limits.alignment import (
     MIN_ALIGNED_NODES,
     MIN_BURST,
@@ -110,15 +109,16 @@ def find_limiting_imbalance(
         bottleneck: The resource that is full there.
         max_load_factor: The max load, as a multiple of the current load.
     """
-    even_factor = compute_demand(current.model).max_load_factor
-    if math.isinf(even_factor) or even_factor < MIN_IMBALANCE_RATIO * max_load_factor:
-        return None
-    mean_utilization = max_load_factor * (current.get_demand(bottleneck) or 1 / even_factor)
-    if mean_utilization > MAX_MEAN_UTILIZATION:
+    demand = current.get_demand(bottleneck) or max(current.demands.values(), default=0.0)
+    if demand * max_load_factor > MAX_MEAN_UTILIZATION:
         return None
     service = _find_uneven_service(failing, bottleneck)
     balancing = explain_balancing(failing, service) if service else None
     if balancing is None:
+        return None
+    saturations = find_saturations(current.model, current.model).values()
+    even_factor = min((each.factor for each in saturations), default=0.0)
+    if even_factor < MIN_IMBALANCE_RATIO * max_load_factor:
         return None
     return balancing.model_copy(update={"even_factor": even_factor})
 

@@ -8,4 +8,5 @@
   checks, or as the impact of an event (`harm`).
 - `recommendations`, `retry_storm` and `matrix_fixes` use these for the advice of `netsim run`.
   `performance` measures the effect of a change, and `worth` decides whether it is recommended.
+- `final_state` judges the placement that the scenario's own events leave.
 """

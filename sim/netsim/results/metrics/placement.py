@@ -12,6 +12,7 @@ from netsim.network.model.entities import Model
 from netsim.network.model.ranking import get_node_label_value, meets_constraints
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failure_matrix import Imbalance
+from netsim.scenario.schema.services import parse_label_name
 
 #: These events leave the scheduler all nodes to choose from.
 _KINDS_THAT_KEEP_NODES = ("update", "rollback", "scale", "reload", "kill_task", "oom_kill")
@@ -92,4 +93,4 @@ def _iter_emptied_zones(
         used = {get_node_label_value(model.nodes[node], label) for node in tasks_by_node}
         left = {get_node_label_value(model.nodes[node], label) for node in emptied}
         for zone in sorted(filter(None, left - used)):
-            yield f"{label.removeprefix('node.labels.')}={zone}"
+            yield f"{parse_label_name(label)}={zone}"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.analysis.advice.remedies.rebalancing import (
+from netsim.analysis.advice.remedies.forced_update import (
     estimate_forced_update_ps,
     find_settling_time_ps,
     propose_forced_update_after,
