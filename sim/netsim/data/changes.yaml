@@ -17,8 +17,8 @@ remedies:
   open_files: [connections, smaller_pools]
   connections: [connections, smaller_pools, quota]
   client_pool: [balancer_algorithm, pool]
-  rate_limit: [call_limit, no_retries, quota]
-  concurrency_limit: [balancer_algorithm, hold_per_request, call_limit]
+  rate_limit: [real_address, call_limit, no_retries, quota]
+  concurrency_limit: [balancer_algorithm, hold_per_request, real_address, call_limit]
   queue_full: [queue_size, prefetch]
   health_check: [tolerant_check]
   timeout: [longer_connect_timeout, lenient_active_check, lenient_passive_check, keep_alive, timeout]
@@ -242,6 +242,7 @@ changes:
   change.smaller_pools: {manual: application}
   change.streams: {manual: application}
   change.timeout: {manual: application, is_workaround: true}
+  change.real_address: {side_effects: [change.limit_sees_proxy], manual: application}
   change.rate_limit: {manual: application}
   change.concurrency_limit: {manual: application}
 

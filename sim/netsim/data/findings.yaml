@@ -92,7 +92,7 @@ stack:
   traefik-local-tasks:
     title: Traefik sees only its own node
     why: The docker provider reads the containers of one Docker Engine. A service whose tasks all run on other nodes has no route, and Traefik returns 404.
-    fix: On a swarm with several nodes, copy the labels to deploy.labels, run Traefik on a manager, and then switch to its swarm provider.
+    fix: On a swarm with several nodes, keep the labels under deploy.labels, run Traefik on a manager, and then switch to its swarm provider.
   pinned-data:
     title: Service and data depend on one node
     why: The constraint keeps the service with its data, so Swarm cannot move it when that node fails.

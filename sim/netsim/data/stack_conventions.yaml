@@ -25,6 +25,8 @@ words:
   operations: 'sshd?|openssh|bastion|s?ftpd?|vsftpd|smtp\w*|postfix|dovecot|mail(hog|pit|dev|catcher|server)|(open)?vpn|coturn|flower|bull-?board|rq-dashboard|asynqmon|pgweb|pghero|dbgate|cloudbeaver|akhq|cerebro|swagger(-ui)?|metabase|autoheal|crowdsec|error-pages|grafana|kibana|prometheus|alertmanager|portainer|adminer|pgadmin\d?|phpmyadmin|monitor(ing)?|jaeger|loki|webhooks?|deploy|deployer|deployment|autoscaler|updater|console|cadvisor|exporter|metrics|telemetry|otel\w*|collector|visuali[sz]er|viz|bullmq-dashboard|(temporal|kafka|redis|mongo|db|registry|nats|minio|queue|traefik|swarm|docker)[-_](ui|gui|admin|web|dashboard)'
   # An application does not wait for these, even if it has their address.
   asynchronous: 'smtp\w*|postfix|mail(hog|pit|dev|catcher|server)|metrics|telemetry|otel\w*|collector|jaeger|loki|monitor(ing)?|exporter|s?ftpd?'
+  # A data store elects its leader with these, and does not ask them for each request.
+  coordinator: '(cp-)?zookeeper|zk|etcd|consul|(clickhouse-)?keeper'
   one_shot: 'migrat(e|ions?|or|er)|init(db)?|seed(er|s)?|setup|bootstrap|createbuckets?|collectstatic|flyway|liquibase|dbmate|mc'
   # A second copy would repeat their work, or take over their session.
   singleton: '(celery)?beat|scheduler?|cron\w*|ofelia|clock|(discord|telegram|tg|slack|cert)?bot|backups?|poller|watcher|sync|indexer'

@@ -56,7 +56,7 @@ def collect_findings(model: Model, warnings: Iterable[Message] = ()) -> list[Fin
         *convert_warnings_to_findings(warnings, scenario),
     ]
     findings += drop_ignored_findings(others, scenario.ignore_rules)
-    return merge_findings(sorted(findings, key=lambda finding: finding.rank))
+    return merge_findings(sorted(findings, key=lambda finding: finding.rank), scenario.endpoints)
 
 
 def _list_firewall_findings(model: Model) -> list[Finding]:

@@ -2,25 +2,28 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Hashable, Sequence
+from collections.abc import Collection, Hashable, Sequence
 
 from netsim.core.grouping import group_by_key
-from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding
+from netsim.scenario.findings import Finding
 
 #: Each of these findings says all that the later ones say about the same service.
 _SINGLE_POINT_CODES = ("pinned-data", "single-point.placement", "single-point.service")
 
 
-def merge_findings(findings: Sequence[Finding]) -> list[Finding]:
-    """Return each kind of finding once, with the later ones as its `repeats`."""
+def merge_findings(findings: Sequence[Finding], services: Collection[str]) -> list[Finding]:
+    """Return each kind of finding once, with the later ones as its `repeats`.
+
+    Only findings about a stack file or about one of `services` are merged.
+    """
     by_service = group_by_key(
         (finding.subjects if _is_single_point(finding) else index, finding)
         for index, finding in enumerate(findings)
     )
     distinct = [_absorb_implied(same) for same in by_service.values()]
     by_kind = group_by_key(
-        (_identify_kind(finding) or index, finding) for index, finding in enumerate(distinct)
+        (_identify_kind(finding, services) or index, finding)
+        for index, finding in enumerate(distinct)
     )
     return [_combine(same) for same in by_kind.values()]
 
@@ -37,17 +40,15 @@ def _absorb_implied(findings: Sequence[Finding]) -> Finding:
     return first.model_copy(update={"repeats": tuple(implied)})
 
 
-def _identify_kind(finding: Finding) -> Hashable:
+def _identify_kind(finding: Finding, services: Collection[str]) -> Hashable:
     """Return a key that is equal for findings that can be merged, or None if it stands alone."""
-    params = finding.detail.params
-    if finding.code == FINDING_REFUSED_BY_DOCKER:  # Each mistake has a finding of its own.
-        error = re.sub(r"services\.[^. :]+", "", str(params.get("error", "")))
-        return finding.detail.code, error
+    if finding.mistake:
+        return finding.code, finding.mistake
     # These decide a verdict, which needs their own names and numbers.
     is_decisive = (
         finding.kind.group == "limit" or finding.severity == "error" or finding.proxy_without_calls
     )
-    is_about_services = not params.keys().isdisjoint(("service", "services", "caller"))
+    is_about_services = any(subject in services for subject in finding.subjects)
     if is_decisive or not (is_about_services or finding.kind.group == "stack"):
         return None
     return finding.code, finding.severity

@@ -33,6 +33,11 @@ class Assumption(NamedTuple):
         return str(self.path[:2][-1])
 
     @property
+    def is_node_count(self) -> bool:
+        """Whether the value is the size of a node group."""
+        return self.path[0] == "nodes" and self.path[2:] == ("count",)
+
+    @property
     def is_load(self) -> bool:
         """Whether the value is the amount of a workload's traffic."""
         return self.path[0] == "load" and self.path[2:3] in (("rate",), ("users",), ("sessions",))

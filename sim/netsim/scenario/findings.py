@@ -121,6 +121,8 @@ class Finding(BaseModel):
     )
     #: The proxy, if the finding is that it forwards nothing. An overload behind it would be missed.
     proxy_without_calls: str | None = Field(default=None, exclude=True)
+    #: What is wrong, apart from the place. Docker's errors are merged only if this is equal.
+    mistake: str = Field(default="", exclude=True, repr=False)
     repeats: tuple[Finding, ...] = Field(
         default=(),
         description="The findings that this one stands for: the same problem in other places, and "
@@ -196,7 +198,11 @@ class Finding(BaseModel):
 
 
 def make_finding(
-    code: str, location: SourceLocation, detail: Message, fix: Message | None = None
+    code: str,
+    location: SourceLocation,
+    detail: Message,
+    fix: Message | None = None,
+    mistake: str = "",
 ) -> Finding:
     """Create a warning or error about the input, with the default severity of its `code`.
 
@@ -211,6 +217,7 @@ def make_finding(
         subjects=_list_subjects(detail),
         detail=detail,
         remedy=fix,
+        mistake=mistake,
     )
 
 

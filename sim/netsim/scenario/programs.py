@@ -75,8 +75,10 @@ class Program(NamedTuple):
     def is_stop_guessed(self, options: Mapping[str, object]) -> bool:
         """Return whether neither its preset nor `options` say what the stop signal does to it."""
         entry = self.facts.get("image.shutdown_time")
-        depends_on_code = entry and "sigterm_handler" in entry.get("formula", "")
-        return "sigterm_handler" not in options if depends_on_code else not entry
+        if not entry or entry.get("is_guessed"):
+            return True
+        depends_on_code = "sigterm_handler" in entry.get("formula", "")
+        return depends_on_code and "sigterm_handler" not in options
 
     def parse_option(self, name: str, text: str) -> int | str | None:
         """Parse the value of the option `name`, such as a worker count. None if invalid."""
@@ -198,6 +200,8 @@ def identify_program(
     facts["cost"], cost_basis = [(x["cost"], x["description"]) for x in files if "cost" in x][-1]
     if name:
         facts["description"] = load_program_files()[name]["description"]
+    if facts["role"] in DATA_STORE_ROLES:
+        facts.setdefault("image.shutdown_time", facts["data_store_shutdown_time"])
     if software == DISABLED_PRESET_NAME:
         facts = {key: value for key, value in facts.items() if "." not in key}
     return Program(name, product, facts, cost_basis)

@@ -34,6 +34,16 @@ def get_storage(scenario: Scenario, name: str) -> str:
     return scenario.services[name].storage or default
 
 
+def find_known_storage(scenario: Scenario, name: str) -> str | None:
+    """Return a service's `storage`, or None if only its name suggests data or it is no service."""
+    if name not in scenario.services:
+        return None
+    has_evidence = scenario.services[name].storage or is_data_store(scenario, name)
+    if identify_endpoint(scenario, name).is_stateful and not has_evidence:
+        return None
+    return get_storage(scenario, name)
+
+
 def is_singleton(scenario: Scenario, name: str) -> bool:
     """Return whether a second copy of a service would repeat its work."""
     spec = scenario.services[name]

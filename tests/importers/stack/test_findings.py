@@ -156,7 +156,7 @@ def test_overridden_value_is_no_longer_an_assumption(tmp_path: Path) -> None:
     file.write_text("services: {web: {image: nginx, ports: ['80:80']}}\n")
     assert {"nodes", "load"} <= {item.path[0] for item in netsim.load(file).assumptions}
     changed = netsim.load(file, {"load.users.rate": "{poisson: 77/s}", "nodes.node.count": 9})
-    assert get_assumed_inputs(changed)["stack.assumed_nodes"]["count"] == 9
+    assert get_assumed_inputs(changed)["stack.assumed_nodes"]["count"] == 0
     assert "stack.assumed_load" not in get_assumed_inputs(changed)
     assert "load" not in {item.path[0] for item in changed.assumptions}
 

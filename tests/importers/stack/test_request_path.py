@@ -36,7 +36,7 @@ def compute_rates(folder: Path, *services: str) -> dict[str, float]:
         "automation: {image: a, ports: ['5678:5678']}",
     ],
 )
-def test_side_door_gets_no_requests(service: str, tmp_path: Path) -> None:
+def test_auxiliary_service_gets_no_requests(service: str, tmp_path: Path) -> None:
     assert compute_rates(tmp_path, TRAEFIK, SHOP, service) == {"lb": 50, "shop": 50}
 
 
@@ -80,7 +80,10 @@ def test_note_gives_the_path(tmp_path: Path) -> None:
     findings = netsim.check(write_services(tmp_path, TRAEFIK, shop, *others)).findings
 
     (note,) = (each for each in findings if each.code == "request-path")
-    assert note.detail.params == {"steps": (("lb",), ("shop",), ("db",)), "beside": ("grafana",)}
+    assert note.detail.params == {
+        "chains": ((("lb",), ("shop",), ("db",)),),
+        "auxiliary": ("grafana",),
+    }
     assert not [each.code for each in findings if "grafana" in each.subjects]
 
 
@@ -101,7 +104,7 @@ def test_stack_without_users_gets_no_load(services: list[str], tmp_path: Path) -
 
     (note,) = (each for each in scenario.findings if each.code == "request-path")
     assert not scenario.load
-    assert not note.detail.params["steps"]
+    assert not note.detail.params["chains"]
 
 
 @pytest.mark.parametrize(
@@ -139,3 +142,42 @@ def test_finished_migration_has_no_task_to_lose(
     service = f"{name}: {{image: a, deploy: {{restart_policy: {{condition: {condition}}}}}}}"
 
     assert netsim.load(write_services(tmp_path, WEB, service)).services[name].replicas == replicas
+
+
+@pytest.mark.parametrize(
+    ("blog_settings", "chains"),
+    [
+        ("", ((("lb",), ("shop", "blog")), (("shop",), ("db",)))),
+        ("depends_on: [db], ", ((("lb",), ("shop", "blog"), ("db",)),)),
+    ],
+)
+def test_path_shows_only_calls_that_exist(
+    blog_settings: str, chains: object, tmp_path: Path
+) -> None:
+    shop = SHOP.replace("deploy", "environment: {DB_HOST: db}, deploy")
+    blog = f"blog: {{image: b, {blog_settings}{ROUTER}}}"
+
+    scenario = netsim.load(write_services(tmp_path, TRAEFIK, shop, blog, "db: {image: postgres}"))
+
+    (note,) = (each for each in scenario.findings if each.code == "request-path")
+    assert note.detail.params["chains"] == chains
+
+
+@pytest.mark.parametrize(("image", "rate"), [("confluentinc/cp-kafka", None), ("b", 50)])
+def test_data_store_does_not_ask_its_coordinator_for_each_request(
+    image: str, rate: int | None, tmp_path: Path
+) -> None:
+    rates = compute_rates(
+        tmp_path,
+        WEB.replace("ports", "environment: {URL: 'bus:9092'}, ports"),
+        f"bus: {{image: {image}, environment: {{CONNECT: 'locks:2181'}}}}",
+        "locks: {image: zookeeper}",
+    )
+
+    assert (rates["bus"], rates.get("locks")) == (50, rate)
+
+
+def test_mail_relay_is_no_client_of_the_database(tmp_path: Path) -> None:
+    relay = "relay: {image: b, ports: ['25:25']}"
+
+    assert compute_rates(tmp_path, WEB, relay, "db: {image: postgres}") == {"web": 50, "db": 50}

@@ -9,6 +9,8 @@ from typing import Any, NamedTuple
 from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message, message
 from netsim.core.units import parse_duration
+from netsim.scenario.safety import find_known_storage
+from netsim.scenario.schema.root import Scenario
 
 COSTS = ("free", "resources", "hardware")
 
@@ -60,10 +62,11 @@ def has_reason(code: str) -> bool:
     return code in load_data_table("changes.yaml")["reasons"]
 
 
-def explain_lack_of_remedy(causes: Iterable[tuple[str, str]]) -> Message:
+def explain_lack_of_remedy(scenario: Scenario, causes: Iterable[tuple[str, str]]) -> Message:
     """Return why no change was found, for the first code and place of a cause that has a reason."""
     reasons = load_data_table("changes.yaml")["reasons"]
     for code, where in causes:
         if code in reasons:
-            return Message(code=reasons[code], params={"where": where})
+            params = {"where": where, "storage": find_known_storage(scenario, where)}
+            return Message(code=reasons[code], params=params)
     return message("no_change.none_helped")

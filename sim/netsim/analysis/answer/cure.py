@@ -66,7 +66,8 @@ def _explain_lack_of_cure(answer: Answer) -> Message:
     of_events = list_causes_to_fix(answer.original)
     of_requests = [(cause.code.value, cause.where) for cause in answer.summary.causes]
     of_limits = [(each.cause_code, each.owner_name) for each in list_exhausted(answer.original)]
-    return explain_lack_of_remedy([*of_limits, *of_events[:1], *of_requests[:1]])
+    causes = [*of_limits, *of_events[:1], *of_requests[:1]]
+    return explain_lack_of_remedy(answer.base.scenario, causes)
 
 
 CURE = Step(

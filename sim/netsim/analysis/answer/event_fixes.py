@@ -77,7 +77,7 @@ def _fix_event(answer: Answer, cause: Cause, event_index: int) -> None:
     elif stop():
         answer.skip("event_fixes")
     else:
-        reason = explain_lack_of_remedy([(cause.code, cause.where)])
+        reason = explain_lack_of_remedy(answer.base.scenario, [(cause.code, cause.where)])
         if all(reason != known.reason for known in answer.summary.open_problems):
             answer.add_open_problem(OpenProblem(reason=reason, failover_index=event_index))
 

@@ -168,9 +168,13 @@ def _describe_assumption(
     )
 
 
-def _classify(assumption: Assumption) -> Literal["cpu_time", "cores", "load", "other"]:
+def _classify(
+    assumption: Assumption,
+) -> Literal["cpu_time", "cores", "node_count", "load", "other"]:
     if assumption.is_load:
         return "load"
+    if assumption.is_node_count:
+        return "node_count"
     if assumption.path[2:4] == ("work", "cpu"):
         return "cpu_time"
     return "cores" if assumption.path[2:] == ("cores",) else "other"

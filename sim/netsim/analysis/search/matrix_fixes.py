@@ -164,7 +164,7 @@ def explain_lack_of_fix(problem: RowProblem) -> Message:
     scenario = problem.series.peak.system
     if row.kind == "node" and len(scenario.node_names()) == 1:
         return message("no_change.only_node")
-    return explain_lack_of_remedy(causes)
+    return explain_lack_of_remedy(scenario, causes)
 
 
 def _fix_aftermath(

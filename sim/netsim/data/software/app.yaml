@@ -22,3 +22,10 @@ slow_startup:
   source: >-
     assumed (low confidence): how much longer a start can take than the preset says, as with a
     migration or a busy node
+# Replaces a missing `image.shutdown_time` of a database, cache, broker or other data store.
+data_store_shutdown_time:
+  formula: "'0s' if is_imported else none"
+  is_guessed: true
+  source: >-
+    estimated (medium confidence): PostgreSQL, MariaDB, MongoDB, Redis and Memcached all stop serving
+    within a second of their stop signal

@@ -1,6 +1,6 @@
 description: a Java program
-images: [logstash*, zookeeper*, cassandra*, solr*, neo4j*, activemq*, keycloak*, kafka*,
-  elasticsearch*, opensearch*, openjdk, eclipse-temurin, amazoncorretto]
+images: [logstash*, zookeeper*, cp-zookeeper, cassandra*, solr*, neo4j*, activemq*, keycloak*,
+  kafka*, elasticsearch*, opensearch*, openjdk, eclipse-temurin, amazoncorretto]
 commands: [java]
 variables: [JAVA_OPTS, JAVA_TOOL_OPTIONS, JDK_JAVA_OPTIONS, SERVER_TOMCAT_THREADS_MAX]
 flag_variables: [JAVA_TOOL_OPTIONS, JDK_JAVA_OPTIONS, JAVA_OPTS, CATALINA_OPTS]

@@ -2,6 +2,11 @@ description: MongoDB
 extends: [database]
 commands: [mongod]
 images: [mongo, mongodb, mongodb-community-server, percona-server-mongodb]
+image.shutdown_time:
+  value: 100ms
+  source: >-
+    measured with MongoDB 8.3.7, alone and as the only member of a replica set: it takes no write
+    later than 0.1 s after SIGTERM, and exits after 2 s
 work.backlog:
   value: 128
   source: >-

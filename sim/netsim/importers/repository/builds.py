@@ -22,6 +22,7 @@ _BUILD_COMMAND_PATTERN = re.compile(
     r"|kaniko/executor"
 )
 _BUILD_KEY_PATTERN = re.compile(r"(?i)\bbuild:|build-push|dockerfile|\bcontext:")
+_KUBERNETES_MANIFEST_PATTERN = re.compile(r"(?m)^apiVersion:")
 
 
 class Build(NamedTuple):
@@ -103,7 +104,9 @@ class _BuildFile:
         try:
             tree = parse_yaml(text, path, [])
         except ScenarioError as error:
-            if not re.search(r"(?<!\$)\{[{%]", text):  # A template need not be valid YAML.
+            # A template need not be valid YAML, and a manifest can have several documents.
+            is_template = re.search(r"(?<!\$)\{[{%]", text)
+            if not (is_template or _KUBERNETES_MANIFEST_PATTERN.search(text)):
                 self.repository.add_syntax_note((path, error.problems[0].line), "YAML")
             return
         for keys, node in tree.find_all("services", "*", "build"):

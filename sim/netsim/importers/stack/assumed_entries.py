@@ -18,8 +18,6 @@ def list_assumed_entries(draft: ScenarioDraft) -> AssumedEntries:
     """Return an entry for each estimate and each guessed choice of a draft."""
     entries: dict[PathTuple, object] = {}
     for path, value, low, high, reason in draft.assumptions:
-        if path[0] == "nodes" and path[-1] == "count":
-            continue  # The entry for a group's cores stands for its whole size.
         entry: dict[str, object] = {"value": _to_scalar(value)}
         if low != high:
             entry["range"] = [_to_scalar(low), _to_scalar(high)]

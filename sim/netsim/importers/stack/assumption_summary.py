@@ -30,18 +30,9 @@ def summarize_assumptions(
         files: The stack files.
         source: The scenario file, or the stack file if it is run directly.
     """
-    nodes = [item for item in assumptions if item.path[2:] == ("cores",)]
     load = [item for item in assumptions if item.is_load]
     users = [item for item in load if tree.get_value(*item.path[:2], "from") == "outside"] or load
-    inputs = [
-        message(
-            "stack.assumed_nodes",
-            count=int(_parse_leading_number(str(tree.get_value(*item.path[:2], "count") or 1))),
-            group=item.path[1],
-            cpus=_parse_leading_number(item.value),
-        )
-        for item in nodes
-    ]
+    inputs = list(_describe_nodes(assumptions))
     rate_per_s = sum(_parse_leading_number(item.value) for item in users)
     if users:
         inputs.append(message("stack.assumed_load", rate_per_s=rate_per_s))
@@ -58,6 +49,18 @@ def summarize_assumptions(
     else:
         fix = message("stack_fix.replace_assumptions", file=os.path.basename(source))
     yield make_finding("assumed-input", (source, 0), message("stack.assumed", inputs=inputs), fix)
+
+
+def _describe_nodes(assumptions: Sequence[Assumption]) -> Iterator[Message]:
+    counts = {item.subject: item.value for item in assumptions if item.is_node_count}
+    cores = {item.subject: item.value for item in assumptions if item.path[2:] == ("cores",)}
+    for group in counts | cores:
+        yield message(
+            "stack.assumed_nodes",
+            count=int(_parse_leading_number(counts.get(group, ""))),
+            group=group,
+            cpus=_parse_leading_number(cores.get(group, "")),
+        )
 
 
 def _describe_largest_cpu_time(assumptions: Sequence[Assumption]) -> Iterator[Message]:

@@ -112,6 +112,9 @@ class CallCollector:
         )
 
     def _classify_call(self, source: str, to: str) -> str:
+        is_from_store = identify_service(self.stack.services[source]).is_stateful
+        if is_from_store and is_named_like("coordinator", self.stack.services[to]):
+            return "background"
         if self.roles[to] == "queue":
             return "queue"
         watching = self.roles[source] in MONITORING_ROLES and self.roles[source] not in (

@@ -76,7 +76,11 @@ def find_router(service: StackService) -> YamlNode | None:
 
 def is_for_operators(service: StackService) -> bool:
     """Return whether a service is a dashboard, a tool, or a server for SSH, mail or the like."""
-    return infer_service_role(service) in MONITORING_ROLES or is_named_like("operations", service)
+    if infer_service_role(service) in MONITORING_ROLES or is_named_like("operations", service):
+        return True
+    mail_ports = _load_conventions()["other_ports"]["mail"]
+    has_only_mail_ports = all(port.target in mail_ports for port in service.ports)
+    return bool(service.ports) and has_only_mail_ports and not find_router(service)
 
 
 def is_one_shot(service: StackService) -> bool:

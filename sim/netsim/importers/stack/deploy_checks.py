@@ -9,6 +9,7 @@ from contextlib import suppress
 
 from netsim.core.messages import Message, message
 from netsim.core.portability import quote_arguments
+from netsim.importers.stack.finding_log import make_docker_rejection
 from netsim.importers.stack.interpolation import read_dotenv
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.scalars import DOCKER_YAML_DIALECT
@@ -40,9 +41,7 @@ def find_deploy_errors(stack: Stack) -> Iterator[Finding]:
             detail = message(
                 "stack.invalid_image", service=name, image=service.image, variables=empty
             )
-            yield make_finding(
-                FINDING_REFUSED_BY_DOCKER, node, detail, _suggest_exporting_variables(stack, empty)
-            )
+            yield make_docker_rejection(node, detail, _suggest_exporting_variables(stack, empty))
     for section in ("configs", "secrets"):
         for name, entry in stack.resources_by_section[section].items():
             file = entry.value.get_child("file")
@@ -52,9 +51,7 @@ def find_deploy_errors(stack: Stack) -> Iterator[Finding]:
                 detail = message(
                     "stack.missing_file", path=file.value, kind=section[:-1], name=name
                 )
-                yield make_finding(
-                    FINDING_REFUSED_BY_DOCKER, file, detail, message("stack_fix.create_file")
-                )
+                yield make_docker_rejection(file, detail, message("stack_fix.create_file"))
 
 
 def _find_missing_images(stack: Stack) -> Iterator[Finding]:
@@ -68,9 +65,7 @@ def _find_missing_images(stack: Stack) -> Iterator[Finding]:
         base = _find_base_file(stack, names)
         fix = message("stack_fix.add_base_file", files=base and quote_arguments(base, *stack.files))
         detail = message("stack.missing_image", services=names)
-        yield make_finding(
-            FINDING_REFUSED_BY_DOCKER, stack.services[names[0]].location, detail, fix
-        )
+        yield make_docker_rejection(stack.services[names[0]].location, detail, fix)
 
 
 def _find_base_file(stack: Stack, services: Sequence[str]) -> str | None:

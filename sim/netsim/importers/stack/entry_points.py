@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from netsim.core.messages import message
@@ -22,7 +22,7 @@ from netsim.importers.stack.programs import (
     infer_service_role,
     read_role,
 )
-from netsim.importers.stack.request_path import find_services_beside_path, is_discovering_proxy
+from netsim.importers.stack.request_path import find_auxiliary_services, is_discovering_proxy
 from netsim.importers.stack.service import StackPort, StackService
 from netsim.importers.stack.translate import is_node_local_network
 from netsim.scenario.findings import FINDING_REQUEST_PATH, Finding, make_finding
@@ -61,13 +61,13 @@ class CallTree:
         entry_points: Where requests enter the stack.
         calls: The calls of each service that receives requests.
         cyclic_calls: The calls that were omitted because they close a cycle.
-        beside: The services that are off the path of the requests.
+        auxiliary: The services that are off the path of the requests.
     """
 
     entry_points: list[StackEntryPoint]
     calls: dict[str, list[StackCall]] = field(default_factory=dict)
     cyclic_calls: list[StackCall] = field(default_factory=list)
-    beside: Collection[str] = ()
+    auxiliary: Collection[str] = ()
 
 
 def build_call_tree(stack: Stack, graph: Sequence[StackCall], pending: Collection[str]) -> CallTree:
@@ -75,13 +75,13 @@ def build_call_tree(stack: Stack, graph: Sequence[StackCall], pending: Collectio
 
     `pending` names the services that no node can run.
     """
-    beside = find_services_beside_path(stack, graph)
+    auxiliary = find_auxiliary_services(stack, graph)
     running = {
         name
         for name, service in stack.services.items()
         if service.has_tasks and name not in pending
         if not (service.mode.endswith("-job") or has_finished(service))
-    } - beside.keys()
+    } - auxiliary.keys()
     calls = [
         call
         for call in graph
@@ -89,26 +89,50 @@ def build_call_tree(stack: Stack, graph: Sequence[StackCall], pending: Collectio
         and {call.source, call.to} <= running
         and stack.list_shared_networks(call.source, call.to)
     ]
-    tree = CallTree(_find_entry_points(stack, graph, calls, running), beside=list(beside))
+    tree = CallTree(_find_entry_points(stack, graph, calls, running), auxiliary=list(auxiliary))
     for entry_point in tree.entry_points:
         _add_reachable_calls_to_tree(entry_point.service, calls, tree, [])
     return tree
 
 
 def describe_request_path(stack: Stack, graph: Sequence[StackCall]) -> Finding:
-    """Return a note with the services that requests reach after each number of calls."""
+    """Return a note with the entry points and the calls that follow from there."""
     tree = build_call_tree(stack, graph, ())
-    steps = []
-    step = [each.service for each in tree.entry_points]
-    seen = set(step)
-    while step:
-        steps.append(tuple(step))
-        callees = dict.fromkeys(call.to for name in step for call in tree.calls[name])
-        step = [name for name in callees if name not in seen]
-        seen.update(step)
-    detail = message("stack.request_path", steps=steps, beside=list(tree.beside))
+    detail = message(
+        "stack.request_path", chains=_list_call_chains(tree), auxiliary=list(tree.auxiliary)
+    )
     fix = message("stack_fix.correct_path")
     return make_finding(FINDING_REQUEST_PATH, (stack.files[0], 0), detail, fix)
+
+
+def _list_call_chains(tree: CallTree) -> list[tuple[tuple[str, ...], ...]]:
+    """Split a tree into chains, in which each service of a step calls all those of the next step.
+
+    The first chain starts at the entry points.
+    """
+    remaining = {
+        name: tuple(call.to for call in calls) for name, calls in tree.calls.items() if calls
+    }
+    chains = []
+    start = tuple(each.service for each in tree.entry_points)
+    while start:
+        chain = [start]
+        while callees := _get_common_callees(chain[-1], remaining):
+            for name in chain[-1]:
+                del remaining[name]
+            chain.append(callees)
+        chains.append(tuple(chain))
+        next_callees = set(next(iter(remaining.values()), ()))
+        start = tuple(name for name, each in remaining.items() if set(each) == next_callees)
+    return chains
+
+
+def _get_common_callees(
+    callers: Sequence[str], callees: Mapping[str, tuple[str, ...]]
+) -> tuple[str, ...]:
+    """Return the callees of some services if all have the same, and otherwise none."""
+    first, *others = (callees.get(name, ()) for name in callers)
+    return first if all(set(each) == set(first) for each in others) else ()
 
 
 def _add_reachable_calls_to_tree(
@@ -185,7 +209,7 @@ def _find_declared_entry_points(
     found_by_name = dict(routed)
     for each in services:
         ports = list_web_ports(each)
-        if ports and not _is_side_door(stack, each, calls):
+        if ports and not _bypasses_proxy(stack, each, calls):
             found_by_name[each.name] = _describe_port(each, ports[0])
     # The file says that users call these, so a proxy must be in front if they have no port.
     called = {call.to for call in calls}
@@ -207,7 +231,7 @@ def _find_declared_entry_points(
     return [found_by_name[n] for n in stack.services if n in found_by_name and n not in behind]
 
 
-def _is_side_door(stack: Stack, service: StackService, calls: Sequence[StackCall]) -> bool:
+def _bypasses_proxy(stack: Stack, service: StackService, calls: Sequence[StackCall]) -> bool:
     """Return whether a service's port bypasses a proxy whose routes show what users call."""
     if read_role(service) or infer_service_role(service) != "app" or find_router(service):
         return False

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from netsim.core.messages import Message, message
 from netsim.scenario.findings import (
     FINDING_REFUSED_BY_DOCKER,
@@ -35,5 +37,17 @@ class FindingLog(list[Finding]):
             detail: What is wrong. A string is an error that is quoted from the Docker CLI.
             fix: What to do about it.
         """
-        quoted = message("stack.docker_error", error=detail) if isinstance(detail, str) else detail
-        self.add(FINDING_REFUSED_BY_DOCKER, location, quoted, fix)
+        finding = make_docker_rejection(location, detail, fix)
+        if finding not in self:
+            self.append(finding)
+
+
+def make_docker_rejection(
+    location: SourceLocation, detail: Message | str, fix: Message | None = None
+) -> Finding:
+    """Create a reason why Docker rejects a stack. A string is an error of the Docker CLI."""
+    if isinstance(detail, Message):
+        return make_finding(FINDING_REFUSED_BY_DOCKER, location, detail, fix, detail.code)
+    quoted = message("stack.docker_error", error=detail)
+    without_service = re.sub(r"services\.[^. :]+", "", detail)
+    return make_finding(FINDING_REFUSED_BY_DOCKER, location, quoted, fix, without_service)

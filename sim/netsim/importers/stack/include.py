@@ -18,7 +18,7 @@ from netsim.importers.stack.lint import collect_findings
 from netsim.importers.stack.loader import Stack, parse_stack
 from netsim.importers.stack.normalize import get_list_items, get_mapping_entries
 from netsim.importers.stack.proxy_calls import apply_proxy_settings, iter_configured_upstreams
-from netsim.importers.stack.request_path import find_services_beside_path
+from netsim.importers.stack.request_path import find_auxiliary_services
 from netsim.importers.stack.several_stacks import combine_stacks
 from netsim.importers.stack.translate import StackTranslator
 from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME, Assumption, Guess
@@ -140,12 +140,12 @@ def merge_stack_into_scenario(
     all_rules = [*stack.ignore_rules, *read_ignore_rules(tree)[0]]
     calls = infer_calls(stack)
     summary = tuple(collect_findings(replace(stack, ignore_rules=all_rules), calls, findings))
-    beside = [translator.names[name] for name in find_services_beside_path(stack, calls)]
+    auxiliary = [translator.names[name] for name in find_auxiliary_services(stack, calls)]
     rules = list(stack.ignore_rules)
     # A scenario file has its own workloads, which can call any service.
     if os.path.abspath(source) in map(os.path.abspath, stack.files):
         summary += (describe_request_path(stack, calls),)
-        rules += [IgnoreRule(code, name) for name in beside for code in _SINGLE_POINT_CODES]
+        rules += [IgnoreRule(code, name) for name in auxiliary for code in _SINGLE_POINT_CODES]
     upstreams = iter_configured_upstreams(proxies, translator.names)
     return IncludedStackMetadata(
         "".join([*(read_text(path, scope) for path in stack.files), *settings]),
@@ -155,7 +155,7 @@ def merge_stack_into_scenario(
         tuple(rules),
         stack.variables,
         guesses,
-        tuple(each for each in upstreams if each.service not in beside),
+        tuple(each for each in upstreams if each.service not in auxiliary),
     )
 
 

@@ -148,7 +148,7 @@ def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
     tree = build_call_tree(stack, calls, ())
     reached = tree.calls
     # No user notices if these are down for a while.
-    rules = [IgnoreRule(code, name) for name in tree.beside for code in _FINDINGS_ABOUT_DOWNTIME]
+    rules = [IgnoreRule(code, name) for name in tree.auxiliary for code in _FINDINGS_ABOUT_DOWNTIME]
     stack = replace(stack, ignore_rules=[*stack.ignore_rules, *rules])
     findings = [
         *find_empty_secrets(stack),

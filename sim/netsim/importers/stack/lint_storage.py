@@ -105,7 +105,10 @@ def find_overlapping_updates(stack: Stack) -> Iterator[Finding]:
         program = identify_service(service)
         if order and order.value == "start-first" and (program.is_stateful or program.is_singleton):
             detail = message(
-                "stack.update_overlap", service=name, is_data_store=program.is_stateful
+                "stack.update_overlap",
+                service=name,
+                is_data_store=program.is_stateful,
+                is_on_volume=any(map(is_data_mount, service.mounts)),
             )
             yield make_finding("update-overlap", order, detail)
 

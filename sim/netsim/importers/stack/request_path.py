@@ -25,17 +25,17 @@ from netsim.scenario.programs import MONITORING_ROLES, find_well_known_image_nam
 Evidence = Literal["role", "mount", "image", "name", "backends"]
 
 
-def find_services_beside_path(stack: Stack, calls: Sequence[StackCall]) -> dict[str, Evidence]:
+def find_auxiliary_services(stack: Stack, calls: Sequence[StackCall]) -> dict[str, Evidence]:
     """Return the services that get no requests from users, each with the evidence for that."""
-    beside: dict[str, Evidence] = {}
+    auxiliary: dict[str, Evidence] = {}
     for name, service in stack.services.items():
         if evidence := _find_evidence(stack, service, calls):
-            beside[name] = evidence
+            auxiliary[name] = evidence
     proxies = [name for name in list_proxies(stack) if name in stack.services]
     for name in proxies:
-        if name not in beside and _has_only_backends_in(stack, name, calls, beside):
-            beside[name] = "backends"
-    return beside
+        if name not in auxiliary and _has_only_backends_in(stack, name, calls, auxiliary):
+            auxiliary[name] = "backends"
+    return auxiliary
 
 
 def _find_evidence(
@@ -85,7 +85,7 @@ def _is_called_by_application(
 
 
 def _has_only_backends_in(
-    stack: Stack, proxy: str, calls: Sequence[StackCall], beside: dict[str, Evidence]
+    stack: Stack, proxy: str, calls: Sequence[StackCall], auxiliary: dict[str, Evidence]
 ) -> bool:
     """Return whether a proxy forwards only to services off the path.
 
@@ -96,7 +96,7 @@ def _has_only_backends_in(
     if is_shared and is_discovering_proxy(service):
         return False
     backends = {call.to for call in calls if call.source == proxy and call.kind != "background"}
-    return bool(backends) and backends <= beside.keys()
+    return bool(backends) and backends <= auxiliary.keys()
 
 
 def is_discovering_proxy(service: StackService) -> bool:

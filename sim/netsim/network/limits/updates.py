@@ -86,7 +86,7 @@ def check_room_for_start_first_updates(model: Model) -> Iterator[Limit]:
             continue
         for task in model.services[name]:
             ranker.add_tasks(task.node, spec, running[name])
-    is_assumed = any(assumption.path[0] == "nodes" for assumption in scenario.assumptions)
+    is_assumed = any(assumption.is_node_count for assumption in scenario.assumptions)
     for name, spec in services.items():
         nodes = (
             [task.node for task in model.services[name]]

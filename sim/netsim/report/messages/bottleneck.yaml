@@ -26,7 +26,7 @@ link: >-
   ({{ rate_bps | bit_rate }}{% if pps %}, {{ pps | number }} packets/s{% endif %})
 bond_link: "{{ link }} under the hash policy {{ policy }}"
 threads: >-
-  CPU of {{ service }} ({{ "single-threaded, so" if threads == 1 else "its threads can use" }} {{ threads | plural("CPU") }} per replica)
+  CPU of {{ service }} ({{ "one thread at a time, so" if threads == 1 else "its threads can use" }} {{ threads | plural("CPU") }} per replica)
 health_check: health check of {{ service }} ({{ timeout_s | duration }} timeout)
 backlog: listen backlog of {{ service }}
 workload_pool: >-

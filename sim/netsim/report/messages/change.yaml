@@ -40,9 +40,14 @@ concurrency_limit: raise the concurrency limit of {{ service }} to {{ concurrenc
 limit_sees_nodes: >-
   Behind the routing mesh, a limit per address counts all clients of one entry node together. A port
   in host mode keeps their own addresses.
+real_address: >-
+  let {{ service }} take the client address from X-Forwarded-For
+  {{- {"nginx": " (set_real_ip_from and real_ip_header)",
+       "traefik": " (forwardedHeaders.trustedIPs and sourceCriterion.ipStrategy.depth)"}.get(program, "") }}
 limit_sees_proxy: >-
-  {{ service }} sees only the address of {{ caller }}, so all clients share its limit per address. To give
-  each its own, take the address from X-Forwarded-For instead, as with set_real_ip_from in nginx.
+  Behind {{ front }}, it does not see the clients' addresses, so they share its limit.
+  {% if is_behind_mesh %}{{ front }} must see them too, which takes a port in host mode or a header from a load balancer. {% endif -%}
+  The simulation assumes that no single client reaches the limit.
 streams: allow {{ new | number }} concurrent streams per connection of {{ client }} instead of {{ old | number }}
 client_options: set {{ settings | listed }} in the {{ client }} client of {{ caller }}
 connection_keepalive: >-

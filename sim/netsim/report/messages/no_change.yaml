@@ -1,7 +1,15 @@
 # Why a problem has no recommendation: complete sentences.
 one_task: >-
-  {{ where }} is down until it runs again. If it stores data, it needs a standby.
-pinned: "{{ where }} cannot run on any other node. If it stores data, it needs a standby with automatic failover."
+  {{ where }} is down until it runs again.
+  {%- if storage == "local" %} It stores data, so it needs a standby.
+  {%- elif storage is none %} If it stores data, it needs a standby.{% endif %}
+pinned: >-
+  {{ where }} cannot run on any other node.
+  {% if storage == "local" %}It stores data, so it needs a standby with automatic failover.
+  {%- elif storage is none %}If it stores data, it needs a standby with automatic failover.
+  {%- else %}It needs a second node that its constraints allow
+  {{- {"certificates": ", with its certificates", "host-files": ", with the same bind mounts"}.get(storage, "") }}.
+  {%- endif %}
 external: No setting of Docker makes {{ where }} respond. Cache its responses, or give the calls a fallback.
 degraded: Only a fallback in its callers keeps requests from failing while {{ where }} is degraded.
 no_image: Pull the images in advance, or run a registry mirror. netsim does not simulate either.

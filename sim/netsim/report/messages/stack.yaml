@@ -62,15 +62,17 @@ pinned_data: >-
 local_data: >-
   {{ service }} keeps its data in the local {{ "volume" if is_volume else "directory" }}
   {{- ' "%s"' % source if source }}. If Swarm moves it to another
-  node{{ " that matches " ~ label if label }}, it starts with no data.
+  node{{ " that matches " ~ label if label }}, it starts with no data
+  {{- "" if is_volume else ", or not at all if the directory is missing there" }}.
 no_data_volume: "{{ service }} has no named volume for its data, so every new task starts empty."
 update_overlap: >-
   With start-first, two copies of {{ service }} run during an update.
-  {% if is_data_store %}On one node they write to the same volume, and on two they hold different data.
+  {% if is_data_store and is_on_volume %}On one node they write to the same volume, and on two they hold different data.
+  {%- elif is_data_store %}They hold different data.
   {%- else %}Both start the jobs that are due.{% endif %}
 traefik_local_tasks: >-
-  {{ service }} uses Traefik's docker provider, so it sees only the tasks on its own node. The
-  simulation assumes that it reaches all tasks.
+  {{ service }} uses Traefik's docker provider, so it sees only the tasks on its own node, and no
+  deploy.labels. The simulation assumes that it reaches all tasks.
 shared_volume: >-
   {{ services | listed(limit=3) }} share the local volume "{{ volume }}", but each node has a separate
   copy of it.
@@ -95,9 +97,11 @@ no_ping: >-
   {{ service }} never becomes healthy, because its health check needs Traefik's ping option. Swarm
   keeps replacing its tasks.
 request_path: >-
-  {% if steps %}Guessed path: users{% for step in steps %} -> {{ step | listed(limit=4) }}{% endfor %}.
+  {% if chains %}Guessed path: users ->
+  {% for chain in chains[:3] %}{{ "; " if not loop.first }}{{ chain | map("listed", limit=4) | join(" -> ") }}{% endfor %}
+  {{- "; and further calls" if chains[3:] }}.
   {%- else %}Nothing in this stack seems to serve users, so it gets no load and has no max load.{% endif %}
-  {%- if beside %} Beside the path: {{ beside | listed(limit=4) }}.{% endif %}
+  {%- if auxiliary %} Auxiliary: {{ auxiliary | listed(limit=4) }}.{% endif %}
 traefik_network: >-
   {{ service }} is on {{ network_count }} networks. Traefik can pick one that it cannot reach and
   return 504 Gateway Timeout.
@@ -120,8 +124,8 @@ open_port: >-
 socket_on_worker: >-
   {{ service }} needs the Swarm API, which only managers serve, but it can be scheduled on a worker.
 relative_bind_mount: >-
-  Bind mounts such as {{ source }} ({{ services | listed(limit=3) }}) must exist on every node.
-  docker stack does not copy them, and a task fails without them.
+  Bind mounts such as {{ source }} ({{ services | listed(limit=3) }}) must exist on every node
+  that can run the service. docker stack does not copy them, and a task fails without them.
 external_resources: >-
   The external {{ kind }}{{ "s" if names | length > 1 }} {{ names | listed(limit=3) }} must exist
   before you deploy.
@@ -133,7 +137,8 @@ overridden: >-
   {{ file }}:{{ line }}.
 assumed: "The stack file does not specify these inputs, so netsim assumes: {{ inputs | join('; ') }}."
 assumed_nodes: >-
-  {{ count | plural(group | node) }} with {{ cpus | plural("CPU") }}
+  {% if count %}{{ count | plural(group | node) }}{% if cpus %} with {{ cpus | plural("CPU") }}{% endif %}
+  {%- else %}{{ cpus | plural("CPU") }} per {{ group | node }}{% endif %}
 assumed_load: "{{ rate_per_s | rps }}"
 assumed_proxy: "a reverse proxy in front of the stack ({{ service }})"
 assumed_external: "calls that leave the swarm ({{ services | listed(limit=3) }})"

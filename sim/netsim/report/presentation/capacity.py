@@ -378,7 +378,7 @@ def list_assumption_notes(result: ResultData) -> Iterator[str]:
     command = result.manifest.command
     if any(each.name == EXTERNAL_PROXY_SERVICE_NAME for each in summary.estimates):
         yield (
-            "The stack needs a reverse proxy but does not define one, so netsim added the service "
+            "Guessed that a reverse proxy outside this stack forwards the requests: "
             f"{EXTERNAL_PROXY_SERVICE_NAME}, with one replica."
         )
     # The reaction to the stop signal is among the defaults, if it decides something.
@@ -401,11 +401,12 @@ def describe_assumption(assumed: AssumedInput) -> AssumptionRow:
     key = re.sub(r"\.(exponential|lognormal)\.mean$", "", assumed.path)
     label = {
         "cpu_time": f"CPU/request ({name})",
+        "node_count": f"Number of {format_group_node(name)}s",
         "cores": f"CPUs per {format_group_node(name)}",
         "load": "Load" if name == "users" else f"Load ({name})",
     }.get(assumed.kind, key)
     flag = {f"services.{name}.work.cpu": f"--cpu {name}=TIME", "load.users.rate": "--load N/s"}.get(
-        key, f"--set {key}={'N' if assumed.kind == 'cores' else 'VALUE'}"
+        key, f"--set {key}={'N' if assumed.kind in ('cores', 'node_count') else 'VALUE'}"
     )
     value, low, high = map(_format_scenario_value, (assumed.value, assumed.low, assumed.high))
     if assumed.at_low_per_s is None or assumed.at_high_per_s is None:

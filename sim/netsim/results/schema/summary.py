@@ -312,7 +312,7 @@ class AssumedInput(ResultModel):
 
     path: str
     """The scenario key, as --set takes it."""
-    kind: Literal["cpu_time", "cores", "load", "other", "default"]
+    kind: Literal["cpu_time", "cores", "node_count", "load", "other", "default"]
     """What the input describes."""
     name: str
     """The service, node group or workload that it belongs to."""

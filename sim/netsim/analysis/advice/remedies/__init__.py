@@ -99,6 +99,7 @@ REMEDIES_BY_DIAGNOSIS: dict[str, Callable[[Diagnosis], Iterator[ScenarioChange]]
     "tcp_keepalive": pools.propose_tcp_keepalive,
     "idle": pools.propose_shorter_idle_time,
     "timeout": callers.propose_longer_timeout,
+    "real_address": callers.propose_real_client_address,
     "call_limit": callers.propose_higher_call_limit,
     "remove_constraints": placement.propose_fewer_constraints,
     "to_workers": placement.propose_leaving_managers,

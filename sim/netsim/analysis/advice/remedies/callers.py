@@ -16,14 +16,15 @@ from netsim.analysis.advice.change import ScenarioChange, can_scale, propose_set
 from netsim.analysis.advice.diagnosis import Diagnosis
 from netsim.analysis.advice.load_generator import list_variants
 from netsim.core.grouping import group_by_key
-from netsim.core.messages import Message, message
+from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import MAX_EVENT_RATE_PER_S
 from netsim.scenario.call_graph import iter_calls, iter_endpoint_calls, list_callers_of
 from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import PathTuple
+from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.safety import is_assumed_service
-from netsim.scenario.schema.call_limits import MAX_CALLS, RateLimit
+from netsim.scenario.schema.call_limits import MAX_CALLS, CallLimit, RateLimit
 from netsim.scenario.schema.client import RetrySpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import list_targets
@@ -168,34 +169,71 @@ def propose_longer_timeout(cause: Diagnosis) -> Iterator[ScenarioChange]:
         yield ScenarioChange.from_keys_and_value([(*path, "timeout")], new_ps, step, f"{new_s:g}s")
 
 
-def _explain_shared_addresses(scenario: Scenario, service: str) -> tuple[Message, ...]:
-    """Say what hides the clients' addresses from a service, if anything does."""
-    for _, caller, call in iter_endpoint_calls(scenario):
-        if any(target.name == service for target in list_targets(call.to)):
-            return (message("change.limit_sees_proxy", service=service, caller=caller),)
+def _is_behind_mesh(scenario: Scenario, service: str) -> bool:
     ports = scenario.services[service].ports if service in scenario.services else ()
-    is_behind_mesh = any(port.mode == "ingress" for port in ports)
-    return (message("change.limit_sees_nodes"),) if is_behind_mesh else ()
+    return any(port.mode == "ingress" for port in ports)
+
+
+def _find_proxy_in_front(scenario: Scenario, service: str) -> str | None:
+    for _, caller, call in iter_endpoint_calls(scenario):
+        is_caller = any(target.name == service for target in list_targets(call.to))
+        if is_caller and identify_endpoint(scenario, caller).role in ("proxy", "tunnel"):
+            return caller
+    return None
+
+
+def _group_calls_by_limit(cause: Diagnosis) -> dict[CallLimit, list[PathTuple]]:
+    calls = {path: x for path, x in cause.calls.items() if isinstance(x, CallSpec)}
+    limits = ((limit, path) for path, call in calls.items() for limit in call.limits)
+    return group_by_key(x for x in limits if x[0].kind == cause.code)
+
+
+def propose_real_client_address(cause: Diagnosis) -> Iterator[ScenarioChange]:
+    """Propose that the limits per address behind a proxy count the addresses of its clients.
+
+    The number of clients is unknown, so the change is simulated without these limits, as an import
+    of the changed configuration would be.
+    """
+    scenario = cause.scenario
+    keys_by_service = group_by_key(
+        (str(path[1]), (*path, limit.key))
+        for limit, paths in _group_calls_by_limit(cause).items()
+        if limit.per == "source"
+        for path in paths
+    )
+    for service, keys in keys_by_service.items():
+        front = _find_proxy_in_front(scenario, service)
+        if front is None:
+            continue
+        step = message(
+            "change.real_address",
+            service=service,
+            program=identify_endpoint(scenario, service).name,
+            front=front,
+            is_behind_mesh=_is_behind_mesh(scenario, front),
+        )
+        yield from propose_settings(scenario, dict.fromkeys(keys), step)
 
 
 def propose_higher_call_limit(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose a higher value for each rate limit or concurrency limit of a caller."""
-    calls = {path: x for path, x in cause.calls.items() if isinstance(x, CallSpec)}
-    limits = ((limit, path) for path, call in calls.items() for limit in call.limits)
-    for limit, paths in group_by_key(x for x in limits if x[0].kind == cause.code).items():
+    for limit, paths in _group_calls_by_limit(cause).items():
+        service = str(paths[0][1])
+        if limit.per == "source" and _find_proxy_in_front(cause.scenario, service):
+            continue  # However high it is, one client could use it up for all.
         new = math.ceil(limit.size * max(2.0, cause.scale))
         if isinstance(limit, RateLimit):
             new = min(new, int(MAX_EVENT_RATE_PER_S))
             burst = max(limit.burst, get_proposed("min_burst"))
             values = {"rate": f"{new}/s", "burst": burst}
-            step = message("change.rate_limit", service=paths[0][1], rate=new, burst=burst)
+            step = message("change.rate_limit", service=service, rate=new, burst=burst)
         else:  # By square-root staffing, this rarely rejects a call at a random peak.
             new = min(MAX_CALLS, new + math.ceil(3 * math.sqrt(new)))
             values = {"concurrency": new}
-            step = message("change.concurrency_limit", service=paths[0][1], concurrency=new)
+            step = message("change.concurrency_limit", service=service, concurrency=new)
         by_path = {(*path, limit.key, key): x for path in paths for key, x in values.items()}
-        notes = _explain_shared_addresses(cause.scenario, str(paths[0][1]))
-        notes = notes if limit.per == "source" else ()
+        sees_nodes = limit.per == "source" and _is_behind_mesh(cause.scenario, service)
+        notes = (message("change.limit_sees_nodes"),) if sees_nodes else ()
         yield from (
             x._replace(notes=notes) for x in propose_settings(cause.scenario, by_path, step)
         )
