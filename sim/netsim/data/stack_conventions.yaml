@@ -41,6 +41,8 @@ patterns:
   router: '^(traefik\.(?!tcp\.|udp\.).*(rule|port)|caddy(_\d+)?|com\.df\.service(path|domain).*|virtual_host|service_fqdn_\w+)$'
   # Variables that a build hands to the browser.
   browser_variable: '^(vite|next_public|nuxt_public|react_app|vue_app|expo_public|public)_'
+  # Variables about a secret that are none themselves.
+  secret_setting: '_(expir\w+|ttl|lifetime|length|algorithm)(_|$)'
   address_variable: '_(url|uri|host|endpoint)$'
   # A host name or IP address that is neither the container's, its node's nor a placeholder.
   remote_host: '^(?!127\.|0\.|tasks\.|.*(localhost|docker\.internal)$)([a-z0-9-]+\.)+[a-z0-9]+$'

@@ -109,3 +109,12 @@ def test_kubernetes_manifest_is_no_unread_file(tmp_path: Path) -> None:
     findings = netsim.load(write_services(tmp_path, WEB)).findings
 
     assert "unread-file" not in {each.code for each in findings}
+
+
+def test_public_key_and_token_lifetime_are_no_secrets(tmp_path: Path) -> None:
+    variables = "A: $SHOP_TOKEN, B: $SHOP_TOKEN_TTL, C: $NEXT_PUBLIC_MAP_KEY"
+    stack = write_services(tmp_path, f"web: {{image: a, environment: {{{variables}}}}}")
+
+    (finding,) = (each for each in netsim.load(stack).findings if each.code == "empty-secret")
+
+    assert finding.detail.params["variables"] == ("SHOP_TOKEN",)

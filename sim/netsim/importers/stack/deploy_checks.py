@@ -9,6 +9,7 @@ from contextlib import suppress
 
 from netsim.core.messages import Message, message
 from netsim.core.portability import quote_arguments
+from netsim.importers.stack.conventions import get_pattern
 from netsim.importers.stack.finding_log import make_docker_rejection
 from netsim.importers.stack.interpolation import read_dotenv
 from netsim.importers.stack.loader import Stack
@@ -125,9 +126,15 @@ def summarize_deploy_errors(stack: Stack, findings: Sequence[Finding]) -> Iterat
     yield make_finding(FINDING_WILL_NOT_DEPLOY, (refused[0].file, refused[0].line), detail)
 
 
+def _is_secret(name: str) -> bool:
+    is_public = get_pattern("browser_variable").search(name)
+    is_setting = get_pattern("secret_setting").search(name)
+    return bool(_SECRET_NAME_PATTERN.search(name)) and not (is_public or is_setting)
+
+
 def find_empty_secrets(stack: Stack) -> Iterator[Finding]:
     """Yield a finding if variables that look like passwords or keys are not set."""
-    names = [name for name in stack.unset_variables if _SECRET_NAME_PATTERN.search(name)]
+    names = [name for name in stack.unset_variables if _is_secret(name)]
     if names:
         users = [
             name
