@@ -1,4 +1,4 @@
-"""Estimates where the verdict changes inside a wide bracket.
+"""Estimates where the verdict changes inside a bracket.
 
 Bisection interpolates the margins of the checks between the ends of the bracket. Over a wide
 bracket that estimate tends to be too high, so the corrections here lower it.
@@ -14,9 +14,24 @@ from netsim.analysis.search.bisection import (
     to_point_verdict,
 )
 from netsim.analysis.search.capacity.tester import LoadTester
+from netsim.core.criteria import SATURATED_UTILIZATION
+from netsim.results.thresholds.verdict import compute_margin
 
 # Further from saturation, the busiest resource may be another one, or grow more slowly.
 MAX_PROJECTED_MARGIN = 0.2
+# A resource that is this busy shows nothing of how far its demand exceeds its capacity.
+FULL_UTILIZATION = 0.999
+
+
+def correct_for_full_resource(tester: LoadTester, bracket: SearchResult) -> SearchResult:
+    """Return a narrow bracket with a lower crossing, if a resource is full at its failing end."""
+    if not (bracket.crossing and bracket.failing_bound):
+        return bracket
+    margin = tester.evidence[bracket.failing_bound].capacity_margin or 0.0
+    if margin > compute_margin(FULL_UTILIZATION, "<", SATURATED_UTILIZATION):
+        return bracket
+    passing = bracket.passing_bound or 0
+    return bracket._replace(crossing=_limit_to_saturation(tester, bracket.crossing, passing))
 
 
 def refine_crossing(tester: LoadTester, bracket: SearchResult, guess: float) -> SearchResult:
@@ -36,9 +51,7 @@ def refine_crossing(tester: LoadTester, bracket: SearchResult, guess: float) -> 
         missed = {name for name, margin in margins.items() if margin < 0}
 
     if "capacity" in missed:
-        # A utilization levels off at 100%, so a straight line reaches the limit too late.
-        saturation = _estimate_saturation(tester, crossing)
-        crossing = max(min(crossing, saturation), passing)
+        crossing = _limit_to_saturation(tester, crossing, passing)
     if bracket.end_reason == "wide" and passing and failing:
         # Runs differ so much that loads stop passing long before their mean reaches a limit.
         crossing = min(crossing, math.sqrt(passing * failing))
@@ -57,6 +70,12 @@ def project_saturation(tester: LoadTester) -> float:
         if 0 < margin < MAX_PROJECTED_MARGIN:
             projections.append(load / (1 - margin))
     return fmean(projections) if projections else math.inf
+
+
+def _limit_to_saturation(tester: LoadTester, crossing: float, passing: float) -> float:
+    # A utilization levels off at 100%, so a straight line reaches the limit too late.
+    saturation = _estimate_saturation(tester, crossing)
+    return max(min(crossing, saturation), passing)
 
 
 def _estimate_saturation(tester: LoadTester, crossing: float) -> float:

@@ -34,7 +34,7 @@ from netsim.analysis.search.bisection import (
     SearchSpace,
 )
 from netsim.analysis.search.capacity.bound import MAX_LOAD_FACTOR, LoadBound, compute_load_bound
-from netsim.analysis.search.capacity.crossing import refine_crossing
+from netsim.analysis.search.capacity.crossing import correct_for_full_resource, refine_crossing
 from netsim.analysis.search.capacity.interval import estimate_from_single_runs, estimate_max_load
 from netsim.analysis.search.capacity.low_precision import (
     correct_for_sampling_error,
@@ -272,4 +272,4 @@ def _search_with_full_runs(
         # Only short runs say that the current load passes, and the summary depends on that.
         ends = [end for end in (bracket.passing_bound, bracket.failing_bound) if end]
         bracket = tester.bisect(space, [1.0, *ends], rule)
-    return bracket, guess
+    return correct_for_full_resource(tester, bracket), guess
