@@ -19,7 +19,7 @@ from tests.helpers import REPO_ROOT
 
 HEAVY_MODULES = {"pandas", "plotly", "scipy.stats", "matplotlib"}
 #: The extras that add features, as opposed to development tools.
-FEATURE_EXTRAS = ("dask", "parquet", "sensitivity", "serve", "ssh", "traces")
+FEATURE_EXTRAS = ("dask", "openmetrics", "parquet", "sensitivity", "serve", "ssh", "traces")
 
 
 def list_loaded_modules(code: str) -> set[str]:
