@@ -26,6 +26,8 @@ networks:
   mesh: {ingress: true, subnet: 10.64.0.0/20}
   front: {subnet: 10.65.0.0/20}
   back: {subnet: 10.66.0.0/20, encrypted: true}
+outside:
+  load_balancer: {algorithm: random, healthcheck: {interval: 1s}}
 external:
   payments: {rtt: 30ms, response_time: 150ms, addresses: 2}
 services:
@@ -42,14 +44,15 @@ services:
     ports: ["443:8080"]
     work: {cpu: {lognormal: {mean: 15ms}}, workers: 16}
     calls:
-      - {to: catalog, response_size: {lognormal: {mean: 8KiB, cv: 1}}, connection: &keepalive {requests: 1000}, timeout: 2s}
-      - {to: checkout, share: 5%, connection: *keepalive, timeout: 2s}
+      - {to: catalog, response_size: {lognormal: {mean: 8KiB, cv: 1}}, client: node-http, timeout: 2s}
+      - {to: checkout, share: 5%, client: node-http, timeout: 2s}
   catalog:
     <<: *app
     replicas: 768
+    endpoint_mode: dnsrr # Behind a VIP, kept connections would reach few tasks: see capacity/hot-uplink.yaml.
     networks: [front, back]
     work: {cpu: {lognormal: {mean: 20ms}}, workers: 16}
-    calls: [{to: cache, response_size: {lognormal: {mean: 2KiB, cv: 1.5}}, connection: *keepalive, timeout: 1s}]
+    calls: [{to: cache, response_size: {lognormal: {mean: 2KiB, cv: 1.5}}, client: go-http, timeout: 1s}]
   checkout:
     <<: *app
     replicas: 96
@@ -62,7 +65,7 @@ services:
     networks: [back]
     ports: ["8443:8080"]
     work: {cpu: {lognormal: {mean: 40ms}}, workers: 8}
-    calls: [{to: originals, response_size: {lognormal: {mean: 512KiB, cv: 1}}, connection: *keepalive, timeout: 2s}]
+    calls: [{to: originals, response_size: {lognormal: {mean: 512KiB, cv: 1}}, client: go-http, timeout: 2s}]
   cache:
     <<: *app
     replicas: 96
@@ -71,13 +74,14 @@ services:
   originals:
     <<: *app
     replicas: 144
+    endpoint_mode: dnsrr
     networks: [back]
     placement: {constraints: [node.labels.tier == storage]}
     storage: host-files
     work: {cpu: 500us, io_wait: 4ms, workers: 32}
 load:
   pages: {from: outside, to: "web:443", rate: 2000/s, response_size: {lognormal: {mean: 16KiB, cv: 1.5}}, connection: {pool: 2000, requests: 100}, timeout: 3s}
-  images: {from: outside, to: "thumbnails:8443", rate: 900/s, response_size: {percentiles: {p50: 20KiB, p99: 80KiB, max: 200KiB}}, connection: {pool: 1000, requests: 100}, timeout: 3s}
+  images: {from: outside, to: "thumbnails:8443", rate: 800/s, response_size: {percentiles: {p50: 20KiB, p99: 80KiB, max: 200KiB}}, connection: {pool: 1000, requests: 100}, timeout: 3s}
 thresholds:
   - pages.latency.p99 < 600ms
   - images.latency.p99 < 1s

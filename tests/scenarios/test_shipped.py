@@ -27,8 +27,8 @@ from tools.record_baselines import (
 )
 
 TEXT_BY_NAME = {path.stem: path.read_text(encoding="utf-8") for path in EXAMPLE_FILES.values()}
-LARGE = "three-zones"
-RUNNABLE = [name for name in TEXT_BY_NAME if name not in (*EXCEEDED_LIMIT_BY_SCENARIO, LARGE)]
+LARGE = ("hot-uplink", "three-zones")
+RUNNABLE = [name for name in TEXT_BY_NAME if name not in (*EXCEEDED_LIMIT_BY_SCENARIO, *LARGE)]
 WITH_LOAD = [name for name in RUNNABLE if "\nload:" in TEXT_BY_NAME[name]]
 
 
@@ -55,7 +55,7 @@ def load_shortened(name: str) -> netsim.Scenario:
         pytest.param(name, marks=() if index % 4 == 0 else pytest.mark.slow)
         for index, name in enumerate(RUNNABLE)
     ]
-    + [pytest.param(LARGE, marks=pytest.mark.full)],
+    + [pytest.param(name, marks=pytest.mark.full) for name in LARGE],
 )
 def test_first_run_matches_its_baseline(name: str) -> None:
     """After an intended change of the model, run `python -m tools.record_baselines`."""
@@ -150,6 +150,15 @@ def test_mtu_black_hole_drops_large_requests_and_passes_small_ones() -> None:
     dropping = [row for row in result.resource_metrics.values() if row.drops]
     assert {(row.node.partition("-")[0], row.kind) for row in dropping} == {("worker", "nic_rx")}
     assert [limit.id for limit in result.limits if limit.status == "exceeded"] == ["mtu"]
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("seed", range(1, 6))
+def test_datacenter_passes_and_its_uplinks_are_busiest(seed: int) -> None:
+    result = netsim.run(load_shipped("datacenter"), seed=seed, effort="verdict")
+
+    assert result.summary.result == "pass"
+    assert re.fullmatch(r"switch/[def]\.up\d", result.bottleneck.resource)
 
 
 def test_quickstart_is_small_enough_to_finish_in_seconds() -> None:

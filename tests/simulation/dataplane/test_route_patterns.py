@@ -52,7 +52,7 @@ SCENARIO_PATHS = {
         *EXAMPLE_FILES.values(),
         REPO_ROOT / "benchmarks" / "chain.yaml",
     ]
-    if path.stem not in ("address-exhaustion", "mtu-blackhole", "three-zones")
+    if path.stem not in ("address-exhaustion", "hot-uplink", "mtu-blackhole", "three-zones")
 }
 
 
