@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 import netsim
+from netsim.cli.options import parse_overrides
 from netsim.scenario.goals import Goals
 from netsim.scenario.thresholds import parse_threshold
 from tests.cli.helpers import invoke
@@ -100,3 +101,10 @@ def test_plan_and_run_find_the_same_max_load() -> None:
 
     expected = pytest.approx((found.value, found.low, found.high), rel=1e-4)
     assert (planned.value, planned.low, planned.high) == expected
+
+
+@pytest.mark.parametrize("values", [["30/s", "2x"], ["2x", "30/s"]])
+def test_load_takes_a_rate_and_a_factor_together(values: list[str]) -> None:
+    scenario = netsim.load("web.yaml", parse_overrides(None, loads=values))
+
+    assert scenario.load["users"].rate.peak_per_s == 60

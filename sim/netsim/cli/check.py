@@ -15,7 +15,7 @@ def check_scenario(
     *,
     set_values: options.SetOverrideOption = None,
     add_values: options.AddOverrideOption = None,
-    load_text: options.LoadOption = None,
+    loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
     cpu_times: options.CpuOption = None,
     out: options.OutFileOption = None,
@@ -38,9 +38,7 @@ def check_scenario(
     from netsim.report.text.check import render_check, render_check_errors
     from netsim.scenario.problems import ScenarioError
 
-    report = check(
-        files, options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times)
-    )
+    report = check(files, options.parse_overrides(set_values, add_values, loads, nodes, cpu_times))
     is_text = output_format is OutputFormat.TEXT
     if report.problems and is_text:
         raise ScenarioError(report.problems)

@@ -49,7 +49,7 @@ def compare_scenarios(
     advice: options.AdviceOption = None,
     set_values: options.SetOverrideOption = None,
     add_values: options.AddOverrideOption = None,
-    load_text: options.LoadOption = None,
+    loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
     cpu_times: options.CpuOption = None,
     runs: options.RunsOption = None,
@@ -86,7 +86,7 @@ def compare_scenarios(
     )
 
     overrides = options.parse_overrides(set_values, add_values)
-    shared = options.parse_overrides(None, None, load_text, nodes, cpu_times)
+    shared = options.parse_overrides(None, None, loads, nodes, cpu_times)
     create_output_directory(out)
     with show_progress(quiet=quiet) as progress:
         comparison = compare(

@@ -32,7 +32,7 @@ def fix_scenario(
     accept: options.AcceptOption = None,
     set_values: options.SetOverrideOption = None,
     add_values: options.AddOverrideOption = None,
-    load_text: options.LoadOption = None,
+    loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
     cpu_times: options.CpuOption = None,
     seed: options.SeedOption = None,
@@ -57,8 +57,8 @@ def fix_scenario(
     Exits with code 0 if all goals are met after the change, 99 if not, and 98 if that is undecided.
 
     Examples:
-        netsim fix docker-stack.yml --load 120/s --patch fix.patch
-        netsim fix scenario.yaml --load 3x --zero-downtime --n-plus 1 --accept db --write
+        netsim fix docker-stack.yml --load 120/s --zero-downtime --accept db --patch fix.patch
+        netsim fix scenario.yaml --load 3x --n-plus 1 --accept db --write
     """
     from netsim.analysis.progress import ProgressCallbacks
     from netsim.api.fix import fix
@@ -69,7 +69,7 @@ def fix_scenario(
     is_writable = patch_file and any(os.access(x, os.W_OK) for x in (patch_file, patch_file.parent))
     if patch_file and (patch_file.is_dir() or not is_writable):
         raise UsageError(f"cannot write {patch_file}: name a file in a writable directory")
-    overrides = options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times)
+    overrides = options.parse_overrides(set_values, add_values, loads, nodes, cpu_times)
     with show_steps(quiet=quiet) as show_step:
         result = fix(
             files,

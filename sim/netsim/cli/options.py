@@ -91,10 +91,11 @@ AddOverrideOption = Annotated[
     ),
 ]
 LoadOption = Annotated[
-    str | None,
+    list[str] | None,
     declare_option(
         "--load LOAD",
-        "Total request rate, such as 120/s, or a factor for all workloads, such as 3x.",
+        "Total request rate, such as 120/s, or a factor for all workloads, such as 3x. "
+        "Pass both for a multiple of a rate.",
         SCENARIO_HELP_HEADING,
     ),
 ]
@@ -242,7 +243,7 @@ QuietOption = Annotated[
 def parse_overrides(
     set_values: Sequence[str] | None,
     add_values: Sequence[str] | None = None,
-    load: str | None = None,
+    loads: Sequence[str] | None = None,
     nodes: str | None = None,
     cpu_times: Sequence[str] | None = None,
 ) -> Overrides:
@@ -259,7 +260,10 @@ def parse_overrides(
         values[f"services.{service}.work.cpu"] = f"{{exponential: {{mean: {time}}}}}"
     values |= _parse_assignments("--set", set_values)
     return Overrides(
-        values, _parse_assignments("--add", add_values), *parse_load(load), check_nodes(nodes)
+        values,
+        _parse_assignments("--add", add_values),
+        *_combine_loads(loads or ()),
+        check_nodes(nodes),
     )
 
 
@@ -285,6 +289,18 @@ def override_thresholds(
     given = [parse_threshold_option(scenario, text).text for text in texts or ()]
     thresholds = dict.fromkeys([*(given or scenario.thresholds), *added])
     return overrides.with_values({"thresholds": list(thresholds)})
+
+
+def _combine_loads(texts: Sequence[str]) -> tuple[float, float | None]:
+    """Return the last factor and the last rate among the values of `--load`."""
+    last_factor = 1.0
+    last_rps = None
+    for factor, rps in map(parse_load, texts):
+        if rps is None:
+            last_factor = factor
+        else:
+            last_rps = rps
+    return last_factor, last_rps
 
 
 def parse_load(text: str | None) -> tuple[float, float | None]:

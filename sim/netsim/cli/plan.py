@@ -91,7 +91,7 @@ def plan_capacity(
     accept: options.AcceptOption = None,
     set_values: options.SetOverrideOption = None,
     add_values: options.AddOverrideOption = None,
-    load_text: options.LoadOption = None,
+    loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
     cpu_times: options.CpuOption = None,
     tolerance: Annotated[
@@ -169,7 +169,7 @@ def plan_capacity(
             thresholds=thresholds or (),
             growth=None if growth is None else _parse_growth_rate(growth),
             months=months,
-            overrides=options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times),
+            overrides=options.parse_overrides(set_values, add_values, loads, nodes, cpu_times),
             search=SearchOptions(
                 tolerance=precision, max_runs=max_runs, seed=seed, engine=engine, on_point=on_point
             ),

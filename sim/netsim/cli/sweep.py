@@ -48,7 +48,7 @@ def run_sweep(
     ] = None,
     set_values: options.SetOverrideOption = None,
     add_values: options.AddOverrideOption = None,
-    load_text: options.LoadOption = None,
+    loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
     cpu_times: options.CpuOption = None,
     runs: options.RunsOption = None,
@@ -124,7 +124,7 @@ def run_sweep(
     with show_progress(quiet=quiet) as progress:
         result = sweep(
             file,
-            overrides=options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times),
+            overrides=options.parse_overrides(set_values, add_values, loads, nodes, cpu_times),
             seed=seed,
             runs=runs,
             engine=engine,

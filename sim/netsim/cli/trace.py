@@ -27,7 +27,7 @@ def trace_request(
     *,
     set_values: options.SetOverrideOption = None,
     add_values: options.AddOverrideOption = None,
-    load_text: options.LoadOption = None,
+    loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
     cpu_times: options.CpuOption = None,
     out: options.OutFileOption = None,
@@ -46,7 +46,7 @@ def trace_request(
     from netsim.api.trace import trace
     from netsim.report.text.trace import render_trace
 
-    overrides = options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times)
+    overrides = options.parse_overrides(set_values, add_values, loads, nodes, cpu_times)
     result = trace(files, source, target, overrides=overrides)
     print_result(
         result.to_json,

@@ -37,7 +37,7 @@ def verify_scenario(
     ] = "20%",
     set_values: options.SetOverrideOption = None,
     add_values: options.AddOverrideOption = None,
-    load_text: options.LoadOption = None,
+    loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
     cpu_times: options.CpuOption = None,
     runs: options.RunsOption = None,
@@ -72,9 +72,7 @@ def verify_scenario(
     max_error = options.parse_quantity("--tolerance", tolerance, parse_fraction)
     create_output_directory(out)
     recording = read_recording(against)
-    scenario = load(
-        files, options.parse_overrides(set_values, add_values, load_text, nodes, cpu_times)
-    )
+    scenario = load(files, options.parse_overrides(set_values, add_values, loads, nodes, cpu_times))
     execution = options.choose_execution(jobs, None, no_cache=no_cache, quiet=quiet)
     simulate = partial(
         run, seed=seed, runs=runs, engine=engine, effort="verdict", execution=execution

@@ -161,7 +161,7 @@ def describe_verdict(result: ResultData) -> Verdict:
         sentence = f"{counts['inconclusive']} of {total} undecided{deciding}.{suffix}"
         return Verdict("INCONCLUSIVE", sentence, "warning")
     if result.status == "estimate":
-        sentence = f"No --load was given, so there is no PASS or FAIL.{suffix}"
+        sentence = f"The load is assumed; for a PASS or FAIL, pass --load N/s.{suffix}"
         return Verdict("ESTIMATE", sentence, "warning" if is_alarming else "neutral")
     if result.thresholds:
         scope = describe_threshold_scope(result)

@@ -59,7 +59,8 @@ def render_fix_text(fix: FixData, next_step: str = "", *, verbose: bool = False)
         ),
         format_section("NOT SOLVED", *_list_unsolved(fix)),
         format_section(
-            "MANUAL STEPS (simulated on top of the patch)", *_list_steps(fix.manual_steps)
+            "MANUAL STEPS (simulated on top of the patch; once done, tell netsim with their --set)",
+            *_list_steps(fix.manual_steps),
         ),
         format_section(
             "ASSUMPTIONS (a goal passes only if it holds with each alternative)",
@@ -88,12 +89,14 @@ def _format_thresholds(fix: FixData) -> str:
 
 
 def _list_steps(steps: Sequence[FixChange]) -> Iterator[str]:
+    mentioned = set[str]()
     # One manual step can serve several goals.
     for number, uses in enumerate(group_by_key((repr(x.set), x) for x in steps).values(), 1):
         step = uses[0]
         yield wrap(to_sentence(render(step.title)), f"  {number}. ")
         notes = [render(note) for note in step.notes]
-        if step.assumptions:
+        if not mentioned.issuperset(step.assumptions):
+            mentioned.update(step.assumptions)
             assumed = join_with_conjunction(step.assumptions, limit=3)
             notes.append(f"This rests on assumed inputs: {assumed}.")
         if notes:
@@ -165,10 +168,17 @@ def _list_unsolved(fix: FixData) -> Iterator[str]:
         names = {"update": [goal.target], "n_plus": after.services}.get(goal.kind, ())
         accept = " ".join(f"--accept {name}" for name in names if name)
         hints = [render(goal.remedy)] if goal.remedy else []
+        if _is_met_by_manual_steps(fix, goal):
+            hints.append("The manual steps below meet this goal.")
         if accept and after.status == "fail":
             hints.append(f"To accept the risk: `{accept}`")
         if hints:
             yield wrap(" ".join(hints), "    ")
+
+
+def _is_met_by_manual_steps(fix: FixData, goal: GoalName) -> bool:
+    name = GoalName(kind=goal.kind, target=goal.target)
+    return any(step.goal == name and step.after.status == "pass" for step in fix.manual_steps)
 
 
 def _list_deciding_facts(fix: FixData, goal: GoalResult) -> Iterator[str]:

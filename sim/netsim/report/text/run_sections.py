@@ -141,10 +141,13 @@ def _build_assumptions_section(view: RunView, *, verbose: bool) -> TextSection:
         for row in shown
     ]
     header = ("Input", "Assumed", "Possible max load", "Set it with")
-    prominent = sum(row.is_prominent for row in shown)
-    table = [TextTable(header, rows, max_rows=max(1, prominent))] if rows else []
+    table = TextTable(header, rows, max_rows=sum(row.is_prominent for row in shown))
+    if not any(row.effect for row in shown):  # Without a search, any of them may matter.
+        titles, *cells = [(name, value, flag) for name, value, _, flag in (header, *rows)]
+        table = TextTable(titles, cells)
+    tables = [table] if rows else []
     notes = list(filter(None, [*view.assumption_notes, view.next_step]))
-    return TextSection("Assumptions", "values that you did not specify", [*table, *notes])
+    return TextSection("Assumptions", "values that you did not specify", [*tables, *notes])
 
 
 def _describe_capacity_scope(result: ResultData, view: RunView) -> str:
