@@ -4,14 +4,18 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
+from statistics import fmean
 
 import pytest
 
 import netsim
 from netsim.cli.options import parse_overrides
+from netsim.results.schema.summary import Summary
+from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
 from netsim.scenario.goals import Goals
 from netsim.scenario.thresholds import parse_threshold
 from tests.cli.helpers import invoke
+from tests.report.text.sample_results import make_matrix_row
 
 # The load needs 1.2 CPUs, which is 40% of three workers, 60% of two, and too much for one.
 SCENARIO = """netsim: 1
@@ -108,3 +112,29 @@ def test_load_takes_a_rate_and_a_factor_together(values: list[str]) -> None:
     scenario = netsim.load("web.yaml", parse_overrides(None, loads=values))
 
     assert scenario.load["users"].rate.peak_per_s == 60
+
+
+@pytest.mark.parametrize(
+    ("samples", "result", "status"),
+    [
+        ([0, 0, 0], "no_impact", "pass"),
+        ([0], "no_impact", "inconclusive"),
+        ([0, 0, 1], "no_impact", "fail"),
+        ([0, 0, 0], "stuck", "fail"),
+    ],
+)
+def test_zero_downtime_needs_complete_updates_without_any_loss(
+    samples: list[int], result: str, status: str
+) -> None:
+    (text,) = Goals(zero_downtime=True, accept=["db"]).list_thresholds()
+    failed = {"value": fmean(samples), "low": 0, "high": 2, "samples": samples}
+    rows = [
+        make_matrix_row("web", 0, 0, kind="update", failed=failed, result=result),
+        make_matrix_row("db", 5, 100, kind="update"),
+    ]
+
+    check = evaluate_failure_matrix_threshold(
+        parse_threshold(text, [], []), Summary(failure_matrix=rows)
+    )
+
+    assert check.status == status

@@ -43,3 +43,4 @@ no_failure_runs: the failures were not simulated
 not_redundant: >-
   {% if down %}with {{ down | listed }} down, {% endif %}
   {%- if reason %}{{ reason }}{% else %}{{ threshold }} is {{ "missed" if is_certain else "undecided" }}{% endif %}
+unfinished_update: the update of {{ target }} does not complete

@@ -21,6 +21,7 @@ from netsim.report.presentation.matrix_figures import (
     format_error_duration,
     format_failures,
     format_lasting_share,
+    has_lasting_errors,
     name_work,
 )
 from netsim.report.presentation.phases import add_longest_phase
@@ -191,7 +192,7 @@ def describe_worst_case(result: ResultData) -> str | None:
 
 def _describe_harm(result: ResultData, row: FailureImpact) -> str:
     condition, effect = describe_consequence(result, row)
-    if row.is_ongoing:
+    if has_lasting_errors(row):
         return f"{condition}, {effect}"
     if row.outcome == "not_recovered" and row.sessions and row.sessions.still_disconnected:
         return f"{condition}, sessions stay disconnected"
@@ -214,8 +215,9 @@ def _describe_harm(result: ResultData, row: FailureImpact) -> str:
 def describe_consequence(result: ResultData, row: FailureImpact) -> tuple[str, str]:
     """Return two clauses, such as `if worker-1 crashes` and `64 requests fail`."""
     condition = format_failure_condition(row)
-    if row.is_ongoing:
-        nodes = name_single_points_of_failure(result) if row.kind == "node" else ""
+    if has_lasting_errors(row):
+        is_fatal_crash = row.kind == "node" and row.is_ongoing
+        nodes = name_single_points_of_failure(result) if is_fatal_crash else ""
         return f"if {nodes} crashes" if nodes else condition, _describe_lasting_errors(result, row)
     failed = count_failures(row)
     about = "" if row.has_interval and failed < 100 else "about "
@@ -230,7 +232,7 @@ def describe_consequence(result: ResultData, row: FailureImpact) -> tuple[str, s
 def _describe_lasting_errors(result: ResultData, row: FailureImpact) -> str:
     # A sentence that names several nodes can give only a share that they have in common.
     fatal = [x for x in result.summary.failure_matrix if x.kind == "node" and x.is_ongoing]
-    is_shared = row.kind == "node" and name_single_points_of_failure(result)
+    is_shared = row in fatal and name_single_points_of_failure(result)
     shares = {
         format_lasting_share(x, result.workload_metrics) for x in (fatal if is_shared else [row])
     }
@@ -274,6 +276,8 @@ def describe_client_impact(row: FailureImpact) -> str:
     """Describe the effect of a node failure or update on clients, such as `35 s of errors`."""
     if row.is_ongoing:
         return "no recovery"
+    if row.result == Outcome.OVERLOADED:
+        return "overload"
     if row.errors_for_s.value:
         return f"{format_seconds(row.errors_for_s.value)} of errors"
     failed = count_failures(row)
@@ -332,7 +336,7 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         names = join_with_conjunction(
             dict.fromkeys(map(_name_target, unjudged)), limit=MAX_SKIPPED_CASES_NAMED
         )
-        notes.append(f"Thresholds were not checked without {names}; use --n-plus 1.")
+        notes.append(f"Thresholds were not checked without {names}; use `--n-plus 1`.")
     if undecided := list(filter(_has_close_threshold, recovered)):
         events = map(format_failure_case_name, undecided)
         names = join_with_conjunction(events, limit=MAX_SKIPPED_CASES_NAMED)

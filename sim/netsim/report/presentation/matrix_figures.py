@@ -40,6 +40,11 @@ def has_client_figures(row: FailureImpact) -> bool:
     return row.is_tested and row.method != "screened" and not is_unobserved
 
 
+def has_lasting_errors(row: FailureImpact) -> bool:
+    """Return whether errors went on in the runs, or must follow from an overload."""
+    return row.is_ongoing or row.result == Outcome.OVERLOADED
+
+
 def format_lasting_share(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]) -> str:
     """Return the share of all requests that keep failing, such as `~5%`, or "" if it is unknown."""
     if not (row.is_ongoing and row.error_rates and name_work(row) == "request"):
@@ -58,7 +63,7 @@ def format_lasting_share(row: FailureImpact, workloads: Mapping[str, WorkloadMet
 
 def format_error_duration(row: FailureImpact) -> ImpactFigure:
     """Return how long clients see errors, such as `35 s` or `until repair`."""
-    if row.is_ongoing:
+    if has_lasting_errors(row):
         return ImpactFigure("until repair", "")
     if not has_client_figures(row):
         return _NO_FIGURE
@@ -73,8 +78,8 @@ def format_failures(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]
     """Return how much work fails, such as `4,800` or, if the errors do not end, `33%`."""
     if share := format_lasting_share(row, workloads):
         return ImpactFigure(share, "")
-    if row.is_ongoing and row.result == Outcome.OVERLOADED:
-        return ImpactFigure("rising", "")
+    if row.result == Outcome.OVERLOADED:
+        return _format_excess(row)
     if not has_client_figures(row):
         return _NO_FIGURE
     if not row.failed.value:
@@ -92,6 +97,14 @@ def format_failures(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]
     return figure._replace(value=f"{figure.value} {noun.split()[-1]}s")
 
 
+def _format_excess(row: FailureImpact) -> ImpactFigure:
+    """Return the share of its demand that an overloaded resource cannot serve, if it is known."""
+    utilization = row.screening.utilization if row.screening else 0
+    if utilization <= 1:
+        return ImpactFigure("rising", "")
+    return ImpactFigure(f"~{format_percent(1 - 1 / utilization, 1)} at bottleneck", "(calculated)")
+
+
 def _format_count(count: float) -> str:
     return f"{round_to_two_digits(count):,.0f}"
 
@@ -103,7 +116,7 @@ def _format_estimate(
     is_estimated = row.method == "estimated"
     if is_estimated:
         value = f"~{value}"
-    may_grow = row.may_be_overloaded if is_estimated else row.result == Outcome.OVERLOADED
+    may_grow = is_estimated and row.may_be_overloaded
     if row.is_ongoing or may_grow:
         return ImpactFigure(f"over {value}", "")
     if is_estimated:

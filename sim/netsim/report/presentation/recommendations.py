@@ -23,6 +23,7 @@ from netsim.report.presentation.failure_matrix import (
     describe_outcome,
     format_failure_condition,
 )
+from netsim.report.presentation.matrix_figures import has_lasting_errors
 from netsim.report.presentation.phrases import format_max_load, round_to_two_digits, to_sentence
 from netsim.report.presentation.view import FindingRow, RecommendationEffect, RecommendationView
 from netsim.results.impact.outcome import is_missed
@@ -215,7 +216,10 @@ def _iter_recommendation_effects(
         if row and row.outcome == before.outcome != "recovered":
             old = describe_outcome(row)[0]
         yield RecommendationEffect(f"Result{condition}", old, new)
-    if before.failed_requests is not None and after.failed_requests is not None:
+    # A run that ended before the overload failed requests has counted only the first moments.
+    is_counted = row is None or row.is_ongoing or not has_lasting_errors(row)
+    needs_count = is_counted or before.outcome == after.outcome
+    if needs_count and before.failed_requests is not None and after.failed_requests is not None:
         yield RecommendationEffect(
             f"Failed requests{condition}",
             _format_failed_requests(recommendation, row, before.failed_requests),

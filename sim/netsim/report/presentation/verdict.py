@@ -172,12 +172,18 @@ def describe_verdict(result: ResultData) -> Verdict:
     return Verdict("PASS", sentence, "warning" if is_alarming else "neutral")
 
 
+def _list_deciding_thresholds(result: ResultData) -> list[ThresholdResult]:
+    """Return the thresholds that keep a run from passing: the user's first, and the worst first."""
+    deciding = [each for each in result.thresholds if each.status == result.status != "pass"]
+    return sorted(deciding, key=lambda check: (not check.implicit, check.severity), reverse=True)
+
+
 def _name_deciding_threshold(result: ResultData) -> str:
     """Return the end of the verdict's first sentence, such as `: users.errors < 1% (was 3%)`."""
-    deciding = [each for each in result.thresholds if each.status == result.status]
+    deciding = _list_deciding_thresholds(result)
     if not deciding:
         return ""
-    worst = max(deciding, key=lambda check: (not check.implicit, check.severity))
+    worst = deciding[0]
     lead = ", such as" if deciding[1:] else ":"
     if worst.value is None and worst.implicit:
         condition = render(worst.implicit).replace('"', "")
@@ -234,8 +240,8 @@ def _describe_high_error_rate(result: ResultData) -> str:
     worst = max(rates, key=rates.__getitem__, default="")
     if rates.get(worst, 0.0) < MAX_ERROR_RATE:
         return ""
-    failed_checks = [each for each in result.thresholds if each.status == "fail"]
-    if [(each.kind, each.unit) for each in failed_checks] == [("errors", "share")]:
+    deciding = _list_deciding_thresholds(result)
+    if deciding and (deciding[0].kind, deciding[0].unit) == ("errors", "share"):
         return ""  # The verdict already gives the rate.
     metrics = [threshold.metric for threshold in result.thresholds if not threshold.implicit]
     is_checked = any(metric.endswith(_ERROR_METRIC_SUFFIXES) for metric in metrics)

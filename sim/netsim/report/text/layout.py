@@ -10,7 +10,7 @@ from collections.abc import Collection, Sequence
 INDENT_COLUMNS = 2
 COLUMN_GAP = "   "
 MIN_OUTPUT_COLUMNS, MAX_OUTPUT_COLUMNS = 60, 100
-MIN_WRAPPED_COLUMNS = 30
+MIN_WRAPPED_COLUMNS = 26
 # A line does not break inside a short command, between a number and its unit, or inside `key: 1`.
 _UNBREAKABLE_PATTERN = re.compile(r"`[^`]{1,40}`|\d (?:m?s|req/s)\b|\": \d| ==? \S")
 _PLACEHOLDER = "\0"

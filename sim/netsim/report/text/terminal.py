@@ -38,10 +38,10 @@ SECTIONS_KNOWN_WITH_CAPACITY = (*SECTIONS_KNOWN_AFTER_RUNS, "Assumptions", "Capa
 MAX_LINES = 45
 #: Sections that are printed early cannot yield to later ones. These are the usual and the most
 #: lines that have been used after the thresholds, and after the capacity.
-LINES_AFTER_RUNS, LINES_WITH_CAPACITY = (9, 16), (19, 26)
+LINES_AFTER_RUNS, LINES_WITH_CAPACITY = (10, 16), (19, 26)
 #: The lines above the verdict for a warning that does not fit next to it.
 MAX_WARNING_LINES = 3
-MAX_OPTION_LINES = 3
+MAX_OPTION_LINES = 5
 
 
 def render_run(result: ResultData, report_path: str | None = None, *, verbose: bool = False) -> str:

@@ -16,6 +16,7 @@ from netsim.results.schema.failure_matrix import (
     FailureImpact,
     Screening,
 )
+from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds.verdict import (
@@ -189,8 +190,25 @@ def _judge_failure_matrix_row(threshold: Threshold, row: FailureImpact) -> Thres
         return build_verdict(threshold, "fail", reason, match=row.target)
     estimate = get_estimate(row, threshold.metric)
     runs = len(row.errors_for_s.samples)
-    verdict = judge_estimate_against_threshold(threshold, estimate, runs, row.target)
+    if reader.counts_requests and (threshold.op, threshold.limit) == ("<=", 0):
+        verdict = _judge_zero_limit(threshold, row, estimate)
+    else:
+        verdict = judge_estimate_against_threshold(threshold, estimate, runs, row.target)
     if verdict.status == "pass" and reader.counts_requests and row.may_be_overloaded:
         reason = message("matrix.may_be_overloaded", target=row.target)
         return build_verdict(threshold, "inconclusive", reason, match=row.target)
     return verdict
+
+
+def _judge_zero_limit(
+    threshold: Threshold, row: FailureImpact, estimate: Estimate
+) -> ThresholdResult:
+    """Judge `<= 0` as a zero-failure test, because no confidence interval of a count ends at 0."""
+    decide = partial(build_verdict, threshold, match=row.target)
+    if estimate.value:
+        return decide("fail", None, estimate=estimate)
+    if row.result in (Outcome.STUCK, Outcome.ROLLED_BACK):
+        return decide("fail", message("matrix.unfinished_update", target=row.target))
+    if not row.has_interval or row.has_few_requests:
+        return decide("inconclusive", message("matrix.untested", target=row.target))
+    return decide("pass", None, estimate=Estimate(0.0))
