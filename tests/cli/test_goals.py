@@ -129,7 +129,7 @@ def test_zero_downtime_needs_complete_updates_without_any_loss(
     (text,) = Goals(zero_downtime=True, accept=["db"]).list_thresholds()
     failed = {"value": fmean(samples), "low": 0, "high": 2, "samples": samples}
     rows = [
-        make_matrix_row("web", 0, 0, kind="update", failed=failed, result=result),
+        make_matrix_row("web", 0, 0, kind="update") | {"failed": failed, "result": result},
         make_matrix_row("db", 5, 100, kind="update"),
     ]
 

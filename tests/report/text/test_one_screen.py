@@ -113,9 +113,8 @@ def test_overload_shows_the_unserved_share_and_not_its_first_errors() -> None:
     """Of five requests for a link that can carry four, one is left over."""
     screening = {"requests_at_risk": 1, "at_risk_for_s": 1, "utilization": 1.25}
     screening |= {"busiest_resource": None, "doubts": [], "services_down": []}
-    row = samples.make_matrix_row(
-        "spine-1", 0.3, 18, kind="spine", result="overloaded", screening=screening
-    )
+    row = samples.make_matrix_row("spine-1", 0.3, 18, kind="spine", screening=screening)
+    row |= {"result": "overloaded", "failed": row["failed_requests"]}
 
     view = build_run_view(samples.make_result({"failure_matrix": [row]}))
 

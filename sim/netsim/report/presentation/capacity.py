@@ -244,8 +244,8 @@ def list_slowdowns(result: ResultData) -> Iterator[str]:
         count = 1 if same[0] in imbalances else MAX_SLOWDOWNS_PER_KIND
         sentences = [*map(render, same[:count])]
         if others := dict.fromkeys(each.where for each in same[count:]):
-            sentences.append(f"The same applies to {join_with_conjunction(others, limit=4)}.")
-        if is_missed or same[0] in imbalances:
+            sentences[-1] += f" The same applies to {join_with_conjunction(others, limit=4)}."
+        if is_missed:
             sentences[0] = Essential(sentences[0])
         yield from map(Detail, sentences) if is_detail else sentences
 
