@@ -39,9 +39,12 @@ def check_restart_attempts(model: Model) -> Iterator[Limit]:
             )
 
 
-def _is_unhealthy_task_complete(spec: ServiceSpec) -> bool:
-    """Return whether a task exits with code 0 when Swarm stops it because of its health check."""
+def is_unhealthy_task_abandoned(spec: ServiceSpec) -> bool:
+    """Return whether an unhealthy server exits with code 0, so that `on-failure` leaves it down."""
     image = spec.image
+    is_server = not spec.is_job and image.job_duration is None
+    if not is_server or spec.restart_policy.condition != "on-failure":
+        return False
     if spec.enabled_healthcheck is None or image.shutdown_time is None:
         return False
     return image.shutdown_time <= spec.stop_grace_period and image.stop_exit_code == 0
@@ -51,10 +54,7 @@ def _is_unhealthy_task_complete(spec: ServiceSpec) -> bool:
 def check_unhealthy_tasks_are_replaced(model: Model) -> Iterator[Limit]:
     """Report servers that `on-failure` does not restart after a failed health check."""
     for name, spec in model.scenario.services.items():
-        is_server = not spec.is_job and spec.image.job_duration is None
-        if not (is_server and model.services[name]):
-            continue
-        if spec.restart_policy.condition == "on-failure" and _is_unhealthy_task_complete(spec):
+        if model.services[name] and is_unhealthy_task_abandoned(spec):
             yield make_limit(
                 "unhealthy-not-replaced",
                 name,

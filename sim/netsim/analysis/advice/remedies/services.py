@@ -26,6 +26,7 @@ from netsim.core.messages import message
 from netsim.network.build import build_model
 from netsim.network.limits.max_connections import find_connection_cap
 from netsim.network.limits.open_files import open_connections_per_task
+from netsim.network.limits.restart_policies import is_unhealthy_task_abandoned
 from netsim.scenario.call_graph import list_callers_of
 from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import format_key_path
@@ -124,8 +125,12 @@ def propose_unlimited_restarts(scenario: Scenario, where: str) -> Iterator[Scena
     """Propose a restart policy that replaces tasks after any number of drains and lost nodes."""
     if service := scenario.services.get(where):
         policy = service.restart_policy
-        key, new = ("condition", "any") if policy.condition == "none" else ("max_attempts", 0)
-        if getattr(policy, key) != new:
+        values: dict[str, int | str] = {}
+        if policy.max_attempts and policy.condition != "none":
+            values["max_attempts"] = 0
+        if policy.condition == "none" or is_unhealthy_task_abandoned(service):
+            values["condition"] = "any"
+        for key, new in values.items():
             path = ("services", where, "restart_policy", key)
             step = message("change.restart_policy", service=where)
             yield ScenarioChange.from_keys_and_value([path], new, step)
