@@ -7,6 +7,7 @@ grace_multiplier_unknown: {value: 6, unit: periods, source: "SwarmKit manager/di
 registrations_per_window: {value: 3, unit: count, source: "SwarmKit manager/dispatcher/nodes.go rateLimitCount", confidence: high}
 registration_window_s: {value: 8, unit: s, source: "SwarmKit manager/dispatcher/dispatcher.go defaultRateLimitPeriod", confidence: high}
 status_batch_s: {value: 0.1, unit: s, source: "SwarmKit manager/dispatcher/dispatcher.go maxBatchInterval", confidence: high}
+false_start_probability: {value: 0.016, unit: ratio, source: "measured with Docker 28.5.2: the managers saw 2 of 129 tasks as running that never became healthy and exited with code 0, and none of 56 with code 143", confidence: low}
 assignment_batch_s: {value: 0.1, unit: s, source: "SwarmKit manager/dispatcher/dispatcher.go batchingWaitTime", confidence: high}
 orphaned_after_s: {value: 86400, unit: s, source: "SwarmKit manager/dispatcher/dispatcher.go defaultNodeDownPeriod", confidence: high}
 attach_poll_s: {value: 0.1, unit: s, source: "Moby daemon/cluster/executor/container/controller.go waitNodeAttachments: polls every 100 ms", confidence: high}

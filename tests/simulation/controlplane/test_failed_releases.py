@@ -1,11 +1,14 @@
 """How broken releases end. The scripts `findings/swarm-*.sh` show the same on Docker 28.5.2."""
 
 import json
+from dataclasses import replace
 
 import pytest
 
+from netsim.analysis.advice.remedies.services import propose_unlimited_restarts
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits import check_limits
+from netsim.simulation.controlplane.reporting.repairs import collect_repairs
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from tests.simulation.controlplane.swarms import disable_gossip, scenario_yaml, swarm_from_yaml
 
@@ -69,6 +72,26 @@ def test_rollback_first_stops_the_successor_of_the_broken_task() -> None:
     swarm = run({"ports": ["80:80"], "update_config": config}, BROKEN, end_s=30)
     (failed_s,) = list_times_s(swarm, "failed")
     assert 2.2 < list_times_s(swarm, "running")[-1] - failed_s < 3.4
+    steps = [step for repair in collect_repairs(swarm) for step in repair.steps]
+    assert all(x.end_ps - x.start_ps < PS_PER_S for x in steps if x.kind == "scheduling")
+
+
+@pytest.mark.parametrize(("exit_code", "survivors"), [(0, 0), (143, 1)])
+def test_false_start_of_an_unhealthy_task_stops_the_old_one(exit_code: int, survivors: int) -> None:
+    image = GOOD_IMAGE | {"name": "v2", "startup_time": "1h", "stop_exit_code": exit_code}
+    service = {"healthcheck": {"interval": "1s"}, "update_config": {"order": "start-first"}}
+    swarm = run(service, {"update": {"web": {"image": image}}}, end_s=1)
+    swarm.tasks.constants = replace(swarm.constants, false_start_probability=1)
+    swarm.env.run_until_ps(20 * PS_PER_S)
+    web = swarm.store.services["web"]
+    assert (len(web.running_tasks), web.update_state) == (survivors, "paused")
+    assert "replaced_s" not in swarm.failovers.records[0].milestone_times_s
+
+
+def test_condition_any_is_proposed_for_an_unhealthy_task_that_stays_down() -> None:
+    swarm = run({"healthcheck": CHECK, "restart_policy": {"condition": "on-failure"}}, end_s=0)
+    (change,) = propose_unlimited_restarts(swarm.scenario, "web")
+    assert change.cli_overrides == {"services.web.restart_policy.condition": "any"}
 
 
 def test_rollback_waits_a_minute_for_a_task_that_is_pending() -> None:

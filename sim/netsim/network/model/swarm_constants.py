@@ -20,6 +20,7 @@ class SwarmConstants:
     registrations_per_window: int
     registration_window_ps: int
     status_batch_ps: int
+    false_start_probability: float
     assignment_batch_ps: int
     orphaned_after_ps: int
     attach_poll_ps: int

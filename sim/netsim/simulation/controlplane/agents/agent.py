@@ -319,6 +319,8 @@ class Agents(SwarmComponent):
 
     def _abandon_container(self, container: TaskContainer) -> SimpyProcessGenerator:
         """Shut down a task that was never started. dockerd still pauses for the load balancers."""
+        times = container.task.times
+        times.assigned_ps = times.assigned_ps or self.env.now_ps
         if container.task.has_service_binding:
             yield self.env.timeout_ps(self.constants.binding_drain_ps)
         yield from self._remove_container_and_report(container, TaskState.SHUTDOWN)
@@ -404,6 +406,8 @@ class Agents(SwarmComponent):
             )
         elif container.is_unhealthy:
             state = yield from self._drain_and_stop_container(container)
+            if state == TaskState.COMPLETE and task.started_at_ps is None:
+                yield from self.tasks.report_false_start(task, container.node)
             yield from self._remove_container_and_report(container, state)
         else:
             yield self.env.timeout_ps(self.constants.controller_retry_ps)

@@ -181,6 +181,16 @@ class TaskLifecycle(SwarmComponent):
         yield from self.raft.commit()
         self.set_observed_state(task, state)
 
+    def report_false_start(self, task: StoredTask, node: int) -> SimpyProcessGenerator:
+        """Report a task as running that has exited with code 0 without ever being healthy.
+
+        dockerd takes that for a successful start (Start in Moby's container controller). The report
+        of the exit follows at once, and replaces this one unless a batch ends between the two.
+        """
+        if self.rng.uniform(task.name, "false start") < self.constants.false_start_probability:
+            yield from self.report_status(task, TaskState.RUNNING, node)
+            yield self.env.timeout_ps(self.constants.status_batch_ps)
+
     def set_observed_state(self, task: StoredTask, state: TaskState) -> None:
         """Set a task's state in the managers' store, and react if the task has started or ended.
 
@@ -192,7 +202,7 @@ class TaskLifecycle(SwarmComponent):
         self.context.notify_store_change()
         if state > TaskState.RUNNING:
             self._handle_exit(task)
-        elif state == task.desired_state == TaskState.RUNNING:
+        elif state == task.desired_state == TaskState.RUNNING and task.started_at_ps is not None:
             self.store.services[task.service].running_tasks.add(task)
             self.channel.record_api_task_listing(task, is_running=True)
             self._log_state(task)

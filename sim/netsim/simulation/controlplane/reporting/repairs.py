@@ -13,7 +13,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.results.records.recovery_steps import RecoveryStep, Repair
 from netsim.results.schema.phases import PhaseKind
 from netsim.scenario.fan_out import list_used_endpoints
-from netsim.simulation.controlplane.managers.store import StoredTask
+from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
 from netsim.simulation.controlplane.recovery.failover_timeline import FailoverRecord
 from netsim.simulation.controlplane.swarm import SwarmCluster
 
@@ -150,6 +150,8 @@ def _list_start_steps(task: StoredTask) -> list[_StepEnd]:
         ("scheduling", times.assigned_ps, f"{prefix}.placement"),
         ("image_pull", times.pulled_ps, f"{prefix}.image.size"),
     ]
+    if times.pulled_ps is None and task.state == TaskState.SHUTDOWN:  # It was never prepared.
+        return [steps[0], ("stop", None, None)]
     # The agent pulls during the restart delay, so only the one that ends later holds up the task.
     if times.pulled_ps and times.delayed_until_ps and times.pulled_ps <= times.delayed_until_ps:
         steps = [("restart_delay", times.delayed_until_ps, f"{prefix}.restart_policy.delay")]
