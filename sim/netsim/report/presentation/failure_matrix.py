@@ -74,7 +74,7 @@ _TEXT_AND_TONE_BY_OUTCOME: dict[Outcome, tuple[str, Tone]] = {
     Outcome.ROLLED_BACK: ("is rolled back", "warning"),
     Outcome.NO_QUORUM: ("keeps serving without quorum", "warning"),
     Outcome.MISSES_THRESHOLDS: ("misses its thresholds", "warning"),
-    Outcome.FEWER_REPLICAS: ("recovers with fewer replicas", "warning"),
+    Outcome.FEWER_REPLICAS: ("recovers with tasks missing", "warning"),
     Outcome.DEGRADED: ("stays degraded", "warning"),
     Outcome.MAY_BE_OVERLOADED: ("may be overloaded", "warning"),
     Outcome.DELAYS_REQUESTS: ("delays requests", "neutral"),
