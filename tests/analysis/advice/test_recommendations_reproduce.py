@@ -9,6 +9,7 @@ import pytest
 
 import netsim
 from netsim.results.schema.summary import Recommendation
+from tests.analysis.advice.remedies import list_client_changes
 from tools.examples import EXAMPLE_FILES
 
 # Shipped scenarios that get a recommendation, with the advice level that finds it.
@@ -42,8 +43,10 @@ def test_applying_a_recommendation_gives_its_figures(name: str) -> None:
     file = EXAMPLE_FILES[name]
     summary = netsim.run(load(file, {}), advice=ADVICE_LEVELS[name], failure_matrix=False).summary
 
-    assert summary.recommendations
-    for recommendation in summary.recommendations:
+    changes = [*summary.recommendations, *list_client_changes(summary)]
+
+    assert changes
+    for recommendation in changes:
         check = check_fault_remedy if recommendation.goal == "fault" else check_capacity_change
         check(file, recommendation, summary.workload)
 

@@ -6,6 +6,7 @@
 | `redundancy`     | If required   | The same                       | The same                     |
 | `max_load`       |               | With its bottleneck            | Never with low precision     |
 | `capacity_range` |               | If inputs are assumed          | The same                     |
+| `final_state`    |               | If events leave a node empty   | The same                     |
 | `cure`           |               | One, if the verdict fails      | Several                      |
 | `event_fixes`    |               | One for each harmful fault     | The same                     |
 | `other_values`   |               | Of defaults, if that is cheap  | All                          |
