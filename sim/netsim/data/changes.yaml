@@ -22,7 +22,7 @@ remedies:
   queue_full: [queue_size, prefetch]
   health_check: [tolerant_check]
   timeout: [longer_connect_timeout, lenient_active_check, lenient_passive_check, keep_alive, timeout]
-  external: [longer_connect_timeout, keep_alive, dns_cache, timeout, parallel_calls]
+  external: [longer_connect_timeout, keep_alive, dns_cache, timeout, call_timeouts, parallel_calls]
   retry_storm: [no_retries]
   # Some tasks of a service get far more requests than others. It precedes the cause that it explains.
   imbalance: [usual_scheduler, any_address, balancer_algorithm, round_robin, max_age, random_tasks,

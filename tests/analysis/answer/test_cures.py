@@ -163,3 +163,10 @@ def test_full_conntrack_table_gets_a_reason(budget_s: int, tmp_path: Path, monke
     result = netsim.run(tmp_path / "sockets.yaml", effort="quick", runs=1, failure_matrix=False)
 
     assert [each.reason.code for each in result.summary.open_problems] == ["no_change.conntrack"]
+
+
+@pytest.mark.full
+def test_outage_that_outlasts_an_external_service_gets_a_timeout() -> None:
+    fix = summarize("hanging-calls", effort="quick", runs=2).recommendations[0]
+
+    assert (list(fix.set), fix.after.outcome) == (["services.web.calls[0].timeout"], "recovered")

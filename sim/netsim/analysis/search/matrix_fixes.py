@@ -69,8 +69,9 @@ class RowProblem(NamedTuple):
 
     @property
     def is_external(self) -> bool:
-        """Whether the event is the outage of an external service."""
-        return self.series.row.kind == "external"
+        """Whether the event is the outage of an external service, and the harm ends with it."""
+        row = self.series.row
+        return row.kind == "external" and not row.is_ongoing
 
     @property
     def failed(self) -> float:

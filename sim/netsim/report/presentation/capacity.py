@@ -229,7 +229,9 @@ def list_slowdowns(result: ResultData) -> Iterator[str]:
     An imbalance is only a detail, unless its service has a part in the bottleneck, or calls an
     unbalanced one that has.
     """
-    names = {*list_bottleneck_names(result.summary), find_main_service(result)}
+    names = list_bottleneck_names(result.summary)
+    if not names or result.summary.result != "pass":
+        names.add(find_main_service(result))
     slowdowns = result.summary.slowdowns
     imbalances = [each for each in slowdowns if each.code == "slowdown.imbalance"]
     # If few tasks of a caller have requests, so have few of their connections.
