@@ -13,6 +13,7 @@ started_task_s: {value: 0.011, unit: s, source: "fitted: a task that starts duri
 task_notification_s: {value: 4.0e-6, unit: s, source: "fitted: one node learns of a new task", confidence: low}
 connected_task_s: {value: 7.0e-3, unit: s, source: "fitted: the data plane removes a task's connections and routes, and adds those of its successor", confidence: low}
 session_s: {value: 1.0e-5, unit: s, source: "measured: opening and keeping one of 320,000 sessions", confidence: low}
+past_connection_s: {value: 1.0e-6, unit: s, source: "measured: replaying a connection that is still tracked when a run starts", confidence: low}
 calculation_per_setup: {value: 0.25, unit: ratio, source: "measured: building a model and computing its demand, over the fixed cost of its run", confidence: low}
 startup_s: {value: 1.5, unit: s, source: "measured: a nearly empty run with the engine already compiled", confidence: medium}
 port_search_s: {value: 4.0e-5, unit: s, source: "measured: a NAT port search in a nearly full range (scenarios/limits/time-wait-ceiling.yaml)", confidence: low}

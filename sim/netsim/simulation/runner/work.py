@@ -30,6 +30,7 @@ WORK_ITEMS = (
     "task_notification",
     "connected_task",
     "session",
+    "past_connection",
 )
 
 
@@ -52,6 +53,7 @@ class RunSize(NamedTuple):
         started_tasks: The tasks that start during the run.
         has_data_plane: Whether there is any load, for which tables and routes are set up.
         sessions: The connections that clients open in the warm-up, and keep.
+        past_connections: Those that fill the tables before it. Only a finished run knows them.
     """
 
     nodes: int
@@ -63,6 +65,7 @@ class RunSize(NamedTuple):
     started_tasks: float = 0.0
     has_data_plane: bool = True
     sessions: int = 0
+    past_connections: int = 0
 
     @classmethod
     def of_setup(cls, model: Model) -> RunSize:
@@ -91,6 +94,7 @@ class RunSize(NamedTuple):
             counts["cache_miss_event"] = self.events * self._estimate_cache_miss_rate()
             counts["connected_task"] = self.started_tasks
             counts["session"] = self.sessions
+            counts["past_connection"] = self.past_connections
         return counts
 
     @property
@@ -141,6 +145,7 @@ def measure_run(model: Model, record: RunRecord) -> RunSize:
     """Return the size of a finished run of a model."""
     return RunSize.of_setup(model)._replace(
         events=record.events,
+        past_connections=record.past_connections,
         length_s=record.simulated_ps / PS_PER_S,
         has_control_plane=model.scenario.has_task_changes,
         has_data_plane=bool(model.scenario.workloads),

@@ -106,14 +106,22 @@ class _PoolGroup:
         return [core, self]
 
 
-def install_steady_state(memory: DataPlaneMemory) -> list[Message]:
-    """Fill the tables of a run that has not begun, unless it starts cold. Return any warnings."""
+@dataclass
+class SteadyStart:
+    """How many past connections a run has started with, and what to warn of."""
+
+    connection_count: int = 0
+    warnings: list[Message] = field(default_factory=list)
+
+
+def install_steady_state(memory: DataPlaneMemory) -> SteadyStart:
+    """Fill the tables of a run that has not begun, unless it starts cold."""
     model = memory.topology.initial_model
     scenario = memory.topology.scenario
     # Only packets show which connections get past a firewall, or a fault that precedes all load.
     is_broken = scenario.undisturbed_ps <= -scenario.warmup_ps or list_permanent_drop_rules(model)
     if scenario.start == "cold" or is_broken or not scenario.load:
-        return []
+        return SteadyStart()
     past = _Past(memory)
     renewing = []
     memory.view_table("clients", ClientRow)["socket"]["opened_connection_count"] = FIRST_PAST_NUMBER
@@ -130,8 +138,10 @@ def install_steady_state(memory: DataPlaneMemory) -> list[Message]:
     # Each proxy has served another number of requests, so their round robins are not in step.
     is_proxy = clients["resolver"]["dns_mode"] == DNS_MODE_API_DISCOVERY
     clients["proxy"]["turn"][is_proxy] = past.rng.integers(MAX_PAST_TURNS, size=is_proxy.sum())
-    is_short = share < 1 and scenario.warmup_ps < past.hold_ps
-    return [message("run_warning.tables_partly_filled", share=round(share, 2))] if is_short else []
+    start = SteadyStart(past.replayed_count)
+    if share < 1 and scenario.warmup_ps < past.hold_ps:
+        start.warnings.append(message("run_warning.tables_partly_filled", share=round(share, 2)))
+    return start
 
 
 def _iter_groups(memory: DataPlaneMemory) -> Iterator[_PoolGroup]:
