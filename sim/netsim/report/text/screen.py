@@ -30,6 +30,7 @@ def fit_sections(
     max_lines: int,
     *,
     usual_lines: int | None = None,
+    spare_lines: int = 0,
 ) -> dict[str, str]:
     """Return the text of each section by its title. It is empty if the section is left out.
 
@@ -38,18 +39,20 @@ def fit_sections(
         format_section: Lays out a section.
         max_lines: The limit for `count_lines`.
         usual_lines: A lower limit, which only essential content may exceed.
+        spare_lines: How many of the usual lines are not spent on further rows and paragraphs.
     """
     wanted_lines = min(max_lines, usual_lines or max_lines)
     texts = {each.title: format_section(each.shorten(LENGTHS[0])) for each in sections}
-    earlier: list[tuple[str, str]] = []
+    earlier: list[tuple[str, str, int]] = []
     for section, length in _iter_cuts(sections):
-        if count_lines(texts) <= (max_lines if length is MINIMAL else wanted_lines):
+        limit = wanted_lines - spare_lines if length in LENGTHS else wanted_lines
+        if count_lines(texts) <= (max_lines if length is MINIMAL else limit):
             break
         if texts[section.title]:
-            earlier.append((section.title, texts[section.title]))
+            earlier.append((section.title, texts[section.title], limit))
             texts[section.title] = format_section(section.shorten(length)) if length else ""
-    for title, text in reversed(earlier):
-        if count_lines(texts | {title: text}) <= wanted_lines:
+    for title, text, limit in reversed(earlier):
+        if count_lines(texts | {title: text}) <= limit:
             texts[title] = text
     while count_lines(texts) > max_lines and any(texts.values()):
         longest = max(reversed(texts), key=lambda title: len(texts[title].splitlines()))
@@ -70,9 +73,10 @@ def name_omitted_sections(texts: Mapping[str, str]) -> str:
 
 
 def _iter_cuts(sections: Sequence[TextSection]) -> Iterator[tuple[TextSection, Length | None]]:
-    least_important_first = sorted(sections, key=lambda section: -section.rank)[::-1]
     for rank, length in _CUTS:
-        for section in least_important_first:
+        # The tables near the top lose a row before the advice below them loses an entry.
+        order = sections if length in LENGTHS else sections[::-1]
+        for section in sorted(order, key=lambda section: section.rank):
             if section.rank <= rank:
                 yield section, length
 

@@ -36,6 +36,9 @@ SECTIONS_KNOWN_AFTER_RUNS: tuple[str, ...] = ("Header", "Thresholds")
 SECTIONS_KNOWN_WITH_CAPACITY = (*SECTIONS_KNOWN_AFTER_RUNS, "Assumptions", "Capacity")
 #: The height of the output without `--verbose`.
 MAX_LINES = 45
+#: A report with few sections is quicker to read if it does not fill the screen.
+FEW_SECTIONS = 4
+LINES_FOR_FEW_SECTIONS = 35
 #: Sections that are printed early cannot yield to later ones. These are the usual and the most
 #: lines that have been used after the thresholds, and after the capacity.
 LINES_AFTER_RUNS, LINES_WITH_CAPACITY = (10, 16), (19, 26)
@@ -134,7 +137,14 @@ def _fit(
     for known, (usual, most) in stages:
         new = [each for each in sections if each.title in known and each.title not in parts]
         used = count_lines(parts)
-        parts |= fit_sections(new, _format_narrow_section, most - used, usual_lines=usual - used)
+        stays_short = known is titles and len(sections) <= FEW_SECTIONS
+        parts |= fit_sections(
+            new,
+            _format_narrow_section,
+            most - used,
+            usual_lines=usual - used,
+            spare_lines=MAX_LINES - LINES_FOR_FEW_SECTIONS if stays_short else 0,
+        )
     return {title: parts[title] for title in titles}
 
 
