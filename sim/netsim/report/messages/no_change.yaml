@@ -8,7 +8,7 @@ pinned: >-
   {% if storage == "local" %}It stores data, so it needs a standby with automatic failover.
   {%- elif storage is none %}If it stores data, it needs a standby with automatic failover.
   {%- else %}It needs a second node that its constraints allow
-  {{- {"certificates": ", with its certificates", "host-files": ", with the same bind mounts"}.get(storage, "") }}.
+  {{- ", with its certificates" if storage == "certificates" }}.
   {%- endif %}
 external: No setting of Docker makes {{ where }} respond. Cache its responses, or give the calls a fallback.
 degraded: Only a fallback in its callers keeps requests from failing while {{ where }} is degraded.
