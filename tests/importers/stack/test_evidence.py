@@ -118,3 +118,16 @@ def test_public_key_and_token_lifetime_are_no_secrets(tmp_path: Path) -> None:
     (finding,) = (each for each in netsim.load(stack).findings if each.code == "empty-secret")
 
     assert finding.detail.params["variables"] == ("SHOP_TOKEN",)
+
+
+@pytest.mark.full
+def test_no_assumed_value_lifts_the_max_load_above_a_rate_limit(tmp_path: Path) -> None:
+    stack = write_limited_site(tmp_path, "$server_name")
+    config = tmp_path / "site.conf"
+    config.write_text(config.read_text().replace("zone=each;", "zone=each burst=30 nodelay;"))
+
+    capacity = netsim.run(stack).summary.capacity
+
+    assert capacity
+    assert capacity.range_rps
+    assert capacity.range_rps.high == pytest.approx(10, rel=0.2)  # The precision of the search.

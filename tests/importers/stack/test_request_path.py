@@ -181,3 +181,11 @@ def test_mail_relay_is_no_client_of_the_database(tmp_path: Path) -> None:
     relay = "relay: {image: b, ports: ['25:25']}"
 
     assert compute_rates(tmp_path, WEB, relay, "db: {image: postgres}") == {"web": 50, "db": 50}
+
+
+def test_gateway_behind_a_proxy_forwards_to_published_services(tmp_path: Path) -> None:
+    gateway = f"gateway: {{image: a, {ROUTER}}}"
+
+    rates = compute_rates(tmp_path, TRAEFIK, gateway, "api: {image: b, ports: ['8081:8081']}")
+
+    assert rates == {"lb": 50, "gateway": 50, "api": 50}

@@ -280,12 +280,15 @@ def _add_pools_to_avoid_port_exhaustion(scenario: Scenario) -> Scenario:
 
 
 def _predict_exhaustion(evidence: Evidence) -> float:
-    """Return the load factor at which ports or a conntrack table run out, or infinity."""
+    """Return the load factor that exhausts ports, conntrack or a rate limit, or infinity."""
     trial = get_trial(evidence)
     if trial is None:
         return math.inf
     candidates = trial.bottleneck_candidates
-    usages = (x.utilization for x in candidates if x.cause_code in ("ports", "conntrack"))
+    usages = [x.utilization for x in candidates if x.cause_code in ("ports", "conntrack")]
+    # A run shows a rate limit only once it is reached.
+    demands = compute_demand(trial.model).limiting
+    usages += [x.utilization for x in demands if x.kind == "rate_limit"]
     return min((evidence.experiment.load_factor / x for x in usages if x), default=math.inf)
 
 

@@ -40,6 +40,8 @@ MIN_OUTAGE_TO_SEEK_FIX_S = 1
 MIN_FAILED_REQUESTS_TO_FIX_UPDATE = 20
 #: A change is tested during the event, and once more without it.
 MIN_RUNS_PER_FIX = 2
+#: A cause with a smaller share of the failures does not explain why a row has no fix.
+MIN_SHARE_TO_EXPLAIN = 0.25
 
 
 class RowProblem(NamedTuple):
@@ -159,7 +161,8 @@ def fix_row(runner: Runner, problem: RowProblem, stop: Callable[[], bool]) -> Re
 def explain_lack_of_fix(problem: RowProblem) -> Message:
     """Return why no change was found for a row."""
     row = problem.series.row
-    causes = [(cause.code.value, cause.where) for cause in (problem.cause, *row.causes[:2])]
+    major = [cause for cause in row.causes if (cause.share or 0) >= MIN_SHARE_TO_EXPLAIN]
+    causes = [(cause.code.value, cause.where) for cause in (problem.cause, *major)]
     if problem.is_external:
         causes = [("external", row.target)]
     scenario = problem.series.peak.system

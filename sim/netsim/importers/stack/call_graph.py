@@ -543,12 +543,18 @@ def _add_proxy_calls(graph: CallCollector, proxy: str) -> None:
     """Add calls from a reverse proxy whose configuration is unknown to its likely backends.
 
     A likely backend is an application that shares a network with the proxy, publishes no port and
-    has no other proxy.
+    has no other proxy. An API gateway has nothing else to do, so its backends may publish ports.
     """
+    callers = graph.list_callers(proxy)
+    is_behind_proxy = any(graph.roles[caller] == "proxy" for caller in callers)
+    product = identify_service(graph.stack.services[proxy]).product
+    is_gateway = is_behind_proxy and product == "gateway"
     for name, service in graph.stack.services.items():
         is_unpublished = graph.roles[name] in ("app", "pages", "proxy") and not service.ports
+        is_api = graph.roles[name] == "app" and not is_named_like("frontend", service)
+        is_behind_gateway = is_gateway and is_api and name not in callers
         has_proxy = any(graph.roles[caller] == "proxy" for caller in graph.list_callers(name))
-        if not is_unpublished or has_proxy:
+        if has_proxy or not (is_unpublished or is_behind_gateway):
             continue
         may_serve_web = is_named_like("web", service) or not is_singleton(service)
         if may_serve_web and graph.stack.list_shared_networks(proxy, name) and service.task_count:
