@@ -126,8 +126,7 @@ def test_no_assumed_value_lifts_the_max_load_above_a_rate_limit(tmp_path: Path) 
     config = tmp_path / "site.conf"
     config.write_text(config.read_text().replace("zone=each;", "zone=each burst=30 nodelay;"))
 
-    capacity = netsim.run(stack).summary.capacity
+    stated = netsim.run(stack, effort="quick", failure_matrix=False).summary.range_per_s
 
-    assert capacity
-    assert capacity.range_rps
-    assert capacity.range_rps.high == pytest.approx(10, rel=0.2)  # The precision of the search.
+    assert stated
+    assert stated.high == pytest.approx(10, rel=0.2)  # The precision of the search.

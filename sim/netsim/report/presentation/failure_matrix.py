@@ -307,7 +307,7 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
     notes = []
     if names := join_with_conjunction(list_services_that_lose_data(result)):
         notes.append(
-            f"Data loss: if a node fails, its tasks of {names} restart without their local data."
+            f"Data loss: if a node fails, its tasks of {names} leave their local data behind."
         )
     if names := join_with_conjunction(summary.unreached_services, "or"):
         notes.append(
