@@ -62,7 +62,7 @@ def list_table(
 class Length(NamedTuple):
     """How much of a section is shown: the rows of each table, and the other blocks.
 
-    Essential paragraphs are counted separately, and one more of them is shown.
+    Essential paragraphs are shown whatever precedes them, and one more of them is allowed.
     """
 
     rows: int
@@ -119,6 +119,7 @@ class TextSection(NamedTuple):
                 kept.append(block._replace(rows=rows))
             elif isinstance(block, Essential) and essentials <= length.paragraphs:
                 essentials += 1
+                paragraphs += 1
                 kept.append(block)
             elif paragraphs < length.paragraphs or not kept:
                 paragraphs += 1
