@@ -47,7 +47,7 @@ def grow_swarm(before: Scenario, after: Scenario) -> GrownSwarm:
     """
     old_nodes, old_placement = _deploy(before)
     nodes, redeployed = _deploy(after)
-    kept = {}
+    kept: dict[tuple[str, int], SwarmNode] = {}
     for name, spec in after.services.items():
         if name in before.services and _keeps_containers(before.services[name], spec):
             slots = enumerate(old_placement[name], start=1)
