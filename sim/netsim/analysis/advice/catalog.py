@@ -67,6 +67,6 @@ def explain_lack_of_remedy(scenario: Scenario, causes: Iterable[tuple[str, str]]
     reasons = load_data_table("changes.yaml")["reasons"]
     for code, where in causes:
         if code in reasons:
-            params = {"where": where, "storage": find_known_storage(scenario, where)}
-            return Message(code=reasons[code], params=params)
+            storage = find_known_storage(scenario, where)
+            return Message(code=reasons[code], params={"where": where, "storage": storage})
     return message("no_change.none_helped")

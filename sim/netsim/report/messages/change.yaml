@@ -197,6 +197,9 @@ must_be_independent: Do this only if no call needs the result of another.
 buffers_are_fixed: If the switches cannot give a port that much, this needs other switches.
 no_manager_api: Do this only if {{ service }} does not use the Docker API of a manager.
 restarts_tasks: This replaces every task in a rolling update, which spreads them again. It does not help while a node is down.
+cannot_scale: >-
+  More replicas of {{ service }} were not tried, because it may store data or have to run alone. If you constrain it
+  to some nodes, only those need more CPUs.
 one_site: "{{ service }} is then down if that site is lost."
 callers_hang: Without a timeout, calls to a dead task never return.
 slower_detection: Swarm then also takes longer to replace a task that really hangs.

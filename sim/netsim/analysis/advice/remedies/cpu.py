@@ -81,7 +81,9 @@ def propose_more_cores(cause: Diagnosis) -> Iterator[ScenarioChange]:
         is_sold = new <= max(MAX_RECOMMENDED_CORES, 1.5 * spec.cores)
         if (spec.machine is None or is_stuck) and is_sold:
             step = message("change.cores", group=node.group, old=spec.cores, new=new)
-            yield ScenarioChange.from_keys_and_value([("nodes", node.group, "cores")], new, step)
+            note = message("change.cannot_scale", service=cause.service) if is_fixed else None
+            path = ("nodes", node.group, "cores")
+            yield ScenarioChange.from_keys_and_value([path], new, step, note=note)
 
 
 def propose_machine(cause: Diagnosis) -> Iterator[ScenarioChange]:
