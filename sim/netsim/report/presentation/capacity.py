@@ -34,7 +34,7 @@ from netsim.report.presentation.phrases import (
 from netsim.report.presentation.verdict import list_failed_without_events
 from netsim.report.presentation.view import AssumptionRow, Detail, Essential, KeyFigure
 from netsim.results.result import ResultData
-from netsim.results.schema.summary import AssumedInput, Capacity, Summary
+from netsim.results.schema.summary import AssumedInput, Capacity, GuessedFact, Summary
 from netsim.results.schema.workloads import WorkloadMetrics
 from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME
 
@@ -385,7 +385,7 @@ def list_assumption_notes(result: ResultData) -> Iterator[str]:
         )
     # The reaction to the stop signal is among the defaults, if it decides something.
     guesses = (each for each in summary.guesses if each.kind != "stop")
-    shown = list(group_by_key((each.kind, each) for each in guesses).values())
+    shown = list(group_by_key((_identify_note(each), each) for each in guesses).values())
     for first, *others in shown:
         note = describe_fact(first)
         if others:
@@ -395,6 +395,11 @@ def list_assumption_notes(result: ResultData) -> Iterator[str]:
     by_code = group_by_key((each.code, each) for each in result.setup.assumptions)
     if "modeling.client" in by_code and command and command.has_failure_matrix:
         yield from map(render, by_code["modeling.client"])
+
+
+def _identify_note(fact: GuessedFact) -> tuple[str, str]:
+    """Return a key that is equal for guesses that share a sentence. Each label has its own."""
+    return fact.kind, fact.subject if fact.kind == "label" else ""
 
 
 def describe_assumption(assumed: AssumedInput) -> AssumptionRow:
