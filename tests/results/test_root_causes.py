@@ -160,3 +160,14 @@ def test_indispensable_services(overrides: dict[str, Any], expected: list[str]) 
     scenario = loads(CHAIN, overrides=overrides)
 
     assert list_indispensable_endpoints(scenario, scenario.load["users"]) == expected
+
+
+def test_harmless_event_gets_no_part_of_the_next_outage() -> None:
+    harmless = "{at: 3s, degrade_task: web.1, delay: 1ms, for: 9s}"
+    outage = "{at: 3500ms, degrade_task: db.1, errors: 100%, for: 3s}"
+    settings = {"faults": f"[{harmless}, {outage}]", "load.users.rate": "{constant: 7/s}"}
+
+    first, second = run_chain(settings).failovers
+
+    assert (first.failed_requests, first.outage_s.value) == (0, 0)
+    assert second.failed_requests == pytest.approx(3 * 7, abs=2)

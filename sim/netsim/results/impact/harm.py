@@ -157,6 +157,10 @@ def _measure_work_harm(recovery: Recovery, index: int, scale: Scale) -> Harm:
         failed, losses = _extrapolate_failures(recovery.history, failures, losses, scale)
 
     outage_s, outages_ps = _measure_outages(recovery, start_ps, next_ps, scale)
+    if next_ps is not None and not counted:
+        # An outage is found in windows, and one of them can reach into the next event.
+        outage_s = 0.0
+        outages_ps = []
     problem = None if scale.is_cut_off else _find_remaining_problem(recovery, settled_ps, next_ps)
     return Harm(
         failed=round(failed, 4),
