@@ -137,7 +137,7 @@ def test_crash_that_takes_idle_clients_down_has_no_figures() -> None:
     result = netsim.run(idle, effort="verdict", failure_matrix=True)
     (row,) = (x for x in describe_failure_matrix(result).rows if x.impact.kind == "node")
     assert (row.errors_for.value, row.failed_requests.value, row.tone) == (
-        "until repair",
+        "until fixed",
         "-",
         "bad",
     )

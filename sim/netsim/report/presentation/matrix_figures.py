@@ -62,9 +62,9 @@ def format_lasting_share(row: FailureImpact, workloads: Mapping[str, WorkloadMet
 
 
 def format_error_duration(row: FailureImpact) -> ImpactFigure:
-    """Return how long clients see errors, such as `35 s` or `until repair`."""
+    """Return how long clients see errors, such as `35 s` or `until fixed`."""
     if has_lasting_errors(row):
-        return ImpactFigure("until repair", "")
+        return ImpactFigure("until fixed", "")
     if not has_client_figures(row):
         return _NO_FIGURE
     if row.errors_for_s.value:
