@@ -80,6 +80,17 @@ def test_health_check_is_missed_only_if_another_task_is_ready(replicas: int, exp
     assert get_shares(run_chain(KILL | slow_start).summary.causes)[expected] > 0.9
 
 
+@pytest.mark.parametrize(("target", "callee"), [("db.1", "db"), ("bank", "bank")])
+def test_calls_that_hang_beyond_a_fault_belong_to_it(target: str, callee: str) -> None:
+    overrides = {
+        "external": "{bank: {response_time: 5ms}}",
+        f"{CALL}.to": callee,
+        "faults": f"[{{at: 2s, degrade_task: {target}, delay: 1d, for: 1s}}]",
+    }
+
+    assert get_shares(run_chain(overrides).summary.causes) == {f"degraded_task {callee}": 1}
+
+
 def test_losing_the_only_entry_node_is_no_recovery() -> None:
     overrides = {
         "outside.load_balancer.nodes": "[back-2]",

@@ -83,7 +83,8 @@ remedies:
     call_retries]
   no_entry_node: [entry_nodes]
   reconnect_backoff: [shorter_backoff]
-  degraded_task: [faster_active_check, active_check, passive_check, least_connections, call_retries, retries]
+  degraded_task: [faster_active_check, active_check, passive_check, least_connections, call_timeouts, call_retries,
+    retries]
   dockerd: [balancer_check, faster_balancer_check, dns_cache, retries]
   unreachable: [balancer_check, routing_mesh]
   overload: &overload [start_first, one_at_a_time, no_retries, usual_heartbeat, usual_restart_delay, spread,

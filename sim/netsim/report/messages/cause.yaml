@@ -36,11 +36,11 @@ no_available_node: >-
   {% if node %}{{ node }} is not accepting tasks
   {%- elif not constraints %}no other node is available
   {%- else %}no {{ 'available ' if any_node_matches }}node matches {{ constraints | join(' and ') }}
-  {%- endif %}. Docker reports "{{ docker_error.partition(" (")[0] }}"
+  {%- endif %}, so Docker reports "{{ docker_error.partition(" (")[0] }}"
 no_fitting_node: >-
   {% if node %}{{ node }} does not have{% else %}no node
   {%- if constraints %} that matches {{ constraints | join(' and ') }}{% endif %} has{% endif %}
-  {{ requirements | join(' and ') }}. Docker reports "{{ docker_error.partition(" (")[0] }}"
+  {{ requirements | join(' and ') }}, so Docker reports "{{ docker_error.partition(" (")[0] }}"
 needs_resources: >-
   {% if cpus %}{{ cpus | number }} unreserved CPU{{ 's' if cpus != 1 }}{% endif %}
   {{- ' and ' if cpus and memory_bytes }}

@@ -152,7 +152,7 @@ def _list_places(loss: Loss) -> set[str]:
 
 
 def _get_wait(failure: FailedRequests) -> _Wait:
-    if failure.is_backlog:
+    if failure.is_backlog or failure.mechanism is Mechanism.HUNG_CALLS:
         return _Wait((), "backlog")
     if failure.client_setting:
         return _Wait((), "reconnection", failure.client_setting)

@@ -41,6 +41,7 @@ class Mechanism(Enum):
     RECONNECT_BACKOFF = auto()
     DEAD_CONNECTION = auto()
     OLD_PRIMARY = auto()
+    HUNG_CALLS = auto()
     # Why a node was short of CPU time, other than its own load.
     FROZEN = auto()
     CPU_STEAL = auto()

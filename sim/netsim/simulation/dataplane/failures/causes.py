@@ -276,7 +276,11 @@ def _explain_slow_or_degraded_callee(failure: Failure) -> NamedFailure | None:
     """Explain a call whose callee was degraded, or whose response came too late."""
     _, caller, service, _, _ = failure.call
     is_external = service in failure.topology.scenario.external
+    callee = service if is_external else failure.task
     match failure.row.reason:
+        case Reason.SLOW_SERVER if failure.history.may_hold_delayed_calls(callee, failure.time_ps):
+            text = message("impact.hung_calls", caller=caller, service=service)
+            return failure.blame(CauseCode.DEGRADED_TASK, service, text, Mechanism.HUNG_CALLS)
         case Reason.DEGRADED_TASK if is_external:
             code = CauseCode.DEGRADED_TASK
             text = message("impact.degraded_external", service=service)

@@ -7,6 +7,10 @@ from bisect import bisect_right
 from collections import defaultdict
 from dataclasses import dataclass, field
 
+import numpy as np
+
+from netsim.core.arrays import Int64Array
+from netsim.network.model.names import parse_task_name
 from netsim.scenario.fan_out import list_indispensable_endpoints
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.setup.topology import Topology
@@ -70,6 +74,9 @@ class TaskHistory:
         self._steals: dict[str, list[tuple[int, float]]] = defaultdict(lambda: [(-NEVER, 0.0)])
         self._tasks_by_endpoint: dict[str, list[str]] = defaultdict(list)
         self._indexed_count = 0
+        # A fault's current delay by task, and until when requests can still be in an earlier one.
+        self._delays_ps: dict[str, int] = {}
+        self._hung_until_ps: dict[str, int] = {}
         self._down_nodes: set[str] = set()
         self._needed_by_workload: dict[str, list[str]] = {}
         # Valid until the next change.
@@ -116,7 +123,7 @@ class TaskHistory:
         return True
 
     def _observe_cluster(self, command: DataPlaneCommand, now_ps: int) -> bool:
-        """Record a change of a node, the network or a primary. Return whether there is one."""
+        """Record a fault, or a change of a node or a primary. Return whether there is one."""
         name = command.subject
         match command.kind:
             case CommandKind.NODE_UP:
@@ -135,6 +142,8 @@ class TaskHistory:
             case CommandKind.CPU_STEAL:
                 stolen_fraction = command.value / 1e6  # The value is in parts per million.
                 self._steals[name].append((now_ps, stolen_fraction))
+            case CommandKind.TASK_DEGRADED if command.degradation:
+                self._set_delay(name, command.degradation.delay_ps, now_ps)
             case CommandKind.PRIMARY_CHANGED:
                 replica_set = command.groups[0][0]
                 primary = name if command.value else None
@@ -142,6 +151,23 @@ class TaskHistory:
             case _:
                 return False
         return True
+
+    def _set_delay(self, task: str, delay_ps: int, now_ps: int) -> None:
+        if earlier_ps := self._delays_ps.get(task):
+            name = task if task in self._topology.servers else parse_task_name(task).endpoint
+            self._hung_until_ps[name] = now_ps + earlier_ps
+        self._delays_ps[task] = delay_ps
+
+    def may_hold_delayed_calls(self, name: str, time_ps: int) -> bool:
+        """Return whether calls to a task or an external service can still hang in a past fault."""
+        return time_ps < self._hung_until_ps.get(name, -NEVER)
+
+    def find_periods(self, times_ps: Int64Array) -> Int64Array:
+        """Return a number for each time that is equal for times with the same state."""
+        periods = np.searchsorted(np.array(self.change_times_ps, np.int64), times_ps, "right")
+        for until_ps in self._hung_until_ps.values():
+            periods += times_ps >= until_ps
+        return periods
 
     def _stop(self, task: str, now_ps: int, *, lost_node: bool) -> None:
         life = self.lives[task]

@@ -114,7 +114,7 @@ class FailureLog:
         if self._change_count != len(changes_ps):
             self._change_count = len(changes_ps)
             known.clear()
-        periods = np.searchsorted(np.array(changes_ps, np.int64), times_ps, "right")
+        periods = self.history.find_periods(times_ps)
         hashes, firsts, inverse = np.unique(
             rows[:, :_REASON_CELLS] @ _HASH_FACTORS + periods,
             return_index=True,
