@@ -97,6 +97,15 @@ def test_lasting_outage_shows_the_final_share_whatever_its_count(failed: int) ->
     assert "25%" in view.verdict.sentence
 
 
+def test_damaged_swarm_does_not_hide_a_far_larger_outage() -> None:
+    damaged = [samples.make_matrix_row(f"worker-{i}", 5, 30, outcome="degraded") for i in range(9)]
+    outage = samples.make_matrix_row("storage-1", 50, 1_000)
+
+    text = render_run(samples.make_result({"failure_matrix": [*damaged, outage]}))
+
+    assert any(line.startswith("  storage-1") for line in text.splitlines())
+
+
 def test_guessed_label_says_where_its_service_runs() -> None:
     scenario = loads("""netsim: 1
 nodes: {node: {count: 3, role: manager, labels: {disk: [other, ssd, other]}}}

@@ -174,20 +174,29 @@ def describe_worst_case(result: ResultData) -> str | None:
     """Return a sentence on the worst row of the failure matrix, unless no row does any harm."""
     rows = sorted(
         list_distinct_rows(result.summary.failure_matrix),
-        key=lambda x: (x.kind == "external", not x.is_ongoing),
+        key=lambda x: (not x.is_ongoing, x.kind == "external"),
     )
     harmful = [row for row in rows if _describe_harm(result, row)]
     if not harmful:
         return None
-    worst = harmful[0]
-    shown = [worst]
-    # A damaged swarm ranks first, but must not hide an event that users notice far more.
-    own = (x for x in harmful if x.kind != "external")
+    shown = [harmful[0]]
+    if second := find_far_more_harmful(harmful):
+        shown.append(second)
+    return " ".join(to_sentence(_describe_harm(result, row)) for row in shown)
+
+
+def find_far_more_harmful(rows: Sequence[FailureImpact]) -> FailureImpact | None:
+    """Return the row that fails far more requests than the first, if there is one.
+
+    A damaged swarm ranks first, but must not hide an event that users notice far more.
+    """
+    if not rows or rows[0].is_ongoing:
+        return None
+    worst = rows[0]
+    own = (x for x in rows if x.kind != "external")
     most = max(own, key=lambda x: x.harm_to_clients, default=worst)
     is_far_more = (most.failed.value or 0) > MIN_RATIO_FOR_SECOND_CASE * (worst.failed.value or 1)
-    if is_far_more and not worst.is_ongoing:
-        shown.append(most)
-    return " ".join(to_sentence(_describe_harm(result, row)) for row in shown)
+    return most if is_far_more else None
 
 
 def _describe_harm(result: ResultData, row: FailureImpact) -> str:
@@ -238,12 +247,12 @@ def _describe_lasting_errors(result: ResultData, row: FailureImpact) -> str:
     }
     share = shares.pop() if len(shares) == 1 else ""
     if share == "100%":
-        return "every request fails until the repair"
+        return "every request fails until that is fixed"
     if share:
-        return f"{share} of requests fail until the repair"
+        return f"{share} of requests fail until that is fixed"
     if row.result == Outcome.OVERLOADED:
         return "the swarm stays overloaded"
-    return f"{name_work(row)}s fail until the repair"
+    return f"{name_work(row)}s fail until that is fixed"
 
 
 def _has_followers(result: ResultData) -> bool:
@@ -467,7 +476,7 @@ def _describe_cause(row: FailureImpact) -> str:
         return ""
     text = describe_causes(row)
     is_the_outage = row.kind == "external" and row.cause.code == CauseCode.DEGRADED_TASK
-    if is_the_outage and text == render(row.cause.message):
+    if is_the_outage and not row.is_ongoing and text == render(row.cause.message):
         return ""  # It would only repeat the event.
     if row.kind == "update" and row.outcome == "not_recovered" and not row.errors_by_cause:
         sentence = to_sentence(text)  # The text already names the update.

@@ -18,6 +18,7 @@ from netsim.core.grouping import group_by_key
 from netsim.network.model.names import parse_task_name
 from netsim.report.presentation.capacity import list_bottleneck_names
 from netsim.report.presentation.events import format_event
+from netsim.report.presentation.failure_matrix import find_far_more_harmful
 from netsim.report.presentation.findings import list_findings, summarize_not_modeled
 from netsim.report.presentation.limits import describe_next_limit
 from netsim.report.presentation.phrases import format_seconds
@@ -349,6 +350,8 @@ def _build_events_section(events: EventsView) -> TextSection:
 def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSection:
     header = ("Event", "Error duration", "Failed requests", "Result")
     cells = slice(None if verbose else 1)  # The confidence intervals are details.
+    second = find_far_more_harmful([row.impact for row in matrix.rows])
+    ordered = matrix.rows[:1] + sorted(matrix.rows[1:], key=lambda row: row.impact is not second)
     rows = [
         (
             row.label,
@@ -356,9 +359,9 @@ def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSe
             " ".join(row.failed_requests[cells]),
             row.result,
         )
-        for row in matrix.rows
+        for row in ordered
     ]
-    blocks = list_table(header, rows, () if verbose else (1, 2))
+    blocks = list_table(header, rows, () if verbose else (1, 2), min_rows=2 if second else 0)
     causes = [row.cause for row in matrix.rows if row.cause]
     # Each kind of result is explained by its worst row, and further causes are details.
     by_result = group_by_key((row.impact.result, row.cause) for row in matrix.rows if row.cause)
