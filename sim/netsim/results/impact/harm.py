@@ -157,10 +157,6 @@ def _measure_work_harm(recovery: Recovery, index: int, scale: Scale) -> Harm:
         failed, losses = _extrapolate_failures(recovery.history, failures, losses, scale)
 
     outage_s, outages_ps = _measure_outages(recovery, start_ps, next_ps, scale)
-    if next_ps is not None and not counted:
-        # An outage is found in windows, and one of them can reach into the next event.
-        outage_s = 0.0
-        outages_ps = []
     problem = None if scale.is_cut_off else _find_remaining_problem(recovery, settled_ps, next_ps)
     return Harm(
         failed=round(failed, 4),
@@ -214,14 +210,24 @@ def _measure_outages(
     for begin_ps, end_ps, segment in scale.iter_periods(start_ps, until_ps):
         for first_ps, last_ps in recovery.list_outages_ps(begin_ps, end_ps, segment.width):
             length_ps = last_ps - first_ps
-            # The next event also hits the requests that started shortly before it.
-            is_just_before_next = last_ps == next_ps and length_ps <= recovery.lead_ps
-            if is_just_before_next and first_ps > start_ps:
-                continue
+            if last_ps == next_ps:
+                # The next event also hits the requests that started shortly before it.
+                began_ps = _find_first_error_ps(recovery.history, first_ps, last_ps)
+                if began_ps > start_ps and last_ps - began_ps <= recovery.lead_ps:
+                    continue
             # Handling `width` times as many at once has divided the run's outage by `width`.
             total_ps += length_ps * segment.repeats * segment.width
             outages_ps.append((first_ps, last_ps))
     return total_ps / PS_PER_S, outages_ps
+
+
+def _find_first_error_ps(history: History, since_ps: int, until_ps: int) -> int:
+    """Return when the errors of an outage begin. Its first window can start a second earlier."""
+    first_bucket = since_ps // history.bucket_ps
+    with_errors = np.flatnonzero(history.unserved[first_bucket : until_ps // history.bucket_ps])
+    if not len(with_errors):
+        return until_ps
+    return since_ps + int(with_errors[0]) * history.bucket_ps
 
 
 def _find_remaining_problem(
