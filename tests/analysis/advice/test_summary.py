@@ -181,7 +181,7 @@ def test_third_manager_is_recommended_after_quorum_loss(crash_in_shop) -> None:
     summary = crash_in_shop("manager-1").summary
     (recommendation,) = summary.recommendations
 
-    assert [cause.code for cause in summary.causes] == ["no_majority", "undetected_node"]
+    assert [cause.code for cause in summary.causes] == ["no_majority"]
     assert recommendation.set["nodes.manager.count"] == "3"
     assert recommendation.before.outcome == "not_recovered"
     assert recommendation.after.outcome == "recovered"
