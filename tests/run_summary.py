@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Iterator, Mapping, Sequence, Set
 from dataclasses import fields, is_dataclass
+from enum import Enum
 
 import numpy as np
 from pydantic import BaseModel
@@ -45,6 +46,8 @@ def _list_parts(value: object) -> Mapping[object, object]:
         return dict(value)
     if is_dataclass(value):
         return {field.name: getattr(value, field.name) for field in fields(value)}
+    if isinstance(value, Enum):
+        return {"name": value.name}
     if hasattr(value, "_asdict"):
         return value._asdict()
     if isinstance(value, Set):
