@@ -34,6 +34,7 @@ SMALL_CASES = ("quickstart", "first-stack", "small-shop")
 CASES = (
     *SMALL_CASES,
     "datacenter",
+    "hot-uplink",
     "racks",
     "network-heavy",
     "one-application",
