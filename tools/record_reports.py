@@ -59,7 +59,7 @@ EXAMPLES = {
     "quickstart": Example("netsim run scenarios/quickstart.yaml", "first-screen.png"),
 }
 README_EXAMPLE, README_PAGE = "datacenter", "../README.md"
-EXCERPT_LINES_BY_SECTION = {"CAPACITY": 4, "FAILURE": 4, "RECOMMENDATIONS": 5}
+EXCERPT_LINES_BY_SECTION = {"CAPACITY": 4, "FAILURE": 4, "RECOMMENDATIONS": 3}
 BROWSER_NAMES = ("chromium", "chromium-browser", "google-chrome")
 
 
