@@ -23,3 +23,5 @@ MIN_SIGNIFICANT_Z_SCORE = 3.0
 MIN_RUNS_FOR_T_INTERVAL = 3
 #: Many clean runs of an event do not make up for one that fails more requests than this.
 MAX_NEGLIGIBLE_FAILURES = 5
+#: Events rank by how they end. One that fails this multiple of the requests matters as much.
+MIN_FAR_WORSE_RATIO = 10

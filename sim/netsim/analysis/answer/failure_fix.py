@@ -16,12 +16,11 @@ from netsim.analysis.search.matrix_fixes import (
     fix_row,
     list_row_problems,
 )
+from netsim.core.criteria import MIN_FAR_WORSE_RATIO
 from netsim.results.schema.summary import OpenProblem
 
 #: Before the rows are known, a search is expected to cost as much as this many trials.
 USUAL_TRIALS = 4
-#: Rows rank by how they end. One that recovers is as bad if it fails this multiple of the requests.
-MIN_HARM_RATIO_FOR_SECOND_FIX = 10
 
 
 def _is_needed(answer: Answer) -> bool:
@@ -70,7 +69,7 @@ class _RowSearch:
         if effort.is_thorough or not self._fixed:
             return True
         fixed = max(other.failed for other in self._fixed)
-        if has_room and problem.failed > MIN_HARM_RATIO_FOR_SECOND_FIX * fixed:
+        if has_room and problem.failed > MIN_FAR_WORSE_RATIO * fixed:
             return True
         spent_s = self._runner.work_s - self._started_s
         return spent_s + estimate_fix_work_s(self._runner, problem) <= effort.cheap_step_s

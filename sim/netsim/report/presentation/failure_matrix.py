@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Container, Iterator, Sequence
 
 from netsim.core.cause import CauseCode
-from netsim.core.criteria import MAX_NEGLIGIBLE_FAILURES
+from netsim.core.criteria import MAX_NEGLIGIBLE_FAILURES, MIN_FAR_WORSE_RATIO
 from netsim.core.formatting import (
     format_count,
     join_with_conjunction,
@@ -43,8 +43,6 @@ from netsim.results.schema.failure_matrix import (
 )
 from netsim.results.schema.outcome import Outcome
 
-#: The verdict names a second event if it fails this many times as many requests as the worst row.
-MIN_RATIO_FOR_SECOND_CASE = 10
 MAX_NODE_LABEL_LENGTH = 30
 #: A longer label leaves no room for the result in 100 columns.
 MAX_ROW_LABEL_LENGTH = 49
@@ -195,7 +193,7 @@ def find_far_more_harmful(rows: Sequence[FailureImpact]) -> FailureImpact | None
     worst = rows[0]
     own = (x for x in rows if x.kind != "external")
     most = max(own, key=lambda x: x.harm_to_clients, default=worst)
-    is_far_more = (most.failed.value or 0) > MIN_RATIO_FOR_SECOND_CASE * (worst.failed.value or 1)
+    is_far_more = (most.failed.value or 0) > MIN_FAR_WORSE_RATIO * (worst.failed.value or 1)
     return most if is_far_more else None
 
 
