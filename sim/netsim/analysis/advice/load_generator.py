@@ -1,4 +1,4 @@
-"""Tells the settings of a load generator from those of the system under test."""
+"""Distinguishes the settings of a load generator from those of the system under test."""
 
 from __future__ import annotations
 

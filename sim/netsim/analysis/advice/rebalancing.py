@@ -13,7 +13,7 @@ def list_rebalancing_notes(before: Scenario, after: Scenario) -> tuple[Message, 
     """Return a note if `after` has new nodes, and Swarm would not use them as it was simulated.
 
     The note has the tasks on the new nodes for each such service, the busiest one first. It does
-    not tell the user to move a service whose data is on its node.
+    not suggest moving a service whose data is on its node.
     """
     if len(after.node_names()) <= len(before.node_names()):
         return ()

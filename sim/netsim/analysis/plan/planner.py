@@ -142,7 +142,7 @@ class CapacityPlanner:
             low = None
             bracket = bracket._replace(end_reason="wide")
             self.notes.append(message("summary.rare_failure"))
-        elif search.factor.value and tolerance is None:  # The interval tells its precision.
+        elif search.factor.value and tolerance is None:  # The interval shows its precision.
             bracket = bracket._replace(end_reason="found")
         self._conclude(bracket._replace(passing_bound=low, failing_bound=high))
         if bracket.end_reason == "all_pass":

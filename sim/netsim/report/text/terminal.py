@@ -41,7 +41,8 @@ FEW_SECTIONS = 4
 LINES_FOR_FEW_SECTIONS = 35
 #: Sections that are printed early cannot yield to later ones. These are the usual and the most
 #: lines that have been used after the thresholds, and after the capacity.
-LINES_AFTER_RUNS, LINES_WITH_CAPACITY = (10, 16), (19, 26)
+LINES_AFTER_RUNS = (10, 16)
+LINES_WITH_CAPACITY = (19, 26)
 #: The lines above the verdict for a warning that does not fit next to it.
 MAX_WARNING_LINES = 3
 MAX_OPTION_LINES = 5

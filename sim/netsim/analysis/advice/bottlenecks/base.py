@@ -149,7 +149,7 @@ class BottleneckCandidate:
 
     @property
     def _location(self) -> tuple[object, ...]:
-        """What tells it from the other resources of the same kind and owner."""
+        """What distinguishes it from the other resources of the same kind and owner."""
         return self.node, self.resource, tuple(self.calls)
 
     def list_limits(self) -> list[BottleneckCandidate]:
