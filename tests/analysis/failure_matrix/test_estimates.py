@@ -5,6 +5,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
+from netsim.analysis.answer.plan import simulate_matrix
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.failure_matrix.estimates import plan_estimate
@@ -107,7 +108,8 @@ def test_similar_nodes_share_a_row_unless_one_has_a_whole_service() -> None:
 
 @pytest.mark.full
 def test_rare_requests_hide_no_outage_and_prove_nothing() -> None:
-    rows = [row for row, _ in screen(RARE).simulate().list_rows()]
+    runner = Runner()
+    rows = simulate_matrix(runner, runner.decide(Experiment(loads(RARE)))).failure_matrix
 
     assert {row.result for row in rows if row.kind == "node" and row.services} == {
         Outcome.NO_RECOVERY

@@ -162,19 +162,20 @@ GRACEFUL_WEB = {"services.web.image.shutdown_time": "500ms"}
 @pytest.mark.full
 def test_further_runs_go_to_the_rows_that_matter(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()  # Use the real budget.
-    threshold = {"thresholds": "['failure_matrix.update.errors_for < 1h']"}
+    threshold = {"thresholds": "['failure_matrix.update.failed_requests <= 0 except db']"}
 
-    quick, thorough = (simulate_matrix(PINNED_DB | GRACEFUL_WEB | each) for each in ({}, threshold))
+    quick, gated = (simulate_matrix(PINNED_DB | GRACEFUL_WEB | each) for each in ({}, threshold))
 
     # Only the update of web fails no request.
     runs = {row.target: len(row.failed_requests.samples) for row in quick.failure_matrix}
     assert runs.pop("web") == 1
     assert runs == dict.fromkeys(["worker-1", "worker-2", "leader", "manager-1", "db", "all"], 3)
-    assert {len(row.failed_requests.samples) for row in thorough.failure_matrix} == {3}
+    # Eight clean runs find a loss in a third of all runs 96% of the time.
+    assert list(get_row(gated, "web").failed_requests.samples) == [0] * 8
 
 
 @pytest.mark.full
-def test_only_the_worst_leader_crash_is_repeated(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_only_the_worst_leader_crash_is_listed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()  # Use the real budget.
     # Only the crash of manager-1 takes the database down, so the managers are not equivalent.
     on_manager = {"services.db.placement.constraints": "[node.hostname == manager-1]"}
@@ -185,11 +186,9 @@ def test_only_the_worst_leader_crash_is_repeated(monkeypatch: pytest.MonkeyPatch
     )
 
     worst, other = (row for row in thorough.failure_matrix if row.target == "leader")
-    assert dict(get_row(quick, "leader"), typical_run=None) == dict(worst, typical_run=None)
+    assert get_row(quick, "leader").failed == worst.failed
     assert other.equivalent == ("manager-2", "manager-3")  # The threshold covers it too.
     assert get_row(quick, "leader").equivalent == ("manager-1",)
-    # The other leader crash and the update of web each get one run instead of three.
-    assert thorough.trials - quick.trials == 2 * 2
 
 
 def test_only_node_takes_everything_down() -> None:

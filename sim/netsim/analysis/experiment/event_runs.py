@@ -30,7 +30,6 @@ from netsim.analysis.experiment.run_length import (
 )
 from netsim.analysis.experiment.run_store import NoRunError, RunStore, fingerprint_scenario
 from netsim.analysis.experiment.stopping import StoppingRule
-from netsim.analysis.experiment.zero_failure import count_lossless_runs
 from netsim.core.messages import message
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RunRecord
@@ -70,9 +69,6 @@ class EventSampler:
         """
         event = self._event
         rule = self._rule
-        if rule.is_zero_failure_test and event.is_lossless:
-            lossless_runs = count_lossless_runs(self._model, event.case)
-            rule = rule._replace(runs=max(rule.runs, lossless_runs))
         indexes = event.case.iter_run_indexes(self._model, self._job.seed)
         evidence = reject(self._experiment, message("matrix.never_settles"), status="inconclusive")
         wanted_runs = 1

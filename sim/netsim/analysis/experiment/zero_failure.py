@@ -48,21 +48,35 @@ def _count_runs(chance: float) -> int:
     return math.ceil(math.log(MISS_PROBABILITY, 1 - chance)) if chance < 1 else 1
 
 
-def count_lossless_runs(model: Model, case: Case) -> int:
-    """Return the same for a promise that an update loses nothing, which allows for rarer losses.
+def count_lossless_runs(model: Model, update: Case, min_trials: int, affordable_runs: float) -> int:
+    """Return the runs for a promise that an update loses nothing, which allows for rarer losses.
+
+    Args:
+        model: The swarm.
+        update: The update of one service.
+        min_trials: The clean trials that even an update without a known risk needs.
+        affordable_runs: If the trials need more runs than this, each batch counts as a trial.
+    """
+    trials = max(min_trials, count_zero_failure_runs(model, update))
+    if _is_called_without_vip(model.scenario, update.subject):
+        trials = max(trials, _count_runs(LATE_NOTICE_SHARE))
+    tasks = len(model.services[update.subject])
+    batch_size = model.scenario.services[update.subject].update_config.parallelism
+    batches = max(1, tasks // batch_size) if batch_size else 1
+    fewest_runs = math.ceil(trials / batches)
+    return min(trials, max(int(affordable_runs), fewest_runs))
+
+
+def _is_called_without_vip(scenario: Scenario, service: str) -> bool:
+    """Return whether a caller may notice too late that a task stops.
 
     Docker takes a task out of its VIP before stopping it. A caller that bypasses the VIP finds out
     at its next poll, lookup or health check, which may be too late in only a few of the updates.
     """
-    scenario = model.scenario
-    runs = count_zero_failure_runs(model, case)
-    spec = scenario.services.get(case.subject)
-    bypasses_vip = spec and (
-        spec.endpoint_mode == "dnsrr"
-        or any(port.mode == "host" for port in spec.ports)
-        or any(x.to.is_tasks and x.to.host == case.subject for _, x in iter_callers(scenario))
-    )
-    return max(runs, _count_runs(LATE_NOTICE_SHARE)) if bypasses_vip else runs
+    spec = scenario.services[service]
+    if spec.endpoint_mode == "dnsrr" or any(port.mode == "host" for port in spec.ports):
+        return True
+    return any(call.to.is_tasks and call.to.host == service for _, call in iter_callers(scenario))
 
 
 def may_differ_in_other_runs(evidence: Evidence) -> bool:

@@ -69,11 +69,8 @@ class FailureMatrix:
         if screened and self.runner.stop():
             note = message("matrix.interrupted")
         elif screened:
-            note = message("matrix.some_screened", skipped=len(screened), total=len(rows))
-        complete = [
-            row.model_copy(update={"typical_run": series.describe_typical_run()})
-            for row, series in rows
-        ]
+            note = message("matrix.some_screened")
+        complete = [self._complete_row(series) for _, series in rows]
         return summary.model_copy(
             update={
                 "failure_matrix": tuple(complete),
@@ -96,6 +93,12 @@ class FailureMatrix:
         is_named = any(does_threshold_cover_case(each, case) for each in self._thresholds)
         return is_named or self.counts_for_availability(case)
 
+    def must_be_lossless(self, case: FailureCase) -> bool:
+        """Return whether a case is an update in which a threshold allows no harm at all."""
+        strict = (threshold for threshold in self._thresholds if threshold.limit == 0)
+        is_covered = any(does_threshold_cover_case(threshold, case) for threshold in strict)
+        return case.kind == "update" and is_covered
+
     def counts_for_availability(self, case: FailureCase) -> bool:
         """Return whether a threshold on the availability depends on a case."""
         return self._has_availability_threshold and case.kind in self.base.system.availability.rates
@@ -117,6 +120,11 @@ class FailureMatrix:
             return []
         checks = judge_matrix(series.peak, Summary(failure_matrix=(row,))).checks
         return [check for check in checks if check.text in texts]
+
+    def _complete_row(self, series: CaseSeries) -> FailureImpact:
+        fails = any(check.status == "fail" for check in self.list_row_checks(series))
+        update = {"typical_run": series.describe_typical_run(), "fails_threshold": fails}
+        return series.row.model_copy(update=update)
 
     def _list_redundant_leader_rows(self, rows: Sequence[FailureImpact]) -> list[FailureImpact]:
         """Return the crashes of the Raft leader that add nothing, given all rows worst first.

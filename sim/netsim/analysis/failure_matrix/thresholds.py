@@ -9,7 +9,8 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 
-from netsim.analysis.experiment.stopping import RUNS_TO_AVERAGE
+from netsim.analysis.experiment.stopping import EVENT, RUNS_TO_AVERAGE
+from netsim.analysis.experiment.zero_failure import count_lossless_runs
 from netsim.analysis.failure_matrix.follow_up import follow_up, repeat, rule_out_rare_losses
 from netsim.analysis.failure_matrix.matrix import FailureMatrix
 from netsim.analysis.failure_matrix.runs import execute, plan_figures, plan_plain_run
@@ -47,9 +48,27 @@ def decide_thresholds(matrix: FailureMatrix) -> None:
     if _have_all_failed(matrix):
         return
     rule_out_rare_losses(runner, covered, math.inf)
+    _confirm_lossless_updates(matrix, covered)
     follow_up(matrix, covered, is_thorough=False)
     for total in (RUNS_TO_AVERAGE, matrix.original_runs):
         repeat(runner, dict.fromkeys(_list_undecided(matrix, covered), total))
+
+
+def _confirm_lossless_updates(matrix: FailureMatrix, cases: Sequence[CaseSeries]) -> None:
+    """Give the updates that must lose nothing as many runs as `netsim fix` does."""
+    runner = matrix.runner
+    wanted = {}
+    for series in cases:
+        row = series.row
+        if not (series.runs and row.is_tested and matrix.must_be_lossless(row)):
+            continue
+        affordable_runs = runner.effort.lossless_events / series.runs[0].record.events
+        model = series.screener.model
+        wanted[series] = count_lossless_runs(model, series.case, EVENT.runs, affordable_runs)
+    for done in range(1, max(wanted.values(), default=0)):
+        if _have_all_failed(matrix):
+            return
+        repeat(runner, {series: min(total, done + 1) for series, total in wanted.items()})
 
 
 def _list_covered(matrix: FailureMatrix) -> list[CaseSeries]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
@@ -138,14 +137,11 @@ def _create_lossless_goal(runner: Runner, peak: Experiment, case: Case) -> Goal[
 
 
 def _limit_runs(runner: Runner, first: Evidence, case: Case, rule: StoppingRule) -> StoppingRule:
-    """Return a rule with fewer runs for an expensive update, each of whose batches is a trial."""
+    """Return a rule with the runs that show an update to be lossless."""
     model = runner.models.get(first.experiment.loaded)
-    size = model.scenario.services[case.subject].update_config.parallelism
-    batches = max(1, len(model.services[case.subject]) // size) if size else 1
-    trials = max(rule.runs, count_lossless_runs(model, case))
-    affordable = int(runner.effort.lossless_events / first.records[0].events)
-    runs = min(trials, max(affordable, math.ceil(trials / batches)))
-    return rule._replace(runs=runs, is_zero_failure_test=False).at_most(runs)
+    affordable_runs = runner.effort.lossless_events / first.records[0].events
+    runs = count_lossless_runs(model, case, rule.runs, affordable_runs)
+    return rule._replace(runs=runs).at_most(runs)
 
 
 def describe_assessment(assessment: Assessment | None) -> GoalFigures:

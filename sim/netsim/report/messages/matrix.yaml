@@ -3,9 +3,7 @@ not_simulated: the failure matrix {{ "has no such case" if has_rows else "was no
 no_requests: the scenario has no requests that a failure could affect
 already_failing: the system already fails under this load with all nodes up
 unsupported: netsim cannot simulate failures together with {{ key }}
-some_screened: >-
-  {{ "{:,}".format(skipped) }} of {{ total | plural("case") }} {{ "has" if skipped == 1 else "have" }} no figure; --failure-matrix
-  simulates all
+some_screened: not every case has a figure; --failure-matrix simulates all
 screened: the case was only screened
 screened_outage: requests would keep failing ({{ target }}, {{ method }})
 only_estimated: >-

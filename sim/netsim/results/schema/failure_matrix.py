@@ -139,6 +139,8 @@ class FailureImpact(ExplainedEvent, FailureCase):
     """The effect on connections that stay open. Null if there was none."""
     typical_run: TypicalRun | None = None
     """The run that `phases` describes, and how to repeat it, or how to simulate any other row."""
+    fails_threshold: bool = False
+    """Whether a threshold on the failure matrix fails because of this row."""
     is_ongoing: bool = False
     """Whether work still failed at the end of a run, or the event leaves an overload in which
     requests pile up. The figures are then lower bounds."""
