@@ -95,6 +95,22 @@ class Evidence:
         return min((x.margin or 0.0 for x in self.checks if x.kind == "capacity"), default=None)
 
     @property
+    def passing_fraction(self) -> float:
+        """The fraction of its load that is known to pass, or 0.
+
+        It is below 1 if only the interval of a utilization reaches saturation. By the utilization
+        law, that interval falls in proportion to the load.
+        """
+        fraction = 1.0
+        for check in self.checks:
+            if check.status == "pass":
+                continue
+            if check.kind != "capacity" or not check.high or (check.margin or 0) <= 0:
+                return 0.0
+            fraction = min(fraction, SATURATED_UTILIZATION / check.high)
+        return fraction
+
+    @property
     def is_saturated(self) -> bool:
         """Whether a resource is so clearly saturated that no number of runs could pass."""
         # The allowance for noise starts as the gap to 100%, and shrinks as runs are added.

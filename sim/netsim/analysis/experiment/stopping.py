@@ -33,6 +33,8 @@ CLEAR_MARGIN = 0.25
 RUNS_TO_AVERAGE = 3
 #: An undecided verdict gets this multiple of the runs that it seems to need, as the value may move.
 SPARE_RUNS_FACTOR = 2
+#: A load that would pass at this fraction gets no further runs in a search with few runs.
+MIN_PASSING_FRACTION = 0.95
 #: The metrics of each workload to which a target precision applies.
 REQUEST_PRECISION_METRICS = ("throughput_per_s", "latency_s.mean", "latency_s.p99")
 BULK_PRECISION_METRICS = ("goodput_bps",)
@@ -79,10 +81,8 @@ class StoppingRule(NamedTuple):
         may_shorten: Whether shorter runs may decide a large scenario.
         may_extend: Whether longer runs follow if these were too short to decide.
         trusts_one_pass: Whether one run that clearly passes is enough. One that clearly fails is.
-        trusts_mean_saturation: Whether a resource that is saturated on average over `runs` rules
-            out a pass. As few other runs would hardly get their whole interval below that.
-        is_zero_failure_test: Whether an event that must lose nothing gets as many runs as that
-            needs.
+        trusts_mean_saturation: Whether the mean utilization over `runs` is enough to bracket a
+            max load; see `rules_out_pass` and `nearly_passes`. A few more runs would add little.
         max_work_s: The work that one run of a crash or update may be expected to take.
     """
 
@@ -97,7 +97,6 @@ class StoppingRule(NamedTuple):
     may_extend: bool = False
     trusts_one_pass: bool = False
     trusts_mean_saturation: bool = False
-    is_zero_failure_test: bool = False
     max_work_s: float = math.inf
 
     @classmethod
@@ -116,6 +115,11 @@ class StoppingRule(NamedTuple):
         is_trusted = self.trusts_mean_saturation and evidence.runs >= self.runs
         return (evidence.capacity_margin or 0) < 0 if is_trusted else evidence.is_saturated
 
+    def nearly_passes(self, evidence: Evidence) -> bool:
+        """Return whether a slightly lower load is known to pass, which then needs no runs."""
+        is_trusted = self.trusts_mean_saturation and evidence.runs >= self.runs
+        return is_trusted and evidence.passing_fraction >= MIN_PASSING_FRACTION
+
     def count_runs(self, evidence: Evidence) -> int:
         """Return the total to simulate next. The experiment ends if it has that many already."""
         done = evidence.runs
@@ -130,6 +134,8 @@ class StoppingRule(NamedTuple):
         usual = max(self.runs, INITIAL_REPLICATIONS)
         is_futile = self.trusts_mean_saturation and self.rules_out_pass(evidence)
         if evidence.status != "inconclusive" or done > usual or is_futile:
+            return done
+        if self.nearly_passes(evidence):
             return done
         if done < usual:  # Fewer runs predict too poorly how many are needed.
             return min(self.max_runs, usual)
@@ -224,7 +230,7 @@ LOW_PRECISION_LOAD = StoppingRule(2, 3, 5, may_extend=True, trusts_mean_saturati
 CHANGE = StoppingRule(1, 4, may_extend=True, trusts_one_pass=True)
 PATCH = StoppingRule(1, 24, may_extend=True, may_shorten=True)
 #: A crash or update that must do no harm. Harm in a third of all runs is seen 96% of the time.
-EVENT = StoppingRule(1, 8, is_zero_failure_test=True)
+EVENT = StoppingRule(1, 8)
 #: The state after each crash that a threshold on the redundancy tolerates.
 SPARES = StoppingRule(4, 40, may_extend=True, may_shorten=True)
 #: The hot spot that an update leaves.

@@ -14,7 +14,7 @@ from netsim.network.model.entities import Model
 from netsim.network.model.names import find_owner
 from netsim.results.metrics.cpu_credits import compute_cpu_credit_burn_ratios
 from netsim.results.metrics.periods import MIN_CALM_PERIOD_PS
-from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS
+from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS, Fullest
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.place import Place
 from netsim.results.schema.thresholds import ThresholdResult
@@ -130,37 +130,43 @@ def _judge_utilization(metrics: RunMetrics) -> Iterator[ThresholdResult]:
         if until_ps < min(MIN_CALM_PERIOD_PS, model.scenario.duration):
             continue
         if busiest := resources.find_fullest(names, since_ps, until_ps):
-            name, samples, hot_spots = busiest
-            # The part before or after an event is often too short for a useful interval.
-            is_whole = until_ps - since_ps == model.scenario.duration
-            mean = min(1.0, fmean(samples))
-            high = _estimate_utilization(samples).high if is_whole else mean
-            if is_whole and high and mean < SATURATED_UTILIZATION <= high:
-                # One resource can vary more between runs than the busiest does, which bounds it.
-                bound = _estimate_utilization(resources.measure_busiest(names).samples).high
-                high = min(high, bound or high)
-            reason = message(
-                "implicit.saturated",
-                resource=name,
-                utilization=mean,
-                is_noisy=mean < SATURATED_UTILIZATION,
-            )
-            if mean < SATURATED_UTILIZATION <= max(hot_spots):
-                count = sum(each >= SATURATED_UTILIZATION for each in samples)
-                reason = message(
-                    "implicit.saturated_in_some_runs", resource=name, count=count, runs=len(samples)
-                )
-                high = mean = min(1.0, max(hot_spots))
-            yield build_condition_verdict(
-                "capacity",
-                "capacity",
-                message("implicit.capacity"),
-                reason if (high or 0) >= SATURATED_UTILIZATION else None,
-                "inconclusive",
-                margin=compute_margin(mean, "<", SATURATED_UTILIZATION),
-                place=_find_place(model, name),
-                resource=name,
-            )
+            is_whole_run = until_ps - since_ps == model.scenario.duration
+            yield _judge_fullest(metrics, names, busiest, is_whole_run=is_whole_run)
+
+
+def _judge_fullest(
+    metrics: RunMetrics, names: Sequence[str], busiest: Fullest, *, is_whole_run: bool
+) -> ThresholdResult:
+    """Judge the fullest of some resources. The verdict has the interval of its utilization."""
+    name, samples, hot_spots = busiest
+    mean = min(1.0, fmean(samples))
+    # The part before or after an event is often too short for a useful interval.
+    interval = _estimate_utilization(samples) if is_whole_run else Estimate(mean, mean, mean)
+    high = interval.high or 0.0
+    if mean < SATURATED_UTILIZATION <= high:
+        # One resource can vary more between runs than the busiest does, which bounds it.
+        bound = _estimate_utilization(metrics.resources.measure_busiest(names).samples).high
+        high = min(high, bound or high)
+    reason = message(
+        "implicit.saturated", resource=name, utilization=mean, is_noisy=mean < SATURATED_UTILIZATION
+    )
+    if mean < SATURATED_UTILIZATION <= max(hot_spots):
+        count = sum(each >= SATURATED_UTILIZATION for each in samples)
+        reason = message(
+            "implicit.saturated_in_some_runs", resource=name, count=count, runs=len(samples)
+        )
+        high = mean = min(1.0, max(hot_spots))
+    verdict = build_condition_verdict(
+        "capacity",
+        "capacity",
+        message("implicit.capacity"),
+        reason if high >= SATURATED_UTILIZATION else None,
+        "inconclusive",
+        margin=compute_margin(mean, "<", SATURATED_UTILIZATION),
+        place=_find_place(metrics.model, name),
+        resource=name,
+    )
+    return verdict.model_copy(update={"low": max(0.0, interval.low or 0.0), "high": high})
 
 
 def judge_cpu_credits(metrics: RunMetrics) -> Iterator[ThresholdResult]:

@@ -19,6 +19,7 @@ from netsim.analysis.search.bisection import (
     SearchResult,
 )
 from netsim.analysis.search.capacity.bound import LoadBound
+from netsim.analysis.search.capacity.low_precision import MAX_SAMPLING_ERROR_FACTOR
 from netsim.analysis.search.capacity.tester import MAX_RUN_STRETCH, LoadTester
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.stats.intervals import Estimate
@@ -51,7 +52,7 @@ def estimate_max_load(
     bound = tester.bound
     failing = bracket.failing_bound
     low = _find_lower_end(tester, bracket, is_low_precision=is_low_precision)
-    high = _find_upper_end(tester, failing)
+    high = _find_upper_end(tester, failing, is_low_precision=is_low_precision)
 
     # The first case that applies decides. Each one makes the estimates after it meaningless.
     if low and high and _may_fail_at_any_load(tester, low, failing or high):
@@ -104,21 +105,32 @@ def _find_lower_end(
     """Return the highest load that passed, less a safety margin if it could collapse."""
     passing = bracket.passing_bound
     failing = bracket.failing_bound
-    if not passing or not failing or not _may_collapse(tester, passing, failing):
-        return passing
+    if not passing:
+        return None
+    known = passing * (tester.evidence[passing].passing_fraction or 1.0)
+    if not failing or not _may_collapse(tester, passing, failing):
+        return known
     # A wide bracket may have that margin already, unless it ends at a cliff.
     is_smooth = is_low_precision and not _has_collapsed(tester.evidence[failing])
     if is_smooth and bracket.crossing:
-        return min(passing, COLLAPSE_SAFETY_FACTOR * bracket.crossing)
+        return min(known, COLLAPSE_SAFETY_FACTOR * bracket.crossing)
     return COLLAPSE_SAFETY_FACTOR * passing
 
 
-def _find_upper_end(tester: LoadTester, failing: float | None) -> float | None:
+def _find_upper_end(
+    tester: LoadTester, failing: float | None, *, is_low_precision: bool
+) -> float | None:
     """Return a load that is known to fail."""
     if not failing or tester.evidence[failing].point_status == "fail":
         return failing
     # No check failed. The load only saturates a resource, so it must fail once that is full.
-    return min(tester.bound.factor, failing / SATURATED_UTILIZATION)
+    utilization = SATURATED_UTILIZATION
+    check = tester.evidence[failing].worst_check
+    if is_low_precision and check and check.kind == "capacity" and check.low is not None:
+        # In one run of about a second, the busiest of many resources can be full by chance.
+        lowest = SATURATED_UTILIZATION / MAX_SAMPLING_ERROR_FACTOR
+        utilization = min(max(check.low, lowest), SATURATED_UTILIZATION)
+    return min(tester.bound.factor, failing / utilization)
 
 
 def _may_fail_at_any_load(tester: LoadTester, low: float, failing: float) -> bool:

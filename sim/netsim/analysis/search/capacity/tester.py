@@ -84,6 +84,9 @@ class LoadTester:
         verdict = to_point_verdict(evidence)
         if rule.rules_out_pass(evidence):
             return verdict._replace(status="fail")
+        # Only the worst peak is kept, which says nothing on whether the others nearly pass.
+        if len(peaks) == 1 and rule.nearly_passes(evidence):
+            return verdict._replace(status="pass")
         return verdict
 
     def record(self, load: float, at_peaks: Iterable[Evidence], rule: StoppingRule) -> None:
