@@ -9,13 +9,11 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 
-from netsim.analysis.answer.failure_fix import FAILURE_FIX
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.failure_matrix.matrix import FailureMatrix
-from netsim.analysis.failure_matrix.runs import execute, plan_figures
-from netsim.analysis.failure_matrix.selection import select_likely_worst
-from netsim.analysis.failure_matrix.series import CaseSeries
+from netsim.analysis.failure_matrix.runs import PlannedRun, execute, plan_figures
+from netsim.analysis.failure_matrix.selection import SHOWN_ROWS, select_likely_worst
 
 #: Before screening, each row is expected to be simulated for this long, or to cost as much as this
 #: many setups of a run.
@@ -44,20 +42,19 @@ def _run(answer: Answer) -> None:
     if is_small or runner.effort.is_thorough or answer.base.system.availability.rates:
         _give_all_figures(answer, matrix)
         return
-    # The sample of a zone or a drain can cost as much as all others, and is worth less than a fix.
-    max_work_s = runner.left_s - FAILURE_FIX.estimate_work_s(answer)
-    _give_figures(answer, matrix, select_likely_worst(matrix.series), max_work_s)
+    plans = plan_figures(matrix, select_likely_worst(matrix.series))
+    # The sample of a zone or a drain can cost as much as all others. Unless its row is expected on
+    # the screen, it is worth less than those, and less than a fix.
+    plans[SHOWN_ROWS:] = sorted(plans[SHOWN_ROWS:], key=lambda plan: plan.work_s)
+    _give_figures(answer, plans, runner.share_s)
 
 
 def _give_all_figures(answer: Answer, matrix: FailureMatrix) -> None:
     worst_first = dict.fromkeys((*select_likely_worst(matrix.series), *matrix.series))
-    _give_figures(answer, matrix, list(worst_first), math.inf)
+    _give_figures(answer, plan_figures(matrix, list(worst_first)), math.inf)
 
 
-def _give_figures(
-    answer: Answer, matrix: FailureMatrix, cases: Sequence[CaseSeries], max_work_s: float
-) -> None:
-    plans = plan_figures(matrix, cases)
+def _give_figures(answer: Answer, plans: Sequence[PlannedRun], max_work_s: float) -> None:
     if len(execute(answer.runner, plans, max_work_s)) < len(plans):
         answer.skip("figures")
 

@@ -106,12 +106,17 @@ class RunStore:
         """Return whether the budget is spent."""
         return self.left_s <= 0
 
+    @property
+    def share_s(self) -> float:
+        """The work for a step that could use up the budget: half of what is left."""
+        return self.left_s / 2
+
     def share_budget(self) -> Callable[[], bool]:
-        """Return a test of whether half of what is now left of the budget is spent.
+        """Return a test of whether the current `share_s` is spent.
 
         It ends a search that may find nothing while the later steps still have room.
         """
-        limit_s = self.work_s + self.left_s / 2
+        limit_s = self.work_s + self.share_s
         return lambda: self.work_s >= limit_s
 
     @contextmanager
