@@ -133,12 +133,18 @@ class Case:
 
         A change can move tasks. The node that crashes is then the one that took them over, because
         otherwise any change that empties the original node would look like a fix. Services that
-        are still pinned decide first, and then `service`.
+        are still pinned decide first, and then `service`. A node with another pinned service
+        comes last, because its crash is a different problem.
         """
         old = self.description
         specs = model.scenario.services
         sole = specs.keys() & set(self.services_only_on_this_node)
-        pinned = {n for n in sole if {*specs[n].placement.constraints} - {"node.role == worker"}}
+        constrained = {
+            name
+            for name, spec in specs.items()
+            if {*spec.placement.constraints} - {"node.role == worker"}
+        }
+        pinned = sole & constrained
 
         def rate_similarity(other: Case) -> tuple[int, ...]:
             shared = {*other.description.services} & {*old.services}
@@ -146,6 +152,7 @@ class Case:
                 len(pinned & shared),
                 service in shared,
                 len(sole & shared),
+                (constrained - sole).isdisjoint(other.services_only_on_this_node),
                 other.has_leader == self.has_leader,
                 len(shared),
                 other.subject == self.subject,
