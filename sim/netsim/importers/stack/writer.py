@@ -111,7 +111,7 @@ def format_draft_as_yaml_blocks(
         head.append(f"stack: {format_single_line_yaml(included.get('', included))}")
     if env_files:
         head.append(f"env_file: {format_single_line_yaml(list(env_files))}")
-    head += [f"duration: {draft.duration_s}s", "runs: 3", *_format_swarm(draft)]
+    head += [f"duration: {draft.duration_s}s", *_format_swarm(draft)]
     parts = [
         YamlBlock("", tuple(head)),
         _format_section("nodes", draft.nodes, comments, "cores"),
