@@ -12,6 +12,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable
 from enum import Enum, IntEnum, auto
 from fractions import Fraction
+from functools import cache
 from ipaddress import IPv4Address, IPv4Network
 from typing import Any
 
@@ -102,6 +103,7 @@ def _restore(code: int, data: bytes) -> object:
     return value
 
 
+@cache
 def _find_class(module: str, name: str) -> type:
     kind = vars(sys.modules[module]).get(name) if module.startswith(_DATA_PACKAGES) else None
     if not (

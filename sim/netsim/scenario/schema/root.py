@@ -576,12 +576,14 @@ class Scenario(SchemaModel):
         node = self._tree and self._tree.find(path)
         return node and node.to_python()
 
-    def to_input_data(self) -> Any:
+    def to_input_data(self, *path: str) -> Any:
         """Return the scenario's YAML input as dicts and lists, with overrides already applied.
 
-        Returns None if the scenario was not loaded from YAML.
+        With a key path, only that part is returned. Returns None if the input has no such part, or
+        the scenario was not loaded from YAML.
         """
-        return None if self._tree is None else self._tree.to_python()
+        node = None if self._tree is None else self._tree.find(path)
+        return None if node is None else node.to_python()
 
     def get_location(self, path: PathTuple) -> tuple[str, int]:
         """Return the scenario, stack or proxy file, and the line in it, closest to a key path.
