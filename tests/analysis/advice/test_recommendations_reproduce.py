@@ -27,13 +27,10 @@ ADVICE_LEVELS = {
     "batch-beside-web": "full",
     "dnsrr-crash": "full",
     "flapping-link": "quick",
-    "nat-egress": "full",
     "udp-stream": "quick",
-    "multi-homed": "full",
-    "port-reuse": "full",
 }
 #: The thresholds of these examples require errors, which rules out any cure.
-SHOWS_ERRORS = ("time-wait-ceiling", "conntrack-full", "udp-stream")
+SHOWS_ERRORS = ("time-wait-ceiling", "conntrack-full", "udp-stream", "flapping-link")
 
 
 @pytest.mark.slow
@@ -58,6 +55,15 @@ def test_passing_swarm_gets_no_advice_for_a_limit_that_it_does_not_have(name: st
     summary = netsim.run(EXAMPLE_FILES[name], effort="quick", failure_matrix=False).summary
 
     assert (summary.result, summary.recommendations, summary.open_problems) == ("pass", (), ())
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("name", ["nat-egress", "multi-homed", "port-reuse"])
+def test_load_generator_is_not_changed_for_more_headroom(name: str) -> None:
+    """Each would have a higher max load if its workload kept its connections open."""
+    summary = netsim.run(EXAMPLE_FILES[name], effort="full", failure_matrix=False).summary
+
+    assert [key for fix in summary.recommendations for key in fix.set if "load." in key] == []
 
 
 def load(file: Path, overrides: dict[str, str]) -> netsim.Scenario:
