@@ -10,6 +10,7 @@ import pytest
 
 import netsim
 from netsim.cli.options import parse_overrides
+from netsim.report.presentation.failure_matrix import describe_failure_matrix
 from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
 from netsim.scenario.goals import Goals
@@ -96,6 +97,20 @@ def test_plan_sizes_for_a_threshold_on_the_redundancy() -> None:
 @pytest.mark.slow
 def test_run_fails_updates_that_stop_a_task_first() -> None:
     assert invoke("run web.yaml --zero-downtime").exit_code == 99
+
+
+@pytest.mark.slow
+def test_row_that_fails_a_threshold_is_shown_before_worse_ones() -> None:
+    thresholds = Goals(zero_downtime=True).list_thresholds()
+    scenario = netsim.load("web.yaml", {"thresholds": thresholds, "nodes.manager.count": 1})
+
+    result = netsim.run(scenario, failure_matrix=True)
+
+    assert result.summary.failure_matrix[0].kind == "node"
+    first, *others = (row.impact for row in describe_failure_matrix(result).rows)
+    assert (first.kind, first.fails_threshold) == ("update", True)
+    assert not any(row.fails_threshold for row in others)
+    assert ("errors", "pass") in [(check.kind, check.status) for check in result.thresholds]
 
 
 @pytest.mark.full

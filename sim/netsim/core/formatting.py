@@ -79,7 +79,8 @@ def format_percent(fraction: float | None, digits: int = 3) -> str:
 
 def format_share(fraction: float | None) -> str:
     """Format a fraction as a percentage that keeps its nines: 0.999512 becomes `99.951%`."""
-    if fraction is None or not 0.99 < fraction < 1 - 1e-9:
+    # More than six nines are the rounding error of a full resource, and no availability.
+    if fraction is None or not 0.99 < fraction <= 0.999999:
         return format_percent(fraction)
     return f"{100 * fraction:.{1 - math.floor(math.log10(1 - fraction))}g}%"
 

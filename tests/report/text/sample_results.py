@@ -313,7 +313,7 @@ def make_stack_estimate() -> ResultData:
             make_matrix_row("worker-1", 5, 158, services=["api"]),
         ],
         "failure_matrix_skipped": [{"kind": "update", "target": "api"}],
-        "failure_matrix_note": message("matrix.some_screened", skipped=1, total=3),
+        "failure_matrix_note": message("matrix.some_screened"),
     }
     findings = [
         find(

@@ -129,7 +129,6 @@ class Fixer:
         self._pursue_alternatives()
         self._prune()
         for number in range(1, MAX_VERIFICATIONS + 1):
-            self.on_step(message("fix.verifying"))
             self.seed_offset = number * SEED_STEP
             verified = self.changes
             for aim in self.aims:
@@ -162,9 +161,12 @@ class Fixer:
     def _verify_and_repair(self, name: GoalName, *, may_repair: bool) -> None:
         """Verify a goal and its alternatives, until a failure leads to other changes."""
         earlier = self.changes
-        for aim in self._list_reachable_aims():
-            if aim.name != name:
-                continue
+        aims = [aim for aim in self._list_reachable_aims() if aim.name == name]
+        for number, aim in enumerate(aims, 1):
+            step = message(
+                "fix.verifying", kind=name.kind, target=name.target, number=number, total=len(aims)
+            )
+            self.on_step(step)
             is_reopened = self._reopen_if_refuted(aim)
             if is_reopened and may_repair:
                 self._pursue(aim)
@@ -270,13 +272,9 @@ class Fixer:
 
     def describe_change(self, change: ScenarioChange, goal: GoalName | None = None) -> FixChange:
         """Describe a change. By default, its goal is the one for which the search added it."""
-        owners = {path[:2] for path in change.values_by_key_path}
-        assumed = (
-            each.path
-            for each in self.patcher.apply(()).assumptions
-            if each.path[:2] in owners or (change.cost != "free" and each.path[0] != "services")
-        )
-        aims = (*self.aims, *self.alternatives)
+        if goal is None:
+            reason = self._search.get_reason(change)
+            goal = next(aim.name for aim in (*self.aims, *self.alternatives) if aim.goal is reason)
         notes = change.list_notes()
         if change.adds_nodes:
             grown = change.apply_to(self.patcher.apply(tuple(self.changes)))
@@ -285,9 +283,20 @@ class Fixer:
             title=change.title,
             notes=notes,
             cost=change.cost,
-            goal=goal or next(a.name for a in aims if a.goal is self._search.get_reason(change)),
+            goal=goal,
             set=dict(change.cli_overrides),
-            assumptions=tuple(map(format_key_path, assumed)),
+            assumptions=self._list_assumed_inputs(change, goal),
+        )
+
+    def _list_assumed_inputs(self, change: ScenarioChange, goal: GoalName) -> tuple[str, ...]:
+        """Return the keys of the assumed sizes and CPU times that a change rests on."""
+        if goal.kind == "update" and change.cost == "free":
+            return ()  # It rests on the guessed facts, whose alternatives are simulated.
+        owners = {path[:2] for path in change.values_by_key_path}
+        return tuple(
+            format_key_path(each.path)
+            for each in self.patcher.apply(()).assumptions
+            if each.path[:2] in owners or (change.cost != "free" and each.path[0] != "services")
         )
 
     def _add_aim(self, name: GoalName, goal: Goal[Any] | None, *, is_required: bool) -> Aim:

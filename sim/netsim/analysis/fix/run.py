@@ -86,6 +86,7 @@ def fix(
             _describe_goal(fixer, x) for x in fixer.aims if x.is_required or x.name in changed
         )
         base = fixer.original.experiment
+        on_step(message("fix.remaining"))
         matrix = simulate_matrix(runner, fixer.original)
         results[0] = _add_checks(results[0], judge_matrix(base, matrix))
         results = [check_against_matrix(each, matrix.failure_matrix) for each in results]

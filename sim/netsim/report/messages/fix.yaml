@@ -4,7 +4,11 @@ simulating: >-
   "n_plus": "node failures", "spine": "the loss of a spine", "restarts": "the load"}[kind] }}
 trying: "Trying to {{ change }}"
 alternatives: Simulating the alternatives of the guesses
-verifying: Verifying the patched files with new seeds
+verifying: >-
+  Verifying {{ "the update of " ~ target if kind == "update" else "the thresholds" }}
+  {{- " after failures" if kind in ("n_plus", "spine") }} with new seeds
+  {%- if total > 1 %} (variant {{ number }} of {{ total }}){% endif %}
+remaining: Simulating the remaining failures
 
 # Why a goal has no figures.
 not_simulated: it could not be simulated, for example because the swarm fails even with all nodes up

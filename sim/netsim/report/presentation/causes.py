@@ -22,7 +22,16 @@ def _select_named(causes: Sequence[Cause]) -> list[Cause]:
     return [*causes[:1], *(each for each in others if (each.share or 0) >= MIN_NAMED_SHARE)]
 
 
+def _merge_repeated(causes: Sequence[Cause]) -> Sequence[Cause]:
+    """Add a cause's share to the first one if that names it, as an overload names its shortage."""
+    first, *others = causes
+    if len(others) != 1 or render(others[0].message) not in render(first.message):
+        return causes
+    return [first.model_copy(update={"share": sum(cause.share or 0 for cause in causes)})]
+
+
 def _join_with_shares(causes: Sequence[Cause]) -> str:
+    causes = _merge_repeated(causes)
     if (causes[0].share or 1) > 1 - MIN_NAMED_SHARE:
         return render(causes[0].message)
     shares = [format_percent(each.share or 0, 2) for each in causes]

@@ -172,7 +172,7 @@ def describe_worst_case(result: ResultData) -> str | None:
     """Return a sentence on the worst row of the failure matrix, unless no row does any harm."""
     rows = sorted(
         list_distinct_rows(result.summary.failure_matrix),
-        key=lambda x: (not x.is_ongoing, x.kind == "external"),
+        key=lambda x: (not x.fails_threshold, not x.is_ongoing, x.kind == "external"),
     )
     harmful = [row for row in rows if _describe_harm(result, row)]
     if not harmful:
@@ -212,7 +212,8 @@ def _describe_harm(result: ResultData, row: FailureImpact) -> str:
         others = describe_job_and_session_effects(row)
         if others:
             return f"{format_failure_condition(row, in_past=True)}, {others}"
-    if tone in ("warning", "bad"):
+    is_said = effects and row.result == Outcome.LOSES_JOBS and name_work(row) != "request"
+    if tone in ("warning", "bad") and not is_said:
         is_unfinished = row.result in (Outcome.STUCK, Outcome.ROLLED_BACK)
         subject = "update" if is_unfinished or outcome == _HOT_SPOT_TEXT else "swarm"
         effects.append(f"the {subject} {outcome.removeprefix('update ')}")
@@ -309,6 +310,7 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
     listed.sort(key=lambda row: describe_outcome(row)[1] not in ("bad", "warning"))
     # A short table must show figures, unless a row without any is an outage.
     listed.sort(key=lambda row: row.method == "screened" and not row.is_ongoing)
+    listed.sort(key=lambda row: not row.fails_threshold)  # These explain the verdict.
     leaders = [row.equivalent[0] for row in listed if row.target == LEADER_TARGET]
     rows = [_describe_row(result, row, leaders) for row in listed]
     notes = []
@@ -367,11 +369,12 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
 
 def _describe_scope(rows: Sequence[FailureImpact]) -> str:
     methods = Counter(row.method for row in rows)
-    parts = [
-        f"{methods['screened']:,} of {len(rows):,} have no figure"
-        if methods["screened"]
-        else "worst first"
-    ]
+    if methods["screened"]:
+        parts = [f"{methods['screened']:,} of {len(rows):,} have no figure"]
+    elif any(row.fails_threshold for row in rows):
+        parts = ["failed thresholds first"]
+    else:
+        parts = ["worst first"]
     if methods["estimated"]:
         parts.append("~ marks estimates")
     return "; ".join(parts) if rows else ""

@@ -94,7 +94,8 @@ def format_failures(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]
     noun = name_work(row)
     if noun == "request":
         return figure
-    return figure._replace(value=f"{figure.value} {noun.split()[-1]}s")
+    ending = "" if figure.value == "1" else "s"
+    return figure._replace(value=f"{figure.value} {noun.split()[-1]}{ending}")
 
 
 def _format_excess(row: FailureImpact) -> ImpactFigure:

@@ -73,6 +73,8 @@ def list_advice_notes(result: ResultData, findings: Sequence[FindingRow]) -> lis
             event = refer_to_event(result, result.failovers[each.failover_index])
             reason = f"For {event}: {reason}"
         texts.append(reason)
+    if _has_unsolved_goal(result):
+        texts.append("To search for a patch that passes, run `netsim fix` with the same goals.")
     texts += _describe_skipped_steps(result)
     summary = result.summary
     if texts or summary.recommendations or not summary.capacity or result.interrupted:
@@ -86,6 +88,13 @@ def list_advice_notes(result: ResultData, findings: Sequence[FindingRow]) -> lis
     if summary.load_status == "ok" and summary.result == "pass":
         return ["Capacity is sufficient for the current load."]
     return []
+
+
+def _has_unsolved_goal(result: ResultData) -> bool:
+    """Return whether a threshold on crashes or updates fails, and no recommendation is for it."""
+    failed = {check.kind for check in result.thresholds if check.status == "fail"}
+    has_row_fix = any(fix.goal == "failure_matrix" for fix in result.summary.recommendations)
+    return "redundancy" in failed or ("failure_matrix" in failed and not has_row_fix)
 
 
 def _describe_skipped_steps(result: ResultData) -> list[str]:

@@ -95,7 +95,8 @@ def format_measured_threshold_value(threshold: ThresholdResult) -> str:
     if threshold.status != "inconclusive":
         return text
     if threshold.more_runs:
-        return f"{text}; about {format_count(threshold.more_runs, 'more run')} would decide it"
+        runs = format_count(threshold.more_runs, "more run")
+        return f"{text}; about {runs} would decide it (--runs)"
     return f"{text}; {reason}" if reason else text
 
 
@@ -190,7 +191,11 @@ def _name_deciding_threshold(result: ResultData) -> str:
         return f'{lead} "{condition}"'
     if worst.value is None or worst.relative:
         return f"{lead} {worst.text}"
-    return f"{lead} {worst.text} (was {format_quantity(worst.value, worst.unit)})"
+    value = format_quantity(worst.value, worst.unit)
+    if worst.kind == "failure_matrix" and worst.worst_match:
+        limit, _, _ = worst.text.partition(" except ")
+        return f"{lead} {limit} ({value} for {worst.worst_match})"
+    return f"{lead} {worst.text} (was {value})"
 
 
 def _iter_load_problems(result: ResultData) -> Iterator[str]:

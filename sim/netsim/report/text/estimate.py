@@ -20,7 +20,7 @@ def render_estimate(estimate: FirstEstimate) -> str:
         name = parts.rename_site(hostname)
     full_rps = estimate.load_rps / estimate.busiest.utilization
     text = (
-        f"with even balancing, the {render(resource_label(name))} is full at about "
-        f"{format_rps(full_rps)}."
+        f"with even balancing, about {format_rps(full_rps)} fill the "
+        f"{render(resource_label(name))}."
     )
     return wrap(f"Estimate before simulating: {text}", "")

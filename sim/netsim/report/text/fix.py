@@ -38,6 +38,11 @@ from netsim.results.schema.thresholds import ThresholdResult
 
 MAX_MATRIX_ROWS_SHOWN = 6
 _DETAIL_INDENT = " " * 7
+_MET_BY_MANUAL_STEPS = "The manual steps below meet this goal."
+_MET_WITH_GUESSES = (
+    "The manual steps below meet this goal if the guesses hold. After those steps, run netsim fix "
+    "again to cover the alternatives."
+)
 
 
 def render_fix_text(fix: FixData, next_step: str = "", *, verbose: bool = False) -> str:
@@ -47,7 +52,9 @@ def render_fix_text(fix: FixData, next_step: str = "", *, verbose: bool = False)
     """
     load = f" at {format_rps(fix.load_rps)}" if fix.load_rps else ""
     word, verdict = _describe_verdict(fix)
-    rows = [row for goal in fix.goals for row in _list_goal_rows(goal)]
+    # The figure of an optional goal only shows what the patch has gained.
+    goals = [goal for goal in fix.goals if goal.is_required or goal.before.is_measured]
+    rows = [row for goal in goals for row in _list_goal_rows(goal)]
     old_price, new_price = (format_monthly_cost(each, fix.currency) for each in fix.price_per_h)
     if old_price != new_price:
         rows.append(("", "Cost per month", old_price, new_price))
@@ -59,7 +66,7 @@ def render_fix_text(fix: FixData, next_step: str = "", *, verbose: bool = False)
         ),
         format_section("NOT SOLVED", *_list_unsolved(fix)),
         format_section(
-            "MANUAL STEPS (simulated on top of the patch; once done, tell netsim with their --set)",
+            "MANUAL STEPS (simulated on top of the patch; use --set only for what no file shows)",
             *_list_steps(fix.manual_steps),
         ),
         format_section(
@@ -95,6 +102,8 @@ def _list_steps(steps: Sequence[FixChange]) -> Iterator[str]:
         step = uses[0]
         yield wrap(to_sentence(render(step.title)), f"  {number}. ")
         notes = [render(note) for note in step.notes]
+        if isinstance(step, ManualStep) and any(key.endswith(".healthcheck") for key in step.set):
+            notes.append("Add it to your file, with a test command that works in this image.")
         if not mentioned.issuperset(step.assumptions):
             mentioned.update(step.assumptions)
             assumed = join_with_conjunction(step.assumptions, limit=3)
@@ -169,7 +178,7 @@ def _list_unsolved(fix: FixData) -> Iterator[str]:
         accept = " ".join(f"--accept {name}" for name in names if name)
         hints = [render(goal.remedy)] if goal.remedy else []
         if _is_met_by_manual_steps(fix, goal):
-            hints.append("The manual steps below meet this goal.")
+            hints.append(_MET_WITH_GUESSES if fix.guesses else _MET_BY_MANUAL_STEPS)
         if accept and after.status == "fail":
             hints.append(f"To accept the risk: `{accept}`")
         if hints:
@@ -218,7 +227,8 @@ def _format_remaining_failures(fix: FixData, *, verbose: bool) -> str:
 def _list_notes(fix: FixData) -> Iterator[str]:
     if fix.accepted:
         yield f"Outages of {join_with_conjunction(fix.accepted)} are accepted, and are not a goal."
-    if any(each.after.is_measured and not each.before.is_measured for each in fix.goals):
+    required = (goal for goal in fix.goals if goal.is_required)
+    if any(goal.after.is_measured and not goal.before.is_measured for goal in required):
         yield (
             "Crashes and updates were not measured before the patch, because the original files "
             "fail at this load even without them."

@@ -206,9 +206,9 @@ def _judge_zero_limit(
     """Judge `<= 0` as a zero-failure test, because no confidence interval of a count ends at 0."""
     decide = partial(build_verdict, threshold, match=row.target)
     if estimate.value:
-        return decide("fail", None, estimate=estimate)
+        return decide("fail", None, estimate=Estimate(estimate.value))
     if row.result in (Outcome.STUCK, Outcome.ROLLED_BACK):
         return decide("fail", message("matrix.unfinished_update", target=row.target))
     if not row.has_interval or row.has_few_requests:
         return decide("inconclusive", message("matrix.untested", target=row.target))
-    return decide("pass", None, estimate=Estimate(0.0))
+    return build_verdict(threshold, "pass", None, estimate=Estimate(0.0))

@@ -38,13 +38,14 @@ def judge(
 def select_reported(verdicts: Sequence[ThresholdResult]) -> list[ThresholdResult]:
     """Return the verdicts of `judge` that a result lists. They have the same overall status.
 
-    Implicit thresholds that pass are listed only if the scenario has none of its own. A secondary
-    one is listed only if its status is worse than that of the implicit ones before it.
+    Implicit thresholds that pass are listed only if the scenario sets none on these runs. A
+    secondary one is listed only if its status is worse than that of the implicit ones before it.
     """
     own = [each for each in verdicts if not each.implicit]
+    lists_passes = all(each.needs_matrix for each in own)
     implicit: list[ThresholdResult] = []
     for each in verdicts[len(own) :]:
-        is_listed = each.status != "pass" or not own
+        is_listed = each.status != "pass" or lists_passes
         if each.kind in _SECONDARY_CHECKS or (each.kind == "backlog" and each.is_at("service")):
             status = combine_statuses(other.status for other in implicit)
             is_listed = combine_statuses([status, each.status]) != status

@@ -31,6 +31,10 @@ UNKNOWN_KEY_HINTS: dict[str, dict[str, str]] = {
         "restart": 'write "restart_policy: {condition: any}" instead',
         "node": 'write "placement: {constraints: [node.hostname == NODE]}", or use a container',
     },
+    "CallSpec": dict.fromkeys(
+        ("probability", "chance", "fraction", "percent", "ratio"),
+        'write "share: 10%" for a call that only some requests make',
+    ),
     "ContainerSpec": {
         "network_mode": 'write "networks: [host]" or "networks: [none]"; sharing another '
         "container's network namespace is not supported",
