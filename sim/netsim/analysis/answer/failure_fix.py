@@ -6,9 +6,12 @@ After that, only cheap searches follow, unless a row fails many times as many re
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from netsim.analysis.answer.max_load import estimate_trial_work_s
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
+from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.search.matrix_fixes import (
     RowProblem,
     estimate_fix_work_s,
@@ -37,9 +40,24 @@ def _estimate_work_s(answer: Answer) -> float:
 
 def _run(answer: Answer) -> None:
     search = _RowSearch(answer)
-    for problem in list_row_problems(answer.screen_matrix()):
+    problems = list_row_problems(answer.screen_matrix())
+    for problem in problems:
         if search.is_worth_trying(problem):
-            search.try_fix(problem)
+            search.try_fix(_choose_affordable(answer.runner, problem, problems))
+
+
+def _choose_affordable(
+    runner: Runner, problem: RowProblem, problems: Sequence[RowProblem]
+) -> RowProblem:
+    """Return a problem, or the same one in another row if only that fits the share of a search.
+
+    The crash of a pinned task's node, for example, tests the same changes as the loss of its zone.
+    """
+    same = [other for other in problems if other.key == problem.key]
+    for candidate in (problem, *same):
+        if estimate_fix_work_s(runner, candidate) <= runner.share_s:
+            return candidate
+    return problem
 
 
 class _RowSearch:
