@@ -38,12 +38,16 @@ def estimate_start_s(spec: ServiceSpec) -> float:
 
 def estimate_replacement_s(spec: ServiceSpec) -> float:
     """Return the time that stopping a task and starting its successor take."""
+    return _estimate_stop_s(spec) + estimate_start_s(spec)
+
+
+def _estimate_stop_s(spec: ServiceSpec) -> float:
     stop_ps = spec.stop_grace_period
     if spec.image.shutdown_time is not None:
         work_ps = max(each.cpu.mean + each.io_wait.mean for each in list_route_handlers(spec))
         drain_ps = min(spec.image.drain_timeout, round(work_ps))
         stop_ps = min(stop_ps, max(spec.image.shutdown_time, drain_ps))
-    return (load_swarm_constants().binding_drain_ps + stop_ps) / PS_PER_S + estimate_start_s(spec)
+    return (load_swarm_constants().binding_drain_ps + stop_ps) / PS_PER_S
 
 
 def build_operation(at_ps: int, verb: str, node: str) -> OperationSpec:
@@ -53,7 +57,7 @@ def build_operation(at_ps: int, verb: str, node: str) -> OperationSpec:
 
 @dataclass
 class Operator:
-    """Activates each drained node once its tasks run elsewhere, and then drains the next one.
+    """Activates each drained node once its tasks have stopped or moved, and drains the next one.
 
     The scenario itself drains the first node. Nodes without tasks are skipped.
 
@@ -87,14 +91,16 @@ class Operator:
     def _is_ready(self, run: SimulationRun) -> bool:
         failovers = run.swarm.failovers
         last = [each for each in failovers.records if each.verb == "drain"][-len(self.waves[0]) :]
-        # The tasks of global services return only when the node is active again.
+        if any(each.is_awaiting_recovery for each in last):
+            return False
+        # The tasks of global services do not move. They stop, and return with their node.
+        specs = run.scenario.services
+        names = [name for each in last for name in each.affected_services if specs[name].is_global]
+        if self.is_drained:
+            waited_s = (run.env.now_ps - self.since_ps) / PS_PER_S
+            return all(waited_s >= _estimate_stop_s(specs[name]) for name in names)
         nothing_lost = FailoverRecord("activate", "", run.env.now_ps)
-        return not any(each.is_awaiting_recovery for each in last) and all(
-            failovers.has_all_replicas(nothing_lost, name)
-            for each in last
-            for name in each.affected_services
-            if run.scenario.services[name].is_global and not self.is_drained
-        )
+        return all(failovers.has_all_replicas(nothing_lost, name) for name in names)
 
     def _list_from_next_node_with_tasks(self, run: SimulationRun) -> Sequence[Sequence[str]]:
         swarm = run.swarm
