@@ -58,8 +58,8 @@ def run_scenario(
         declare_option(
             "--failure-matrix/--no-failure-matrix",
             "Test the loss of each node and zone, a rolling update of each service, and a drain of "
-            "all nodes. The option gives every row a figure. By default, only the likely worst "
-            "get one.",
+            "all nodes. The option simulates every row. By default, a large swarm gets only the "
+            "likely worst.",
             options.ANALYSIS_HELP_HEADING,
         ),
     ] = None,

@@ -534,11 +534,10 @@ class Scenario(SchemaModel):
     def list_zone_labels(self) -> list[str]:
         """Return the labels whose nodes can fail together, such as `node.labels.rack`.
 
-        They are those of sites and racks, those that a service is spread over, and `zone` if zones
-        have a failure rate.
+        They are those of sites and racks, those that a service is spread over, and `zone`.
         """
         names = [layer.label for layer in (self.fabric.wan, self.fabric.leaf_spine) if layer]
-        if self.availability.zone:
+        if any("zone" in group.labels for group in self.nodes.values()):
             names.append("zone")
         spread = {x for spec in self.services.values() for x in spec.placement.preferences}
         return sorted(spread.union(f"node.labels.{name}" for name in names))
