@@ -60,6 +60,8 @@ def test_default_threshold_counts_only_if_the_users_own_are_met() -> None:
         (("recovered", 1000), ("not_recovered", 100), False),
         (("not_recovered", 431), ("recovered", 773), False),
         (("not_recovered", 10), ("recovered", 13), True),
+        (("degraded", 7400), ("recovered", 8000), False),
+        (("degraded", 7400), ("recovered", 7450), True),
     ],
 )
 def test_events(before: tuple, after: tuple, *, is_worth: bool) -> None:

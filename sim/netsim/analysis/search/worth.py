@@ -123,7 +123,9 @@ def _compare_events(before: Performance, after: Performance, cause: Cause | None
     # A run that ends during the recovery says nothing about the final state.
     if after.outcome is not None and after.outcome != before.outcome:
         if is_better_state(after.outcome, before.outcome):
-            return _Effect.BETTER
+            # A timeout can end a slowdown by failing the requests instead.
+            is_trade = before.outcome == "degraded" and new > old + poisson_noise
+            return _Effect.SIMILAR if is_trade else _Effect.BETTER
         if is_about_requests or after.outcome == "not_recovered":
             return _Effect.WORSE
     return _Effect.BETTER if new < MAX_HARM_LEFT_FRACTION * old else _Effect.SIMILAR
