@@ -78,7 +78,7 @@ def format_failures(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]
     """Return how much work fails, such as `4,800` or, if the errors do not end, `33%`."""
     if share := format_lasting_share(row, workloads):
         return ImpactFigure(share, "")
-    if row.result == Outcome.OVERLOADED:
+    if row.result == Outcome.OVERLOADED or _has_unobserved_overload(row):
         return _format_excess(row)
     if not has_client_figures(row):
         return _NO_FIGURE
@@ -96,6 +96,14 @@ def format_failures(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]
         return figure
     ending = "" if figure.value == "1" else "s"
     return figure._replace(value=f"{figure.value} {noun.split()[-1]}{ending}")
+
+
+def _has_unobserved_overload(row: FailureImpact) -> bool:
+    """Return whether the runs ended before the overload that an event leaves failed requests."""
+    is_unobserved = row.is_ongoing and not any(harm.is_ongoing for harm in row.harms)
+    if not (is_unobserved and row.screening) or row.screening.services_down:
+        return False
+    return row.screening.utilization > 1
 
 
 def _format_excess(row: FailureImpact) -> ImpactFigure:
