@@ -246,6 +246,14 @@ class Fixer:
             is_minor = aim.name.kind == "node" and aim.before.has_recovered
             if aim.goal is not None and not is_minor:
                 yield from self._find_manual_steps_for(aim, aim.goal)
+            missed = self._find_missed_alternative(aim) if aim.was_met else None
+            if missed and missed.goal:
+                yield from self._find_manual_steps_for(missed, missed.goal)
+
+    def _find_missed_alternative(self, aim: Aim) -> Aim | None:
+        """Return the first choice of other guesses with which the search has not met a goal."""
+        others = (other for other in self.alternatives if other.name == aim.name)
+        return next((other for other in others if not other.was_met), None)
 
     def _find_manual_steps_for(self, aim: Aim, goal: Goal[Any]) -> Iterator[ManualStep]:
         """Yield the steps for one goal. They build on the patch, not on other goals' steps."""

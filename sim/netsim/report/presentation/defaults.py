@@ -37,9 +37,11 @@ def list_default_notes(summary: Summary) -> list[str]:
 
 def _describe(value: str, default: DecisiveDefault) -> str:
     subjects = join_with_conjunction(default.subjects, limit=3)
+    subject = f"each of {subjects}" if default.subjects[1:] else subjects
     if default.name == "stop":
-        subject = f"each of {subjects}" if default.subjects[1:] else subjects
         clause = state_stop_behavior(subject, value)
+    elif default.name == "start":
+        clause = f"{subject}, which has no health check, starts in {value}"
     else:
         clause = _CLAUSE_BY_DEFAULT[default.name].format(subjects)
     assumption = f"{_OPENING_BY_PART[default.decides]} that {clause}."

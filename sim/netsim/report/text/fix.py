@@ -40,8 +40,8 @@ MAX_MATRIX_ROWS_SHOWN = 6
 _DETAIL_INDENT = " " * 7
 _MET_BY_MANUAL_STEPS = "The manual steps below meet this goal."
 _MET_WITH_GUESSES = (
-    "The manual steps below meet this goal if the guesses hold. After those steps, run netsim fix "
-    "again to cover the alternatives."
+    "The manual steps below remove these failures. After those steps, run netsim fix again to "
+    "check every alternative of the guesses."
 )
 
 

@@ -34,6 +34,7 @@ StepName = Literal[
     "headroom",
 ]
 DefaultName = Literal[
+    "start",
     "stop",
     "balancer_check",
     "open_connections",

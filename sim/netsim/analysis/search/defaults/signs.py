@@ -50,11 +50,13 @@ class Disruption(NamedTuple):
         event: The harm that it did, with its causes.
         stopped: The services whose tasks got the stop signal.
         crashed: The services whose tasks were lost with their node.
+        gated: The services whose update has passed the thresholds on the matrix.
     """
 
     event: ExplainedEvent
     stopped: Sequence[str] = ()
     crashed: Sequence[str] = ()
+    gated: Sequence[str] = ()
 
 
 def find_stopped_services(
@@ -71,6 +73,21 @@ def find_stopped_services(
             default, *others = guess.values
             others.sort(key=lambda value: value != "0s")
             yield UnwrittenKey(guess.paths[0], guess.subject, (default, *others))
+
+
+def find_unchecked_starts(
+    model: Model, disruptions: Sequence[Disruption]
+) -> Iterator[UnwrittenKey]:
+    """Yield the guessed startup times with which updates pass that no health check protects."""
+    gated = {name for each in disruptions for name in each.gated}
+    if not gated:
+        return
+    scenario = model.scenario
+    for guess in scenario.guesses or list_guesses(scenario, ()):
+        if guess.kind != "startup" or guess.subject not in gated:
+            continue
+        if not scenario.services[guess.subject].readiness_check:
+            yield UnwrittenKey(guess.paths[0], guess.subject, tuple(guess.values))
 
 
 def find_lost_entry_nodes(

@@ -62,6 +62,12 @@ class Default:
 
 DEFAULTS = (
     Default(
+        name="start",
+        owner=Image,
+        figure="failed_requests",
+        in_events=signs.find_unchecked_starts,
+    ),
+    Default(
         name="stop",
         owner=Image,
         figure="failed_requests",
@@ -165,7 +171,8 @@ def find_in_matrix(
         if row.method == "screened":
             continue
         if row.kind == "update":
-            disruptions.append(Disruption(row, stopped=(row.target,)))
+            gated = (row.target,) if has_thresholds and row.is_unaffected else ()
+            disruptions.append(Disruption(row, stopped=(row.target,), gated=gated))
         elif index == 0 or has_thresholds:
             # Connections that hang cannot prolong an outage that never ends.
             may_hang = row.kind in ("node", "zone") and row.result is not Outcome.NO_RECOVERY
