@@ -57,13 +57,14 @@ class PlannedEstimate(NamedTuple):
     work_s: float
 
 
-def estimate_plain_work_s(series: CaseSeries) -> float:
-    """Return the expected work of a plain run of a case."""
+def estimate_plain_work_s(series: CaseSeries, load_fraction: float = 1.0) -> float:
+    """Return the expected work of a run of the whole case, with this fraction of the load."""
     tasks = _count_tasks(series.screener.model, series.case)
     length_s = _estimate_length_s(series, series.prediction.duration_s)
     if series.is_nearly_full:  # An overload must be watched until it is clear that it lasts.
         length_s = max(length_s, PERMANENT_OUTAGE_OBSERVATION_S)
-    return _estimate_fixed_work_s(series, tasks, length_s) + length_s * _measure_load_work(series)
+    traffic_s = load_fraction * length_s * _measure_load_work(series)
+    return _estimate_fixed_work_s(series, tasks, length_s) + traffic_s
 
 
 def plan_estimate(series: CaseSeries, work_s: float) -> PlannedEstimate:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Hashable
 from dataclasses import replace
 from functools import partial
@@ -13,12 +14,12 @@ from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.sampling import Sample
 from netsim.analysis.experiment.stopping import CHANGE, PROBE
-from netsim.analysis.failure_matrix.estimates import plan_estimate
+from netsim.analysis.failure_matrix.estimates import estimate_plain_work_s, plan_estimate
 from netsim.analysis.failure_matrix.matrix import FailureMatrix
 from netsim.analysis.failure_matrix.runs import MIN_SAVING_FACTOR
 from netsim.analysis.failure_matrix.screening import Screener
 from netsim.analysis.failure_matrix.series import CaseSeries, Rows
-from netsim.analysis.search.changes import Changes
+from netsim.analysis.search.changes import BATCH_SIZE, Changes
 from netsim.analysis.search.harm import (
     build_recommendation,
     find_remedy,
@@ -221,20 +222,38 @@ def _ends_overload(runner: Runner, series: CaseSeries, changes: Changes) -> bool
 
 
 def _choose_guide(runner: Runner, series: CaseSeries) -> Evidence | None:
-    """Return the runs on which changes are tried: a sample that shows most of the harm, if any."""
-    is_update = series.row.kind == "update"
-    if series.estimate and not (series.during or is_update):
+    """Return the runs on which changes are tried: a sample that shows the row's harm, if any."""
+    if series.estimate and not (series.during or series.row.kind == "update"):
         return series.estimate
-    plan = plan_estimate(series, runner.effort.cheap_runs_s)
-    if series.work_s > MIN_SAVING_FACTOR * plan.work_s:
-        sample = plan.sample
-        if is_update:  # A change can alter its batches.
-            sample = Sample(sample.load_fraction, 0, sample.pool_ratio, sample.left_out)
+    sample = _plan_guide(runner, series)
+    if sample is not None:
         guide = runner.decide(series.peak.during(series.case, sample))
-        harm = series.row.failed.value or 0
-        if guide.runs and guide.case_runs[0].impact.failed >= harm / 2:
+        if guide.runs and _has_similar_harm(series, guide.case_runs[0].impact.failed):
             return guide
     return _get_plain_run(runner, series) or series.estimate
+
+
+def _plan_guide(runner: Runner, series: CaseSeries) -> Sample | None:
+    """Return a sample that suits any change, or None if it saves little or is too long."""
+    sample, work_s = plan_estimate(series, runner.effort.cheap_runs_s)
+    if series.work_s <= MIN_SAVING_FACTOR * work_s:
+        return None
+    if series.row.kind != "update":
+        return sample
+    # A change can alter the batches, so the whole update runs, at first and for each change.
+    whole_s = estimate_plain_work_s(series, sample.load_fraction)
+    if (1 + BATCH_SIZE) * whole_s > runner.share_s:
+        return None
+    return Sample(sample.load_fraction, 0, sample.pool_ratio, sample.left_out)
+
+
+def _has_similar_harm(series: CaseSeries, failed: float) -> bool:
+    """Return whether a sample fails about as many requests as a row.
+
+    Far more have another cause. With little load, connections can be idle until IPVS forgets them.
+    """
+    row = series.row.failed
+    return (row.value or 0) / 2 <= failed <= 2 * (row.high or math.inf)
 
 
 def _get_plain_run(runner: Runner, series: CaseSeries) -> Evidence | None:
