@@ -84,6 +84,7 @@ def prepare_checkout(checkout: Path) -> dict[str, str]:
     """Compile a checkout's engine, so that no case pays for it, and return its environment."""
     env = {key: value for key, value in os.environ.items() if key != "NETSIM_EFFORT"}
     env |= {"PYTHONPATH": str(checkout / "sim"), "PYTHONDONTWRITEBYTECODE": ""}
+    env["NETSIM_NO_CACHE"] = "1"  # A repeated measurement must simulate again.
     subprocess.run([sys.executable, "-c", COMPILE_ENGINE], env=env, check=True)
     return env
 
