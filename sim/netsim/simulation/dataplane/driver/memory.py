@@ -36,9 +36,6 @@ from netsim.simulation.dataplane.setup.topology import Topology
 # Events between two progress reports and checks for Ctrl-C.
 EVENTS_BETWEEN_PROGRESS_REPORTS = 500_000
 
-#: Queue messages that are delivered between two checks for free rows.
-MESSAGE_DELIVERY_BATCH_SIZE = 16
-
 
 class DataPlaneMemory(TableLayout):
     """The tables of one run, with the means to start its workloads and to advance it."""
@@ -65,11 +62,9 @@ class DataPlaneMemory(TableLayout):
 
     def deliver_queued_messages(self) -> None:
         """Deliver the waiting messages of all message queues after a consumer has started."""
-        has_more = self.run.units.queues != 0
-        while has_more:
-            has_more = self.call_after_reserving_rows(
-                message_queues.deliver_pending_messages, MESSAGE_DELIVERY_BATCH_SIZE
-            )
+        if self.run.units.queues:
+            self.reserve_events_and_queue_entries(self.run.message_queues.rows)
+            self.call(message_queues.deliver_pending_messages)
 
     def build_routes(self, reach_id: int, ingress_node_index: int, backend_index: int) -> None:
         """Build the packet routes from a client to a backend when the event loop cannot do so.

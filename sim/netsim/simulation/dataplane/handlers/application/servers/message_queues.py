@@ -15,7 +15,11 @@ from netsim.simulation.dataplane.handlers.application.attempt import release_att
 from netsim.simulation.dataplane.handlers.application.clients.requests import start_request
 from netsim.simulation.dataplane.handlers.engine import primitives
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
-from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose, derive_key
+from netsim.simulation.dataplane.randomness.keys import (
+    RandomKeyPurpose,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import (
     OVERFLOW_BLOCK,
     OVERFLOW_REJECT,
@@ -32,6 +36,9 @@ from netsim.simulation.dataplane.tables.ids import (
     RequestId,
     ServerId,
 )
+
+#: A new consumer can take thousands of messages at once, but the tables grow only between events.
+MAX_DELIVERIES_PER_EVENT = 8
 
 
 @event(unit="queues")
@@ -57,8 +64,7 @@ def publish_message(run: RunState, attempt_id: AttemptId, queue_id: QueueId) -> 
         drop_oldest_message(run, queue)
         queue.dropped_count += primitives.is_in_measured_period(run)
     append_message(run, queue)
-    while try_unblock_publisher_or_deliver(run, queue_id):
-        pass
+    deliver_from_queue(run, queue_id)
     return True
 
 
@@ -83,6 +89,26 @@ def drop_oldest_message(run: RunState, queue: MessageQueue) -> None:
     queue.depth -= 1
     primitives.record_busy_time(run, queue.resource_counters_id, published_at_ps, run.now_ps)
     primitives.count_drop_at_resource(run, queue.resource_counters_id)
+
+
+@event(unit="queues")
+def deliver_from_queue(run: RunState, queue_id: QueueId) -> None:
+    """Deliver the waiting messages of a queue while consumers are free."""
+    for _ in range(MAX_DELIVERIES_PER_EVENT):
+        if not try_unblock_publisher_or_deliver(run, queue_id):
+            return
+    schedule_delivery(run, queue_id)
+
+
+def schedule_delivery(run: RunState, queue_id: QueueId) -> None:
+    """Deliver the waiting messages of a queue in a further event at the current time."""
+    primitives.schedule_event(
+        run,
+        run.now_ps,
+        SimultaneousEventPriority.CONTROL,
+        run.message_queues[queue_id].entity_key,
+        Event.deliver_from_queue(queue_id),
+    )
 
 
 def try_unblock_publisher_or_deliver(run: RunState, queue_id: QueueId) -> bool:
@@ -214,8 +240,7 @@ def finish_message_delivery(run: RunState, request_id: RequestId, outcome: int) 
         )
         client.delivery.free_prefetch_slots += 1
         start_job(run, request.client_id, published_at_ps, number, 0, delivered_at_ps)
-    while try_unblock_publisher_or_deliver(run, client.delivery.message_queue_id):
-        pass
+    deliver_from_queue(run, client.delivery.message_queue_id)
 
 
 def requeue_message(
@@ -268,15 +293,8 @@ def discard_broker_queues(run: RunState, server_id: ServerId) -> None:
 
 
 @entry_point
-def deliver_pending_messages(run: RunState, max_messages: int) -> int:
-    """Deliver waiting messages to free consumers, up to `max_messages` from each message queue.
-
-    Return 1 if any queue reached that limit, so that the caller should call again, and 0 otherwise.
-    """
-    has_more = 0
+def deliver_pending_messages(run: RunState) -> None:
+    """Schedule the delivery for each queue that has waiting messages."""
     for queue_id in QueueId.range(run.message_queues.rows):
-        count = 0
-        while count < max_messages and try_unblock_publisher_or_deliver(run, queue_id):
-            count += 1
-        has_more |= count == max_messages
-    return has_more
+        if run.message_queues[queue_id].depth:
+            schedule_delivery(run, queue_id)
