@@ -280,10 +280,12 @@ class Fixer:
 
     def describe_change(self, change: ScenarioChange, goal: GoalName | None = None) -> FixChange:
         """Describe a change. By default, its goal is the one for which the search added it."""
+        notes = change.list_notes()
         if goal is None:
             reason = self._search.get_reason(change)
             goal = next(aim.name for aim in (*self.aims, *self.alternatives) if aim.goal is reason)
-        notes = change.list_notes()
+            if reason.premises:
+                notes += (message("fix.for_alternative"),)
         if change.adds_nodes:
             grown = change.apply_to(self.patcher.apply(tuple(self.changes)))
             notes += list_rebalancing_notes(self.patcher.apply(()), grown)

@@ -10,6 +10,9 @@ verifying: >-
   {%- if total > 1 %} (variant {{ number }} of {{ total }}){% endif %}
 remaining: Simulating the remaining failures
 
+# Why a change is in the patch.
+for_alternative: It is needed if one of the guesses below is wrong.
+
 # Why a goal has no figures.
 not_simulated: it could not be simulated, for example because the swarm fails even with all nodes up
 guessed: it is met only if a guess is right

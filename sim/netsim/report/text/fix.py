@@ -66,7 +66,7 @@ def render_fix_text(fix: FixData, next_step: str = "", *, verbose: bool = False)
         ),
         format_section("NOT SOLVED", *_list_unsolved(fix)),
         format_section(
-            "MANUAL STEPS (simulated on top of the patch; use --set only for what no file shows)",
+            "MANUAL STEPS (simulated on top of the patch; once done, put the values in your files)",
             *_list_steps(fix.manual_steps),
         ),
         format_section(
