@@ -1,6 +1,7 @@
 services:
   phpmyadmin:
     image: phpmyadmin:5.2.1
+    x-netsim: {role: app} # A console gets no load otherwise.
     ports: ["8080:80"]
     environment: {PMA_HOST: db}
     deploy:
