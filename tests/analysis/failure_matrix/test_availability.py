@@ -37,7 +37,7 @@ def test_outages_without_recovery_last_until_the_repair() -> None:
     assert 1 - found.value == pytest.approx(sum(lasting.values()), rel=0.01)
     assert sum(x.per_year for x in found.events if x.kind == "node") == pytest.approx(6, rel=0.01)
     assert found.kinds_without_rate == ("drain", "update")
-    assert [each.status for each in result.thresholds] == ["pass", "fail"]
+    assert [each.status for each in result.thresholds if not each.implicit] == ["pass", "fail"]
 
 
 @pytest.mark.slow
