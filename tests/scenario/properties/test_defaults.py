@@ -28,6 +28,8 @@ KEYS_WITHOUT_DEFAULT = ("netsim", "to", "stack", "env_file", "thresholds")
 
 def format_default(scenario: Scenario, key: Key) -> Any:
     """Return the value of an omitted key in YAML notation. It can come from a preset."""
+    if key.name == "ContainerSpec.networks":
+        return ["bridge"]
     if key.path[-1] == "networks":  # The loader attaches the default network.
         return [] if key.path[1:] else {}
     parent = scenario.replace(load=scenario.workloads)
