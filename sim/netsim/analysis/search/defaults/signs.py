@@ -12,6 +12,7 @@ from netsim.network.model.entities import Model
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.causes import ExplainedEvent
 from netsim.results.schema.workloads import WorkloadMetrics
+from netsim.scenario.assumptions import Guess, GuessKind
 from netsim.scenario.call_graph import (
     iter_endpoint_calls,
     list_callers_of,
@@ -64,15 +65,11 @@ def find_stopped_services(
 ) -> Iterator[UnwrittenKey]:
     """Yield the services with requests that were stopped, if their reaction to that is a guess."""
     stopped = {name for each in disruptions for name in each.stopped}
-    if not stopped:
-        return
-    scenario = model.scenario
-    for guess in scenario.guesses or list_guesses(scenario, ()):
-        if guess.kind == "stop" and guess.subject in stopped:
-            # Exiting at once differs most from the other reactions, so it is tried first.
-            default, *others = guess.values
-            others.sort(key=lambda value: value != "0s")
-            yield UnwrittenKey(guess.paths[0], guess.subject, (default, *others))
+    for guess in _select_guesses(model, "stop", stopped):
+        # Exiting at once differs most from the other reactions, so it is tried first.
+        default, *others = guess.values
+        others.sort(key=lambda value: value != "0s")
+        yield UnwrittenKey(guess.paths[0], guess.subject, (default, *others))
 
 
 def find_unchecked_starts(
@@ -80,14 +77,16 @@ def find_unchecked_starts(
 ) -> Iterator[UnwrittenKey]:
     """Yield the guessed startup times with which updates pass that no health check protects."""
     gated = {name for each in disruptions for name in each.gated}
-    if not gated:
-        return
-    scenario = model.scenario
-    for guess in scenario.guesses or list_guesses(scenario, ()):
-        if guess.kind != "startup" or guess.subject not in gated:
-            continue
-        if not scenario.services[guess.subject].readiness_check:
-            yield UnwrittenKey(guess.paths[0], guess.subject, tuple(guess.values))
+    for guess in _select_guesses(model, "startup", gated):
+        if not model.scenario.services[guess.subject].readiness_check:
+            yield UnwrittenKey(guess.paths[0], guess.subject, guess.values)
+
+
+def _select_guesses(model: Model, kind: GuessKind, services: set[str]) -> list[Guess]:
+    if not services:
+        return []
+    guesses = model.scenario.guesses or list_guesses(model.scenario, ())
+    return [guess for guess in guesses if guess.kind == kind and guess.subject in services]
 
 
 def find_lost_entry_nodes(
