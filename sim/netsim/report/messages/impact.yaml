@@ -34,7 +34,7 @@ no_entry_node: >-
   unavailable
 node_on_path: traffic had to pass {{ node }}, which was down
 failover: replica set "{{ replica_set }}" had no primary until it promoted another member
-degraded_task: the degraded task {{ task }} kept getting requests
+degraded_task: requests went to the degraded task {{ task }}
 hung_calls: "{{ caller }} kept waiting for the calls that it had made while {{ service }} was degraded"
 slow_external: requests timed out while calls to the external service {{ service }} were unanswered
 degraded_external: the external service {{ service }} was degraded
