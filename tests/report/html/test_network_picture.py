@@ -39,6 +39,16 @@ def test_only_the_limit_stands_out(name: str, device: str, reason: str, *, has_d
     assert reason in page.get_texts(".limit")[0]
 
 
+def test_result_without_a_bottleneck_has_a_picture_but_no_limit() -> None:
+    result = simulate_limit("nic")
+    unnamed = result.bottleneck.model_copy(update={"resource": None})
+
+    page = ParsedPage(render_run(result.model_copy(update={"bottleneck": unnamed})))
+
+    assert page.get_texts(".topology button")
+    assert not page.get_texts(".limit")
+
+
 def test_every_part_has_details_in_which_markup_is_escaped(tmp_path: Path) -> None:
     page = ParsedPage(render_run(make_hostile(simulate_limit("uplink"), tmp_path)))
     (packed,) = page.get_attributes(".network", "data-details")
