@@ -2,11 +2,19 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 import netsim
 from netsim.analysis.loading import loads
+from netsim.core.cause import Cause, CauseCode
+from netsim.core.messages import message
+from netsim.report.presentation.causes import describe_causes
 from netsim.report.presentation.failure_matrix import describe_outcome
+from netsim.report.presentation.matrix_figures import format_failures
+from netsim.results.schema.failure_matrix import FailureImpact, Screening
+from tests.report.text.sample_results import make_matrix_row
 
 PINNED_AUDIT_LOG = """netsim: 1
 duration: 10s
@@ -33,3 +41,40 @@ def test_losing_the_target_of_asynchronous_calls_is_no_recovery() -> None:
     assert row.outcome == "not_recovered"
     assert row.failed_async_calls == pytest.approx(20 * row.observed_s, rel=0.2)
     assert describe_outcome(row) == ("loses asynchronous calls", "warning")
+
+
+@pytest.mark.parametrize(
+    ("utilization", "services_down", "figure"),
+    [(1.25, (), "20%"), (0.9, (), "300"), (1.25, ("db",), "300")],
+)
+def test_overload_after_the_runs_shows_its_excess_instead_of_a_count(
+    utilization: float, services_down: tuple[str, ...], figure: str
+) -> None:
+    screening = Screening(
+        requests_at_risk=300,
+        at_risk_for_s=10,
+        services_down=services_down,
+        busiest_resource="worker-2/cpu",
+        utilization=utilization,
+        doubts=(),
+    )
+    fields = make_matrix_row("worker-1", 10, 300, outcome="not_recovered", is_ongoing=True)
+    row = FailureImpact(**fields, screening=screening)
+
+    assert re.findall(r"\d+%?", format_failures(row, {}).value) == [figure]
+
+
+@pytest.mark.parametrize(("throttled", "shares"), [("web-api", []), ("api", ["60%", "40%"])])
+def test_overload_includes_only_the_shortage_that_it_names(
+    throttled: str, shares: list[str]
+) -> None:
+    shortage = message("impact.cpu_limit", service="web-api")
+    overload = message("impact.overload", service="web-api", shortage=shortage)
+    other = message("impact.cpu_limit", service=throttled)
+    causes = [
+        Cause(code=CauseCode.OVERLOAD, where="web-api", share=0.6, message=overload),
+        Cause(code=CauseCode.CPU_LIMIT, where=throttled, share=0.4, message=other),
+    ]
+    row = FailureImpact(**make_matrix_row("worker-1", 10, 300, causes=causes))
+
+    assert re.findall(r"\d+%", describe_causes(row)) == shares

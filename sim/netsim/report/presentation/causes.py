@@ -25,7 +25,7 @@ def _select_named(causes: Sequence[Cause]) -> list[Cause]:
 def _merge_repeated(causes: Sequence[Cause]) -> Sequence[Cause]:
     """Add a cause's share to the first one if that names it, as an overload names its shortage."""
     first, *others = causes
-    if len(others) != 1 or render(others[0].message) not in render(first.message):
+    if len(others) != 1 or others[0].message not in first.message.params.values():
         return causes
     return [first.model_copy(update={"share": sum(cause.share or 0 for cause in causes)})]
 
