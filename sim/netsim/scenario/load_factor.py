@@ -43,6 +43,8 @@ def scale_scenario_load(
     scaled = scenario.with_workloads(load)
     if problems := list(_iter_excessive_scaled_load_problems(scaled, factor)):
         raise ScenarioError(problems)
+    if factor != 1:
+        scaled._stated_load_rps = None
     if only is None:
         scaled._overrides = replace(scenario.overrides, load=scenario.overrides.load * factor)
         text = f"{scenario.sha256}\n--load {factor:g}x"

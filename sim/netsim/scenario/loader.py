@@ -149,6 +149,7 @@ def parse_scenario(
         tree, overrides.filter_by_top_key(KEYS_NAMING_INCLUDED_FILES, invert=True), problems
     )
     assumptions, guesses = read_assumed_values(tree, written, problems)
+    has_assumed_load = any(each.is_load for each in assumptions)
     if overrides.load_rps is not None:
         assumptions = tuple(each for each in assumptions if not each.is_load)
     stack = stack and stack.update_assumptions(tree, assumptions)
@@ -191,6 +192,13 @@ def parse_scenario(
         findings = [*uncalled, *stack.findings, *findings]
     scenario._ignore_rules = tuple(rules)
     scenario._findings = tuple(drop_ignored_findings(dict.fromkeys(findings), rules))
+    scenario = _apply_load(scenario, overrides)
+    if has_assumed_load and overrides.load == 1:
+        scenario._stated_load_rps = overrides.load_rps
+    return scenario
+
+
+def _apply_load(scenario: Scenario, overrides: Overrides) -> Scenario:
     factor = overrides.load
     if overrides.load_rps is not None:
         factor *= compute_load_factor_for_rate(scenario, overrides.load_rps)

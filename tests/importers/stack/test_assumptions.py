@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 from pathlib import Path
 
 import pytest
@@ -14,6 +15,7 @@ from netsim.cli.main import main
 from netsim.core.messages import message
 from netsim.network.build import build_model
 from netsim.network.limits.open_files import check_open_files
+from netsim.results.result import ResultData
 from netsim.results.schema.summary import Summary
 from netsim.scenario.schema.root import Scenario
 from tests.helpers import REPO_ROOT
@@ -288,3 +290,22 @@ def test_range_of_each_input_agrees_with_a_search_at_its_ends() -> None:
     for each in inputs:
         found = [summarize({each.path: end}).capacity.rps.value for end in (each.low, each.high)]
         assert [each.at_low_per_s, each.at_high_per_s] == pytest.approx(found, rel=0.15)
+
+
+@pytest.mark.parametrize(("load", "is_assumed"), [("7/s", False), ("0.2x", True)])
+def test_printed_command_keeps_a_load_stated_or_assumed(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], load: str, *, is_assumed: bool
+) -> None:
+    def run(*arguments: str) -> ResultData:
+        main([*arguments, "--format", "json"])
+        return ResultData.model_validate_json(capsys.readouterr().out)
+
+    stack = write_stack(tmp_path, WEB).as_posix()
+    first = run("run", stack, "--load", load, "--runs", "1")
+
+    _, *arguments = shlex.split(first.manifest.command.format_for_shell())
+    second = run(*arguments)
+
+    assert second.summary.is_load_assumed == is_assumed
+    assert second.summary.load_rps == first.summary.load_rps
+    assert second.status == first.status

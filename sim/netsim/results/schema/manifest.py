@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from decimal import Decimal
 from typing import Any, Literal
 
 from netsim.core.portability import quote_arguments
@@ -31,6 +32,8 @@ class RunCommand(ResultModel):
     """The `--add` overrides: YAML values by key path."""
     load: str | None
     """The `--load` factor, such as `3x`. Null if the load was not scaled."""
+    load_rps: float | None = None
+    """The same load as a rate, if `--load` gave one in place of an assumed load."""
     nodes: str | None = None
     """The value of `--nodes`, such as `3x4`. Null if it was not given."""
     seed: int
@@ -59,8 +62,9 @@ class RunCommand(ResultModel):
         for flag, overrides in (("--add", self.add), ("--set", self.set)):
             for path, value in overrides.items():
                 args += [flag, f"{path}={value}"]
+        settings = dict(self) | {"load": self._format_load()}
         for option in ("nodes", "load", "seed", "runs", "engine", "effort"):
-            if (setting := getattr(self, option)) is not None:
+            if (setting := settings[option]) is not None:
                 args += [f"--{option}", str(setting)]
         if self.first_run > 1:
             args += ["--first-run", str(self.first_run)]
@@ -71,6 +75,13 @@ class RunCommand(ResultModel):
         if self.ignore_limits:
             args.append("--ignore-limits")
         return quote_arguments(*args)
+
+    def _format_load(self) -> str | None:
+        """Return the value of `--load`. With a factor, an assumed load would stay assumed."""
+        # A rate would undo the overrides that hold a workload at its peak, or leave it out.
+        if self.load_rps is None or any(path.startswith("load") for path in self.set):
+            return self.load
+        return f"{Decimal(repr(self.load_rps)).normalize():f}/s"
 
 
 class PrecisionReport(ResultModel):

@@ -250,6 +250,7 @@ class Scenario(SchemaModel):
     _sha256: str = PrivateAttr(default="")
     _tree: YamlNode | None = PrivateAttr(default=None)
     _overrides: Overrides = PrivateAttr(default=Overrides())
+    _stated_load_rps: float | None = PrivateAttr(default=None)
     _ignore_rules: tuple[IgnoreRule, ...] = PrivateAttr(default=())
     _ignores_limits: bool = PrivateAttr(default=False)
     _findings: tuple[Finding, ...] = PrivateAttr(default=())
@@ -329,6 +330,11 @@ class Scenario(SchemaModel):
     def assumptions(self) -> tuple[Assumption, ...]:
         """The entries of `assumed` whose value the scenario still has."""
         return self._assumptions
+
+    @property
+    def stated_load_rps(self) -> float | None:
+        """The rate with which `--load` has replaced an assumed load, if it has."""
+        return self._stated_load_rps
 
     @property
     def guesses(self) -> tuple[Guess, ...]:
