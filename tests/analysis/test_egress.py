@@ -131,3 +131,34 @@ def test_table_that_overflows_below_its_calculated_limit_is_shown_as_full(tmp_pa
     assert 0.95 < result.bottleneck.utilization.value / (30 * 120 / 4096) < 1
     assert "overflowed" in build_run_view(result).bottleneck.detail
     assert max(node.fullest.utilization for node in NetworkMap(result).nodes.values()) == 1
+
+
+#: Each of two workers holds 25 * 120.13 = 3,003 of its 4,096 ports. One alone would need 147%.
+FEW_GATEWAY_PORTS = {"outside.nat_gateway": "{ports_per_node: 4096, reuse_delay: 120s}"}
+
+
+def test_crash_that_leaves_too_few_ports_fails_requests_until_it_is_fixed() -> None:
+    scenario = loads(PAYMENTS, overrides=FEW_GATEWAY_PORTS)
+
+    matrix = netsim.run(scenario, effort="verdict", failure_matrix=True).summary.failure_matrix
+
+    row = next(each for each in matrix if each.kind == "node" and "web" in each.services)
+    assert row.is_ongoing
+    assert row.screening.utilization == pytest.approx(1.47, abs=0.01)
+
+
+@pytest.mark.parametrize(
+    ("rate", "outcome", "utilization"), [("36/s", "degraded", 1), ("30/s", "recovered", 0.44)]
+)
+def test_run_that_ends_before_the_ports_run_out_shows_no_recovery(
+    rate: str, outcome: str, utilization: float
+) -> None:
+    """One worker has the ports for 4,096 / 120.13 = 34.1 req/s."""
+    crash = {"faults": "[{at: 2s, crash: w-1}]", "duration": "60s", "load.users.rate": rate}
+
+    result = netsim.run(loads(PAYMENTS, overrides=FEW_GATEWAY_PORTS | crash))
+
+    (event,) = result.failovers
+    assert not any(harm.is_ongoing for harm in event.harms)
+    assert event.outcome == outcome
+    assert result.bottleneck.utilization.value == pytest.approx(utilization, abs=0.01)

@@ -151,6 +151,15 @@ def test_failed_check_is_an_overload_if_requests_wait_there(
     )
 
 
+@pytest.mark.parametrize(("place", "is_ongoing"), [("workload", True), ("queue", False)])
+def test_exceeded_limit_is_an_overload_if_requests_fail(place: str, *, is_ongoing: bool) -> None:
+    checks = [check("limit", "fail", None), check("errors", "fail", Place(place, "orders"))]
+
+    ending = classify([measure("queue", 0)], Circumstances(checks_after=checks))
+
+    assert ending.is_ongoing == is_ongoing
+
+
 @pytest.mark.parametrize(
     ("result", "worst_run", "coarse"),
     [

@@ -13,9 +13,6 @@ from netsim.network.model.names import parse_resource_name, parse_task_name
 from netsim.results.findings import collect_findings
 from netsim.results.measured_load import warn_if_latency_far_from_measured
 from netsim.results.metrics.burst_credit import compute_nic_burst_credit_metrics
-from netsim.results.metrics.connection_limits import (
-    find_connection_limit_bottleneck,
-)
 from netsim.results.metrics.cost_range import (
     add_latency_and_throughput_ranges,
     load_network_stack_uncertainty,
@@ -68,7 +65,7 @@ def build_result(
     scenario = model.scenario
     first = records[0]
     measured_model = metrics.measured_model
-    limit = find_connection_limit_bottleneck(measured_model, metrics.bottleneck)
+    limit = metrics.tightest_limit
     metrics = replace(metrics, bottleneck=limit or _add_source_position_to_bottleneck(metrics))
     samples = collect_per_run_values_by_metric(metrics, MAX_RESOURCES_IN_JSON)
     burst_credit = compute_nic_burst_credit_metrics(model, records)

@@ -19,3 +19,4 @@ message_backlog: >-
 in_some_runs: >-
   {{ cause }} (in {{ count }} of {{ runs }} runs){% for other, other_count in others %};
   {{ other }} (in {{ other_count | plural("run") }}){% endfor %}
+exhausted: "the load needs {{ usage | percent }} of the {{ resource | resource }} afterward"

@@ -89,6 +89,7 @@ _STATE_BY_MISSED_CHECK = {
     "cpu": "stays above its CPU threshold",
     "utilization": "stays too busy",
     "capacity": "stays saturated",
+    "limit": "stays above a limit",
 }
 
 

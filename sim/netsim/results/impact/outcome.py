@@ -44,6 +44,7 @@ from netsim.results.records.run_record import (
 from netsim.results.schema.failure_matrix import MatrixMethod
 from netsim.results.schema.outcome import RECOVERY_STATES_WORST_FIRST, MatrixOutcome, Outcome
 from netsim.results.schema.place import Place
+from netsim.results.schema.resources import Bottleneck
 from netsim.results.schema.thresholds import Status, ThresholdResult, combine_statuses
 
 _OUTCOME_BY_CAUSE = {
@@ -224,6 +225,21 @@ def _downgrade_for_jobs(
     if swarm.result is not Outcome.RECOVERS or cause is None:
         return None
     return _downgrade(swarm, Outcome.DEGRADED, cause)
+
+
+def downgrade_for_limit(impact: ClientImpact, exhausted: Bottleneck) -> ClientImpact:
+    """Return the impact of an event that leaves too few ports or table entries for the load.
+
+    These take minutes to run out, and come free in waves, so a calm end of a run proves nothing.
+    """
+    if impact.outcome.result is not Outcome.RECOVERS:
+        return impact
+    resource = exhausted.resource or ""
+    usage = 1 / (1 + (exhausted.headroom.value or 0))  # Unlike the utilization, it can exceed 1.
+    text = message("recovery.exhausted", resource=resource, usage=usage)
+    cause = Cause(code=CauseCode.OVERLOAD, where=resource, message=text)
+    outcome = _downgrade(impact.outcome, Outcome.OVERLOADED, cause)
+    return impact._replace(outcome=outcome, recovered_s=None)
 
 
 def _downgrade(swarm: RecoveryOutcome, result: Outcome, cause: Cause | None) -> RecoveryOutcome:
@@ -427,6 +443,13 @@ def _explain_missed(
     return Cause(code=CauseCode.THRESHOLD, where=known.target, message=text)
 
 
+def _fails_requests_at_limit(checks: Sequence[ThresholdResult]) -> bool:
+    """Return whether ports or a table have run out, which fails requests without a backlog."""
+    missed = [check for check in checks if is_missed(check)]
+    has_errors = any(check.kind == "errors" and check.is_at("workload") for check in missed)
+    return has_errors and any(check.kind == "limit" for check in missed)
+
+
 def _judge_overload(known: Circumstances, cause: Cause | None) -> Status:
     """Return whether requests are served as fast as they arrive after the event.
 
@@ -438,6 +461,8 @@ def _judge_overload(known: Circumstances, cause: Cause | None) -> Status:
         if has_backlog or known.is_nearly_full or known.overload:
             return "inconclusive"
         return "pass"
+    if _fails_requests_at_limit(checks):
+        return "fail"
 
     backlog = combine_statuses(
         check.status for check in checks if check.kind == "backlog" and check.is_at("workload")

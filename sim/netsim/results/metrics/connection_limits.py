@@ -39,6 +39,12 @@ def add_response_time_to_think_time(
     return replace(model, scenario=replace_values(model.scenario, think_times))
 
 
+def find_exhausted_limit(model: Model) -> Bottleneck | None:
+    """Return the table or range of ports that the load exceeds most, or None if all suffice."""
+    full = Bottleneck(resource=None, utilization=Estimate(1.0), headroom=Estimate(0.0))
+    return find_connection_limit_bottleneck(model, full)
+
+
 def find_connection_limit_bottleneck(model: Model, busiest: Bottleneck) -> Bottleneck | None:
     """Return the fullest connection limit if its utilization is higher than that of `busiest`.
 

@@ -20,6 +20,7 @@ from netsim.results.impact.history import History
 from netsim.results.impact.jobs import summarize_fault_impact_on_jobs
 from netsim.results.impact.outcome import (
     ClientImpact,
+    downgrade_for_limit,
     measure_client_impact,
     merge_recovery_outcomes,
 )
@@ -36,13 +37,16 @@ from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.causes import ErrorsByCause, EventCauses, PlaceHarm
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.outcome import Outcome
+from netsim.results.schema.resources import Bottleneck
 
 #: The maximum number of nodes in `FailoverMetrics.removed_by_node_s`.
 MAX_NODES_WITH_LISTED_REMOVAL_TIME = 100
 MAX_STEPS_OF_ERRORS_BY_CAUSE = 100
 
 
-def compute_failover_metrics(records: Sequence[RunRecord]) -> list[FailoverMetrics]:
+def compute_failover_metrics(
+    records: Sequence[RunRecord], exhausted: Bottleneck | None = None
+) -> list[FailoverMetrics]:
     """Compute the recovery times and the impact on clients of each fault and operator command.
 
     Faults at random times differ between runs. The events are those of the first run, and another
@@ -50,17 +54,29 @@ def compute_failover_metrics(records: Sequence[RunRecord]) -> list[FailoverMetri
 
     Args:
         records: Complete runs of one scenario.
+        exhausted: A table or range of ports that is too small for the nodes left at the end. It
+            counts against the last event that has taken one of the others.
 
     Returns:
         The metrics in time order.
     """
+    last_loss = _find_last_loss_of_nodes(records[0])
     return [
-        _compute_metrics_of_one_failover(records, index)
+        _compute_metrics_of_one_failover(records, index, exhausted if index == last_loss else None)
         for index in range(len(records[0].failovers))
     ]
 
 
-def _compute_metrics_of_one_failover(records: Sequence[RunRecord], index: int) -> FailoverMetrics:
+def _find_last_loss_of_nodes(record: RunRecord) -> int | None:
+    """Return the index of the last event at a node that is down at the end."""
+    down = set(record.down_nodes)
+    indexes = (i for i, event in enumerate(record.failovers) if down.intersection(event["nodes"]))
+    return max(indexes, default=None)
+
+
+def _compute_metrics_of_one_failover(
+    records: Sequence[RunRecord], index: int, exhausted: Bottleneck | None
+) -> FailoverMetrics:
     first = records[0].failovers[index]
     runs = [
         record
@@ -68,7 +84,10 @@ def _compute_metrics_of_one_failover(records: Sequence[RunRecord], index: int) -
         if index < len(record.failovers)
         and all(record.failovers[index][key] == first[key] for key in ("fault", "at_s"))
     ]
-    return summarize_event(runs, index, [measure_client_impact(run, index) for run in runs])
+    impacts = [measure_client_impact(run, index) for run in runs]
+    if exhausted:
+        impacts = [downgrade_for_limit(impact, exhausted) for impact in impacts]
+    return summarize_event(runs, index, impacts)
 
 
 def summarize_event(

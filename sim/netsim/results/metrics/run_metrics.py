@@ -9,7 +9,11 @@ from functools import cached_property
 from netsim.network.build import build_surviving_model
 from netsim.network.model.entities import Model
 from netsim.results.metrics.active_periods import list_active_periods_ps
-from netsim.results.metrics.connection_limits import add_response_time_to_think_time
+from netsim.results.metrics.connection_limits import (
+    add_response_time_to_think_time,
+    find_connection_limit_bottleneck,
+    find_exhausted_limit,
+)
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.periods import Period, list_calm_periods
 from netsim.results.metrics.resources import (
@@ -46,7 +50,7 @@ class RunMetrics:
     @cached_property
     def failovers(self) -> list[FailoverMetrics]:
         """The recovery from each fault and operation, in time order."""
-        return compute_failover_metrics(self.records)
+        return compute_failover_metrics(self.records, self.limit_exhausted_by_events)
 
     @cached_property
     def measured_model(self) -> Model:
@@ -61,6 +65,23 @@ class RunMetrics:
         if not run.final_services or self.model.scenario.replica_sets:
             return None
         return build_surviving_model(self.measured_model, run.final_services, run.down_nodes)
+
+    @cached_property
+    def limit_exhausted_by_events(self) -> Bottleneck | None:
+        """A table or range of ports that suffices with all nodes, but not with the survivors."""
+        if not self.records[0].down_nodes or self.surviving_model is None:
+            return None
+        exhausted = find_exhausted_limit(self.surviving_model)
+        if exhausted is None or find_exhausted_limit(self.measured_model):
+            return None
+        return exhausted
+
+    @property
+    def tightest_limit(self) -> Bottleneck | None:
+        """The fullest table or range of ports, if it is fuller than `bottleneck`."""
+        if self.limit_exhausted_by_events:
+            return self.limit_exhausted_by_events
+        return find_connection_limit_bottleneck(self.measured_model, self.bottleneck)
 
     @cached_property
     def calm_periods(self) -> list[Period]:

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from netsim.core.stats.intervals import REASON_NO_DATA, Estimate, estimate_mean
-from netsim.results.metrics.connection_limits import find_connection_limit_bottleneck
 from netsim.results.metrics.queues import compute_queue_metrics
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.metrics.sessions import compute_session_metrics
@@ -18,8 +17,7 @@ from netsim.scenario.thresholds import Threshold
 
 
 def _find_bottleneck(metrics: RunMetrics) -> Bottleneck:
-    limit = find_connection_limit_bottleneck(metrics.measured_model, metrics.bottleneck)
-    return limit or metrics.bottleneck
+    return metrics.tightest_limit or metrics.bottleneck
 
 
 def _read_drops(name: str, metrics: RunMetrics) -> Estimate:
