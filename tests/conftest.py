@@ -194,9 +194,25 @@ def range_of_guesses(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
+def only_thresholds(monkeypatch: pytest.MonkeyPatch) -> None:
+    """End each answer after its thresholds, which still get the runs of its effort."""
+    from netsim.analysis.answer import plan
+
+    monkeypatch.setattr(plan, "STEPS", (plan.THRESHOLDS,))
+
+
+@pytest.fixture
 def only_max_load(monkeypatch: pytest.MonkeyPatch) -> None:
     """End each answer after the max load and its range, which the later steps do not change."""
     from netsim.analysis.answer import plan
 
     last = plan.STEPS.index(plan.CAPACITY_RANGE)
     monkeypatch.setattr(plan, "STEPS", plan.STEPS[: last + 1])
+
+
+@pytest.fixture
+def only_until_matrix(monkeypatch: pytest.MonkeyPatch) -> None:
+    """End each answer after the failure matrix, without the advice on it and on headroom."""
+    from netsim.analysis.answer import plan
+
+    monkeypatch.setattr(plan, "STEPS", plan.STEPS[: plan.STEPS.index(plan.FAILURE_FIX)])

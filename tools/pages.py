@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import netsim
+from netsim.core.cache_dir import get_or_create_cache_dir
 from tools.tables import ROOT
 
 DOCS = ROOT / "docs"
@@ -60,10 +61,22 @@ def find_inline_code(page: str) -> set[str]:
     return set(re.findall(r"`([^`\n]+)`", read_page(page)))
 
 
+def _create_cache(directory: Path) -> Path:
+    """Return a cache that has the compiled engine, and only the runs of this directory."""
+    root = directory / ".cache" / "netsim"
+    code = get_or_create_cache_dir("code")
+    if code and not root.exists():
+        root.mkdir(mode=0o700, parents=True)
+        (root / "code").symlink_to(code)
+    return root.parent
+
+
 def run_block(block: CodeBlock, directory: Path) -> subprocess.CompletedProcess[str]:
     """Run a shell or Python block with netsim's default settings."""
     env = {name: value for name, value in os.environ.items() if not name.startswith("GITHUB_")}
     env.pop("NETSIM_EFFORT", None)
+    env.pop("NETSIM_NO_CACHE", None)
+    env["NETSIM_CACHE_DIR"] = str(_create_cache(directory))
     env["COLUMNS"] = "100"
     env["PYTHONPATH"] = os.pathsep.join(
         [str(directory / "sim"), str(Path(netsim.__file__).parents[1])]

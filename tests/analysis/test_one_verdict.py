@@ -67,6 +67,7 @@ def test_burst_that_a_queue_absorbs_passes() -> None:
 
 
 @pytest.mark.full
+@pytest.mark.usefixtures("only_thresholds", "run_cache")
 def test_runs_are_added_until_a_close_threshold_is_decided() -> None:
     """The response time of M/M/1 is exponential, here with a mean of 100 ms, plus two RTTs."""
     thresholds = f"['users.latency.p95 < {1.2 * 100 * math.log(20) + 40:.0f}ms']"

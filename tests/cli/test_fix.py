@@ -243,6 +243,7 @@ def test_update_of_overloaded_original_files_has_no_figures() -> None:
 
 
 @pytest.mark.full
+@pytest.mark.usefixtures("run_cache")
 def test_figures_before_the_patch_exclude_the_changes_for_the_thresholds() -> None:
     """The threshold needs more replicas, but the original files still have only one to update."""
     Path("stack.yml").write_text(STACK.replace("replicas: 2", "replicas: 1"))

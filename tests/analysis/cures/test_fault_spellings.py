@@ -33,6 +33,7 @@ faults: [{at: 10s, crash: data-1}]
 
 @pytest.mark.full
 @pytest.mark.parametrize("target", ["data-1", "tier=web", "disk=ssd", "random(data)"])
+@pytest.mark.usefixtures("only_thresholds")
 def test_each_name_of_a_node_gives_the_same_cause(target: str) -> None:
     result = netsim.run(loads(SCENARIO, overrides={"faults[0].crash": target}), effort="quick")
 

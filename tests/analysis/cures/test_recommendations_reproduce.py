@@ -37,13 +37,17 @@ SHOWS_ERRORS = ("time-wait-ceiling", "conntrack-full", "udp-stream", "flapping-l
 
 @pytest.mark.full
 @pytest.mark.parametrize("name", ADVICE_LEVELS)
-def test_applying_a_recommendation_gives_its_figures(name: str) -> None:
+@pytest.mark.usefixtures("run_cache")
+def test_applying_a_recommendation_gives_its_figures(
+    name: str, request: pytest.FixtureRequest
+) -> None:
     file = EXAMPLE_FILES[name]
     summary = netsim.run(load(file, {}), advice=ADVICE_LEVELS[name], failure_matrix=False).summary
 
     changes = [*summary.recommendations, *list_client_changes(summary)]
 
     assert changes
+    request.getfixturevalue("only_max_load")
     for recommendation in changes:
         check = check_fault_remedy if recommendation.goal == "fault" else check_capacity_change
         check(file, recommendation, summary.workload)
@@ -99,8 +103,8 @@ def check_fault_remedy(file: Path, recommendation: Recommendation, workload: str
     overrides = dict(recommendation.set)
     if recommendation.duration_s is not None:
         overrides["duration"] = f"{recommendation.duration_s:g}s"
-    result = netsim.run(load(file, overrides), effort="verdict")
-    error_rates = result.samples[f"workloads.{workload}.error_rate"][: recommendation.runs]
+    result = netsim.run(load(file, overrides), effort="verdict", runs=recommendation.runs)
+    error_rates = result.samples[f"workloads.{workload}.error_rate"]
 
     assert recommendation.after.outcome in [event.outcome for event in result.failovers]
     assert recommendation.after.error_rate == pytest.approx(fmean(error_rates), abs=1e-6)

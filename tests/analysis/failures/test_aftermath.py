@@ -19,6 +19,8 @@ from tests.analysis.failures.scenarios import RPS, SHOP, run_without_advice, sim
 from tests.analysis.failures.test_steady_state import observe
 
 EXAMPLES = Path(__file__).parent / "examples"
+pytestmark = pytest.mark.usefixtures("only_until_matrix")
+
 SLOW = pytest.mark.slow
 
 

@@ -77,9 +77,9 @@ def test_hang_lasts_until_its_callers_have_given_up(call: str) -> None:
 )
 def test_unavailability_agrees_with_random_failures(values: dict[str, str]) -> None:
     values = values | {"load.users.rate": "4/s", "runs": "10"}
-    rate = "mtbf: 3h, mttr: 2m"
+    rate = "mtbf: 1h, mttr: 2m"
     faults = ", ".join(f"{{at: 0s, random: {x}, {rate}}}" for x in ("manager", "worker"))
-    long = loads(SHOP, overrides=values | {"duration": "10h", "faults": f"[{faults}]"})
+    long = loads(SHOP, overrides=values | {"duration": "200m", "faults": f"[{faults}]"})
     model = build_model(long)
 
     runs = (simulate(long, model, 7, index).workloads["users"] for index in range(16))

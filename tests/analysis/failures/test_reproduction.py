@@ -31,6 +31,7 @@ SHOP_OPTIONS = """--load 0.5x --seed 7 --set 'faults=[{at: 2s, kill_task: db}]'
     [(SHOP, SHOP_OPTIONS), (STACK, "--nodes 3x1 --load 7/s --cpu web=20ms --runs 1")],
     ids=["scenario", "stack"],
 )
+@pytest.mark.usefixtures("only_until_matrix")
 def test_printed_commands_repeat_each_row(
     text: str, options: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

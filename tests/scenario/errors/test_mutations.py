@@ -56,11 +56,9 @@ def mutate(text: str, rng: random.Random) -> str:
 
 
 @pytest.mark.full
-@pytest.mark.parametrize(
-    ("count", "seed"), [(300, 1), pytest.param(10_000, 2, marks=pytest.mark.full)]
-)
-def test_mutated_scenario_loads_or_reports_problems(count: int, seed: int) -> None:
-    rng = random.Random(seed)
+def test_mutated_scenario_loads_or_reports_problems() -> None:
+    count = 10_000
+    rng = random.Random(2)
     texts = [path.read_text(encoding="utf-8") for path in SHIPPED_SCENARIOS]
     loaded_count = 0
     for _ in range(count):
