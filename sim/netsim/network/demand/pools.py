@@ -21,6 +21,7 @@ from netsim.scenario.call_graph import list_route_handlers
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.load import ArrivalRate, WorkloadSpec
+from netsim.scenario.schema.work import CallSpec, WorkSpec
 
 #: The kinds of `ResourceDemand` that make requests wait, and so slow a closed loop down.
 QUEUEING_KINDS = ("cpu", "cpu_limit", "threads", "workers", "pool", "nic_tx", "switch")
@@ -111,7 +112,11 @@ def _get_call_limit(model: Model, flow: Flow) -> float:
     call = flow.client
     if isinstance(call, WorkloadSpec):
         return math.inf
-    work = model.tasks[flow.stops[0][0]].spec.work
+    return count_max_calls(model.tasks[flow.stops[0][0]].spec.work, call)
+
+
+def count_max_calls(work: WorkSpec, call: CallSpec) -> float:
+    """Return how often a task can have a call in progress, or inf, unless the call is parallel."""
     sizes = (x.size for x in call.limits if x.kind == "concurrency_limit")
     return min([work.workers if work.blocking and call.wait else math.inf, *sizes])
 

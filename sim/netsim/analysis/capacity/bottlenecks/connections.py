@@ -20,6 +20,7 @@ from netsim.analysis.experiment.new_values import format_overrides, load_changed
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
+from netsim.network.demand.pools import count_max_calls
 from netsim.network.limits.connections import (
     check_ephemeral_port_exhaustion,
     check_masquerade_port_exhaustion,
@@ -47,6 +48,7 @@ from netsim.scenario.call_graph import (
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.replace import iter_values_along_key_path
 from netsim.scenario.schema.connection import ConnectionPolicy
+from netsim.scenario.schema.work import CallSpec, WorkSpec
 from netsim.scenario.time_scales import estimate_handling_ps
 
 MAX_POOL_SIZE = 1_000_000
@@ -95,6 +97,8 @@ def find_service_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
             call = next(iter(calls.values()))
             if call.connection.kind != "pool":
                 continue
+            if not any(_may_wait_for_connection(service.work, each) for each in calls.values()):
+                continue
             task_rps = max(trial.get_task_rps(task.name) for task in tasks)
             call_rps = task_rps * sum(count_calls_per_request(service, path) for path in calls)
             callee = resolve_target_to_endpoint(trial.scenario, call.to)
@@ -113,6 +117,15 @@ def find_service_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
                 message("bottleneck.service_pool", service=name, callee=callee),
                 call_rps * response_s / call.connection.size / call.connection.streams,
             )
+
+
+def _may_wait_for_connection(work: WorkSpec, call: CallSpec) -> bool:
+    """Return False if the pool has a connection for each call that a task can make at a time."""
+    pool = call.connection
+    # With `on_timeout`, a connection may stay busy after its worker has given up.
+    if call.parallel or pool.on_timeout or pool.is_channel:
+        return True
+    return count_max_calls(work, call) > pool.size
 
 
 def _build_pool_bottleneck_candidate(
