@@ -39,7 +39,7 @@ def find_loopback_upstreams(stack: Stack) -> Iterator[Finding]:
         if proxy.calls or not proxy.local_servers or name not in stack.services:
             continue
         service = stack.services[name]
-        # An image that the stack builds may run the backend beside the proxy.
+        # An image that the stack builds may run the backend in the proxy's container.
         if service.has_tasks and not service.build and _shares_namespace(stack, name):
             server = proxy.local_servers[0]
             address = f"{server.host}:{server.port}"

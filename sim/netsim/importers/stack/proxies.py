@@ -80,7 +80,7 @@ class StackProxy:
         addresses: All addresses on which it listens, or none if any is unknown.
         ports_by_service: The ports to which any of its routes send requests. None is unknown.
         depends_on_release: Whether its calls differ between the releases that its tag allows.
-        local_servers: The upstream servers at a TCP port of its own loopback address.
+        local_servers: The upstream servers at a TCP port of the loopback address.
     """
 
     calls: list[ProxyCall] = field(default_factory=list)

@@ -25,14 +25,13 @@ from netsim.core.data_files import load_data_table
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_NS, PS_PER_S
 from netsim.network.linux.host_profile import STAGE_DESCRIPTIONS
+from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import Model
 from netsim.network.path.reachability import UnreachableError
 from netsim.network.path.trace import trace
 from netsim.results.metrics.active_periods import list_active_periods_ps
 from netsim.scenario.problems import PathTuple
 
-#: A bulk transfer passes the stack in pieces of the kernel's `gso_max_size`.
-_SKB_BYTES = 65_536
 #: The waits that grow with the time for which a request holds a CPU or a worker.
 _CPU_WAITS = ("queue:cpu", "queue:threads", "queue:nic_rx", "queue:workers")
 _WORK = {*STAGE_DESCRIPTIONS, "app.work", "app.wait"} - {"core.wake", "irq.moderation"}
@@ -47,7 +46,7 @@ def find_packet_cost_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
             found[name] = found.get(name) or find_costly_part(parts_s)
     for name, speed_bps, _ in iter_slow_bulk_transfers(trial):
         parts_s = _split_skb_cost_s(trial.model, name)
-        cpus = parts_s.total() * speed_bps / 8 / _SKB_BYTES
+        cpus = parts_s.total() * speed_bps / 8 / load_tcp_constants().unit_bytes
         # Less cannot fill even one core. On a full link, the host network only saves headers.
         if cpus >= BUSY_UTILIZATION and not _fills_link(trial, name):
             found[name] = find_costly_part(parts_s)
@@ -87,7 +86,7 @@ def _split_skb_cost_s(model: Model, workload: str) -> Counter[str]:
     load = model.scenario.load[workload]
     parts_s = Counter[str]()
     try:
-        rows = trace(model, load.from_, load.to, _SKB_BYTES)["request"]
+        rows = trace(model, load.from_, load.to, load_tcp_constants().unit_bytes)["request"]
     except UnreachableError:
         return parts_s
     for row in rows:
