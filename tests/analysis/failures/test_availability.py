@@ -9,6 +9,7 @@ import pytest
 import netsim
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
+from netsim.results.impact.outcome import measure_client_impact
 from netsim.scenario.problems import ScenarioError
 from netsim.simulation.run import simulate
 from tests.analysis.failures.scenarios import PINNED_DB, SHOP
@@ -107,3 +108,24 @@ def test_rate_or_threshold_that_cannot_apply_is_an_error(line: str, path: str, k
     (problem,) = error.value.problems
     assert (problem.path, problem.line) == (path, SHOP.count("\n") + 1)
     assert key in problem.help
+
+
+@pytest.mark.slow
+def test_service_that_comes_back_late_does_not_count_until_the_repair() -> None:
+    """The only task of web is back after about 45 s. Then only the calls to db fail."""
+    values = PINNED_DB | {
+        "nodes.worker.count": "2",
+        "services.web.replicas": "1",
+        "services.web.image.startup_time": "25s",
+        "services.web.calls[0].share": "20%",
+        "load.users.rate": "100/s",
+        "faults": "[{at: 2s, crash: worker-1}]",
+        "duration": "62s",
+    }
+    scenario = loads(SHOP, overrides=values)
+
+    record = simulate(scenario, build_model(scenario), 1, 0)
+
+    (harm,) = measure_client_impact(record, 0).select("workload")
+    assert harm.failed > 4000
+    assert harm.final_error_rate == pytest.approx(0.2, abs=0.05)

@@ -34,7 +34,10 @@ from netsim.report.presentation.matrix_figures import (
 )
 from netsim.report.presentation.phases import add_longest_phase
 from netsim.report.presentation.phrases import format_seconds, to_sentence
-from netsim.report.presentation.placement import describe_placement_after_drains
+from netsim.report.presentation.placement import (
+    describe_placement_after_drains,
+    list_services_that_await_activation,
+)
 from netsim.report.presentation.unknowns import name_assumed
 from netsim.report.presentation.view import (
     Detail,
@@ -319,6 +322,10 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         notes.append(
             f"The load comes from {names}, which also stops when its node crashes. "
             "The real outage is therefore larger than these figures."
+        )
+    if names := join_with_conjunction(list_services_that_await_activation(distinct)):
+        notes.append(
+            f"A drain stops {names} until its node is active, so the figures are an example."
         )
     recovered = [row for row in distinct if row.has_recovered]
     unjudged = [

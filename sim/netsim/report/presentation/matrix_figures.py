@@ -11,6 +11,7 @@ from statistics import fmean
 
 from netsim.core.criteria import MAX_NEGLIGIBLE_FAILURES
 from netsim.core.formatting import MISSING_VALUE_TEXT, format_count, format_percent
+from netsim.core.stats.mser import find_mser_truncation
 from netsim.report.presentation.events import WORK_NOUNS
 from netsim.report.presentation.phrases import format_seconds, join_range, round_to_two_digits
 from netsim.report.presentation.view import ImpactFigure
@@ -21,6 +22,7 @@ from netsim.results.schema.workloads import WorkloadMetrics
 
 #: The state that an event leaves is read from this many of the last steps of its timeline.
 FINAL_STEP_COUNT = 6
+_STARTING_PHASES = ("restart_delay", "image_pull", "start", "readiness")
 _NO_FIGURE = ImpactFigure(MISSING_VALUE_TEXT, "")
 
 
@@ -51,7 +53,11 @@ def format_lasting_share(row: FailureImpact, workloads: Mapping[str, WorkloadMet
         return ""
     if not any(harm.is_ongoing for harm in row.harms):
         return ""  # The runs ended before an overload failed requests.
-    share = fmean(row.error_rates[-FINAL_STEP_COUNT:])
+    if row.phases and row.phases[-1].kind in _STARTING_PHASES:
+        return ""  # Some of the errors were about to end.
+    # Other services may have come back only in the first of these steps.
+    final_rates = row.error_rates[-FINAL_STEP_COUNT:]
+    share = fmean(final_rates[find_mser_truncation(final_rates) :])
     if row.workloads_left_out:
         included = [x.sent for name, x in workloads.items() if name not in row.workloads_left_out]
         share *= sum(included) / max(1, sum(each.sent for each in workloads.values()))

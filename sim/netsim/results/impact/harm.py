@@ -160,11 +160,33 @@ def measure_work_harm(recovery: Recovery, index: int, scale: Scale) -> Harm:
         outage_s=outage_s,
         outages_ps=outages_ps,
         problem=problem,
-        final_error_rate=recovery.measure_excess_error_rate(settled_ps, until_ps),
+        final_error_rate=_measure_final_error_rate(recovery, index, losses, until_ps),
         losses=losses,
         delay_s=recovery.measure_delay_ps(start_ps, until_ps) / PS_PER_S,
         own_history=own_history,
     )
+
+
+def _measure_final_error_rate(
+    recovery: Recovery, index: int, losses: Sequence[Loss], until_ps: int
+) -> float | None:
+    """Return the unusual error rate that is left once the services that can come back have."""
+    record = recovery.record
+    settled_ps = get_swarm_recovery_time_ps(record.failovers[index])
+    rate = recovery.measure_excess_error_rate(settled_ps, until_ps)
+    cause = record.outcomes[index].cause if record.outcomes else None
+    if not rate or cause is None or cause.code != CauseCode.NO_SUITABLE_NODE:
+        return rate
+    running = {name for name, service in record.final_services.items() if service.nodes}
+    temporary = [x for x in losses if x.failure.cause.where in running and x.by_bucket.any()]
+    back_ps = max(
+        (int(np.flatnonzero(x.by_bucket)[-1]) * x.bucket_ps for x in temporary), default=0
+    )
+    is_back_late = (settled_ps + until_ps) // 2 < back_ps < until_ps - PS_PER_S
+    if not is_back_late:
+        return rate
+    # A few seconds without a failure do not show that the errors have ended.
+    return recovery.measure_excess_error_rate(back_ps, until_ps) or rate
 
 
 def _discount_per_connection_failures(
