@@ -48,6 +48,8 @@ patterns:
   one_shot_command: '\b(migrate|migration:run|alembic upgrade|db upgrade|collectstatic|db:(seed|prepare|setup))\b[^;&|\n]*\s*$'
   # A command that makes several services one redundant store: MinIO's erasure-coded server pool.
   cluster_command: '\bserver\b.*(https?://[^/\s]*\{\d+\.\.\.\d+\}|https?://\S+ https?://\S+ https?://)'
+  # The variables with which the equal members of Cassandra or Elasticsearch find each other.
+  seed_variable: '_seeds$|^discovery\.seed_hosts$'
   # Labels and variables for Traefik, caddy-docker-proxy, Docker Flow Proxy, nginx-proxy and Coolify.
   router: '^(traefik\.(?!tcp\.|udp\.).*(rule|port)|caddy(_\d+)?|com\.df\.service(path|domain).*|virtual_host|service_fqdn_\w+)$'
   # Variables that a build hands to the browser.

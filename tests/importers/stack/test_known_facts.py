@@ -470,3 +470,35 @@ def test_website_in_a_file_may_be_for_browsers(
     file.write_text(yaml.safe_dump({"services": services, "networks": {"front": {}}}))
 
     assert ("no-common-network" in check(file)) == is_reported
+
+
+@pytest.mark.parametrize("mode", ["global", "replicated"])
+def test_docker_rejects_replicas_of_a_global_service(mode: str, tmp_path: Path) -> None:
+    findings = check(write(tmp_path, web=WEB | {"deploy": {"mode": mode, "replicas": 1}}))
+
+    assert ("stack-rejected" in findings) == (mode == "global")
+
+
+def test_global_store_is_not_told_to_add_replicas(tmp_path: Path) -> None:
+    file = write(tmp_path, web=WEB, redis={"image": "redis:8", "deploy": {"mode": "global"}})
+
+    assert check(file)["unreplicated-data"].remedy.code == "stack_fix.not_global"
+
+
+@pytest.mark.parametrize(("seed", "storage"), [("one", "replicated"), ("two", None)])
+def test_stores_with_a_common_seed_form_a_cluster(
+    seed: str, storage: str | None, tmp_path: Path
+) -> None:
+    one = {"image": "cassandra:5"}
+    two = one | {"environment": {"CASSANDRA_SEEDS": seed}}
+
+    services = netsim.load(write(tmp_path, web=WEB, one=one, two=two)).services
+
+    assert services["one"].storage == services["two"].storage == storage
+
+
+def test_equal_split_of_a_proxy_is_named(tmp_path: Path) -> None:
+    proxy = {"image": "nginx:1.27", "ports": ["80:80"], "depends_on": ["site", "api"]}
+    file = write(tmp_path, proxy=proxy, site={"image": "a/site:1"}, api={"image": "a/api:1"})
+
+    assert list(check(file)["request-path"].detail.params["splitters"]) == ["proxy"]

@@ -97,6 +97,17 @@ def build_call_tree(stack: Stack, graph: Sequence[StackCall], pending: Collectio
     return tree
 
 
+def list_split_targets(stack: Stack, tree: CallTree) -> dict[str, tuple[str, ...]]:
+    """Return the callees of each service that sends a request to only one of them."""
+    configured = {name for name, proxy in list_proxies(stack).items() if proxy.calls}
+    targets = {}
+    for name, calls in tree.calls.items():
+        is_proxy = name in configured or infer_service_role(stack.services[name]) == "proxy"
+        if is_proxy and len(calls) > 1:
+            targets[name] = tuple(call.to for call in calls)
+    return targets
+
+
 def describe_request_path(stack: Stack, graph: Sequence[StackCall]) -> Finding:
     """Return a note with the entry points and the calls that follow from there."""
     tree = build_call_tree(stack, graph, ())
@@ -109,6 +120,7 @@ def describe_request_path(stack: Stack, graph: Sequence[StackCall]) -> Finding:
     detail = message(
         "stack.request_path",
         chains=_list_call_chains(tree),
+        splitters=list(list_split_targets(stack, tree)),
         unreached=unreached,
         auxiliary=list(tree.auxiliary),
     )

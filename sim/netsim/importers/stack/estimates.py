@@ -23,7 +23,12 @@ from netsim.importers.stack.call_graph import (
 )
 from netsim.importers.stack.conventions import get_external_kinds
 from netsim.importers.stack.draft import ScenarioDraft, ServiceCapacity, format_location
-from netsim.importers.stack.entry_points import CallTree, StackEntryPoint, build_call_tree
+from netsim.importers.stack.entry_points import (
+    CallTree,
+    StackEntryPoint,
+    build_call_tree,
+    list_split_targets,
+)
 from netsim.importers.stack.external import find_external_addresses
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.nodes import AssumedNodes, estimate_cluster_nodes
@@ -135,15 +140,7 @@ def _add_services(
     Each service that receives requests gets an estimated CPU time and its calls to other services.
     """
     proxies = list_proxies(stack)
-    routes = {
-        name: tuple(call.to for call in calls)
-        for name, calls in tree.calls.items()
-        if calls[1:]
-        and (
-            infer_service_role(stack.services[name]) == "proxy"
-            or proxies.get(name, StackProxy()).calls
-        )
-    }
+    routes = list_split_targets(stack, tree)
     for name, service in stack.services.items():
         settings = draft.services.setdefault(translator.names[name], {})
         if name in tree.calls:

@@ -256,6 +256,8 @@ def find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
                 source=mount.source,
             )
             fix = message("stack_fix.share_or_one_replica", service=name)
+        if is_everywhere:
+            fix = message("stack_fix.not_global", service=name)
         fix = _suggest_fix_for_certificates(stack, service) or fix
         finding = make_finding("unreplicated-data", node, detail, fix)
         if not identify_service(

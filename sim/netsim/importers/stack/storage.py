@@ -12,8 +12,7 @@ def classify_storage(stack: Stack, service: StackService) -> str:
     """Return the value of the scenario key `storage` for a service."""
     stack = stack.origins.get(service.name, stack)
     program = identify_service(service)
-    command = " ".join(str(node.value) for node in service.arguments)
-    if program.is_stateful and get_pattern("cluster_command").search(command):
+    if program.is_stateful and _is_cluster_member(stack, service):
         return "replicated"
     lasting = _list_lasting_mounts(service)
     mounts = [each for each in lasting if is_node_local(stack, each)]
@@ -27,6 +26,26 @@ def classify_storage(stack: Stack, service: StackService) -> str:
     if any(each.kind == "bind" for each in mounts):
         return "host-files"
     return "shared" if is_shared else "none"
+
+
+def _is_cluster_member(stack: Stack, service: StackService) -> bool:
+    """Return whether a store's command lists its peers, or it shares a seed with a similar one."""
+    command = " ".join(str(node.value) for node in service.arguments)
+    if get_pattern("cluster_command").search(command):
+        return True
+    seeds = _list_seeds(service)
+    peers = (x for x in stack.services.values() if x.image == service.image)
+    return any(seeds & _list_seeds(peer) for peer in peers if peer.name != service.name)
+
+
+def _list_seeds(service: StackService) -> set[str]:
+    """Return a service's own name, and the hosts through which it joins a cluster."""
+    seeds = {service.name}
+    for key, node in service.get_mapping_at_path("environment").items():
+        if node.value and get_pattern("seed_variable").search(key):
+            hosts = str(node.value).replace(",", " ").split()
+            seeds.update(host.partition(":")[0].removeprefix("tasks.") for host in hosts)
+    return seeds - {"localhost", "127.0.0.1"}
 
 
 def _list_lasting_mounts(service: StackService) -> list[VolumeMount]:

@@ -142,6 +142,12 @@ class StackTranslator:
             yield "replicas", service.node.to_entry(0)
             return
         keys = ("mode",) if "global" in service.mode else ("mode", "replicas")
+        replicas = service.get_yaml_node_at_path("deploy", "replicas")
+        if "replicas" not in keys and replicas and replicas.value is not None:
+            detail = message("stack.global_with_replicas", service=service.name)
+            self.findings.add_docker_rejection(
+                replicas, detail, message("stack_fix.mode_or_replicas")
+            )
         for key in keys:
             node = service.get_yaml_node_at_path("deploy", key)
             if node and node.value is not None and self._check_choice(service, key, node):

@@ -229,7 +229,7 @@ ends_overload: By calculation, no resource then needs more than its capacity onc
 two_at_once: Do this only if the old and the new task may run side by side for a moment.
 retry_budget: A retry budget or a circuit breaker has a similar effect and keeps some retries.
 must_be_idempotent: Do this only if the requests are idempotent.
-any_node: "{{ service }} can then start on other nodes. netsim found no local data in it."
+any_node: "{{ service }} can then start on other nodes, whose loss would interrupt it instead. netsim found no local data in it."
 vip_per_connection: >-
   Docker then balances connections instead of requests, which can lower the max load. Sticky sessions no longer work.
 slower_update: Updates of {{ service }} can take longer.

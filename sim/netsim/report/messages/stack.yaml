@@ -19,6 +19,7 @@ dnsrr_with_ingress: >-
 port_conflict: "{{ service }} and {{ other }} both publish port {{ port }}."
 invalid_constraint: 'The placement constraint "{{ constraint }}" of {{ service }} is invalid.'
 invalid_choice: '"{{ value }}" is not a valid {{ key }} for {{ service }}.'
+global_with_replicas: "{{ service }} is global, so it cannot have a number of replicas."
 invalid_cpus: '"{{ value }}" is not a valid number of CPUs for {{ service }}.'
 tiny_resource: 'The value of "{{ key }}" for {{ service }} is below the minimum that Swarm accepts.'
 local_driver: >-
@@ -134,6 +135,7 @@ request_path: >-
   {% if chains %}Guessed path: users ->
   {% for chain in chains[:3] %}{{ "; " if not loop.first }}{{ chain | map("listed", limit=4) | join(" -> ") }}{% endfor %}
   {{- "; and further calls" if chains[3:] }}.
+  {%- if splitters is defined and splitters %} Requests are assumed to split equally at {{ splitters | listed(limit=2) }}.{% endif %}
   {%- if unreached %} No path to {{ unreached | listed("or", limit=2) }} was found.{% endif %}
   {%- else %}Nothing in this stack seems to serve users, so it gets no load and has no max load.{% endif %}
   {%- if auxiliary %} Auxiliary: {{ auxiliary | listed(limit=4) }}.{% endif %}

@@ -102,6 +102,8 @@ enable_ping: >-
 correct_path: >-
   To correct it, give a service `x-netsim: {role: app}` if users call it, or `role: tool` if not.
 one_replica: "Set replicas: 1 for {{ service }}."
+not_global: "Remove mode: global from {{ service }}, which leaves one replica."
+mode_or_replicas: Remove either "replicas" or "mode".
 share_or_one_replica: "Use shared storage for {{ service }}, or set its replicas to 1."
 add_replicas: >-
   {% filter trim %}

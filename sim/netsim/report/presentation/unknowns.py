@@ -63,8 +63,8 @@ def describe_unknowns(result: ResultData) -> UnknownsView | None:
 
 
 def _describe_path(path: Message) -> str:
-    """Return the guessed path. The auxiliary services are a detail."""
-    return render(Message(code=path.code, params={**path.params, "auxiliary": ()}))
+    """Return the guessed path. Its shares and the auxiliary services are details."""
+    return render(Message(code=path.code, params={**path.params, "auxiliary": (), "splitters": ()}))
 
 
 def _name(unknowns: Sequence[Unknown]) -> str:
