@@ -174,7 +174,7 @@ def _measure_final_error_rate(
     record = recovery.record
     settled_ps = get_swarm_recovery_time_ps(record.failovers[index])
     rate = recovery.measure_excess_error_rate(settled_ps, until_ps)
-    cause = record.outcomes[index].cause if record.outcomes else None
+    cause = record.outcomes[index].cause if index < len(record.outcomes) else None
     if not rate or cause is None or cause.code != CauseCode.NO_SUITABLE_NODE:
         return rate
     running = {name for name, service in record.final_services.items() if service.nodes}
