@@ -135,7 +135,9 @@ def update_readme(output: str, cpu_s: float) -> None:
     text = re.sub(r"\d+(?= s of CPU time)", f"{round(cpu_s, -1):.0f}", text, count=1)
     with tempfile.TemporaryDirectory() as scratch:
         text = text.replace(screen, run_readme_stack(Path(scratch)))
-    file.write_text(text.replace(printed, _run(script, ROOT)), encoding="utf-8")
+        shutil.copytree(ROOT / "scenarios", Path(scratch, "scenarios"))
+        text = text.replace(printed, _run(script, Path(scratch)))
+    file.write_text(text, encoding="utf-8")
 
 
 def _read_children_cpu_s() -> float:
