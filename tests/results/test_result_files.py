@@ -18,6 +18,7 @@ import pytest
 
 from netsim import ResultError, load_result
 from netsim.results.io import build_json_schema, format_resources_csv, write_text_files
+from tests.helpers import skip_on_windows
 from tests.results.fake_results import make_result
 
 THRESHOLDS = ("users.latency.p99 < 1s", "users.errors > 50%", "failover.recovery_time < 20s")
@@ -284,6 +285,7 @@ def test_write_removes_only_stale_temporary_files_of_the_same_target(tmp_path: P
     assert sorted(os.listdir(tmp_path)) == [fresh.name, other.name, "a[1]"]
 
 
+@skip_on_windows("there is no /dev/fd")
 def test_device_is_written_and_not_replaced() -> None:
     reader, writer = os.pipe()
 
