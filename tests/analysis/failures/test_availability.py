@@ -68,22 +68,22 @@ def test_hang_lasts_until_its_callers_have_given_up(call: str) -> None:
 
 @pytest.mark.full
 @pytest.mark.parametrize(
-    "values",
+    ("values", "run_count"),
     [
-        PINNED_DB,
-        {"services.db.image.startup_time": "20s"},
-        {"services.db.mode": "global", "services.web.replicas": "6"},
+        (PINNED_DB, 16),
+        ({"services.db.image.startup_time": "20s"}, 32),  # 16 runs have a standard error of 10%.
+        ({"services.db.mode": "global", "services.web.replicas": "6"}, 16),
     ],
     ids=["pinned", "movable", "replicated"],
 )
-def test_unavailability_agrees_with_random_failures(values: dict[str, str]) -> None:
+def test_unavailability_agrees_with_random_failures(values: dict[str, str], run_count: int) -> None:
     values = values | {"load.users.rate": "4/s", "runs": "10"}
     rate = "mtbf: 1h, mttr: 2m"
     faults = ", ".join(f"{{at: 0s, random: {x}, {rate}}}" for x in ("manager", "worker"))
     long = loads(SHOP, overrides=values | {"duration": "200m", "faults": f"[{faults}]"})
     model = build_model(long)
 
-    runs = (simulate(long, model, 7, index).workloads["users"] for index in range(16))
+    runs = (simulate(long, model, 7, index).workloads["users"] for index in range(run_count))
     started, failed = sum(each.started_and_failed_by_outage_bucket.sum(axis=0) for each in runs)
     result = run_shop(values | {"availability.node": f"{{{rate}}}"}, failure_matrix=True)
 

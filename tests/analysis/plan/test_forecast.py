@@ -98,11 +98,11 @@ def test_shop_with_a_daily_peak() -> None:
     """The peak needs 57% of the app nodes' CPUs and 38% of the database's."""
     shop = REPO_ROOT / "tests/data/agreement/growth.yaml"
 
-    forecast = netsim.plan(shop, growth=(0.08, "month"), months=3).forecast
+    forecast = netsim.plan(shop, growth=(0.08, "month"), months=7).forecast
 
     assert [each.service for each in forecast.limits[:2]] == ["web", "db"]
     assert forecast.today.node_down.months.value < 2
-    assert forecast.steps[-1].last_month == 3
+    assert forecast.steps[-1].last_month == 7
     for step in forecast.stages:
         assert main([*split_command(step.command)[1:], "--advice", "none"]) == 0
     later = netsim.load(shop, netsim.Overrides(load=1.08 ** (forecast.months_left + 1)))
