@@ -134,8 +134,8 @@ no_ping: >-
 request_path: >-
   {% if chains %}Guessed path: users ->
   {% for chain in chains[:3] %}{{ "; " if not loop.first }}{{ chain | map("listed", limit=4) | join(" -> ") }}{% endfor %}
-  {{- "; and further calls" if chains[3:] }}.
-  {%- if splitters is defined and splitters %} Requests are assumed to split equally at {{ splitters | listed(limit=2) }}.{% endif %}
+  {{- "; and further calls" if chains[3:] }}
+  {%- if splitters is defined and splitters %} (assuming an equal split at {{ splitters | listed(limit=2) }}){% endif %}.
   {%- if unreached %} No path to {{ unreached | listed("or", limit=2) }} was found.{% endif %}
   {%- else %}Nothing in this stack seems to serve users, so it gets no load and has no max load.{% endif %}
   {%- if auxiliary %} Auxiliary: {{ auxiliary | listed(limit=4) }}.{% endif %}

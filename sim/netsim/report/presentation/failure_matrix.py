@@ -41,6 +41,7 @@ from netsim.report.presentation.placement import (
 from netsim.report.presentation.unknowns import name_assumed
 from netsim.report.presentation.view import (
     Detail,
+    Essential,
     FailureMatrixRow,
     FailureMatrixView,
     Reproduction,
@@ -325,7 +326,7 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         )
     if names := join_with_conjunction(list_services_that_await_activation(distinct)):
         notes.append(
-            f"A drain stops {names} until its node is active, so the figures are an example."
+            Essential(f"The drain's figures are an example: {names} must wait for the node.")
         )
     recovered = [row for row in distinct if row.has_recovered]
     unjudged = [
