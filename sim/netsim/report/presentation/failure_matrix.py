@@ -41,9 +41,9 @@ from netsim.report.presentation.placement import (
 from netsim.report.presentation.unknowns import name_assumed
 from netsim.report.presentation.view import (
     Detail,
-    Essential,
     FailureMatrixRow,
     FailureMatrixView,
+    ImpactFigure,
     Reproduction,
     Tone,
 )
@@ -325,9 +325,7 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
             "The real outage is therefore larger than these figures."
         )
     if names := join_with_conjunction(list_services_that_await_activation(distinct)):
-        notes.append(
-            Essential(f"The drain's figures are an example: {names} must wait for the node.")
-        )
+        notes.append(f"The drain's figures are an example: {names} must wait for the node.")
     recovered = [row for row in distinct if row.has_recovered]
     unjudged = [
         row
@@ -501,11 +499,12 @@ def _describe_row(
     others = (
         () if is_in_label or row.is_node_assumed else row.equivalent[row.target == LEADER_TARGET :]
     )
+    errors_for, failed = _format_figures(result, row)
     return FailureMatrixRow(
         label=_label_row(result, row, leaders),
         equivalent=join_with_conjunction(others, limit=MAX_EQUIVALENT_NODES_NAMED),
-        errors_for=format_error_duration(row),
-        failed_requests=format_failures(row, result.workload_metrics),
+        errors_for=errors_for,
+        failed_requests=failed,
         result=outcome,
         cause=add_longest_phase(_describe_cause(row), None if has_no_phase else row),
         tone=tone,
@@ -513,6 +512,15 @@ def _describe_row(
         reproduction=_describe_reproduction(result, row),
         other_effects=f"{effects} {describe_placement_after_drains(row.imbalance)}".strip(),
     )
+
+
+def _format_figures(result: ResultData, row: FailureImpact) -> tuple[ImpactFigure, ImpactFigure]:
+    """Return the error duration and the failures, unless the operator of a drain decides them."""
+    failed = format_failures(row, result.workload_metrics)
+    is_drain_that_ends = row.kind == "drain" and not has_lasting_errors(row)
+    if is_drain_that_ends and list_services_that_await_activation(result.summary.failure_matrix):
+        return ImpactFigure("while drained", ""), ImpactFigure(f"e.g. {failed.value}", "")
+    return format_error_duration(row), failed
 
 
 def _describe_reproduction(result: ResultData, row: FailureImpact) -> Reproduction | None:
