@@ -33,9 +33,7 @@ def explain_max_load(runner: Runner, found: MaxLoad, summary: Summary) -> Capaci
     """Return a max load with its bottlenecks, and a copy of a summary that describes it."""
     current = found.evidence[1.0]
     load_rps = _find_load_rps(current, summary)
-    runner.page_out()
     at_max_load = find_root_cause(runner, found)
-    runner.page_out()
     at_current_load = _find_current_problem(runner, current, at_max_load)
     capacity = _describe_capacity(runner, found, at_max_load, load_rps)
     update = {

@@ -115,9 +115,7 @@ def _estimate_figures_s(answer: Answer) -> float:
 def _run_step(answer: Answer, step: Step) -> None:
     if not step.is_needed(answer):
         return
-    answer.runner.page_out()  # Each step reads other runs, which would otherwise pile up.
     if answer.runner.can_afford(step.estimate_work_s(answer)) or step.always_starts:
         step.run(answer)
-        answer.runner.page_out()
     else:
         answer.skip(step.name)

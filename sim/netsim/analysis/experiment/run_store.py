@@ -178,7 +178,7 @@ class RunStore:
         def should_stop() -> bool:
             return self.stop() or is_late()
 
-        self.page_out()
+        self._pager.page_out()
         simulate = partial(simulate_replication, job, index, self.executor, should_stop, report)
         if self.cache and not should_stop():
             record = self.cache.get(job, index, simulate)
@@ -206,10 +206,6 @@ class RunStore:
             connections=page(PagedMapping(record.connections)),
             repairs=page(PagedSequence(record.repairs)),
         )
-
-    def page_out(self) -> None:
-        """Free the memory of the finished runs of a large swarm, until they are read again."""
-        self._pager.page_out()
 
     def keep_on_disk(self, resources: Sized) -> None:
         """Let the counters or statistics of a large swarm leave the memory before each run."""

@@ -458,8 +458,8 @@ class FlowTable:
         self.memory[offset_fields] = blocks
 
     def grow(self) -> None:
-        """Allocate at least an eighth more flow records, and enlarge the hash table if needed."""
-        self._add_free_flow_records(max(INITIAL_FLOW_RECORD_COUNT, self.record_count // 8))
+        """Allocate at least 25% more flow records, and enlarge the hash table if necessary."""
+        self._add_free_flow_records(max(INITIAL_FLOW_RECORD_COUNT, self.record_count // 4))
         size = self.tables.hash_slot_mask + 1
         old = self.tables.hash_table_offset
         if 4 * self.record_count > size:
