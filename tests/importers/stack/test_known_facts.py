@@ -479,7 +479,7 @@ def test_docker_rejects_replicas_of_a_global_service(mode: str, tmp_path: Path) 
     assert ("stack-rejected" in findings) == (mode == "global")
 
 
-def test_global_store_is_not_told_to_add_replicas(tmp_path: Path) -> None:
+def test_global_store_gets_no_advice_to_add_replicas(tmp_path: Path) -> None:
     file = write(tmp_path, web=WEB, redis={"image": "redis:8", "deploy": {"mode": "global"}})
 
     assert check(file)["unreplicated-data"].remedy.code == "stack_fix.not_global"

@@ -85,6 +85,7 @@ def test_note_gives_the_path(tmp_path: Path) -> None:
     (note,) = (each for each in findings if each.code == "request-path")
     assert note.detail.params == {
         "chains": ((("lb",), ("shop",), ("db",)),),
+        "splitters": (),
         "unreached": (),
         "auxiliary": ("grafana",),
     }
