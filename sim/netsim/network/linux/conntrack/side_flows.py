@@ -60,7 +60,8 @@ def _track(
     tables: ConntrackState, ends: int, key: int, namespaces: int, client_namespace_id: int
 ) -> None:
     """Create or renew a flow between the two addresses that `ends` identifies."""
-    port = 1 + (hash_pair(ends, key) >> 1) % max(1, SOURCE_PORT_COUNT // tables.entries_per_flow)
+    # `ends` derives from memory offsets, on which no result may depend.
+    port = 1 + (hash_pair(key, 0) >> 1) % max(1, SOURCE_PORT_COUNT // tables.entries_per_flow)
     flow_id = find_flow_by_port(tables, NULL_ROW_INDEX, ends, port)
     if flow_id != NULL_ROW_INDEX:
         cancel_flow_timeout(tables, flow_id)
