@@ -104,9 +104,9 @@ def _find_fill_factor(size: float, *clients: tuple[NatClient, float]) -> float:
 def check_conntrack_table_capacity(model: Model) -> Iterator[Limit]:
     """Check that the connections fit in the conntrack table of the fullest namespace."""
     hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
-    if not (tables := _estimate_tables(model)):
+    if not (found := _summarize_tables(model).fullest):
         return
-    fullest, table = max(tables.items(), key=lambda each: each[1].compute_usage())
+    fullest, table = found
     entries = table.entries
     used = table.count_entries()
     maximum = round(table.size)
@@ -152,6 +152,24 @@ def _count_kept_entries(model: Model, demand: ConnectionUsageEstimate) -> float:
     return min(demand.keep_alive_connection_count, recent)
 
 
+class _Summary(NamedTuple):
+    """The fullest of a model's tables, and the usage of the fullest one on each flow's path."""
+
+    fullest: tuple[_Namespace, _Table] | None
+    usage_by_flow: dict[PathTuple, float]
+
+
+@cached_per_model
+def _summarize_tables(model: Model) -> _Summary:
+    tables = _estimate_tables(model)
+    usages = {namespace: table.compute_usage() for namespace, table in tables.items()}
+    by_flow = {}
+    for namespace in sorted(tables, key=usages.__getitem__):
+        by_flow.update(dict.fromkeys(tables[namespace].entries, usages[namespace]))
+    fullest = max(tables.items(), key=lambda each: usages[each[0]], default=None)
+    return _Summary(fullest, by_flow)
+
+
 def _estimate_tables(model: Model) -> dict[_Namespace, _Table]:
     """Return what the connections need of each namespace's table.
 
@@ -182,7 +200,7 @@ def _estimate_tables(model: Model) -> dict[_Namespace, _Table]:
             continue
         for namespace, share, most in shares:
             # Open connections do not multiply with the load, but are worth showing at an entry.
-            is_entry = namespace == _Namespace(namespace.node)
+            is_entry = not (namespace.task or namespace.network)
             if (table := tables.get(namespace)) is None:
                 size = model.nodes[namespace.node].profile.kernel["nf_conntrack_max"]
                 table = tables[namespace] = _Table(size)
@@ -245,9 +263,7 @@ LOAD_LIMIT_RULES = (
 @cached_per_model
 def estimate_table_usage(model: Model) -> dict[PathTuple, float]:
     """Return for each flow the share that is needed of its fullest table or range of ports."""
-    shares: list[tuple[PathTuple, float]] = []
-    for table in _estimate_tables(model).values():
-        shares += dict.fromkeys(table.entries, table.compute_usage()).items()
+    shares = list(_summarize_tables(model).usage_by_flow.items())
     for rule in (
         check_snat_port_exhaustion,
         check_ephemeral_port_exhaustion,

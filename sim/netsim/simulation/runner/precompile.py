@@ -65,7 +65,7 @@ USUALLY_PRECOMPILED_FUNCTIONS = (
     batches.find_balancer_lacking_backend_slot,
     batches.change_destinations,
     batches.try_change_on_nodes,
-    batches.rehash_records,
+    batches.rehash_slots,
     batches.advance_scheduler,
     past_connections.replay_connections,
     past_connections.return_to_pools,
@@ -110,7 +110,8 @@ JIT_TYPE_BY_PARAMETER_NAME: dict[str, jit_types.JitType] = {
         jit_types.get_array_type("i64", 1),
     ),
     **dict.fromkeys(
-        ("dest_ids", "deadlines_ps", "past", "nodes"), jit_types.get_array_type("i64", 1)
+        ("dest_ids", "deadlines_ps", "past", "nodes", "old_slots"),
+        jit_types.get_array_type("i64", 1),
     ),
     **dict.fromkeys(("requests", "samples"), jit_types.get_array_type("i64", 2)),
     **dict.fromkeys(

@@ -8,10 +8,7 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.time_units import NEVER_PS
 from netsim.network.linux.conntrack import boot, destinations, layout, steps
 from netsim.network.linux.conntrack.keys import (
-    insert_into_hash_table,
-    make_client_port_key,
-    make_nat_tuple_key,
-    make_persistence_template_key,
+    insert_slot,
 )
 from netsim.network.linux.conntrack.templates import drop_all_persistence_templates
 from netsim.network.linux.ipvs import service
@@ -143,22 +140,9 @@ def schedule_destination_changes(
 
 @entry_point
 @hot
-def rehash_records(table: Int64Array, first: int, rows: int) -> None:
-    """Add `rows` consecutive records, starting at offset `first`, to the conntrack hash table."""
+def rehash_slots(table: Int64Array, old_slots: Int64Array) -> None:
+    """Fill an empty hash table from the slots of a smaller one, without reading the records."""
     tables = layout.conntrack_state_at(table)
-    for i in range(rows):
-        flow_id = first + i * layout.TrackedFlow.WIDTH
-        flow = layout.tracked_flow_at(tables, flow_id)
-        if flow.state == layout.STATE_PERSISTENCE_TEMPLATE:
-            insert_into_hash_table(
-                tables, make_persistence_template_key(flow.balancer_id, flow.client), flow_id
-            )
-            continue
-        if flow.port:
-            insert_into_hash_table(
-                tables, make_client_port_key(flow.client, flow.server, flow.port), flow_id
-            )
-        if flow.nat_source_port:
-            insert_into_hash_table(
-                tables, make_nat_tuple_key(flow.nat_port_pool_id, flow.nat_source_port), flow_id
-            )
+    for i in range(len(old_slots)):
+        if old_slots[i]:
+            insert_slot(tables, old_slots[i])

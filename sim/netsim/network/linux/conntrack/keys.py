@@ -148,13 +148,18 @@ def find_persistence_template(tables: ConntrackState, balancer_id: int, network:
 
 def insert_into_hash_table(tables: ConntrackState, key: int, entry_id: int) -> None:
     """Add a record to the conntrack hash table, under a key that is not in the table yet."""
+    fingerprint = key >> 1 & FINGERPRINT_MASK
+    insert_slot(tables, fingerprint << RECORD_ID_BITS | entry_id)
+
+
+def insert_slot(tables: ConntrackState, slot: int) -> None:
+    """Store a slot at the first free position from its home on."""
     slots = view_ints_at(tables, tables.hash_table_offset)
     mask = tables.hash_slot_mask
-    fingerprint = key >> 1 & FINGERPRINT_MASK
-    i = fingerprint & mask
+    i = slot >> RECORD_ID_BITS & mask
     while slots[i]:
         i = (i + 1) & mask
-    slots[i] = fingerprint << RECORD_ID_BITS | entry_id
+    slots[i] = slot
 
 
 def remove_from_hash_table(tables: ConntrackState, key: int, entry_id: int) -> None:

@@ -22,7 +22,7 @@ from netsim.network.linux.conntrack.batches import (
     change_destinations,
     clear_node_connections,
     find_balancer_lacking_backend_slot,
-    rehash_records,
+    rehash_slots,
     schedule_destination_changes,
     start_virtual_service,
     try_change_on_nodes,
@@ -130,7 +130,7 @@ class FlowTable:
             state.timeout_ps = timeout_ps
             state.flows.head = -1
             state.flows.tail = -1
-        self._rebuild_hash_table(4 * INITIAL_FLOW_RECORD_COUNT)
+        self._allocate_hash_table(4 * INITIAL_FLOW_RECORD_COUNT)
         self._add_free_flow_records(INITIAL_FLOW_RECORD_COUNT)
 
     @property
@@ -168,12 +168,10 @@ class FlowTable:
         self.record_count += rows
         self._chunks += first, rows
 
-    def _rebuild_hash_table(self, size: int) -> None:
+    def _allocate_hash_table(self, size: int) -> None:
         slots = self._allocate_zeroed_integers(size)
         self.tables.hash_table_offset = slots
         self.tables.hash_slot_mask = size - 1
-        for first, rows in zip(self._chunks[::2], self._chunks[1::2], strict=True):
-            rehash_records(self.memory, first, rows)
 
     def grow_ephemeral_port_cursors(self, clients: int) -> None:
         """Double the array of ephemeral port search positions if it has fewer than `clients` items.
@@ -458,12 +456,13 @@ class FlowTable:
         self.memory[offset_fields] = blocks
 
     def grow(self) -> None:
-        """Allocate at least 25% more flow records, and enlarge the hash table if necessary."""
-        self._add_free_flow_records(max(INITIAL_FLOW_RECORD_COUNT, self.record_count // 4))
+        """Allocate more flow records, and enlarge the hash table if necessary."""
+        self._add_free_flow_records(max(INITIAL_FLOW_RECORD_COUNT, self.record_count // 8))
         size = self.tables.hash_slot_mask + 1
         old = self.tables.hash_table_offset
         if 4 * self.record_count > size:
-            self._rebuild_hash_table(2 * size)
+            self._allocate_hash_table(2 * size)
+            rehash_slots(self.memory, self.memory[old : old + size])
             self._add_free_flow_records(size // layout.TrackedFlow.WIDTH, old)
 
     def reserve_records(self, rows: int) -> None:

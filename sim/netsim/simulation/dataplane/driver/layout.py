@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from functools import partial
-from typing import Any, cast
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -34,10 +34,8 @@ from netsim.simulation.dataplane.handlers.devices import route_cache
 from netsim.simulation.dataplane.handlers.dispatch import UNITS
 from netsim.simulation.dataplane.setup.builder import TableBuilder
 from netsim.simulation.dataplane.setup.row_buffer import (
-    Int64RowValues,
     RowBuffer,
     get_field_offsets,
-    pack_int64_row,
 )
 from netsim.simulation.dataplane.setup.run_settings import write_run_settings
 from netsim.simulation.dataplane.setup.topology import Topology
@@ -58,11 +56,10 @@ PARENT_TABLE_BY_SIDE_TABLE = {
 MAX_ROWS_TO_DOUBLE = 1 << 13
 LARGE_TABLE_GROWTH_DIVISOR = 8
 FINISHED_REQUEST_BUFFER_ROWS = 4096
-#: The initial capacity of each route table in cells: the minimum, and the amount per node.
+#: The initial capacity of each route table in cells, at least.
 MIN_ROUTE_TABLE_CAPACITY_INTS = 1 << 16
-ROUTE_TABLE_CAPACITY_INTS_PER_NODE = 1 << 11
-#: The amount per node for `routes`, which has several rows for each pair of nodes in use.
-ROUTE_INTS_RESERVED_PER_NODE = 3 << 12
+#: The capacity per node of those that grow with the nodes, or with the pairs of nodes in use.
+ROUTE_TABLE_INTS_PER_NODE = {"routes": 3 << 12, "hops": 1 << 11, "connection_routes_table": 1 << 11}
 #: The initial number of route cache entries: the minimum, and the amount per node.
 MIN_ROUTE_CACHE_ENTRIES = 1 << 12
 ROUTE_CACHE_ENTRIES_PER_NODE = 1 << 8
@@ -90,10 +87,8 @@ TABLES_WITH_TASKS = (
     "busy_ps_by_time_slice",
 )
 TASK_TABLE_GAP_DIVISOR = 3
-#: Stands in the builder's tables for a row that compiled code has created.
-EMPTY_PLACEHOLDER_ROW = pack_int64_row(())
 #: The contents of a table in the builder: whole rows, or single integers.
-TableRowsOrInts = Sequence[Int64RowValues] | Sequence[int]
+TableRowsOrInts = RowBuffer[Any] | Sequence[int] | Sequence[tuple[int, ...]]
 #: The row width of each table in cells, in the initial memory order.
 INTS_PER_ROW_BY_TABLE: dict[str, int] = {
     name: table.ITEM_WIDTH for name, (_, table) in list_table_fields(tables.RunState).items()
@@ -110,11 +105,11 @@ def _align_end(first: int, capacity: int, used: int) -> int:
     return aligned if aligned >= max(page, 2 * used) else capacity
 
 
-def _flatten_rows(rows: TableRowsOrInts) -> Int64Array:
-    """Concatenate rows or single integers into one flat array."""
-    if isinstance(rows[0], int):
-        return np.array(rows, np.int64)
-    return np.frombuffer(b"".join(cast("Sequence[Int64RowValues]", rows)), np.int64)
+def _read_cells(rows: TableRowsOrInts, first_id: int) -> Int64Array:
+    """Return the cells of the rows from `first_id` on, as one flat array."""
+    if isinstance(rows, RowBuffer):
+        return rows.view_from(first_id)
+    return np.array(rows[first_id:], np.int64).ravel()
 
 
 class TableLayout:
@@ -219,36 +214,36 @@ class TableLayout:
         """Return the rows that the `TableBuilder` has collected so far, by table name."""
         builder = self.builder
         return {
-            "resources": builder.resources.rows,
-            "links": builder.links.rows,
-            "cores": builder.cores.rows,
-            "nodes": builder.nodes.rows,
-            "rings": builder.rings.rows,
-            "reaches": builder.reaches.rows,
-            "clients": builder.clients.rows,
-            "backend_policies": builder.backend_policies.rows,
-            "backends": builder.backends.rows,
+            "resources": builder.resources,
+            "links": builder.links,
+            "cores": builder.cores,
+            "nodes": builder.nodes,
+            "rings": builder.rings,
+            "reaches": builder.reaches,
+            "clients": builder.clients,
+            "backend_policies": builder.backend_policies,
+            "backends": builder.backends,
             "limit_chains": builder.limit_chains,
-            "call_limits": builder.call_limits.rows,
-            "connection_managers": builder.connection_managers.rows,
-            "servers": builder.servers.rows,
-            "external_hosts": builder.external_hosts.rows,
-            "task_limits": builder.task_limits.rows,
-            "health_checks": builder.health_checks.rows,
-            "url_route_handlers": builder.url_route_handlers.rows,
-            "message_queues": builder.message_queues.rows,
-            "dns_costs": builder.dns_costs.rows,
-            "cpu_quotas": builder.cpu_quotas.rows,
-            "workloads": builder.workloads.rows,
-            "udp_sockets": builder.udp_sockets.rows,
-            "session_groups": builder.session_groups.rows,
-            "sessions": builder.sessions.rows,
-            "switch_buffers": builder.switch_buffers.rows,
+            "call_limits": builder.call_limits,
+            "connection_managers": builder.connection_managers,
+            "servers": builder.servers,
+            "external_hosts": builder.external_hosts,
+            "task_limits": builder.task_limits,
+            "health_checks": builder.health_checks,
+            "url_route_handlers": builder.url_route_handlers,
+            "message_queues": builder.message_queues,
+            "dns_costs": builder.dns_costs,
+            "cpu_quotas": builder.cpu_quotas,
+            "workloads": builder.workloads,
+            "udp_sockets": builder.udp_sockets,
+            "session_groups": builder.session_groups,
+            "sessions": builder.sessions,
+            "switch_buffers": builder.switch_buffers,
             "flow_departures_ps": builder.flow_departures_ps,
             "int_lists": builder.int_lists.cells,
-            "timeout_queues": [pack_int64_row((NULL_ROW_INDEX, NULL_ROW_INDEX, tables.NEVER, 0))]
+            "timeout_queues": [(NULL_ROW_INDEX, NULL_ROW_INDEX, tables.NEVER, 0)]
             * len(builder.timeout_queue_ids),
-            **{name: table.rows for name, table in self.route_tables.items()},
+            **self.route_tables,
         }
 
     def _count_required_rows(self, contents: dict[str, TableRowsOrInts]) -> dict[str, int]:
@@ -264,8 +259,7 @@ class TableLayout:
                 name: self.row_capacity_by_table[owner]
                 for name, owner in PARENT_TABLE_BY_SIDE_TABLE.items()
             },
-            "busy_ps_by_time_slice": len(self.builder.resources.rows)
-            * self.run.timeline.slice_count,
+            "busy_ps_by_time_slice": len(self.builder.resources) * self.run.timeline.slice_count,
             "client_links": outside.clients if outside.rate else 0,
             "flow_buckets": self.builder.flow_bucket_count,
             "event_heap": self.row_capacity_by_table["events"],
@@ -286,7 +280,7 @@ class TableLayout:
         Tables that no longer fit in their space are moved. With `moves_routes`, so are the route
         tables that are more than half full.
         """
-        self._pad_builder_route_tables()
+        self._skip_compiled_routes()
         used_cells = self.used_cells
         contents = self._get_builder_rows_by_table()
         counts = self._count_required_rows(contents)
@@ -309,9 +303,8 @@ class TableLayout:
             table.rows = counts[name]
             table.width = width
             if name in contents and size > old_cells:  # The builder has added rows.
-                view_table_rows_as_numpy(self.cells, table, old_cells // width, table.rows).ravel()[
-                    :
-                ] = _flatten_rows(contents[name][old_cells // width :])
+                new = _read_cells(contents[name], old_cells // width)
+                self.cells[table.first + old_cells : table.first + size] = new
             if name in self.route_tables:
                 table.free = table.rows
                 table.left = self.capacity_cells[name] // width - table.rows
@@ -325,11 +318,7 @@ class TableLayout:
         """Return how many integers to reserve for a table, including room to grow."""
         size = self.used_cells[name]
         if name in self.route_tables:
-            per_node = (
-                ROUTE_INTS_RESERVED_PER_NODE
-                if name == "routes"
-                else ROUTE_TABLE_CAPACITY_INTS_PER_NODE
-            )
+            per_node = ROUTE_TABLE_INTS_PER_NODE.get(name, 0)
             size = max(MIN_ROUTE_TABLE_CAPACITY_INTS, per_node * self._route_node_count, 3 * size)
         elif name in TABLES_WITH_CONNECTIONS and self._is_large:
             rows = CONNECTIONS_RESERVED_PER_TASK * len(self.topology.servers)
@@ -416,7 +405,7 @@ class TableLayout:
         self.max_finished = FINISHED_REQUEST_BUFFER_ROWS + self._spare_rows
         if len(builder.floats) > len(self.floats):
             self.floats = np.concatenate([self.floats, builder.floats[len(self.floats) :]])
-        if len(builder.resources.rows) * BUCKET_COUNT > len(self.histograms):
+        if len(builder.resources) * BUCKET_COUNT > len(self.histograms):
             self._grow_histograms()
         self._resize_tables()
         int_lists = self.cells[self.run.int_lists.first :]
@@ -436,39 +425,34 @@ class TableLayout:
         """
         old = self.histograms.reshape(-1, BUCKET_COUNT)
         self.histograms = allocate_sparse_zeros(
-            (2 * len(self.builder.resources.rows) * BUCKET_COUNT,), np.int32
+            (2 * len(self.builder.resources) * BUCKET_COUNT,), np.int32
         )
         for row, counts in enumerate(old):
             buckets = np.flatnonzero(counts)
             self.histograms[row * BUCKET_COUNT + buckets] = counts[buckets]
 
-    def _pad_builder_route_tables(self) -> None:
-        """Pad Python's lists of packet routes to the length of those in the running simulation.
-
-        Compiled code also adds routes. Placeholder rows keep the row IDs the same in both copies.
-        """
+    def _skip_compiled_routes(self) -> None:
+        """Let the builder's row IDs continue after the routes that compiled code has added."""
         for name, table in self.route_tables.items():
-            created_count = getattr(self.run, name).free - len(table.rows)
-            if created_count > 0:
-                table.rows += [EMPTY_PLACEHOLDER_ROW] * created_count
-                self.used_cells[name] = len(table.rows) * table.row_class.WIDTH
+            count = getattr(self.run, name).free
+            if count > len(table):
+                table.skip_to(count)
+                self.used_cells[name] = count * table.width
 
     def _copy_new_routes(self) -> None:
         """Copy routes newly built in Python into the route tables, growing them if needed."""
         for name, table in self.route_tables.items():
             rows = getattr(self.run, name)
-            width = table.row_class.WIDTH
-            new = table.rows[rows.free :]
-            if len(new) > rows.left:
+            new_count = len(table) - rows.free
+            if new_count > rows.left:
                 self._resize_tables()
                 return
-            if new:
-                view_table_rows_as_numpy(self.cells, rows, rows.free, rows.free + len(new)).ravel()[
-                    :
-                ] = _flatten_rows(new)
-                rows.free += len(new)
-                rows.left -= len(new)
-                self.used_cells[name] = rows.free * width
+            if new_count > 0:
+                new = view_table_rows_as_numpy(self.cells, rows, rows.free, len(table))
+                new.ravel()[:] = table.view_from(rows.free)
+                rows.free += new_count
+                rows.left -= new_count
+                self.used_cells[name] = rows.free * table.width
 
     def _grow_route_tables(self) -> bool:
         """Enlarge the arrays that store packet routes if they are nearly full, and say if so."""

@@ -90,7 +90,7 @@ class DataPlaneMemory(TableLayout):
                 routing.create_connection_routes, reach_id, ingress_node_index, target
             )
         ) < 0:
-            self._pad_builder_route_tables()
+            self._skip_compiled_routes()
             if not self._grow_route_tables():
                 template, is_node_specific = builder.templates.build_template(
                     requester, reach, entry, name
@@ -107,7 +107,7 @@ class DataPlaneMemory(TableLayout):
                     template,
                 )
         if holder != ReusedIpAddressOwner.TASK:  # No task answers at the address.
-            self._pad_builder_route_tables()
+            self._skip_compiled_routes()
             row = pack_int64_row(
                 view_table_rows_as_numpy(
                     self.cells,

@@ -226,7 +226,7 @@ class _Past:
         reuse_ps = gateway.reuse_delay if gateway else 0
         self.hold_ps = max(load_conntrack_timeouts_ps()["time_wait"], reuse_ps)
         #: The request rate of each task. The last item takes that of all other hosts.
-        self.rps_by_server = np.zeros(len(memory.builder.servers.rows) + 1)
+        self.rps_by_server = np.zeros(len(memory.builder.servers) + 1)
         for load in pools.compute_initial_loads(self.topology.initial_model).values():
             self._spread_evenly(load.flow.stops[-1], load.rps)
 

@@ -63,7 +63,7 @@ class TableBuilder(ClientRowBuilder):
         backends through the Swarm API get a connection pool to the task.
         """
         self._add_new_resources()
-        self.server_ids[server.name] = ServerId(len(self.servers.rows))
+        self.server_ids[server.name] = ServerId(len(self.servers))
         self._add_servers([server])
         self.workload_sources.create_task_clients(server.task)
         for backends in grown_sets:
@@ -74,7 +74,7 @@ class TableBuilder(ClientRowBuilder):
 
     def _add_new_resources(self) -> None:
         by_name = self.topology.resources.by_name
-        new_count = len(by_name) - len(self.resources.rows)
+        new_count = len(by_name) - len(self.resources)
         resources = list(islice(reversed(by_name.values()), new_count))[::-1]
         kinds = {resource.kind for resource in resources}
         rows = {
@@ -83,7 +83,7 @@ class TableBuilder(ClientRowBuilder):
             )
             for kind in kinds
         }
-        self.resources.rows += [rows[resource.kind] for resource in resources]
+        self.resources.extend([rows[resource.kind] for resource in resources])
 
     def _add_servers(self, servers: Sequence[SimulatedServer]) -> None:
         """Add table rows for these tasks, and for the connection pools of their outgoing requests.
@@ -91,7 +91,7 @@ class TableBuilder(ClientRowBuilder):
         Tasks send requests to call other services and to deliver queue messages.
         """
         call_counts = [len(server.call_clients) for server in servers]
-        first_client_ids = accumulate(call_counts, initial=len(self.clients.rows))
+        first_client_ids = accumulate(call_counts, initial=len(self.clients))
         self.add_clients([client for server in servers for client in server.call_clients])
         works = list(map(self._add_handlers, servers, first_client_ids))
         self.servers.extend(

@@ -67,12 +67,8 @@ class RouteTables:
         """
         row = self._route_ids.get((hops, other_fields))
         if row is None:
-            rows = self.routes.rows
-            row = self._route_ids[hops, other_fields] = len(rows)
-            rows.append(pack_int64_row((len(hops) - 1, *other_fields)))
-            for first in range(0, len(hops), tables.RouteRow.WIDTH):
-                chunk = hops[first : first + tables.RouteRow.WIDTH]
-                rows.append(pack_int64_row((*chunk, *[0] * (tables.RouteRow.WIDTH - len(chunk)))))
+            row = self.routes.add_cells((len(hops) - 1, *other_fields, *hops))
+            self._route_ids[hops, other_fields] = row
         return row
 
     def add_hop_row(self, hop: tuple[int, ...]) -> int:
@@ -82,8 +78,7 @@ class RouteTables:
         """
         row = self._hop_ids.get(hop)
         if row is None:
-            row = self._hop_ids[hop] = len(self.hops.rows)
-            self.hops.rows.append(pack_int64_row((*hop, *[0] * (tables.HopRow.WIDTH - len(hop)))))
+            row = self._hop_ids[hop] = self.hops.add_cells(hop)
         return row
 
     def build_hop_fields(self, hop: PackedHop) -> tuple[int, ...]:
@@ -99,7 +94,7 @@ class RouteTables:
         """Store processing stages in table rows, and return the first row ID and the count."""
         first = self._stage_ids.get(stages)
         if first is None:
-            first = self._stage_ids[stages] = len(self.stages.rows)
+            cells = pack_int64_row(b"".join(stages.rows))
+            first = self._stage_ids[stages] = self.stages.add_cells(cells)
             self.device_counters[first] = stages.counters
-            self.stages.rows += map(pack_int64_row, stages.rows)
         return first, len(stages.rows)

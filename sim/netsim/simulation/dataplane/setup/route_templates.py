@@ -257,7 +257,7 @@ class RouteTemplateBuilder:
     def _add_template(self, template: _Template, reach: Reachability, *, is_udp: bool) -> int:
         path = template.conntrack_path
         route_ids = {field: self._add_route(x) for field, x in template.route_by_field.items()}
-        row = self.rows.add(
+        row = self.rows.make_template(
             nat_port_pool_id=self._encode_snat_port_pool(path, reach, template.nodes),
             are_ports_hidden_by_ipsec=self._are_ports_hidden_by_ipsec(reach),
             enters_server_namespace=reach.kind != "loopback",
@@ -270,8 +270,8 @@ class RouteTemplateBuilder:
                 self._encode_node_placeholder(node, template.nodes),
             )
             first = routing.ROUTE_TEMPLATE_NAMESPACES_OFFSET + 2 * number
-            self.rows.rows[row][first : first + 2] = pack_int64_row(pair)
-        return row
+            row[first : first + 2] = pack_int64_row(pair)
+        return self.rows.add(row)
 
     def _add_route(self, route: _TemplateRoute) -> int:
         if (key := id(route)) not in self._route_ids:

@@ -7,6 +7,9 @@ from collections.abc import Hashable, Iterable, Sequence
 from functools import cache
 from typing import Any, Generic, TypeAlias, cast
 
+import numpy as np
+
+from netsim.core.arrays import Int64Array
 from netsim.core.jit.records import IdT, Row
 from netsim.simulation.dataplane.tables import UNSET
 
@@ -40,65 +43,93 @@ def get_field_offsets(row_class: Any) -> dict[str, int]:
 
 
 class RowBuffer(Generic[IdT]):
-    """A Python list of integer table rows, built by field name, for compiled code to use later.
+    """An array of table rows, built by field name, for compiled code to use later.
 
     `row_class` defines the fields. A value given for a linked-queue field sets the head of that
     queue.
     """
 
     def __init__(self, row_class: type[Row]) -> None:
-        self.row_class = row_class
-        self.rows: list[Int64RowValues] = []
-        self._empty = pack_int64_row(bytes(8 * row_class.WIDTH))
+        self.width = row_class.WIDTH
+        self._cells = pack_int64_row(())
+        self._first_id = 0
+        self._empty = pack_int64_row(bytes(8 * self.width))
         self._offsets = get_field_offsets(row_class)  # type: ignore[arg-type]
+
+    def __len__(self) -> int:
+        """Return the number of rows in the table, which is the next ID."""
+        return self._first_id + len(self._cells) // self.width
 
     def add(self, template: Int64RowValues | None = None, /, **values: int) -> IdT:
         """Append a row with the given field values, and return its ID.
 
         The remaining fields are copied from `template`. Without a template they are 0.
         """
-        row = (self._empty if template is None else template)[:]
-        offsets = self._offsets
-        for name, value in values.items():
-            row[offsets[name]] = value
-        self.rows.append(row)
-        return cast(IdT, len(self.rows) - 1)
+        self._cells += self.make_template(template, **values)
+        return cast(IdT, len(self) - 1)
+
+    def add_cells(self, cells: Iterable[int]) -> IdT:
+        """Append integers, padded with zeros to whole rows, and return the first row's ID."""
+        row_id = len(self)
+        self._cells.extend(cells)
+        self._cells += self._empty[: -len(self._cells) % self.width]
+        return cast(IdT, row_id)
 
     def extend(
-        self, templates: Iterable[Int64RowValues], /, **columns: Iterable[int]
+        self, templates: Iterable[Int64RowValues], /, **columns: Sequence[int]
     ) -> Sequence[IdT]:
         """Append a copy of each template, `fill` the new rows, and return their IDs."""
-        first_id = len(self.rows)
-        self.rows += [template[:] for template in templates]
-        row_ids = range(first_id, len(self.rows))
+        first_id = len(self)
+        self._cells.frombytes(b"".join(templates))
+        row_ids = range(first_id, len(self))
         self.fill(row_ids, **columns)
         return cast("Sequence[IdT]", row_ids)
 
-    def fill(self, row_ids: Iterable[int], /, **columns: Iterable[int]) -> None:
+    def fill(self, row_ids: Sequence[int], /, **columns: Sequence[int]) -> None:
         """Set fields of existing rows. Each keyword gives a field's value in each of the rows."""
-        rows = [self.rows[row_id] for row_id in row_ids]
-        for name, values in columns.items():
-            offset = self._offsets[name]
-            for row, value in zip(rows, values, strict=True):
-                row[offset] = value
+        if not columns:
+            return
+        starts = (np.array(row_ids, np.int64) - self._first_id) * self.width
+        places = np.add.outer([self._offsets[name] for name in columns], starts)
+        self.view_from(self._first_id)[places] = list(columns.values())
 
     def make_template(
         self, template: Int64RowValues | None = None, /, **values: int
     ) -> Int64RowValues:
         """Return a row with these field values, to copy other rows from. It is not appended."""
-        self.add(template, **values)
-        return self.rows.pop()
-
-    def set(self, row_id: int, /, **values: int) -> None:
-        """Set fields of an existing row."""
-        row = self.rows[row_id]
+        row = (self._empty if template is None else template)[:]
         offsets = self._offsets
         for name, value in values.items():
             row[offsets[name]] = value
+        return row
+
+    def set(self, row_id: int, /, **values: int) -> None:
+        """Set fields of an existing row."""
+        start = self._locate(row_id)
+        for name, value in values.items():
+            self._cells[start + self._offsets[name]] = value
 
     def get(self, row_id: int, name: str) -> int:
         """Return the value of the field `name` in the row with this ID."""
-        return self.rows[row_id][self._offsets[name]]
+        return self._cells[self._locate(row_id) + self._offsets[name]]
+
+    def copy_row(self, row_id: int) -> Int64RowValues:
+        """Return an existing row as a template."""
+        start = self._locate(row_id)
+        return self._cells[start : start + self.width]
+
+    def view_from(self, row_id: int) -> Int64Array:
+        """Return the cells from a row to the end. No row can be added while the view exists."""
+        return np.frombuffer(self._cells, np.int64)[self._locate(row_id) :]
+
+    def skip_to(self, row_id: int) -> None:
+        """Forget all rows and continue at this ID, because compiled code has added rows too."""
+        del self._cells[:]
+        self._first_id = row_id
+
+    def _locate(self, row_id: int) -> int:
+        assert row_id >= self._first_id, "the row was skipped"
+        return (row_id - self._first_id) * self.width
 
 
 class IntLists:

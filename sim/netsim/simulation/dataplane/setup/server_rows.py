@@ -108,7 +108,7 @@ def add_url_route_handler_rows(
     queues = list_broker_queues(builder.topology.scenario, server.task.endpoint)
     for queue in queues:
         rows.add(
-            rows.rows[works[0]],
+            rows.copy_row(works[0]),
             downstream_call_count=0,
             has_conditional_calls=False,
             publish_queue_id=_add_message_queue(builder, queue, server),

@@ -220,7 +220,7 @@ class TableRows:
                 max_open_connections=max_connections,
                 reclaim_at_sockets=_compute_reclaim_threshold(owner, max_connections),
             )
-            if self.server_ids[task] < len(self.servers.rows):
+            if self.server_ids[task] < len(self.servers):
                 self.servers.set(
                     self.server_ids[task], connection_and_dns_limits_id=self.task_limit_ids[task]
                 )
