@@ -274,6 +274,31 @@ def test_over_one_percent_of_the_sessions_must_not_be_down_before_an_event_or_at
     assert judge_sessions(2, 20, OUTAGE_CONTINUES, has_crash=False) == "fail"
 
 
+@pytest.mark.parametrize(
+    ("gap_s", "last_gap", "status"),
+    [
+        (0.1, None, "fail"),
+        (0.02, None, None),
+        (0.02, (0.01, OUTAGE_CONTINUES), None),
+        (0.02, (0.03, OUTAGE_CONTINUES), "fail"),
+        (0.02, (0.01, OUTAGE_IS_PERMANENT), "fail"),
+    ],
+)
+def test_sessions_that_keep_reconnecting_count_by_their_time_and_not_by_one_instant(
+    gap_s: float, last_gap: tuple[float, int] | None, status: str | None
+) -> None:
+    end_s = make_run().duration_ps // 10**12
+    gaps = [(at_s, at_s, at_s + gap_s) for at_s in range(1, end_s, 5)] * 10
+    if last_gap:
+        age_s, back = last_gap
+        gaps.append((end_s - age_s, end_s - age_s, back))
+    run = make_run(sessions={"chat": make_sessions(*gaps, count=10)})
+
+    unmet = list_unmet(run, load="{chat: {from: outside, to: 'web:80', sessions: 10}}")
+
+    assert unmet.get("sessions.chat.connected") == status
+
+
 def test_unhealthy_tasks_fail_only_without_events() -> None:
     task = TaskRecord(1, 0, None, 0, unhealthy_count=1)
     run = make_busy_run(endpoints={"web": EndpointRecord(0, {}, {"web.1": task})})

@@ -21,6 +21,8 @@ limit: >-
 fix_limit: Add replicas, or raise the program's limit on connections.
 connected: the sessions of "{{ workload }}" are connected
 not_connected: >-
-  {{ fraction | percent }} are disconnected {{ "before the first event" if is_before else "at the end of the run" }}
+  {{ fraction | percent }} are disconnected
+  {%- if is_routine %} on average, because they keep being closed
+  {%- else %} {{ "before the first event" if is_before else "at the end of the run" }}{% endif %}
   {%- if not is_final %}; use a longer duration to see whether they recover{% endif %}
 workload: "{{ count | plural('session') }} from outside to {{ target }}"

@@ -8,7 +8,9 @@ from statistics import fmean
 from typing import Any, NamedTuple
 
 import numpy as np
+import numpy.typing as npt
 
+from netsim.core.arrays import Int64Array
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.messages import message
@@ -44,7 +46,8 @@ class SessionDisconnections(NamedTuple):
         unnoticed_s: For each disconnection, the time until the client noticed it.
         attempts_by_bucket: The number of attempts to reconnect in each 100 ms interval.
         last_end_ps: When the last disconnection ended, or the end of the run if it did not.
-        ongoing: The number of sessions that are still disconnected at the end of the run.
+        ongoing: The number of sessions that are still disconnected at the end of the run, for
+            longer than they routinely are.
         permanent: The number of those sessions that will never reconnect.
         has_stopped: Whether any client has given up reconnecting.
         session_count: The number of sessions of the workload.
@@ -147,11 +150,47 @@ def measure_session_disconnections(
         ((noticed_ps - lost_ps) / PS_PER_S).tolist(),
         {at: count for at, count in sessions.attempts_by_bucket.items() if at in buckets},
         int(over_ps.max(initial=0)),
-        int(np.sum(served_ps > end_ps)),
+        int(np.sum(_find_stuck_sessions(record, name, end_ps + 1)[is_in_period])),
         int(np.sum(served_ps == OUTAGE_IS_PERMANENT)),
         sessions.stopped_count > 0,
         sessions.count,
     )
+
+
+def measure_disconnected_share(record: RunRecord, name: str, at_ps: int) -> float:
+    """Return the share of a workload's sessions that are expected to be down at a time.
+
+    A count at that instant would be chance if sessions keep being closed and reopened, as by a
+    proxy's timeout. Such routine gaps therefore count by their share of the time.
+    """
+    stuck = int(_find_stuck_sessions(record, name, at_ps).sum()) / record.sessions[name].count
+    return min(1.0, stuck + measure_routine_share(record, name))
+
+
+def measure_routine_share(record: RunRecord, name: str) -> float:
+    """Return the share of the time that sessions spend in gaps that recur without an event."""
+    gaps_ps, period_ps = _list_routine_gaps_ps(record, name)
+    return float((gaps_ps / period_ps).sum()) / record.sessions[name].count
+
+
+def _list_routine_gaps_ps(record: RunRecord, name: str) -> tuple[Int64Array, int]:
+    """Return the lengths of the gaps that recur before any event, and that of this period."""
+    events_ps = [round(event["at_s"] * PS_PER_S) for event in record.failovers]
+    period_ps = min([record.duration_ps, *(at_ps for at_ps in events_ps if at_ps >= 0)])
+    lost_ps, _, served_ps = record.sessions[name].outages_ps.T
+    is_routine = (lost_ps > 0) & (served_ps < period_ps)
+    # With no more gaps than sessions, they may be those of one incident or of the first connect.
+    is_routine &= is_routine.sum() > record.sessions[name].count
+    return served_ps[is_routine] - lost_ps[is_routine], period_ps
+
+
+def _find_stuck_sessions(record: RunRecord, name: str, at_ps: int) -> npt.NDArray[np.bool_]:
+    """Return for each gap whether it is open at a time, and final or longer than is routine."""
+    gaps_ps, _ = _list_routine_gaps_ps(record, name)
+    lost_ps, _, served_ps = record.sessions[name].outages_ps.T
+    is_open = (lost_ps < at_ps) & (served_ps >= at_ps)
+    is_long = lost_ps < at_ps - gaps_ps.max(initial=0)
+    return np.asarray(is_open & (is_long | (served_ps == OUTAGE_IS_PERMANENT)))
 
 
 def find_peak_reconnects_per_s(counts_by_bucket: Mapping[int, int]) -> int:

@@ -8,6 +8,7 @@ from statistics import fmean
 from netsim.core.stats.intervals import estimate_mean
 from netsim.results.impact.sessions import (
     find_peak_reconnects_per_s,
+    measure_disconnected_share,
     measure_session_disconnections,
 )
 from netsim.results.records.run_record import (
@@ -22,9 +23,10 @@ def compute_session_metrics(name: str, records: Sequence[RunRecord]) -> SessionM
     `name` is the name of the workload. The metrics are averaged over the runs in `records`.
     """
     runs = [measure_session_disconnections(record, name) for record in records]
+    shares = [measure_disconnected_share(record, name, record.duration_ps) for record in records]
     return SessionMetrics(
         sessions=runs[0].session_count,
-        connected=estimate_mean(1 - run.ongoing / run.session_count for run in runs).clip(0, 1),
+        connected=estimate_mean(1 - share for share in shares).clip(0, 1),
         disconnections=estimate_mean(len(run.lengths_s) for run in runs).clip(0),
         disconnected_s={
             "mean": estimate_mean(fmean(run.lengths_s or [0]) for run in runs).clip(0),

@@ -6,15 +6,16 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from statistics import fmean
 from typing import Any, ClassVar
 
-import numpy as np
-
 from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate, estimate_mean
-from netsim.results.impact.sessions import measure_session_disconnections
+from netsim.results.impact.sessions import (
+    measure_disconnected_share,
+    measure_routine_share,
+    measure_session_disconnections,
+)
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.metrics.sessions import compute_session_metrics
-from netsim.results.records.columns import OutageColumn
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.place import Place
 from netsim.results.schema.thresholds import Status, ThresholdResult
@@ -113,13 +114,19 @@ def _judge_sessions_stay_connected(name: str, metrics: RunMetrics) -> ThresholdR
     violation = None
     status: Status = "fail"
     for at_ps in (scenario.undisturbed_ps, scenario.duration):
-        fraction = _measure_disconnected_fraction(metrics.records, name, at_ps)
+        fraction = fmean(measure_disconnected_share(run, name, at_ps) for run in metrics.records)
         if fraction > MAX_ERROR_RATE:
             is_before = at_ps < scenario.duration
+            routine = fmean(measure_routine_share(run, name) for run in metrics.records)
+            is_routine = routine > fraction / 2
             is_final = is_before or not may_be_recovering
             status = "fail" if is_final else "inconclusive"
             violation = message(
-                "sessions.not_connected", fraction=fraction, is_before=is_before, is_final=is_final
+                "sessions.not_connected",
+                fraction=fraction,
+                is_before=is_before,
+                is_final=is_final,
+                is_routine=is_routine,
             )
             break
     return build_condition_verdict(
@@ -130,15 +137,3 @@ def _judge_sessions_stay_connected(name: str, metrics: RunMetrics) -> ThresholdR
         status,
         place=Place("session", name),
     )
-
-
-def _measure_disconnected_fraction(records: Sequence[RunRecord], name: str, at_ps: int) -> float:
-    """Return the fraction of a workload's sessions that are down at a time, averaged over runs."""
-    fractions = []
-    for record in records:
-        sessions = record.sessions[name]
-        lost_ps = sessions.outages_ps[:, OutageColumn.LOST]
-        restored_ps = sessions.outages_ps[:, OutageColumn.SERVED_AGAIN]
-        is_disconnected = (lost_ps < at_ps) & (restored_ps >= at_ps)
-        fractions.append(np.sum(is_disconnected) / sessions.count)
-    return fmean(fractions)
