@@ -116,6 +116,7 @@ def _run_step(answer: Answer, step: Step) -> None:
     if not step.is_needed(answer):
         return
     if answer.runner.can_afford(step.estimate_work_s(answer)) or step.always_starts:
+        answer.runner.page_out()
         step.run(answer)
     else:
         answer.skip(step.name)

@@ -178,7 +178,7 @@ class RunStore:
         def should_stop() -> bool:
             return self.stop() or is_late()
 
-        self._pager.page_out()
+        self.page_out()
         simulate = partial(simulate_replication, job, index, self.executor, should_stop, report)
         if self.cache and not should_stop():
             record = self.cache.get(job, index, simulate)
@@ -197,15 +197,28 @@ class RunStore:
             return record
         self.keep_on_disk(record.resources)
         page = self._pager.add
+        network = record.network
+        if network:
+            network = network._replace(
+                link_users=page(PagedMapping(network.link_users)),
+                devices=page(PagedMapping(network.devices)),
+                backends=page(PagedMapping(network.backends)),
+            )
         return replace(
             record,
+            network=network,
             workloads=page(PagedMapping(record.workloads)),
             endpoints=page(PagedMapping(record.endpoints)),
             accounts=page(PagedMapping(record.accounts)),
             timeline=page(PagedSequence(record.timeline)),
             connections=page(PagedMapping(record.connections)),
+            failures=page(PagedSequence(record.failures)),
             repairs=page(PagedSequence(record.repairs)),
         )
+
+    def page_out(self) -> None:
+        """Free the memory of the large records and statistics that have been read."""
+        self._pager.page_out()
 
     def keep_on_disk(self, resources: Sized) -> None:
         """Let the counters or statistics of a large swarm leave the memory before each run."""

@@ -26,7 +26,7 @@ from netsim.core.jit.types import INT, CompileError, IrValue
 #: Tables start at a cache line boundary, and so does each row unless its class opts out.
 INT64_WORDS_PER_CACHE_LINE = 8
 #: Caches the views of one row class or element type by address, because creating one is slow.
-_cache_views = lru_cache(maxsize=1 << 17)
+_cache_views = lru_cache(maxsize=1 << 10)
 _INT64_POINTER_TYPE = jit_types.get_pointer_type("i64")
 #: The ID of no record, as in an empty list or a failed lookup. It is valid for every type of ID.
 NULL_ROW_INDEX: Any = -1

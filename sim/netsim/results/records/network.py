@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import NamedTuple
 
 
@@ -48,8 +49,8 @@ class NetworkRecord(NamedTuple):
     """
 
     link_packets: dict[str, int]
-    link_users: dict[str, list[tuple[str, str, str, int]]]
+    link_users: Mapping[str, list[tuple[str, str, str, int]]]
     zone_bytes: dict[tuple[str | None, str | None], int]
-    devices: dict[tuple[str, str, str], DeviceTotals]
+    devices: Mapping[tuple[str, str, str], DeviceTotals]
     tables: dict[str, TableCounters]
-    backends: dict[str, BackendCounters]
+    backends: Mapping[str, BackendCounters]

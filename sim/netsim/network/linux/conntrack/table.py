@@ -43,6 +43,8 @@ from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 
 MAX_EPHEMERAL_PORT_CURSORS = 1 << 16
 INITIAL_FLOW_RECORD_COUNT = 4096
+#: A record has up to two keys, so the hash table is at most two thirds full.
+MIN_SLOTS_PER_RECORD = 3
 #: Untouched pages use no memory, whereas growing the array copies all of it.
 INITIAL_TABLE_MEMORY_INTEGERS = 1 << 23
 MIN_TABLE_MEMORY_GROWTH_INTEGERS = 1 << 26
@@ -460,7 +462,7 @@ class FlowTable:
         self._add_free_flow_records(max(INITIAL_FLOW_RECORD_COUNT, self.record_count // 8))
         size = self.tables.hash_slot_mask + 1
         old = self.tables.hash_table_offset
-        if 4 * self.record_count > size:
+        if MIN_SLOTS_PER_RECORD * self.record_count > size:
             self._allocate_hash_table(2 * size)
             rehash_slots(self.memory, self.memory[old : old + size])
             self._add_free_flow_records(size // layout.TrackedFlow.WIDTH, old)

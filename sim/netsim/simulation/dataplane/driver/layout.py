@@ -53,8 +53,8 @@ PARENT_TABLE_BY_SIDE_TABLE = {
     f"{owner}_breakdowns": f"{owner}s" for owner in ("skb", "attempt", "request")
 } | {"request_failures": "requests", "idle_entries": "connections"}
 #: Free rows use memory too, so a table with more rows than this grows by only a part of its size.
-MAX_ROWS_TO_DOUBLE = 1 << 13
-LARGE_TABLE_GROWTH_DIVISOR = 8
+MAX_ROWS_TO_DOUBLE = 1 << 11
+LARGE_TABLE_GROWTH_DIVISOR = 16
 FINISHED_REQUEST_BUFFER_ROWS = 4096
 #: The initial capacity of each route table in cells, at least.
 MIN_ROUTE_TABLE_CAPACITY_INTS = 1 << 16
@@ -88,7 +88,7 @@ TABLES_WITH_TASKS = (
 )
 TASK_TABLE_GAP_DIVISOR = 3
 #: The contents of a table in the builder: whole rows, or single integers.
-TableRowsOrInts = RowBuffer[Any] | Sequence[int] | Sequence[tuple[int, ...]]
+TableRowsOrInts = RowBuffer[Any] | Sequence[int] | Sequence[Sequence[int]]
 #: The row width of each table in cells, in the initial memory order.
 INTS_PER_ROW_BY_TABLE: dict[str, int] = {
     name: table.ITEM_WIDTH for name, (_, table) in list_table_fields(tables.RunState).items()
@@ -345,8 +345,7 @@ class TableLayout:
             spare = max(SPARE_INTS_AFTER_COMPACT_TABLES, SPARE_SPACE_FACTOR * size)
             self.cells = allocate_aligned_zeros(size if used_cells else size + spare)
             self.cells[:header] = old[:header]
-        if self._is_large:
-            trim_heap()  # The tables are mapped separately, so they cannot reuse those pages.
+        self.release_temporary_memory()
         run = tables.view_memory_as_run_state(self.cells)
         old_route_cache = old[run.route_cache.first :][: used_cells.get("route_cache", 0)]
         for name in names:
@@ -371,6 +370,11 @@ class TableLayout:
             if len(old_route_cache):
                 self.call(route_cache.rehash_route_cache, old_route_cache)
                 release_pages(old_route_cache)
+
+    def release_temporary_memory(self) -> None:
+        """Return the pages of freed arrays. The tables are mapped apart, and cannot reuse them."""
+        if self._is_large:
+            trim_heap()
 
     def _extend_free_list(self, name: str, link_offset: int, first: int) -> None:
         """Make the newly added rows of a table available for allocation.
@@ -417,6 +421,8 @@ class TableLayout:
             for name, value in fields.items():
                 view_as_int64_array(view)[get_field_offsets(view.ROW)[name]] = value
         builder.pending_updates.clear()
+        for rows in (builder.clients, builder.resources, builder.links, builder.cores):
+            rows.skip_to(len(rows))  # These are large, and the builder does not read them again.
 
     def _grow_histograms(self) -> None:
         """Enlarge the array of waiting-time histograms to twice the current number of resources.

@@ -29,7 +29,7 @@ from netsim.simulation.dataplane.tables.ids import LinkId, QueueId, ResourceId, 
 from netsim.simulation.dataplane.tables.request_stats import IN_FLIGHT_SENTINEL, build_request_rows
 
 #: Histograms that are scanned together. So many fit in the CPU's cache.
-HISTOGRAMS_PER_SCAN_BATCH = 64
+HISTOGRAMS_PER_SCAN_BATCH = 32
 
 
 def collect_run_record(memory: DataPlaneMemory, *, complete: bool) -> RunRecord:

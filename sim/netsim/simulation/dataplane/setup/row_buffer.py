@@ -123,7 +123,7 @@ class RowBuffer(Generic[IdT]):
         return np.frombuffer(self._cells, np.int64)[self._locate(row_id) :]
 
     def skip_to(self, row_id: int) -> None:
-        """Forget all rows and continue at this ID, because compiled code has added rows too."""
+        """Forget all rows, which the run has by now, and continue at this ID."""
         del self._cells[:]
         self._first_id = row_id
 
