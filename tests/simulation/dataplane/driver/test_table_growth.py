@@ -6,6 +6,7 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
+from netsim.network.linux.conntrack import table
 from netsim.simulation.dataplane.driver import layout
 from netsim.simulation.run import SimulationRun
 from tests.run_summary import RunSummary, summarize_run
@@ -44,3 +45,21 @@ def test_moving_single_tables_equals_moving_all_to_a_new_array(
 
     assert has_stayed
     assert run_overloaded() == (expected, False)
+
+
+# So many flows use each tunnel that some share an outer port, and with it a conntrack entry.
+TUNNELS = """netsim: 1
+duration: 3s
+start: cold
+nodes: {node: {count: 3, role: manager}}
+services: {web: {replicas: 3, ports: ['80:80'], work: {cpu: 100us}}}
+load: {users: {from: outside, to: 'web:80', rate: 2000/s, connection: new}}
+"""
+
+
+def test_size_of_the_flow_table_changes_no_conntrack_entry(monkeypatch: pytest.MonkeyPatch) -> None:
+    model = build_model(loads(TUNNELS))
+    grown = SimulationRun(model, 1, 0).run()
+    monkeypatch.setattr(table, "INITIAL_FLOW_RECORD_COUNT", 1 << 16)
+
+    assert SimulationRun(model, 1, 0).run().conntrack_peak == grown.conntrack_peak
