@@ -41,8 +41,8 @@ from netsim.simulation.runner.work import RunSize, measure_run
 MAX_KEPT_TASKS = 20_000
 #: A run of a smaller swarm counts as this many tasks.
 MIN_TASKS_PER_RUN = 200
-#: The counters of this many resources take about 1 MB in each run. Fewer are not worth a file.
-MIN_PAGED_RESOURCES = 1000
+#: A run with this many resources leaves about 2 MB behind. Fewer are not worth a file.
+MIN_PAGED_RESOURCES = 300
 US_PER_S = 1_000_000
 
 _Run = TypeVar("_Run", RunRecord, CaseRun)
