@@ -7,6 +7,7 @@ from typing import NamedTuple
 from netsim.results.schema.phases import PhaseKind
 
 BALANCER_CHECK_SETTING = "outside.load_balancer.healthcheck"
+HEARTBEAT_SETTING = "swarm.dispatcher_heartbeat"
 
 
 class RecoveryStep(NamedTuple):

@@ -31,6 +31,7 @@ WORK_ITEMS = (
     "connected_task",
     "session",
     "past_connection",
+    "failed_request",
 )
 
 
@@ -54,6 +55,7 @@ class RunSize(NamedTuple):
         has_data_plane: Whether there is any load, for which tables and routes are set up.
         sessions: The connections that clients open in the warm-up, and keep.
         past_connections: Those that fill the tables before it. Only a finished run knows them.
+        failed_requests: The requests that fail. Each one gets its cause.
     """
 
     nodes: int
@@ -66,6 +68,7 @@ class RunSize(NamedTuple):
     has_data_plane: bool = True
     sessions: int = 0
     past_connections: int = 0
+    failed_requests: int = 0
 
     @classmethod
     def of_setup(cls, model: Model) -> RunSize:
@@ -95,6 +98,7 @@ class RunSize(NamedTuple):
             counts["connected_task"] = self.started_tasks
             counts["session"] = self.sessions
             counts["past_connection"] = self.past_connections
+            counts["failed_request"] = self.failed_requests
         return counts
 
     @property
@@ -143,8 +147,10 @@ class RunSize(NamedTuple):
 
 def measure_run(model: Model, record: RunRecord) -> RunSize:
     """Return the size of a finished run of a model."""
+    counts = (each.started_and_failed_by_outage_bucket for each in record.workloads.values())
     return RunSize.of_setup(model)._replace(
         events=record.events,
+        failed_requests=sum(int(each[:, 1].sum()) for each in counts),
         past_connections=record.past_connections,
         length_s=record.simulated_ps / PS_PER_S,
         has_control_plane=model.scenario.has_task_changes,

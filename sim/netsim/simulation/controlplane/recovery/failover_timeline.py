@@ -17,6 +17,8 @@ from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmC
 
 #: Removal times by node are not tracked for events that end more tasks, such as large updates.
 MAX_TASKS_TRACKED_PER_FAILOVER = 8
+_BOOTING_VERBS = ("crash", "reboot")
+_RESTARTING_VERBS = (*_BOOTING_VERBS, "kill_daemon", "restart_daemon")
 
 
 @dataclass(eq=False, slots=True)
@@ -95,6 +97,11 @@ class FailoverRecord:
     def is_awaiting_recovery(self) -> bool:
         """Whether the swarm has not yet recovered from this fault or operation."""
         return "recovered_s" not in self.milestone_times_s and not self.is_operation_refused
+
+    @property
+    def has_rebooted_nodes(self) -> bool:
+        """Whether the event has shut its nodes down, and all of them are back."""
+        return self.verb in _BOOTING_VERBS and self.nodes_returned == self.failed_nodes
 
     def record_milestone(self, milestone: str, now_ps: int) -> None:
         """Record the time of a recovery milestone, such as `node_down_s`, if it is not yet set."""
@@ -185,10 +192,15 @@ class FailoverTimeline(SwarmComponent):
                     record.record_milestone("node_back_s", self.env.now_ps)
 
     def on_node_registered(self, node: int) -> None:
-        """Count a node's tasks as replicas again after its new dockerd has reported them."""
+        """Count a node's tasks as replicas again after its new dockerd has reported them.
+
+        The managers need not have marked it Down, because it can be back sooner, or lead them.
+        """
         for record in self.records:
-            if record.verb in ("kill_daemon", "restart_daemon") and node in record.failed_nodes:
+            if record.verb in _RESTARTING_VERBS and node in record.failed_nodes:
                 record.nodes_returned.add(node)
+                if record.has_rebooted_nodes:
+                    record.record_milestone("node_back_s", self.env.now_ps)
                 self.update_replacement_milestones()
 
     def on_daemon_resume(self, node: int) -> None:

@@ -23,6 +23,8 @@ from netsim.simulation.controlplane.swarm import SwarmCluster
 #: Causes that retries cannot remove. They persist until another fault or operation occurs.
 PERSISTENT_CAUSE_CODES = ("no_majority", "no_suitable_node", "no_address", "port_taken")
 MAX_CAUSES_REPORTED = 2
+#: A swarm whose tasks keep failing has given up once it has logged nothing for this long.
+MAX_SILENCE_S = 20
 
 
 def evaluate_recovery_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
@@ -56,6 +58,32 @@ def evaluate_recovery_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
             RecoveryOutcome(result, cause, frozenset(missed), is_permanent, record.is_rolled_back)
         )
     return outcomes
+
+
+def is_swarm_changing(swarm: SwarmCluster) -> bool:
+    """Return whether a fault has yet to be detected, or tasks have yet to stop or to start.
+
+    Gossip about new tasks may still be on its way, because it only adds backends.
+    """
+    if swarm.agents.has_stopping_tasks():  # A start-first update is complete before that.
+        return True
+    if not swarm.failovers.has_unrecovered_failovers():
+        return False
+    outcomes = evaluate_recovery_outcomes(swarm)
+    if any(x.state is None or "gossip_removed_s" in x.missed_milestones for x in outcomes):
+        return True
+    if all(x.is_permanent or x.state != "not_recovered" for x in outcomes):
+        return _has_starting_tasks(swarm)
+    return swarm.env.now - float(str(swarm.timeline[-1]["t_s"])) < MAX_SILENCE_S
+
+
+def _has_starting_tasks(swarm: SwarmCluster) -> bool:
+    if swarm.raft.leader_with_quorum is None:
+        return False
+    reachable = swarm.raft.find_reachable_nodes()
+    services = (each for each in swarm.store.services.values() if not each.spec.is_job)
+    tasks = (task for service in services for task in service.tasks if task.is_runnable)
+    return any(x.started_at_ps is None and x.node is not None and reachable[x.node] for x in tasks)
 
 
 def find_blocked_services(swarm: SwarmCluster, record: FailoverRecord) -> dict[str, Cause]:

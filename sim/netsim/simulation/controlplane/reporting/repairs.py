@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 
 from netsim.core.grouping import group_by_key
 from netsim.core.time_units import PS_PER_S
-from netsim.results.records.recovery_steps import RecoveryStep, Repair
+from netsim.results.records.recovery_steps import HEARTBEAT_SETTING, RecoveryStep, Repair
 from netsim.results.schema.phases import PhaseKind
 from netsim.scenario.fan_out import list_used_endpoints
 from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
@@ -126,7 +126,16 @@ def _trace_loss(
             )
             return record.at_ps, [
                 ("election", elected_ps, None),
-                ("detection", replaced_ps, "swarm.dispatcher_heartbeat"),
+                ("detection", replaced_ps, HEARTBEAT_SETTING),
+            ]
+        is_back = record.has_rebooted_nodes and record.at_ps in period
+        unnoticed = record.failed_nodes - record.nodes_marked_down
+        if is_back and old.node is not None and old.node in unnoticed:
+            # Nobody detected the loss. The node reported it once it had booted.
+            group = swarm.underlay.names[old.node].rpartition("-")[0]
+            return lost_ps or record.at_ps, [
+                ("fault", record.fault_ended_at_ps or record.at_ps, None),
+                ("boot", replaced_ps, f"nodes.{group}.boot_time"),
             ]
     ends: list[_StepEnd] = [("detection", replaced_ps, None)]
     if (exit_ps := old.times.stopped_ps) is not None:

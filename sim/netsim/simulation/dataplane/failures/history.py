@@ -87,6 +87,10 @@ class TaskHistory:
         self._serving_counts: dict[tuple[str, int], int] = {}
         self._last_lost: dict[str, str] = {}
 
+    def has_starting_tasks(self) -> bool:
+        """Return whether a container has started, but does not accept connections yet."""
+        return any(life.listening_ps == life.stopped_ps == NEVER for life in self.lives.values())
+
     def is_repetition(self, command: DataPlaneCommand) -> bool:
         """Return whether a command only brings the latest change of a backend to more nodes."""
         latest = self._latest_by_subject.get(command.subject)

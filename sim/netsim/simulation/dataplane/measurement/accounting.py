@@ -77,17 +77,29 @@ class Accounting:
             self.depth_by_queue[name] += run.message_queues[row].depth
         self.due_ps = [at_ps for at_ps in self.due_ps if run.now_ps < at_ps <= run.duration_ps]
 
-    def collect_accounts(self) -> dict[Place, Account]:
-        """Return the account of each place. There are none until the warm-up has ended."""
+    def read_period(self, since_ps: int, until_ps: int) -> None:
+        """Take a reading now, and enough further ones to judge the period that starts now."""
+        steps = range(1, READINGS_PER_PERIOD + 1)
+        times_ps = (since_ps + (until_ps - since_ps) * x // READINGS_PER_PERIOD for x in steps)
+        self.due_ps = sorted({*self.due_ps, *times_ps}, reverse=True)
+        self.read_counters()
+
+    def count_waiting_requests(self) -> int:
+        """Return the requests that wait for a worker now."""
+        *_, waiting = self._read_servers()
+        return int(waiting.sum())
+
+    def collect_accounts(self, since_ps: int = 0) -> dict[Place, Account]:
+        """Return the account of each place since a reading. There are none in the warm-up."""
         if not self._readings:
             return {}
         run = self._memory.run
         sizes = run.clients.rows, run.servers.rows, run.message_queues.rows
-        stacks = [self._stack_readings(table, size) for table, size in enumerate(sizes)]
+        stacks = [self._stack_readings(table, size, since_ps) for table, size in enumerate(sizes)]
         rows_by_place: dict[tuple[Place, int], list[int]] = {}
         for place, table, row in self._iter_rows():
             rows_by_place.setdefault((place, table), []).append(row)
-        times_ps = np.array(list(self._readings))
+        times_ps = np.array([at_ps for at_ps in self._readings if at_ps >= since_ps])
         accounts = {}
         for (place, table), row_ids in rows_by_place.items():
             totals = stacks[table][..., row_ids].sum(2, np.int64)
@@ -113,9 +125,9 @@ class Accounting:
         rows = self._memory.builder.server_ids
         return {task: Account(times_ps, *stack[..., row]) for task, row in rows.items()}
 
-    def _stack_readings(self, table: int, row_count: int) -> npt.NDArray[Any]:
+    def _stack_readings(self, table: int, row_count: int, since_ps: int = 0) -> npt.NDArray[Any]:
         """Return the readings of one table, by total, time and row."""
-        readings = [each[table] for each in self._readings.values()]
+        readings = [each[table] for at_ps, each in self._readings.items() if at_ps >= since_ps]
         dtype = np.result_type(*{reading.dtype for reading in readings})
         stack = np.zeros((len(readings[0]), len(readings), row_count), dtype)
         for index, reading in enumerate(readings):  # New tasks have added rows.

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Mapping
 
 import numpy as np
 import numpy.typing as npt
@@ -26,7 +27,11 @@ from netsim.simulation.dataplane.handlers.application.failure_reasons import (
 from netsim.simulation.dataplane.handlers.meters import update_utilization_counters_to_now
 from netsim.simulation.dataplane.measurement.collect_services import collect_endpoint_records
 from netsim.simulation.dataplane.tables.ids import LinkId, QueueId, ResourceId, WorkloadId
-from netsim.simulation.dataplane.tables.request_stats import IN_FLIGHT_SENTINEL, build_request_rows
+from netsim.simulation.dataplane.tables.request_stats import (
+    IN_FLIGHT_SENTINEL,
+    RequestAggregator,
+    build_request_rows,
+)
 
 #: Histograms that are scanned together. So many fit in the CPU's cache.
 HISTOGRAMS_PER_SCAN_BATCH = 32
@@ -97,13 +102,16 @@ def collect_queue_records(memory: DataPlaneMemory) -> dict[str, QueueRecord]:
     return records
 
 
-def collect_resource_table(memory: DataPlaneMemory, *, meters: bool = False) -> ResourceTable:
+def collect_resource_table(
+    memory: DataPlaneMemory, *, meters: bool = False, with_waits: bool = True
+) -> ResourceTable:
     """Return the busy time, waits and drops of every core, link, NIC ring, pool and queue.
 
     Args:
         memory: The state of the data plane.
         meters: If True, return one entry per service instead. Such an entry, called a meter,
             stores the service's response times as its waiting times.
+        with_waits: If False, leave out the histograms of waiting times and the time series.
     """
     run = memory.run
     by_name = memory.topology.resources.by_name
@@ -113,7 +121,9 @@ def collect_resource_table(memory: DataPlaneMemory, *, meters: bool = False) -> 
     if not meters:  # A meter has no work in progress.
         memory.call(update_utilization_counters_to_now)
     rows = memory.view_table("resources", tables.ResourceCounters).take(ids)
-    waits = _collect_wait_histograms(memory, ids[rows["wait_sum_ps"] != 0])
+    waits = _collect_wait_histograms(
+        memory, ids[rows["wait_sum_ps"] != 0] if with_waits else ids[:0]
+    )
     waits[:, 0] = np.searchsorted(ids, waits[:, 0])
     counts = {
         "servers": [resource.servers for resource in resources],
@@ -129,15 +139,16 @@ def collect_resource_table(memory: DataPlaneMemory, *, meters: bool = False) -> 
         "zero_waits": rows["wait_count"]
         - np.bincount(waits[:, 0], waits[:, 2], count).astype(np.int64),
     }
+    slices = view_table_rows_as_numpy(
+        memory.cells, run.busy_ps_by_time_slice, 0, len(by_name) * run.timeline.slice_count
+    ).reshape(len(by_name), -1)
     return ResourceTable(
         [resource.name for resource in resources],
         [resource.kind for resource in resources],
         [resource.node for resource in resources],
         np.array([counts[name] for name in RESOURCE_COUNTERS], np.int64),
-        view_table_rows_as_numpy(
-            memory.cells, run.busy_ps_by_time_slice, 0, len(by_name) * run.timeline.slice_count
-        ).reshape(len(by_name), -1)[ids],
-        np.ones(count, np.bool_),
+        slices[ids] if with_waits else slices[ids, :0],
+        np.full(count, with_waits),
         waits,
         _collect_burst_credits(memory),
     )
@@ -195,12 +206,30 @@ def _collect_workload_records(memory: DataPlaneMemory) -> dict[str, WorkloadReco
     """
     memory.flush_finished_requests()
     ages_ps = _record_unfinished_requests(memory)
-    rows = [memory.run.workloads[number] for number in WorkloadId.range(memory.run.workloads.rows)]
-    records = memory.topology.request_stats.build_records(
-        [row.completed_count for row in rows],
-        [row.goodput_bytes for row in rows],
-        [(row.jitter_sum_ps, row.jitter_sample_count) for row in rows],
-    )
+    totals = read_workload_totals(memory)
+    return build_workload_records(memory, memory.topology.request_stats, totals, ages_ps)
+
+
+def read_workload_totals(memory: DataPlaneMemory) -> Int64Array:
+    """Return each workload's completed requests, delivered bytes, jitter sum and jitter samples."""
+    rows = (memory.run.workloads[number] for number in WorkloadId.range(memory.run.workloads.rows))
+    totals = [
+        (row.completed_count, row.goodput_bytes, row.jitter_sum_ps, row.jitter_sample_count)
+        for row in rows
+    ]
+    return np.array(totals, np.int64).reshape(-1, 4)
+
+
+def build_workload_records(
+    memory: DataPlaneMemory,
+    stats: RequestAggregator,
+    totals: Int64Array,
+    ages_ps: Mapping[int, Int64Array],
+) -> dict[str, WorkloadRecord]:
+    """Return the records of the workloads, given the ages of their unfinished requests by row."""
+    completed, goodput_bytes, jitter_sums_ps, jitter_counts = totals.T.tolist()
+    jitters = list(zip(jitter_sums_ps, jitter_counts, strict=True))
+    records = stats.build_records(completed, goodput_bytes, jitters)
     scenario = memory.topology.scenario
     bulk = {name for name, load in scenario.load.items() if load.bulk is not None}
     for number, (name, record) in enumerate(records.items()):
@@ -215,16 +244,12 @@ def _collect_workload_records(memory: DataPlaneMemory) -> dict[str, WorkloadReco
     return records
 
 
-def _record_unfinished_requests(memory: DataPlaneMemory) -> dict[int, Int64Array]:
-    """Add the requests that are still unfinished to the statistics, marked as in flight.
-
-    Only requests that started in the measured period are counted. Returns their ages in
-    picoseconds, by the row of their workload or route.
-    """
+def list_open_requests(memory: DataPlaneMemory) -> tuple[list[int], npt.NDArray[np.void]]:
+    """Return the IDs and the rows of the unfinished requests of the measured period."""
     requests = memory.run.requests
     table = memory.view_table("requests", tables.RequestRow)
     if requests.left == requests.rows:
-        return {}
+        return [], table[:0]
     used = np.ones(len(table), bool)
     free = requests.free
     next_free_ids = table["client_id"].tolist()
@@ -232,12 +257,23 @@ def _record_unfinished_requests(memory: DataPlaneMemory) -> dict[int, Int64Array
         used[free] = False
         free = next_free_ids[free]
     is_open = used & (table["parent_attempt_id"] < 0) & (table["is_measured"] == 1)
-    for request_id in np.flatnonzero(is_open).tolist():
+    return np.flatnonzero(is_open).tolist(), table[is_open]
+
+
+def _record_unfinished_requests(memory: DataPlaneMemory) -> dict[int, Int64Array]:
+    """Add the requests that are still unfinished to the statistics, marked as in flight.
+
+    Only requests that started in the measured period are counted. Returns their ages in
+    picoseconds, by the row of their workload or route.
+    """
+    request_ids, open_rows = list_open_requests(memory)
+    if not request_ids:
+        return {}
+    for request_id in request_ids:
         memory.call(record_unfinished_request, request_id)
         if memory.run.failed_request_count == memory.max_finished:
             memory.flush_failed_requests()
     memory.flush_failed_requests()
-    open_rows = table[is_open]
     routes = memory.view_table("workloads", tables.WorkloadRow)["first_url_route_stats_row_id"][
         open_rows["workload_id"]
     ]

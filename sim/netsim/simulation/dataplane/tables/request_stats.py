@@ -15,7 +15,7 @@ from numpy.typing import ArrayLike
 
 from netsim.core.arrays import Float64Array, Int64Array, allocate_sparse_zeros
 from netsim.core.jit.compiled import entry_point, hot
-from netsim.core.time_units import PS_PER_S
+from netsim.core.time_units import PS_PER_S, PS_PER_US
 from netsim.results.records.histogram import BUCKET_COUNT, get_bucket_index
 from netsim.results.records.latency_components import COMPONENT_COUNT, LatencyComponent
 from netsim.results.records.run_record import (
@@ -100,6 +100,9 @@ class RequestAggregator:
         duration_ps: The length of the measured period.
         deadlines_ps: For the workloads that have one, the latency from which a response is late.
         keep: Also keep every individual request.
+
+    Attributes:
+        window: The start of a part of the run, and the aggregator that also counts its requests.
     """
 
     def __init__(
@@ -124,8 +127,9 @@ class RequestAggregator:
         self.breakdowns = allocate_sparse_zeros(
             (count, BUCKET_COUNT, COMPONENT_COUNT + 1), np.float64
         )
-        self.outage = np.zeros((count, -(-duration_ps // self.outage_ps), 5), np.int64)
+        self.outage = np.zeros((count, -(-duration_ps // self.outage_ps), 6), np.int64)
         self.kept_rows: list[Int64Array] | None = [] if keep else None
+        self.window: tuple[int, RequestAggregator] | None = None
 
     def add(self, rows: Int64Array) -> None:
         """Add finished requests to the statistics. Each row of `rows` describes one request.
@@ -136,6 +140,11 @@ class RequestAggregator:
             return
         if self.kept_rows is not None:
             self.kept_rows.append(rows.copy())
+        if self.window is not None:
+            since_ps, window = self.window
+            shifted = rows.copy()
+            shifted[:, [COLUMN_START_PS, COLUMN_FINISH_PS]] -= since_ps
+            window.add(shifted)
         aggregate_requests(
             rows,
             self.duration_ps,
@@ -180,11 +189,12 @@ class RequestAggregator:
                     self.breakdowns[i], np.flatnonzero(self.histogram[i].any(axis=0))
                 ),
                 self.outage[i, :buckets, :2],
-                self.outage[i, :buckets, 2:],
+                self.outage[i, :buckets, 2:5],
                 int(completed[i]),
                 int(goodput_bytes[i]),
                 self._build_request_log(i),
                 *jitters[i],
+                latency_us_by_outage_bucket=self.outage[i, :buckets, 5],
             )
             for i, name in enumerate(self.names)
         }
@@ -267,8 +277,8 @@ def aggregate_requests(
         breakdowns: Latency sums (ps) by latency bucket and by cause. The last column is for
             requests without a breakdown.
         outage: For each time bucket, the requests that started in it, how many of those failed,
-            how many are unfinished, the change in the number of stalled requests, and how many got
-            a late response.
+            how many are unfinished, the change in the number of stalled requests, how many got a
+            late response, and the summed latency of the successes in microseconds.
     """
     for i in range(requests.shape[0]):
         workload = requests[i, COLUMN_WORKLOAD_ID]
@@ -299,6 +309,7 @@ def aggregate_requests(
         latency_ps = finish_ps - start_ps
         if latency_ps >= deadlines_ps[workload]:
             outage[workload, start_ps // outage_width_ps, 4] += 1
+        outage[workload, start_ps // outage_width_ps, 5] += latency_ps // PS_PER_US
         # The sum is kept as seconds and picoseconds, because one 64-bit integer could overflow.
         sum_ps = latency[workload, start_slice, 1] + latency_ps
         latency[workload, start_slice, 0] += sum_ps // PS_PER_S
