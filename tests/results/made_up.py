@@ -80,6 +80,7 @@ def make_requests(*parts: Sent, duration_s: int = 100, **fields: Any) -> Workloa
     components = np.zeros((BUCKET_COUNT, COMPONENT_COUNT))
     buckets = np.zeros((10 * duration_s, 5), np.int64)
     ages_ps = [np.zeros(0, np.int64)]
+    latency_us = np.zeros(len(buckets), np.int64)
 
     def count(times_ps: Any, width_ps: int) -> Any:
         length = duration_s * S // width_ps
@@ -106,6 +107,7 @@ def make_requests(*parts: Sent, duration_s: int = 100, **fields: Any) -> Workloa
             ended[:, 1] += by_end
             continue
         buckets[:, 4] += by_bucket * (part.latency_s >= 60)
+        latency_us += by_bucket * (latency_ps // 1_000_000)
         ended += np.outer(by_end, (1, 0, 1000))
         latency[:, 1] += by_slice * latency_ps
         latency[:, 2] = np.maximum(latency[:, 2], latency_ps * (by_slice > 0))
@@ -116,6 +118,7 @@ def make_requests(*parts: Sent, duration_s: int = 100, **fields: Any) -> Workloa
     completed, _, size_bytes = ended.sum(axis=0).tolist()
     arrays = (outcomes, ended, latency, histogram, components, buckets[:, :2], buckets[:, 2:])
     fields = {"unserved_ages_ps": np.concatenate(ages_ps)} | fields
+    fields["latency_us_by_outage_bucket"] = latency_us
     return WorkloadRecord("users", S, BUCKET_PS, *arrays, completed, size_bytes, **fields)
 
 

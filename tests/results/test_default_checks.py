@@ -19,6 +19,7 @@ from netsim.results.records.run_record import (
     OUTAGE_CONTINUES,
     OUTAGE_IS_PERMANENT,
     EndpointRecord,
+    QueueRecord,
     RecoveryOutcome,
     RunRecord,
     TaskRecord,
@@ -509,7 +510,11 @@ def test_burst_of_failed_jobs_is_excused_only_before_an_event() -> None:
     def judge_runs(since_s: int) -> str:
         burst = 1000 * (since_s <= SECONDS)
         runs = [
-            crash(make_steady_requests(), accounts={MAIL: make_account(200 * SECONDS, x)})
+            crash(
+                make_steady_requests(),
+                accounts={MAIL: make_account(200 * SECONDS, x)},
+                queues={MAIL.name: QueueRecord()},
+            )
             for x in (0, 0, burst)
         ]
         return judge_calm_errors(MAIL, make_metrics(*runs, faults=CRASH))[0].status

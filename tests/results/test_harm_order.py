@@ -56,11 +56,11 @@ def test_lost_data_outranks_a_recovery(
     assert (ending.result, ending.outcome) == (result, outcome)
 
 
-def test_estimate_is_shown_as_a_range_and_never_as_a_bound() -> None:
+def test_scaled_figure_is_marked_and_has_its_range() -> None:
     row = make_row(Outcome.MAY_BE_OVERLOADED, 2_600, method="estimated", may_be_overloaded=True)
 
-    assert format_failures(row, {}).value == "650 to 10,000"
-    assert format_error_duration(row).value == "2 to 32 s"
+    assert format_failures(row, {}) == ("~2,600", "(scaled, 650 to 10,000)")
+    assert format_error_duration(row) == ("~8 s", "(scaled, 2 to 32 s)")
 
 
 @pytest.mark.parametrize(

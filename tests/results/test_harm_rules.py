@@ -103,14 +103,6 @@ def test_event_is_observed_until_the_next_later_one() -> None:
     assert [get_observation_end_ps(run, each) for each in (None, S)] == [100 * S, S]
 
 
-def test_period_scales_with_the_load() -> None:
-    period = ServicePeriod(10, 200, 50, 4)
-
-    assert period.at_load(3) == (10, 600, 150, 12)
-    assert (period.error_rate, period.rate_per_ps) == (0.25, 20)
-    assert (ServicePeriod(0, 0, 0).error_rate, ServicePeriod(1, 1, 1).error_rate) == (0, 1)
-
-
 def test_errors_are_a_problem_from_one_percent_and_three_deviations_above_the_usual() -> None:
     """With 3% usually, 10,000 requests may have 400 +- 20 errors."""
     recovery = get_recovery(
@@ -238,7 +230,9 @@ def test_harm_of_an_outage_that_ends() -> None:
 
     harm = measure(run)
 
-    assert harm._replace(losses=()) == Harm(1200, 1200, 12, [(20 * S, 32 * S)], None, 0)
+    assert harm._replace(losses=(), slow_periods_ps=()) == Harm(
+        1200, 1200, 12, [(20 * S, 32 * S)], None, 0
+    )
     assert [each.total for each in harm.losses] == [1200]
     assert not harm.is_ongoing
 
@@ -311,20 +305,10 @@ def test_delay_counts_from_two_seconds_beyond_a_slow_request() -> None:
 
 def test_harm_is_extrapolated_to_the_real_event() -> None:
     run = crash(make_outage(20, 30))
-    batches = Scale(segments=(Segment(), Segment(26 * S, repeats=5, width=2)))
+    batches = Scale(segments=(Segment(), Segment(26 * S, repeats=5)))
 
-    assert measure(run, Scale(load=4))[:3] == (8000, 2000, 10)
-    assert measure(run, Scale(load=4, full_until_ps=25 * S))[:3] == (1000 + 4000, 2000, 10)
-    assert measure(run, batches)[:3] == (1200 + 5 * 800, 2000, 6 + 4 * 5 * 2)
+    assert measure(run, batches)[:3] == (1200 + 5 * 800, 2000, 6 + 4 * 5)
     assert measure(crash(make_outage(20, 100)), Scale(is_cut_off=True)).problem is None
-
-
-def test_dead_connections_do_not_scale_with_the_load() -> None:
-    failure = make_failure("dead_connection", 20, 30, (1, 0, 0, 0), is_per_connection=True)
-    run = crash(make_outage(20, 30, share=0.05), failures=[failure])
-
-    assert measure(run, Scale(load=4, connections=2))[:3] == (200, 100, 10)
-    assert measure(run, Scale(load=6))[:3] == (100, 100, 0)  # They are 0.83% of the real load.
 
 
 def test_asynchronous_calls_fail_or_hang_beyond_the_usual() -> None:
@@ -333,7 +317,7 @@ def test_asynchronous_calls_fail_or_hang_beyond_the_usual() -> None:
         return measure_harms(run, 0, scale)[CALLS].failed
 
     lost = 10 * np.clip(SECONDS - 20, 0, 10)
-    assert [count(failed=lost), count(Scale(load=3), failed=lost)] == [100, 300]
+    assert [count(failed=lost), count(Scale([Segment(repeats=3)]), failed=lost)] == [100, 300]
     assert count(in_progress=30 + lost) == 70  # Twice the usual 30 may be in progress.
 
 
@@ -447,7 +431,8 @@ def test_recovery_lasts_through_outages_less_than_ten_seconds_apart() -> None:
         refused = [Sent(20, 35, outcome="refused"), Sent(second_s, 50, outcome="refused")]
         return measure_client_impact(crash(make_requests(Sent(0, 100), *refused)), 0).recovered_s
 
-    assert [measure_recovery_s(44.9), measure_recovery_s(45)] == [30, 15]
+    # A later outage counts with its length.
+    assert [measure_recovery_s(44.9), measure_recovery_s(45)] == [30, 15 + 5]
     assert measure_client_impact(crash(make_outage(20, 22)), 0).recovered_s == 10
 
 
@@ -603,14 +588,10 @@ def test_final_error_rate_is_that_beyond_the_usual_one() -> None:
 def test_single_failed_call_is_counted() -> None:
     run = crash(None, accounts={CALLS: make_account(10 * SECONDS, 1 * (SECONDS > 25))})
 
-    assert [measure_harms(run, 0, Scale(load=x))[CALLS].failed for x in (1, 0.5)] == [1, 0.5]
-
-
-def test_dead_connections_count_in_full_while_the_run_has_the_real_load() -> None:
-    failure = make_failure("dead_connection", 20, 30, (1, 0, 0, 0), is_per_connection=True)
-    run = crash(make_outage(20, 30, share=0.05), failures=[failure])
-
-    assert measure(run, Scale(load=6, full_until_ps=24 * S)).outages_ps == [(20 * S, 24 * S)]
+    assert [measure_harms(run, 0, Scale([Segment(repeats=x)]))[CALLS].failed for x in (1, 0.5)] == [
+        1,
+        0.5,
+    ]
 
 
 def test_delay_and_outage_after_the_next_event_are_not_those_of_the_first() -> None:
@@ -627,4 +608,24 @@ def test_second_half_of_a_period_of_calls() -> None:
         crash(None, accounts={CALLS: make_account(10 * SECONDS, SECONDS)}), CALLS
     )
 
-    assert recovery.measure_second_half(40 * S, 100 * S) == near((30 * S, 300, 30, 0))
+    assert recovery.measure_second_half(40 * S, 100 * S)[:4] == near((30 * S, 300, 30, 0))
+
+
+@pytest.mark.parametrize(
+    ("usual_s", "later_s", "until_s", "state", "recovered_s"),
+    [
+        pytest.param(0.2, 0.8, 100, "degraded", None, id="four times as slow"),
+        pytest.param(0.2, 0.8, 60, "recovered", 40, id="for a while"),
+        pytest.param(0.2, 0.39, 100, "recovered", 10, id="under twice"),
+        pytest.param(0.002, 0.1, 100, "recovered", 10, id="unnoticed by users"),
+    ],
+)
+def test_recovery_includes_the_latency(
+    usual_s: float, later_s: float, until_s: float, state: str, recovered_s: float | None
+) -> None:
+    parts = (0, 20, usual_s), (20, until_s, later_s), (until_s, 100, usual_s)
+    requests = make_requests(*(Sent(since, until, latency_s=x) for since, until, x in parts))
+
+    impact = measure_client_impact(crash(requests), 0)
+
+    assert (impact.outcome.state, impact.recovered_s) == (state, pytest.approx(recovered_s, abs=1))

@@ -68,7 +68,6 @@ def test_outage_needs_over_one_percent_of_errors() -> None:
 
     assert history.list_outages_ps(0, 6 * S) == [(2 * S, 4 * S), (5 * S, 6 * S)]
     assert history.list_outages_ps(3 * S, 5 * S) == [(3 * S, 4 * S)]
-    assert history.list_outages_ps(0, 5 * S, width=2) == [(3 * S, 4 * S)]
 
 
 def test_outage_exceeds_the_usual_errors_by_three_deviations() -> None:

@@ -109,7 +109,7 @@ def test_endless_outage_is_no_recovery(kind: str, result: Outcome, *, hangs: boo
         (0, {}, {"coverage": "none", "is_outage": True}, Outcome.NO_RECOVERY),
         (5, {}, {"is_nearly_full": True}, Outcome.MAY_BE_OVERLOADED),
         (5, {}, {"method": "estimated", "overload": OVERLOAD}, Outcome.OVERLOADED),
-        (5, {}, {"kind": "spine", "overload": OVERLOAD}, Outcome.OVERLOADED),
+        (5, {}, {"is_unfinished": True}, Outcome.UNFINISHED),
         (5, {"result": Outcome.FEWER_REPLICAS}, {}, Outcome.FEWER_REPLICAS),
         (5, {"result": Outcome.FEWER_REPLICAS}, {"kind": "update"}, Outcome.STUCK),
         (5, {"result": Outcome.DEGRADED, "is_rolled_back": True}, {}, Outcome.ROLLED_BACK),

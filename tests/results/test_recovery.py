@@ -170,11 +170,11 @@ def test_requests_that_are_still_waiting_prevent_recovery(requests: int, state: 
 
 
 def test_recovery_time_lasts_until_the_errors_end() -> None:
-    """All tasks run after 2.2 s. Requests fail for 8 s, and again briefly 15 s after that."""
+    """All tasks run after 2.2 s. Requests fail for 8 s, and for 0.2 s much later."""
     failing = {*range(400, 1200), 2700}
     record = make_loaded_crash_run([RequestOutcome.TIMEOUT * (n in failing) for n in range(5000)])
 
-    assert measure_client_impact(record, 0).recovered_s == pytest.approx(8)
+    assert measure_client_impact(record, 0).recovered_s == pytest.approx(8.2)
 
 
 def test_recovery_is_degraded_if_requests_keep_failing() -> None:

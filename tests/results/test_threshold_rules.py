@@ -406,29 +406,6 @@ def test_estimate_can_only_fail() -> None:
     ]
 
 
-def test_screened_row_passes_if_a_riskier_one_stays_below_half_the_limit() -> None:
-    def judge_screened(limit: str, *others: FailureImpact, **fields: Any) -> str:
-        row = make_row("b", method="screened", **fields)
-        return judge_rows(f"*.errors_for < {limit}", *(others or [make_row()]), row).status
-
-    undecided = [
-        judge_screened("10s"),
-        judge_screened("11s", risk=11),
-        judge_screened("11s", doubts=("clients",)),
-        judge_screened("11s", outcome="degraded"),
-        judge_screened("11s", kind="zone"),
-        judge_screened("11s", screening=None),
-        judge_screened("11s", make_row(outcome="degraded")),
-        judge_screened("11s", make_row(), make_row("c", 6, 6, 6)),
-    ]
-
-    assert judge_screened("11s") == "pass"
-    assert set(undecided) == {"inconclusive"}
-    assert judge_rows(
-        "node.errors_for < 11s", make_row(), make_row("b", method="screened")
-    ).reason.params == {"margin": 2}
-
-
 def test_availability_passes_only_with_its_whole_range_and_no_caveat() -> None:
     def judge_range(limit: str, name: str = "users", **fields: Any) -> str:
         found = Availability(
@@ -480,7 +457,7 @@ def test_rows_rank_by_outcome_and_then_by_harm() -> None:
     ]
 
     assert sorted(rows[1::2] + rows[::2], key=lambda row: row.severity) == rows
-    assert rows[7].severity == (-HarmLevel.BRIEF_OUTAGE.rank, 0, False, True, 500, 5, 6)
+    assert rows[7].severity == (-HarmLevel.BRIEF_OUTAGE.rank, 0, False, 500, True, 5, 6)
     assert [
         (x.is_tested, x.is_unaffected, x.has_recovered, x.has_lasting_damage)
         for x in (*rows[:3], rows[5])

@@ -78,6 +78,7 @@ class CauseCode(StrEnum):
     OVERLOAD = auto()
     UNSERVED = auto()
     LOW_THROUGHPUT = auto()
+    HIGH_LATENCY = auto()
     THRESHOLD = auto()
     NO_BACKEND = auto()
     NO_ENTRY_NODE = auto()

@@ -100,6 +100,7 @@ remedies:
     spare_replicas, cpu_limit, workers, spines, nodes]
   threshold: *overload
   low_throughput: *overload
+  high_latency: *overload
   # It also precedes the cause of requests that wait for a busy resource during an event.
   unserved: [start_first, one_at_a_time, call_timeouts, no_retries, spare_replicas, nodes]
   # Only for an update that must lose nothing: any such update, and that of a service with one task.

@@ -11,8 +11,8 @@ three parts:
 3. The problem that remains at the end, if any. It is *final* if it is severe and still there a
    minute after the swarm has recovered.
 
-To save time, the failure matrix may simulate an event at a lower load, or only some batches of an
-update. A `Scale` describes such a run, and its harm is extrapolated to the real event.
+The failure matrix may simulate only some steps of a long update or drain. A `Scale` describes such
+a run, and its harm is extrapolated to the whole event.
 """
 
 from __future__ import annotations
@@ -44,44 +44,34 @@ class Segment(NamedTuple):
     Attributes:
         since_ps: Its start.
         repeats: The number of real tasks or nodes that each simulated one stands for.
-        width: The number that it handled at once, divided by that of the real event.
     """
 
     since_ps: int = 0
     repeats: float = 1.0
-    width: float = 1.0
 
 
 class Scale(NamedTuple):
     """How a run relates to the event that it stands for. By default, it is that event.
 
     Attributes:
-        load: The real load divided by the simulated one.
         segments: The parts of the run, in time order.
         is_cut_off: Whether the run ended on purpose while the event went on.
-        full_until_ps: Until this time, the run had the real load.
-        connections: Takes the place of `load` for the failures that each connection has once.
     """
 
-    load: float = 1.0
     segments: Sequence[Segment] = (Segment(),)
     is_cut_off: bool = False
-    full_until_ps: int = 0
-    connections: float = 1.0
 
     @property
     def max_weight(self) -> float:
         """The most real failures that one simulated failure stands for."""
-        return self.load * max(each.repeats for each in self.segments)
+        return max(each.repeats for each in self.segments)
 
-    def compute_weights(self, history: History, *, is_per_connection: bool = False) -> Float64Array:
+    def compute_weights(self, history: History) -> Float64Array:
         """Return how many real failures a simulated one stands for, in each time bucket."""
         weights = np.ones(len(history.demand))
         for segment in self.segments:
             first_bucket = segment.since_ps // history.bucket_ps
             weights[first_bucket:] = segment.repeats
-        first_reduced_bucket = self.full_until_ps // history.bucket_ps
-        weights[first_reduced_bucket:] *= self.connections if is_per_connection else self.load
         return weights
 
     def iter_periods(self, since_ps: int, until_ps: int) -> Iterator[tuple[int, int, Segment]]:
@@ -108,6 +98,7 @@ class Harm(NamedTuple):
         final_error_rate: The fraction that is not served at the end. None without any demand.
         losses: For requests, `failed` by cause and time.
         delay_s: The longest that a successful request took, if the event held requests up.
+        slow_periods_ps: The start and end of each time in which responses were far slower.
         own_history: If failures are booked by their cause, the history with only the event's.
     """
 
@@ -120,6 +111,7 @@ class Harm(NamedTuple):
     losses: Sequence[Loss] = ()
     delay_s: float = 0.0
     own_history: History | None = None
+    slow_periods_ps: Sequence[tuple[int, int]] = ()
 
     @property
     def is_ongoing(self) -> bool:
@@ -144,8 +136,6 @@ def measure_work_harm(recovery: Recovery, index: int, scale: Scale) -> Harm:
     counted = float(failures.sum())
     failed = counted
     if scale != UNSCALED:
-        # The outages and the final problem below are judged from the corrected history.
-        recovery.history = _discount_per_connection_failures(recovery.history, losses, scale)
         failed, losses = _extrapolate_failures(recovery.history, failures, losses, scale)
 
     if own_history is None:
@@ -164,6 +154,7 @@ def measure_work_harm(recovery: Recovery, index: int, scale: Scale) -> Harm:
         losses=losses,
         delay_s=recovery.measure_delay_ps(start_ps, until_ps) / PS_PER_S,
         own_history=own_history,
+        slow_periods_ps=recovery.list_slow_periods_ps(start_ps, until_ps),
     )
 
 
@@ -189,33 +180,14 @@ def _measure_final_error_rate(
     return recovery.measure_excess_error_rate(back_ps, until_ps) or rate
 
 
-def _discount_per_connection_failures(
-    history: History, losses: Sequence[Loss], scale: Scale
-) -> History:
-    """Return the history with the error rates that the real load would have.
-
-    A dead connection fails once at any load. At a reduced load, these failures are a larger share
-    of the requests and go on for longer, which must not look like an outage.
-    """
-    at_reduced_load = slice(scale.full_until_ps // history.bucket_ps, None)
-    unserved = history.unserved.copy()
-    for loss in losses:
-        if loss.failure.is_per_connection:
-            unserved[at_reduced_load] -= loss.by_bucket[at_reduced_load] * (1 - 1 / scale.load)
-    return history._replace(unserved=unserved)
-
-
 def _extrapolate_failures(
     history: History, failures: Float64Array, losses: Sequence[Loss], scale: Scale
 ) -> tuple[float, list[Loss]]:
     """Return the number of failures in the real event, and their causes if these are recorded."""
+    weights = scale.compute_weights(history)
     if not losses:
-        total = float((failures * scale.compute_weights(history)).sum())
-        return max(0.0, total), []
-    real_losses = []
-    for loss in losses:
-        weights = scale.compute_weights(history, is_per_connection=loss.failure.is_per_connection)
-        real_losses.append(loss.weigh(weights))
+        return max(0.0, float((failures * weights).sum())), []
+    real_losses = [loss.weigh(weights) for loss in losses]
     return sum(loss.total for loss in real_losses), real_losses
 
 
@@ -227,15 +199,14 @@ def _measure_outages(
     total_ps = 0.0
     outages_ps = []
     for begin_ps, end_ps, segment in scale.iter_periods(start_ps, until_ps):
-        for first_ps, last_ps in recovery.list_outages_ps(begin_ps, end_ps, segment.width):
+        for first_ps, last_ps in recovery.list_outages_ps(begin_ps, end_ps):
             length_ps = last_ps - first_ps
             if last_ps == next_ps:
                 # The next event also hits the requests that started shortly before it.
                 began_ps = _find_first_error_ps(recovery.history, first_ps, last_ps)
                 if began_ps > start_ps and last_ps - began_ps <= recovery.lead_ps:
                     continue
-            # Handling `width` times as many at once has divided the run's outage by `width`.
-            total_ps += length_ps * segment.repeats * segment.width
+            total_ps += length_ps * segment.repeats
             outages_ps.append((first_ps, last_ps))
     return total_ps / PS_PER_S, outages_ps
 
@@ -268,6 +239,7 @@ def _find_remaining_problem(
     has_dead_connections = cause is not None and cause.code == CauseCode.DEAD_CONNECTION
     is_severe = problem.is_severe or has_dead_connections or recovery.has_stuck_users(settled_ps)
     is_lasting = until_ps - settled_ps >= MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
+    is_lasting |= recovery.record.cut_short_by == "collapse"
     # Swarm does not replace an entry node, so there is nothing to wait for.
     is_locked_out = cause is not None and cause.code == CauseCode.NO_ENTRY_NODE
     if is_locked_out and problem.persists and next_ps is None:

@@ -106,13 +106,12 @@ class History(NamedTuple):
         return float(self.demand[period].sum()), float(self.unserved[period].sum())
 
     def list_outages_ps(
-        self, since_ps: int, until_ps: int, usual_error_rate: float = 0.0, width: float = 1.0
+        self, since_ps: int, until_ps: int, usual_error_rate: float = 0.0
     ) -> list[tuple[int, int]]:
         """Return the start and end of each outage within a period, in time order.
 
         Consecutive buckets are merged into windows of at least 20 requests. A window is an outage
-        if its error rate exceeds `usual_error_rate` and its sampling noise by more than 1%, times
-        `width`.
+        if its error rate exceeds `usual_error_rate` and its sampling noise by more than 1%.
         """
         edges = np.array(_list_error_rate_window_edges(self.demand.tolist()))
         demand = np.add.reduceat(self.demand, edges[:-1])
@@ -122,7 +121,7 @@ class History(NamedTuple):
         expected = usual_error_rate * demand
         standard_deviation = np.sqrt(expected * (1 - usual_error_rate))
         excess = unserved - expected - MIN_SIGNIFICANT_Z_SCORE * standard_deviation
-        is_outage = excess > width * MAX_ERROR_RATE * demand
+        is_outage = excess > MAX_ERROR_RATE * demand
 
         # With a good window added at both ends, the changes alternate between a start and an end.
         is_change = np.diff(is_outage, prepend=False, append=False)

@@ -38,10 +38,6 @@ class JobMeter(HarmMeter):
         jobs = summarize_fault_impact_on_jobs(runs)
         if jobs is None:
             return {}
-        if (
-            jobs.is_assumed or scale.full_until_ps
-        ):  # The consumers were as busy as at the real load.
-            scale = scale._replace(load=1.0)
         weight = scale.max_weight
         counts = {"lost": weight * jobs.lost, "redelivered": weight * jobs.redelivered}
         return {"jobs": jobs.model_copy(update=counts)}

@@ -101,6 +101,7 @@ class Circumstances(NamedTuple):
         target: The node, service or other part that the event hits, as in `FailureCase`.
         method: How the runs came about.
         checks_after: The checks that held before the event, on the state that it leaves.
+        is_unfinished: Whether a run reached the bound on its work before its outcome was known.
         awaited: The services that requests wait for.
         is_outage: Whether something that requests need is gone for good.
         overload: Why the calculated demand exceeds a capacity afterward, if it does.
@@ -126,11 +127,12 @@ class Circumstances(NamedTuple):
     has_too_few_runs: bool = False
     lost_data: tuple[str, ...] = ()
     has_exhausted_limit: bool = False
+    is_unfinished: bool = False
 
     @property
     def is_load_tested(self) -> bool:
-        """Whether the runs would have shown an overload. TCP hides a full uplink as latency."""
-        return bool(self.checks_after) if self.kind == "spine" else self.method == "simulated"
+        """Whether the runs would have shown an overload in the state that the event leaves."""
+        return self.method == "simulated" or bool(self.checks_after)
 
 
 class Ending(NamedTuple):
@@ -164,12 +166,27 @@ def measure_client_impact(record: RunRecord, index: int, scale: Scale = UNSCALED
     }
     swarm = _get_swarm_outcome(record, index, scale)
     where = event["target"] or event["kind"]
-    worse = _downgrade_for_clients(swarm, harms, where)
+    has_collapsed = record.cut_short_by == "collapse"
+    worse = _downgrade_for_clients(swarm, harms, where, has_collapsed=has_collapsed)
     if worse is None:
         worse = _downgrade_for_interruptions(swarm, interruptions)
     if worse is not None:
         return ClientImpact(worse, harms, None, interruptions)
-    return ClientImpact(swarm, harms, _measure_recovery_s(event, harms), interruptions)
+    is_over = swarm.result is Outcome.RECOVERS or get_milestone_s(event, "recovered_s") is not None
+    recovered_s = _measure_recovery_s(event, harms) if is_over else None
+    return ClientImpact(swarm, harms, recovered_s, interruptions)
+
+
+def find_event_end_ps(record: RunRecord, index: int) -> int:
+    """Return the end of an event's interval: when its clients were served as usual again.
+
+    If they never were, that is when the swarm last came closer to a recovery.
+    """
+    event = record.failovers[index]
+    recovered_s = measure_client_impact(record, index).recovered_s
+    if recovered_s is None:
+        return get_swarm_recovery_time_ps(event)
+    return round((event["at_s"] + recovered_s) * PS_PER_S)
 
 
 def _get_swarm_outcome(record: RunRecord, index: int, scale: Scale) -> RecoveryOutcome:
@@ -186,7 +203,7 @@ def _find_worst_problem(harms: Iterable[Harm]) -> ClientProblem | None:
 
 
 def _downgrade_for_clients(
-    swarm: RecoveryOutcome, harms: Mapping[Place, Harm], where: str
+    swarm: RecoveryOutcome, harms: Mapping[Place, Harm], where: str, *, has_collapsed: bool
 ) -> RecoveryOutcome | None:
     """Return a worse outcome if the swarm's tasks run while its clients are still badly served."""
     code = swarm.cause.code if swarm.cause else None
@@ -199,7 +216,7 @@ def _downgrade_for_clients(
         return None
     if code in _LASTING_FAULTS and swarm.result is Outcome.DEGRADED and problem.is_severe:
         return _downgrade(swarm, Outcome.NO_RECOVERY, swarm.cause)
-    if not is_serving:
+    if not (is_serving or (has_collapsed and swarm.state is None)):
         return None
     if code == CauseCode.BLOCKED or is_health_check_cause(swarm.cause):
         # A firewall or killed tasks explain the clients' problem, which is only the symptom.
@@ -254,18 +271,19 @@ def _downgrade(swarm: RecoveryOutcome, result: Outcome, cause: Cause | None) -> 
     return replace(swarm, result=result, cause=cause, missed_milestones=missed)
 
 
-def _measure_recovery_s(event: RecordedEvent, harms: Mapping[Place, Harm]) -> float | None:
-    """Return the swarm's time to recover, extended by the outages that follow without a pause."""
-    swarm_s = get_milestone_s(event, "recovered_s")
-    if swarm_s is None:
-        return None
+def _measure_recovery_s(event: RecordedEvent, harms: Mapping[Place, Harm]) -> float:
+    """Return the swarm's time to recover, extended by the errors and slow responses that follow.
+
+    A calm stretch ends the interval, but it is never shorter than the event's outages together.
+    """
     swarm_ps = get_swarm_recovery_time_ps(event)
-    outages_ps = sorted(outage for harm in harms.values() for outage in harm.outages_ps)
+    periods_ps = (x for harm in harms.values() for x in (*harm.outages_ps, *harm.slow_periods_ps))
     recovered_ps = swarm_ps
-    for begin_ps, end_ps in outages_ps:
+    for begin_ps, end_ps in sorted(periods_ps):
         if begin_ps < recovered_ps + RECOVERY_CHECK_WINDOW_PS:
             recovered_ps = max(recovered_ps, end_ps)
-    return float(swarm_s) + (recovered_ps - swarm_ps) / PS_PER_S
+    recovered_s = (recovered_ps - round(event["at_s"] * PS_PER_S)) / PS_PER_S
+    return max([recovered_s, *(harm.outage_s for harm in harms.values())])
 
 
 def merge_recovery_outcomes(
@@ -329,6 +347,8 @@ def _classify_service(runs: Sequence[ClientImpact], known: Circumstances) -> End
     failing_kinds = _find_failing_place_kinds(runs)
     if known.is_outage or overload == "fail":
         failing_kinds.add("workload")
+    elif known.is_unfinished and not (worst and worst.state == "not_recovered"):
+        return Ending(Outcome.UNFINISHED, None, cause)
     for meter in meters.METERS:
         if meter.failing_outcome and meter.place_kind in failing_kinds:
             return Ending(meter.failing_outcome, worst, cause, is_ongoing=True)
@@ -452,7 +472,8 @@ def _explain_missed(
     if cause:
         text = message("cause.several", causes=[cause.message, text])
     # A past outage does not explain a missed threshold, but continuing kills do.
-    if cause and (not has_recovered or cause.code == CauseCode.HEALTH_CHECK):
+    is_only_slow = cause is not None and cause.code == CauseCode.HIGH_LATENCY
+    if cause and not is_only_slow and (not has_recovered or cause.code == CauseCode.HEALTH_CHECK):
         return Cause(code=cause.code, where=cause.where, message=text)
     return Cause(code=CauseCode.THRESHOLD, where=known.target, message=text)
 

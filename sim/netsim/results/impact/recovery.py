@@ -1,11 +1,11 @@
 """Decides whether a place is served as it was before the first fault or operation.
 
 The control plane knows when all tasks run again. That is not recovery if requests still fail or
-hang, if a closed loop has lost throughput, or if a backlog of requests or messages remains.
+hang, if a closed loop has lost throughput, if a backlog remains, or if responses are far slower.
 
 `Recovery.find_problem` compares the last 10 s (or 100 requests) with the usual service, and ignores
 differences within the sampling error. Every place is checked for errors. `WorkloadRecovery` adds
-throughput and waiting requests, and `QueueRecovery` adds waiting messages.
+throughput, waiting requests and latency, and `QueueRecovery` adds waiting messages.
 
 A blocked user counts with the requests that it did not send. Otherwise a closed loop that hangs for
 an hour would lose one request.
@@ -14,7 +14,7 @@ an hour would lose one request.
 from __future__ import annotations
 
 import math
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
 import numpy as np
@@ -26,9 +26,11 @@ from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.results.impact.causes import Loss, find_cause_of_waiting, list_losses
 from netsim.results.impact.history import MIN_STALL_TO_LATENCY_RATIO, History
+from netsim.results.impact.slowdown import is_slow, list_slow_periods_ps, measure_latency_ps
 from netsim.results.records.accounts import BACKGROUND_KINDS, WORK_KINDS, Account
 from netsim.results.records.latency import compute_mean_latency_ps, measure_max_latency_ps
 from netsim.results.records.run_record import (
+    FAILOVER_MILESTONES,
     NEVER_FINISHED_COLUMN,
     RecordedEvent,
     RequestOutcome,
@@ -67,18 +69,14 @@ class ServicePeriod(NamedTuple):
         demand: The requests that clients wanted to send.
         unserved: Those of them that failed, got no response or were not sent.
         waiting: The requests in progress at its end, except those that hang forever.
+        latency_ps: The typical latency of those that were served, if enough were.
     """
 
     duration_ps: int
     demand: float
     unserved: float
     waiting: float = 0
-
-    def at_load(self, factor: float) -> ServicePeriod:
-        """Return the same service for a multiple of the demand."""
-        return ServicePeriod(
-            self.duration_ps, factor * self.demand, factor * self.unserved, factor * self.waiting
-        )
+    latency_ps: float | None = None
 
     @property
     def error_rate(self) -> float:
@@ -95,7 +93,7 @@ class ClientProblem(NamedTuple):
     """Why clients have not recovered.
 
     Attributes:
-        code: The cause code: `unserved`, `low_throughput` or `backlog`.
+        code: The cause code: `unserved`, `low_throughput`, `backlog` or `high_latency`.
         message: The explanation.
         error_rate: The fraction of the requests that are not served, if that is the problem.
         persists: False if the errors have just ended or the backlog is shrinking.
@@ -135,10 +133,15 @@ def get_observation_end_ps(record: RunRecord, next_ps: int | None) -> int:
 
 
 def get_swarm_recovery_time_ps(event: RecordedEvent) -> int:
-    """Return when the swarm had recovered from an entry of `failovers`, or else when that began."""
-    at_s = get_milestone_s(event, "at_s") or 0
-    recovered_after_s = get_milestone_s(event, "recovered_s") or 0
-    return round(at_s * PS_PER_S) + round(recovered_after_s * PS_PER_S)
+    """Return when the swarm had recovered from an entry of `failovers`.
+
+    If it had not, or its gossip had yet to converge, that is the last milestone that it reached.
+    """
+    after_s = get_milestone_s(event, "recovered_s")
+    if after_s is None:
+        reached_s = (get_milestone_s(event, name) for name in FAILOVER_MILESTONES)
+        after_s = max(filter(None, reached_s), default=0.0)
+    return round(event["at_s"] * PS_PER_S) + round(after_s * PS_PER_S)
 
 
 class Recovery:
@@ -165,11 +168,13 @@ class Recovery:
         unharmed = self._measure(0, self.usual_ps)
         self.usual = before._replace(unserved=unharmed.error_rate * before.demand)
 
-    def list_outages_ps(
-        self, since_ps: int, until_ps: int, width: float = 1.0
-    ) -> list[tuple[int, int]]:
+    def list_outages_ps(self, since_ps: int, until_ps: int) -> list[tuple[int, int]]:
         """Return the start and end of each time within a period with more errors than usual."""
-        return self.history.list_outages_ps(since_ps, until_ps, self.usual.error_rate, width)
+        return self.history.list_outages_ps(since_ps, until_ps, self.usual.error_rate)
+
+    def list_slow_periods_ps(self, since_ps: int, until_ps: int) -> Sequence[tuple[int, int]]:
+        """Return the start and end of each time within a period with far slower responses."""
+        return ()
 
     def measure_failures(
         self, since_ps: int, until_ps: int | None
@@ -314,6 +319,13 @@ class WorkloadRecovery(Recovery):
         # At least half of the time before the first event remains to measure the usual service.
         lead_ps = min(slowest_ps, half_ps)
         super().__init__(record, Place("workload", name), history, lead_ps)
+        before = history.select_buckets(0, self.usual_ps)
+        self.usual_latency_ps = measure_latency_ps(self.workload, before, is_typical=False)
+
+    def list_slow_periods_ps(self, since_ps: int, until_ps: int) -> Sequence[tuple[int, int]]:
+        """Return the start and end of each time within a period with far slower responses."""
+        buckets = self.history.select_buckets(since_ps, until_ps)
+        return list_slow_periods_ps(self.workload, buckets, self.usual_latency_ps)
 
     def measure_failures(
         self, since_ps: int, until_ps: int | None
@@ -361,12 +373,21 @@ class WorkloadRecovery(Recovery):
     def compare(
         self, period: ServicePeriod, z_score: float = MIN_SIGNIFICANT_Z_SCORE
     ) -> ClientProblem | None:
-        """Return how a period is worse than usual: by its errors, throughput or backlog."""
+        """Return how a period is worse than usual: by errors, throughput, backlog or latency."""
         return (
             super().compare(period, z_score)
             or self._find_low_throughput(period, z_score)
             or self._find_backlog(period)
+            or self._find_slowdown(period)
         )
+
+    def _find_slowdown(self, period: ServicePeriod) -> ClientProblem | None:
+        usual_ps = self.usual_latency_ps
+        if not (usual_ps and period.latency_ps and is_slow(period.latency_ps, usual_ps)):
+            return None
+        factor = float(f"{period.latency_ps / usual_ps:.2g}")
+        text = message("recovery.high_latency", workload=self.place.name, factor=factor)
+        return ClientProblem(CauseCode.HIGH_LATENCY, text)
 
     def _find_low_throughput(self, period: ServicePeriod, z_score: float) -> ClientProblem | None:
         """Return a problem if the users of a closed loop send significantly less than usual."""
@@ -400,7 +421,9 @@ class WorkloadRecovery(Recovery):
         started = np.sum(workload.outcome_counts_by_start_slice[slices, :-1])
         ended = np.sum(workload.request_totals_by_end_slice[slices, :2])  # Completed or failed.
         demand, unserved = history.count_demand_and_unserved(since_ps, until_ps)
-        return ServicePeriod(until_ps - since_ps, demand, unserved, waiting=int(started - ended))
+        latency_ps = measure_latency_ps(workload, history.select_buckets(since_ps, until_ps))
+        waiting = int(started - ended)
+        return ServicePeriod(until_ps - since_ps, demand, unserved, waiting, latency_ps)
 
 
 def list_recoveries(record: RunRecord, kinds: Collection[str] = WORK_KINDS) -> list[Recovery]:

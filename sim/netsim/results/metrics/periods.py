@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from netsim.core.time_units import PS_PER_S
+from netsim.results.impact.outcome import find_event_end_ps
 from netsim.results.impact.recovery import get_swarm_recovery_time_ps
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.root import Scenario
@@ -38,6 +39,7 @@ def list_calm_periods(scenario: Scenario, records: Sequence[RunRecord]) -> list[
     if scenario.undisturbed_ps > 0:
         periods.append(Period(0, min(end_ps, scenario.undisturbed_ps)))
     changes_ps = [get_swarm_recovery_time_ps(event) for run in records for event in run.failovers]
+    changes_ps += [find_event_end_ps(x, len(x.failovers) - 1) for x in records if x.failovers]
     changes_ps += [fault.at + (fault.for_ or 0) for fault in scenario.faults]
     since_ps = max(0, max(changes_ps, default=end_ps))
     if since_ps + MIN_CALM_PERIOD_PS <= end_ps:

@@ -18,12 +18,12 @@ MatrixMethod = Literal["simulated", "estimated", "screened"]
 LEADER_TARGET = "leader"
 #: The target of the case in which every node is drained in turn.
 ALL_NODES_TARGET = "all"
-#: A screened row passes a threshold only if riskier rows stay this many times below the limit.
-SCREENING_MARGIN = 2
 ScreeningDoubt = Literal["outage", "utilization", "clients", "replacement"]
 #: In a comparison, a smaller impact counts as this many seconds of errors, or as the requests of
 #: that time.
 MIN_COMPARED_OUTAGE_S = 0.25
+#: One run leaves most thresholds undecided. Only those within this margin are in doubt.
+CLOSE_THRESHOLD_MARGIN = 0.1
 #: With these, the swarm is down or overloaded until someone acts.
 _LASTING_OUTCOMES = (
     Outcome.NO_RECOVERY,
@@ -33,6 +33,7 @@ _LASTING_OUTCOMES = (
     Outcome.LOSES_JOBS,
     Outcome.LOSES_CALLS,
     Outcome.DEGRADED,
+    Outcome.UNFINISHED,
 )
 
 
@@ -114,19 +115,20 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     """A row of the failure matrix: a case, and its impact on clients.
 
     `low` and `high` of its figures are a 95% confidence interval only for a simulated row with at
-    least three runs. Otherwise they are the spread that is typical of such rows.
+    least three runs. Otherwise they cover the noise of counting and the spread of the timers that
+    clients waited for, such as an election's.
     """
 
     method: MatrixMethod = "simulated"
-    """`simulated`: plain runs. `estimated`: a run at a fraction of the load, or of a part of an
-    update or drain, scaled up. `screened`: only the scheduler and the demand model, so there are no
-    figures. If the nodes are assumed, a row of one service can have the range of its downtime."""
+    """`simulated`: plain runs at the full load. `estimated`: some steps of a long update or drain
+    at the full load, scaled up. `screened`: only the scheduler and the demand model, so there are
+    no figures. If the nodes are assumed, a row of a service can have the range of its downtime."""
     screening: Screening | None = None
     """What screening says about the case, even if it was then simulated."""
     imbalance: Imbalance | None = None
     """For a drain: the placement that it leaves behind, in a typical run if it was simulated."""
     workloads_left_out: tuple[str, ...] = ()
-    """The workloads that an estimate left out, because they do not reach the event."""
+    """The workloads that the runs left out, because they share no service with the event."""
     result: Outcome
     """How the event ends, in more detail than `outcome`."""
     outcome: MatrixOutcome
@@ -162,11 +164,12 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     observed_s: RoundedFloat
     """How long the longest run went on after the event."""
     simulated_fraction: RoundedFloat = 1.0
-    """1 for a simulated row, and 0 for a screened one. For an estimate, the smallest share of the
-    failures that it simulated in any part of the event."""
+    """1 for a simulated row, and 0 for a screened one. For a scaled row, the smallest share of the
+    steps that it simulated in any part of the event."""
     thresholds: tuple[ThresholdResult, ...] = ()
-    """The checks that held before the event, evaluated on the state after the recovery. Empty if
-    clients did not recover, or if simulating that state would have taken too long."""
+    """The checks that held before the event, evaluated on the last part of its runs. A row that is
+    not simulated in full has them only if the state that it leaves was. Empty if clients did not
+    recover."""
     error_rates: tuple[RoundedFloat, ...] = ()
     """The error rate of all workloads and runs in equal steps, from the event to `observed_s`."""
 
@@ -194,6 +197,12 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     def has_lasting_damage(self) -> bool:
         """Whether the swarm or its clients end worse than they were."""
         return self.is_tested and not self.has_recovered
+
+    @property
+    def has_close_threshold(self) -> bool:
+        """Whether its runs leave open if a threshold holds afterward, which is near its limit."""
+        margins = (each.margin for each in self.thresholds if each.status == "inconclusive")
+        return any(x is not None and x < CLOSE_THRESHOLD_MARGIN for x in margins)
 
     @property
     def has_interval(self) -> bool:
@@ -224,20 +233,25 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
         return self.is_tested and (self.screening is None or self.screening.requests_at_risk > 0)
 
     @property
-    def severity(self) -> tuple[int, int, bool, bool, float, float, float]:
-        """A sort key that grows with the harm. Within a level, screened rows come last."""
+    def severity(self) -> tuple[int, int, bool, float, bool, float, float]:
+        """A sort key that grows with the harm. A screened row counts with what is certain."""
         # If requests fail only for a while, their number matters more than the state of the swarm.
         is_brief = self.harm is HarmLevel.BRIEF_OUTAGE
         state = 0 if is_brief else -MATRIX_OUTCOMES_WORST_FIRST.index(self.outcome)
         # Errors that never end grow with the length of the run, so their rate is compared.
         period_s = (self.observed_s or 1) if self.is_ongoing else 1
-        at_risk = self.screening.requests_at_risk if self.screening else 0.0
+        failed = (self.failed.value or 0.0) / period_s
+        tiebreak = self.errors_for_s.value or self.errors_for_s.high or 0.0
+        if self.method == "screened" and self.screening:
+            tiebreak = self.screening.requests_at_risk
+            is_certain = is_brief and self.screening.services_down
+            failed = self.screening.requests_at_risk if is_certain else 0.0
         return (
             -self.harm.rank,
             state,
             self.is_ongoing,
+            failed,
             self.method != "screened",
-            (self.failed.value or 0.0) / period_s if self.method != "screened" else at_risk,
-            self.errors_for_s.value or self.errors_for_s.high or 0.0,
+            tiebreak,
             self.disconnected_s or 0.0,
         )

@@ -35,6 +35,7 @@ class Outcome(StrEnum):
     MISSES_THRESHOLDS = auto()
     FEWER_REPLICAS = auto()
     DEGRADED = auto()
+    UNFINISHED = auto()
     MAY_BE_OVERLOADED = auto()
     DELAYS_REQUESTS = auto()
     RECOVERS = auto()
@@ -77,6 +78,7 @@ _DEGRADED = (
     Outcome.NO_QUORUM,
     Outcome.MISSES_THRESHOLDS,
     Outcome.DEGRADED,
+    Outcome.UNFINISHED,
 )
 
 

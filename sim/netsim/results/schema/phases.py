@@ -9,6 +9,7 @@ from netsim.results.schema.base import ResultModel
 
 PhaseKind = Literal[
     "fault",
+    "boot",
     "detection",
     "election",
     "stop",

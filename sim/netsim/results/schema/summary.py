@@ -29,7 +29,6 @@ StepName = Literal[
     "event_fixes",
     "other_values",
     "figures",
-    "plain_runs",
     "failure_fix",
     "headroom",
 ]
@@ -269,7 +268,7 @@ class Recommendation(ResultModel):
     is_first_step: bool = False
     """Whether it removes only the main cause. Its notes name the problem that remains."""
     is_estimate: bool = False
-    """Whether the figures before and after are both scaled up from a sample of the event."""
+    """Whether the figures before and after are both scaled up from some steps of the event."""
     runs: int | None = None
     """The number of runs behind the figures after the change, if the result has more."""
     duration_s: RoundedFloat | None = None

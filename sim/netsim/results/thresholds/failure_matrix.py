@@ -2,19 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable
 from fnmatch import fnmatchcase
 from functools import partial
-from operator import attrgetter
 from typing import NamedTuple
 
 from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate
 from netsim.results.schema.failure_matrix import (
-    SCREENING_MARGIN,
     FailureCase,
     FailureImpact,
-    Screening,
 )
 from netsim.results.schema.other_work import FIGURE_BY_METRIC, WorkFigure
 from netsim.results.schema.outcome import Outcome
@@ -36,13 +33,11 @@ class RowReader(NamedTuple):
         read: Returns the figure of a simulated row.
         is_endless: Returns whether that figure only depends on how long the case was observed.
         counts_requests: Whether an overload after the event would add to the figure.
-        get_risk: Returns the figure of the screening by which cases are ranked for this metric.
     """
 
     read: Callable[[FailureImpact], Estimate]
     is_endless: Callable[[FailureImpact], bool] = lambda _: False
     counts_requests: bool = False
-    get_risk: Callable[[Screening], float] = attrgetter("requests_at_risk")
 
 
 def _build_reader(figure: WorkFigure) -> RowReader:
@@ -61,7 +56,6 @@ ROW_READERS = {
         lambda row: row.errors_for_s,
         is_endless=lambda row: row.is_ongoing,
         counts_requests=True,
-        get_risk=lambda screening: screening.at_risk_for_s,
     ),
     "failed_requests": RowReader(
         lambda row: row.failed, is_endless=lambda row: row.is_ongoing, counts_requests=True
@@ -73,19 +67,18 @@ ROW_READERS = {
 def evaluate_failure_matrix_threshold(threshold: Threshold, summary: Summary) -> ThresholdResult:
     """Evaluate a threshold on the worst row of `summary.failure_matrix` that it covers.
 
-    The threshold cannot pass if it covers only services that no request reaches. An estimate
-    never passes, and a screened row only with a margin; see `_judge_without_plain_runs`.
+    The threshold cannot pass if it covers only services that no request reaches. A row that
+    is scaled or screened can fail it, but never passes.
     """
     if threshold.kind == "availability":
         names = threshold.filter_matching_names(summary.availability) or [threshold.name]
         return select_worst_verdict(
             threshold, [_judge_availability(threshold, x, summary) for x in names]
         )
-    simulated = [row for row in summary.failure_matrix if row.method == "simulated"]
     verdicts = [
         _judge_failure_matrix_row(threshold, row)
         if row.method == "simulated"
-        else _judge_without_plain_runs(threshold, row, simulated)
+        else _judge_without_plain_runs(threshold, row)
         for row in summary.failure_matrix
         if does_threshold_cover_case(threshold, row)
         and (row.is_tested or row.target not in summary.unreached_services)
@@ -93,7 +86,7 @@ def evaluate_failure_matrix_threshold(threshold: Threshold, summary: Summary) ->
     if not verdicts:
         reason = message("matrix.not_simulated", has_rows=bool(summary.failure_matrix))
         return build_verdict(threshold, "inconclusive", summary.failure_matrix_note or reason)
-    # Of equal verdicts, one with a reason is preferred, so that a pass states its margin.
+    # Of equal verdicts, one with a reason is preferred.
     return select_worst_verdict(threshold, sorted(verdicts, key=lambda each: not each.reason))
 
 
@@ -111,29 +104,7 @@ def _judge_availability(threshold: Threshold, name: str, summary: Summary) -> Th
     return decide("pass", None)
 
 
-def find_screening_bound(
-    row: FailureImpact, simulated: Sequence[FailureImpact], metric: str
-) -> FailureImpact | None:
-    """Return the simulated row whose `metric`, times `SCREENING_MARGIN`, bounds a screened row's.
-
-    It is the worst of the rows of the same kind that recover and have at least as much at risk.
-    The result is None if there is no such row, or if screening is inconclusive.
-    """
-    if row.screening is None or row.screening.doubts or row.outcome != "recovered":
-        return None
-    risk = ROW_READERS[metric].get_risk
-    riskier = (
-        each
-        for each in simulated
-        if each.kind == row.kind and each.has_recovered
-        if each.screening and risk(each.screening) >= risk(row.screening)
-    )
-    return max(riskier, key=lambda each: get_estimate(each, metric).high or 0, default=None)
-
-
-def _judge_without_plain_runs(
-    threshold: Threshold, row: FailureImpact, simulated: Sequence[FailureImpact]
-) -> ThresholdResult:
+def _judge_without_plain_runs(threshold: Threshold, row: FailureImpact) -> ThresholdResult:
     if row.is_ongoing:
         reason = message("matrix.screened_outage", target=row.target, method=row.method)
         return build_verdict(threshold, "fail", reason, match=row.target)
@@ -143,12 +114,7 @@ def _judge_without_plain_runs(
         reason = message("matrix.only_estimated", target=row.target)
         status: Status = "inconclusive" if may_pass else "fail"
         return build_verdict(threshold, status, reason, estimate=estimate, match=row.target)
-    if other := find_screening_bound(row, simulated, threshold.metric):
-        estimate = get_estimate(other, threshold.metric)
-        if meets_limit(SCREENING_MARGIN * (estimate.high or 0), threshold.op, threshold.limit):
-            reason = message("matrix.screened_pass", margin=SCREENING_MARGIN)
-            return build_verdict(threshold, "pass", reason, estimate=estimate, match=other.target)
-    reason = message("matrix.only_screened", target=row.target, margin=SCREENING_MARGIN)
+    reason = message("matrix.only_screened", target=row.target)
     return build_verdict(threshold, "inconclusive", reason, match=row.target)
 
 
@@ -189,6 +155,9 @@ def _judge_failure_matrix_row(threshold: Threshold, row: FailureImpact) -> Thres
         verdict = _judge_zero_limit(threshold, row, estimate)
     else:
         verdict = judge_estimate_against_threshold(threshold, estimate, runs, row.target)
+    if verdict.status != "fail" and row.result is Outcome.UNFINISHED:
+        reason = message("matrix.unfinished", target=row.target, observed_s=row.observed_s)
+        return build_verdict(threshold, "inconclusive", reason, match=row.target)
     if verdict.status == "pass" and reader.counts_requests and row.may_be_overloaded:
         reason = message("matrix.may_be_overloaded", target=row.target)
         return build_verdict(threshold, "inconclusive", reason, match=row.target)

@@ -70,9 +70,11 @@ def judge_recovery(
         final = ("not_recovered", "degraded") if is_over and is_clear else ("not_recovered",)
         lasting = [each for each in unresolved if each.outcome in final]
         is_final = worst.persists and bool(lasting)
+        # Several events can be unresolved, such as a firewall rule that has done no harm so far.
+        suspects = sorted(lasting or unresolved, key=lambda each: -each.count_failed(place.kind))
         reason = message(
             "implicit.still_failing",
-            event=next((each.fault for each in (*lasting, *unresolved, *events[::-1])), ""),
+            event=next((each.fault for each in (*suspects, *events[::-1])), ""),
             error_rate=worst.error_rate,
             is_final=is_final,
         )

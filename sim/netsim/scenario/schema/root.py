@@ -442,10 +442,21 @@ class Scenario(SchemaModel):
         return min([self.duration, *(event.at for event in (*self.faults, *self.operations))])
 
     def with_only_warmup_events(self) -> Scenario:
-        """Return a copy without the faults and operations of the measured time."""
-        faults = tuple(fault for fault in self.faults if fault.at < 0)
+        """Return a copy without the faults and operations of the measured time.
+
+        A standing fault is a part of the system, so it stays, and holds from the warm-up on.
+        """
+        kept = (fault for fault in self.faults if fault.at < 0 or fault.is_standing)
+        start = {"at": -max(1, self.warmup_ps)}
+        faults = tuple(x.model_copy(update=start) if x.is_standing else x for x in kept)
         operations = tuple(operation for operation in self.operations if operation.at < 0)
         return self.model_copy(update={"faults": faults, "operations": operations})
+
+    @property
+    def has_warmup_events(self) -> bool:
+        """Whether a fault or operation starts in the warm-up. A standing fault is no event."""
+        faults = (fault for fault in self.faults if not fault.is_standing)
+        return any(event.at < 0 for event in (*faults, *self.operations))
 
     @property
     def has_events(self) -> bool:
