@@ -8,7 +8,7 @@ import pytest
 
 import netsim
 from netsim.analysis.experiment.effort import EFFORTS, Effort
-from netsim.analysis.failures import follow_up
+from tests.analysis.experiments import set_effort
 from tests.helpers import load_scenario_text
 
 pytestmark = pytest.mark.slow
@@ -79,7 +79,7 @@ def test_row_of_an_update_misses_the_threshold_that_its_derived_state_does(
     text = text.replace("users.latency.p99 < 110ms", "bottleneck.utilization < 36%")
     update = {"just_updated": "[api]"}
     plain = netsim.run(load_scenario_text(text, tmp_path, update), effort="verdict")
-    monkeypatch.setattr(follow_up, "plan_aftermath", lambda *_: None)  # As in a large swarm.
+    set_effort(monkeypatch, minor_rows_s=4)  # As in a large swarm, the update is too long.
 
     result = netsim.run(load_scenario_text(text, tmp_path), effort="quick")
 

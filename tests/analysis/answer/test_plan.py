@@ -37,9 +37,9 @@ def list_methods(result: netsim.Result, kind: str) -> set[str]:
     ("effort", "failure_matrix", "names"),
     [
         ("verdict", None, {"thresholds"}),
-        ("verdict", True, {"thresholds", "figures", "plain_runs"}),
+        ("verdict", True, {"thresholds", "figures"}),
         ("quick", None, {step.name for step in STEPS}),
-        ("full", False, {step.name for step in STEPS} - {"figures", "plain_runs", "failure_fix"}),
+        ("full", False, {step.name for step in STEPS} - {"figures", "failure_fix"}),
     ],
 )
 def test_options_select_the_steps(
@@ -112,9 +112,10 @@ def test_steps_beyond_the_budget_are_named_once(monkeypatch: pytest.MonkeyPatch)
     result = run(effort="quick")
 
     assert result.thresholds == run_with("verdict").thresholds
-    assert result.summary.skipped_steps == ("max_load", "figures")
+    assert result.summary.skipped_steps == ("max_load",)
     assert result.summary.capacity is None
-    assert {row.method for row in result.summary.failure_matrix} == {"screened"}
+    worst, *others = result.summary.failure_matrix
+    assert (worst.method, {row.method for row in others}) == ("simulated", {"screened"})
     notes = build_run_view(result).advice_notes
     assert sum("--effort full" in note for note in notes) == 1
 
@@ -147,7 +148,7 @@ def test_threshold_on_the_matrix_gets_its_rows_at_any_effort_and_budget(
 
 @pytest.mark.full
 def test_option_gives_every_row_a_figure(monkeypatch: pytest.MonkeyPatch) -> None:
-    set_effort(monkeypatch, max_classes=1, cheap_step_s=0)
+    set_effort(monkeypatch, minor_rows_s=0, cheap_step_s=0)
 
     result = run(effort="verdict", failure_matrix=True)
 

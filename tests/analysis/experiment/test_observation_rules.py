@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable
+from dataclasses import dataclass
 from types import SimpleNamespace
 from typing import Any
 
@@ -12,12 +14,12 @@ import pytest
 from netsim.analysis.experiment import experiment, observation, recovery_watch
 from netsim.analysis.experiment.case import Case
 from netsim.analysis.experiment.observation import Observation
-from netsim.analysis.experiment.recovery_watch import RecoveryWatch
+from netsim.analysis.experiment.recovery_watch import RecoveryWatch, Schedule
 from netsim.analysis.experiment.run_length import RunPeriod
-from netsim.results.impact.recovery import WorkloadRecovery
-from netsim.results.records.run_record import RecoveryOutcome, RunRecord
+from netsim.network.build import build_model
+from netsim.results.impact.recovery import list_recoveries
+from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failure_matrix import FailureCase
-from netsim.results.schema.outcome import Outcome
 from netsim.scenario.schema.root import Scenario
 from tests.analysis.experiment.test_length_rules import make_scenario
 from tests.results import made_up
@@ -32,24 +34,13 @@ def make_crash(**fields: Any) -> RunRecord:
     return made_up.make_busy_run(failovers=[made_up.make_event(1)], **fields)
 
 
-def observe(
-    scenario: Scenario,
-    make_record: Callable[[int], RunRecord] = lambda _: make_crash(),
-    recovery_s: float | None = 10,
-    **options: Any,
-) -> list[tuple[float, float]]:
-    """Return the time before and after the event in each run that is asked for."""
-    times_s = []
+def prepare(scenario: Scenario, pilot: RunRecord | None = None, case: Case = CRASH) -> Any:
+    pilot = pilot or made_up.make_busy_run()
+    return Observation(build_model(scenario), case, pilot, simulate=None, judge=None)
 
-    def simulate(variant: Scenario, period: RunPeriod, _: object) -> tuple[Scenario, RunRecord]:
-        at_ps = (*variant.faults, *variant.operations)[0].at
-        times_s.append((at_ps / S, (period.duration_ps - at_ps) // S))
-        return variant, make_record(period.duration_ps // S)
 
-    options = {"case": CRASH, "pilot": made_up.make_busy_run()} | options
-    watcher = Observation(scenario, scenario, simulate=simulate, is_affordable=bool, **options)
-    watcher.observe(recovery_s)
-    return times_s
+def plan(scenario: Scenario, pilot: RunRecord | None = None) -> Schedule:
+    return prepare(scenario, pilot)._plan_schedule(None)
 
 
 @pytest.mark.parametrize(
@@ -72,9 +63,7 @@ def test_time_before_the_event(rps: float, latency_s: float, lead_s: float) -> N
     scenario = make_scenario(OPEN_LOAD, f"cpu: 0s, io_wait: {latency_s}s")
     pilot = made_up.make_run(made_up.make_requests(Sent(0, 100, rps, latency_s=latency_s)))
 
-    [(before_s, _)] = observe(scenario, pilot=pilot)
-
-    assert before_s == pytest.approx(lead_s, rel=0.05)
+    assert plan(scenario, pilot).event_s == pytest.approx(lead_s, rel=0.05)
 
 
 @pytest.mark.parametrize(
@@ -94,54 +83,30 @@ def test_time_for_clients_to_recover(load: str, recovery_s: float, horizon_s: fl
     - The backlog of two busy workers that each take 80 s to start drains, but seems to last.
     - A retry storm after an update of 10 minutes has the same outcome for twice the work.
     """
-    [(_, after_s)] = observe(make_scenario(load), recovery_s=recovery_s)
-    assert after_s == recovery_s + horizon_s
+    assert observation._choose_client_horizon_s(make_scenario(load), recovery_s) == horizon_s
 
 
-def test_swarm_that_never_settles_gets_ever_longer_runs_for_almost_three_hours() -> None:
-    """With only the longest, a crash that leaves a task pending takes four times the work."""
-    busy = make_crash(outcomes=[RecoveryOutcome(None)])
-    runs = observe(make_scenario(OPEN_LOAD), lambda _: busy, None)
-    assert [after_s for _, after_s in runs] == [150, 600, 2400, 9600]
+@pytest.mark.parametrize(
+    ("events_per_s", "interval", "patience_s"),
+    [
+        pytest.param(1e3, "1s", 160, id="a small swarm gets the whole horizon"),
+        pytest.param(1e7, "1s", 60, id="a large one gets a minute"),
+        pytest.param(1e7, "30s", 101, id="or outlasts the load balancer's checks"),
+    ],
+)
+def test_patience_of_a_large_swarm_covers_its_timers(
+    events_per_s: float, interval: str, patience_s: float
+) -> None:
+    pilot = made_up.make_busy_run(events=100 * events_per_s)
+    check = f"{{interval: {interval}, failures: 3, timeout: 1s}}"
+    scenario = make_scenario(OPEN_LOAD, outside=f"{{load_balancer: {{healthcheck: {check}}}}}")
+    assert plan(scenario, pilot).patience_s == patience_s
 
 
 def test_cold_pool_is_full_before_a_crash() -> None:
     """A crash fails 401 requests on a full pool of 2,000, and 110 on one that is still filling."""
-    scenario = make_scenario("rate: 20/s, connection: {pool: 2000}", start="cold")
-    before_s = []
-
-    def simulate(variant: Scenario, period: RunPeriod, _: object) -> tuple[Scenario, RunRecord]:
-        before_s.append((period.warmup_ps + variant.faults[0].at) / S)
-        return variant, make_crash()
-
-    Observation(scenario, scenario, CRASH, made_up.make_busy_run(), simulate, bool).observe(10)
-
-    assert before_s == [2000 / 20]
-
-
-def test_lost_database_is_counted_for_a_minute() -> None:
-    down = RecoveryOutcome(
-        Outcome.NO_RECOVERY, made_up.make_cause("no_majority"), is_permanent=True
-    )
-    record = make_crash(outcomes=[down])
-
-    [(_, after_s)] = observe(make_scenario(OPEN_LOAD), lambda _: record, None, expects_outage=True)
-
-    assert after_s == 60
-
-
-@pytest.mark.parametrize(("dead", "horizons_s"), [([50, 20], [170, 770]), ([50, 50], [170])])
-def test_many_rare_callers_are_watched_until_they_have_used_up_their_dead_connections(
-    dead: list[int], horizons_s: list[int]
-) -> None:
-    """Each of 200 tasks keeps a connection to one callee, and has a request every 40 s."""
-
-    def make_record(duration_s: int) -> RunRecord:
-        users = made_up.make_outage(2, min(250, duration_s), 0.1, duration_s)
-        readings = {"awaited_connections": dead}
-        return made_up.make_run(users, failovers=[made_up.make_event(1.5)], readings=readings)
-
-    assert [x for _, x in observe(make_scenario(OPEN_LOAD), make_record)] == horizons_s
+    run = prepare(make_scenario("rate: 20/s, connection: {pool: 2000}", start="cold"))
+    assert (run._choose_warmup_ps() + run._at_ps) / S == 2000 / 20
 
 
 @pytest.mark.parametrize(("replacement_s", "patience_s"), [(5, 60), (100, 300)])
@@ -149,56 +114,110 @@ def test_drain_has_time_for_every_command_even_if_no_task_can_move(
     replacement_s: float, patience_s: float, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Two replicas that take 150 s to start lose no request, but 280 with a patience of 60 s."""
-
-    def stop(duration_s: int) -> RunRecord:
-        raise InterruptedError(duration_s)
-
     monkeypatch.setattr(observation, "estimate_replacement_s", lambda _: replacement_s)
-    monkeypatch.setattr(observation, "_choose_client_horizon_s", lambda *_: 0)
-    with pytest.raises(InterruptedError) as stopped:
-        observe(make_scenario(OPEN_LOAD), stop, case=DRAIN)
+    run = prepare(make_scenario(OPEN_LOAD), case=DRAIN)
+    operator = run._create_operator(DRAIN)
+    assert operator.patience_s == patience_s
+    assert run._plan_schedule(operator).deadline_s > 4 * (patience_s + 2)
 
-    assert stopped.value.args == (2 + 4 * (patience_s + 2),)
+
+@dataclass
+class MadeUpRun:
+    """A run of 200 req/s whose swarm settles at 30 s. Each function takes the time in seconds."""
+
+    failed_per_s: Callable[[int], int] = lambda _: 0
+    queued: Callable[[int], int] = lambda _: 0
+    dead: Callable[[int], int] = lambda _: 0
+    p99_over_limit: Callable[[int], float] = lambda _: 0.5
+    settles_s: float = 30
+    max_work_s: float = 1000
+
+    def watch(self, monkeypatch: pytest.MonkeyPatch) -> tuple[int, str | None]:
+        """Return when the run ends, and why if it is cut short."""
+        env = SimpleNamespace(now=0, now_ps=0)
+        totals = np.array([[0, 1000]])
+        plane = SimpleNamespace(
+            count_finished_requests=totals.copy,
+            count_open_requests=lambda: 0,
+            accounting=SimpleNamespace(count_waiting_requests=lambda: self.queued(env.now)),
+            topology=SimpleNamespace(request_stats=SimpleNamespace(names=["users"])),
+            memory=SimpleNamespace(run=SimpleNamespace()),
+        )
+        model = build_model(make_scenario(OPEN_LOAD))
+        run: Any = SimpleNamespace(env=env, data_plane=plane, model=model, scenario=model.scenario)
+        run.cut_short_by = run.window = None
+        calm = made_up.make_busy_run()
+
+        def open_window(*_: object) -> object:
+            until_ps = env.now_ps + 10 * S
+            return SimpleNamespace(since_ps=env.now_ps, until_ps=until_ps, collect=lambda: calm)
+
+        def judge(*_: object) -> list[Any]:
+            ratio = self.p99_over_limit(env.now)
+            status = "fail" if ratio > 1 else "pass"
+            return [SimpleNamespace(text="p99", status=status, margin=1 / ratio - 1)]
+
+        monkeypatch.setattr(recovery_watch, "Window", open_window)
+        monkeypatch.setattr(
+            recovery_watch, "count_dead_connections", lambda _: {"web": self.dead(env.now)}
+        )
+        monkeypatch.setattr(RecoveryWatch, "_is_swarm_busy", lambda *_: env.now < self.settles_s)
+        usual = {each.place: each for each in list_recoveries(calm)}
+        schedule = Schedule(1, 30, 500, 0, 0, patience_s=100, outage_s=60, quiet_s=10, window_s=10)
+        watch = RecoveryWatch(usual, judge, schedule, self.max_work_s)
+        while True:
+            env.now += 1
+            env.now_ps += S
+            totals += (200, self.failed_per_s(env.now))
+            plane.memory.run.handled_resource_event_count = 1e6 * env.now
+            if watch(run, is_changing=False):
+                return env.now, run.cut_short_by
 
 
-@pytest.mark.parametrize(
-    ("dead", "backlog", "end_s"),
-    [
-        pytest.param(0, 0, 35, id="half of the quiet time follows the swarm's recovery"),
-        pytest.param(9, 0, 35, id="a few dead connections add under 1%"),
-        pytest.param(11, 0, 50, id="more of them are awaited"),
-        pytest.param(0, 1000, 69, id="a backlog stays level for twice the quiet time"),
-    ],
-)
-def test_end_of_a_run(dead: int, backlog: int, end_s: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The swarm settles at 30 s, after 1,000 failures. The rest stops changing at 50 s."""
-    env = SimpleNamespace(now=1)
-    plane = SimpleNamespace(
-        count_finished_requests=lambda: np.array([[200 * env.now, 1000]]),
-        count_open_requests=lambda: backlog * min(env.now, 50),
-        topology=SimpleNamespace(request_stats=SimpleNamespace(names=["users"])),
-        memory=None,
-    )
-    swarm = SimpleNamespace(agents=SimpleNamespace(has_stopping_tasks=lambda: False))
-    run: Any = SimpleNamespace(
-        env=env, data_plane=plane, swarm=swarm, scenario=make_scenario(), readings={}
-    )
-    monkeypatch.setattr(
-        recovery_watch, "count_dead_connections", lambda _: {"web": dead if env.now < 50 else 0}
-    )
-    clients = {"users": WorkloadRecovery(made_up.make_busy_run(), "users")}
-    watch = RecoveryWatch(clients, 30, 10, awaits_swarm=False, horizon_s=0, awaits_connections=True)
+ENDINGS = {
+    "one window follows the swarm's recovery": (MadeUpRun(), 40, None),
+    "a few dead connections add under 5%": (MadeUpRun(dead=lambda _: 49), 40, None),
+    "more are awaited": (MadeUpRun(dead=lambda t: 51 * (t < 55)), 60, None),
+    "errors that a timer ends are awaited": (MadeUpRun(lambda t: 200 * (t < 75)), 90, None),
+    "other errors end with the patience": (MadeUpRun(lambda _: 20), 130, None),
+    "a steady miss gets a second window": (MadeUpRun(p99_over_limit=lambda _: 2), 50, None),
+    "a miss that improves is followed": (MadeUpRun(p99_over_limit=lambda t: 2e5 / t**3), 60, None),
+    "a collapse is recognized": (MadeUpRun(lambda _: 200, lambda t: 100 * t), 49, "collapse"),
+    "a queue that drains is no collapse": (
+        MadeUpRun(lambda t: 200 * (t < 75), lambda t: max(0, 7500 - 100 * t)),
+        90,
+        None,
+    ),
+    "new tasks may end an overload": (
+        MadeUpRun(lambda t: 200 * (t < 70), lambda t: 100 * t * (t < 70), settles_s=70),
+        80,
+        None,
+    ),
+    "unless the overload keeps them from starting": (
+        MadeUpRun(lambda _: 200, lambda t: 100 * t, settles_s=math.inf),
+        90,
+        "collapse",
+    ),
+    "a swarm that never settles reaches the deadline": (
+        MadeUpRun(settles_s=math.inf),
+        500,
+        "bound",
+    ),
+    "or the bound on its work": (MadeUpRun(settles_s=math.inf, max_work_s=25), 59, "bound"),
+}
 
-    while not watch(run, is_changing=False):
-        env.now += 1
 
-    assert env.now == end_s
+@pytest.mark.parametrize(("run", "end_s", "reason"), ENDINGS.values(), ids=ENDINGS)
+def test_end_of_a_run(
+    run: MadeUpRun, end_s: int, reason: str | None, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    assert run.watch(monkeypatch) == (end_s, reason)
 
 
 def test_aftermath_of_a_follower_waits_for_an_election_because_it_may_lead_in_another_run() -> None:
     """Raft's election timeout is 10 to 20 s, and a split vote adds another."""
     scenario = make_scenario(OPEN_LOAD)
-    run: Any = SimpleNamespace(record=make_crash(), case=CRASH, scenario=CRASH.add_to(scenario, S))
+    run: Any = SimpleNamespace(record=make_crash(), case=CRASH, scenario=scenario, at_ps=S)
 
     after = experiment._start_after(scenario, run, RunPeriod(0, S))
 

@@ -9,7 +9,7 @@ from itertools import count
 import pytest
 
 import netsim
-from netsim.analysis.failures import follow_up
+from netsim.analysis.failures import selection
 from netsim.analysis.loading import loads
 from netsim.report.presentation.failure_matrix import list_senders_on_lost_nodes
 from netsim.results.schema.base import SampledEstimate
@@ -28,7 +28,7 @@ from tools.examples import EXAMPLE_FILES
 
 @pytest.fixture(autouse=True)
 def skip_further_runs(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(follow_up, "refine", lambda *_: None)
+    monkeypatch.setattr(selection, "refine", lambda *_: None)
 
 
 @cache
@@ -117,15 +117,15 @@ def test_threshold_on_an_unknown_case_or_metric_is_rejected(metric: str) -> None
 def test_large_matrix_simulates_only_the_likely_worst(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    set_effort(monkeypatch, max_classes=1)
+    set_effort(monkeypatch, minor_rows_s=0)
 
     summary = simulate_matrix()
 
     # db is the only service that can go down, and it runs on worker-1.
     simulated = {row.target for row in summary.failure_matrix if row.method == "simulated"}
-    assert simulated == {"worker-1", "db", "all"}
+    assert simulated == {"worker-1", "db", "all", "leader"}
     skipped = {case.target for case in summary.failure_matrix_skipped}
-    assert skipped == {"worker-2", "manager-1", "leader", "web"}
+    assert skipped == {"worker-2", "manager-1", "web"}
     assert summary.failure_matrix_note.code == "matrix.some_screened"
     assert summary.skipped_steps == ()
 

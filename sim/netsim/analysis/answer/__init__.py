@@ -11,9 +11,8 @@
 | `event_fixes`    |               | One for each harmful fault     | The same                     |
 | `other_values`   |               | Of defaults, if that is cheap  | All                          |
 | `node_loss`      |               | If the nodes are assumed       | The same                     |
-| `figures`        |               | The rows that can matter most  | Every row                    |
-| `plain_runs`     |               | The first row, if uncertain    | The worst and all uncertain  |
-| `failure_fix`    |               | The first that succeeds        | Several, with plain runs     |
+| `figures`        |               | The rows that matter most      | More rows, and repeated      |
+| `failure_fix`    |               | The first that succeeds        | Several                      |
 | `headroom`       |               | If there was none, or if cheap | Several                      |
 
 A step whose `rests_on` names an input that is only assumed is left out.

@@ -56,7 +56,7 @@ def _choose_affordable(
     """
     same = [other for other in problems if other.key == problem.key]
     for candidate in (problem, *same):
-        if estimate_fix_work_s(runner.effort, candidate) <= runner.share_s:
+        if estimate_fix_work_s(runner, candidate) <= runner.share_s:
             return candidate
     return problem
 
@@ -91,16 +91,22 @@ class _RowSearch:
         if has_room and problem.failed > MIN_FAR_WORSE_RATIO * fixed:
             return True
         spent_s = self._runner.work_s - self._started_s
-        return spent_s + estimate_fix_work_s(effort, problem) <= effort.cheap_step_s
+        return spent_s + estimate_fix_work_s(self._runner, problem) <= effort.cheap_step_s
 
     def try_fix(self, problem: RowProblem) -> None:
         """Search for a fix, and add it to the answer, or else why there is none."""
         runner = self._runner
-        if not runner.can_afford(estimate_fix_work_s(runner.effort, problem)):
+        work_s = estimate_fix_work_s(runner, problem)
+        # The worst row is always simulated, and so is one change for it.
+        if self._tried and not runner.can_afford(work_s):
             self._skip(problem)
             return
         runs_before = runner.runs
-        stop = runner.share_budget()
+        limit_s = runner.work_s + max(runner.share_s, work_s / 2)
+
+        def stop() -> bool:
+            return runner.work_s >= limit_s
+
         tried = list[ScenarioChange]()
         fix = fix_row(runner, problem, stop, tried.append)
         if runner.runs > runs_before:  # Otherwise it had no remedy to try.

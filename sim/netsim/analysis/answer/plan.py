@@ -16,7 +16,6 @@ from netsim.analysis.answer.headroom import HEADROOM
 from netsim.analysis.answer.max_load import MAX_LOAD
 from netsim.analysis.answer.node_loss import NODE_LOSS
 from netsim.analysis.answer.other_values import OTHER_VALUES
-from netsim.analysis.answer.plain_runs import PLAIN_RUNS
 from netsim.analysis.answer.redundancy import REDUNDANCY
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
@@ -43,12 +42,11 @@ STEPS = (
     REDUNDANCY,
     NODE_LOSS,
     FIGURES,
-    PLAIN_RUNS,
     FAILURE_FIX,
     HEADROOM,
 )
 #: The steps that give the failure matrix, without a recommendation.
-MATRIX_STEPS = (MATRIX_THRESHOLDS, NODE_LOSS, FIGURES, PLAIN_RUNS)
+MATRIX_STEPS = (MATRIX_THRESHOLDS, NODE_LOSS, FIGURES)
 #: The steps before the matrix that try changes until the budget is spent.
 _SEARCH_STEPS = (FINAL_STATE, CURE, EVENT_FIXES, OTHER_VALUES)
 

@@ -28,6 +28,7 @@ DEFAULT_SCALE = 2.0
 QUEUEING_CAUSES = (
     "backlog",
     "low_throughput",
+    "high_latency",
     "cpu",
     "cpu_limit",
     "threads",

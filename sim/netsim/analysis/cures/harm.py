@@ -84,7 +84,11 @@ def find_harmful_faults_and_operations(evidence: Evidence) -> dict[Cause, int]:
         return {}
     first_event_by_cause: dict[Cause, int] = {}
     seen = set()
-    for index, event in enumerate(evidence.metrics.failovers):
+    events = evidence.metrics.failovers
+    has_outage = any(harm.is_ongoing for event in events for harm in event.harms)
+    for index, event in enumerate(events):
+        if has_outage and event.outcome == "degraded" and not (event.harms or event.other_causes):
+            continue  # Its remedy would read as the cure of an outage in which it had no part.
         for cause in _list_causes_of_harm(event, count_requests(evidence.records[0])):
             if (cause.code, cause.where) not in seen:
                 seen.add((cause.code, cause.where))
@@ -251,7 +255,6 @@ def find_remedy(
     stop: Callable[[], bool],
     workload: str | None = None,
     *,
-    guide: Evidence | None = None,
     guards: Sequence[Goal[Any]] = (),
     may_edit_load: bool = False,
     is_viable: Callable[[Changes], bool] = lambda changes: True,
@@ -261,21 +264,19 @@ def find_remedy(
 
     Args:
         runner: Decides the experiments.
-        known: The runs with the event. If these are plain runs, a plain run confirms the change.
+        known: The runs with the event. Each change gets the same kind of run.
         cause: Decides which harm is measured.
         event_index: The position of the event in time order.
         stop: Returns True if no further change should be tried.
         workload: The one whose latency and errors are reported.
-        guide: A cheaper experiment with the same event, on which the changes are chosen.
         guards: What a change must not make worse.
         may_edit_load: Whether the settings of load generators are tried too.
         is_viable: Returns False for changes that a calculation rules out.
         on_try: Receives each change before it is simulated.
     """
-    guide = guide or known
     # The age of a polled task list at the time of the event is random, so one run is too few.
-    runs = min(RUNS_TO_AVERAGE, guide.runs) if cause.code == "stale_backends" else 1
-    before = EventImpact(runner, repeat(runner, guide, runs), event_index, cause)
+    runs = min(RUNS_TO_AVERAGE, known.runs) if cause.code == "stale_backends" else 1
+    before = EventImpact(runner, repeat(runner, known, runs), event_index, cause)
     is_down = any(each.code == "single_replica" for each in before.list_causes())
     is_overload = cause.code in OVERLOAD_CAUSES and not is_down
 
@@ -296,12 +297,10 @@ def find_remedy(
         return is_wanted and is_viable((*earlier, new))
 
     goal = Goal(gather, read, StoppingRule.exactly(runs))
+    # Changes are tried side by side, unless a trial is so long that none may be wasted.
+    is_cheap = not known.case_runs or runner.measure_work_s(known, 1) <= runner.effort.cheap_step_s
     search = ChangeSearch(
-        guide.experiment.with_changes,
-        stop,
-        admits,
-        on_try,
-        runner=runner,
+        known.experiment.with_changes, stop, admits, on_try, runner=runner if is_cheap else None
     )
     search.remember(goal, (), before)
     for first_step in search.iter_steps(goal, (), guards):
@@ -310,12 +309,7 @@ def find_remedy(
         changes = search_without_budget.prune([], changes) or changes
         found = search.assess(goal, changes)
         assert found is not None
-        after = found.evidence
-        if not _is_estimate(known):
-            after = _replace_sample_with_full_run(runner, after)
-        if not after.runs:
-            continue
-        fix = recommend(runner, known, join_changes(changes), after, workload, event_index)
+        fix = recommend(runner, known, join_changes(changes), found.evidence, workload, event_index)
         if is_worth_recommending(fix.before, fix.after, cause):
             return fix
     return None
@@ -342,14 +336,7 @@ def _is_worth_adding(
 
 def _is_estimate(evidence: Evidence) -> bool:
     event = evidence.experiment.event
-    return isinstance(event, Event) and event.sample is not None
-
-
-def _replace_sample_with_full_run(runner: Runner, evidence: Evidence) -> Evidence:
-    event = evidence.experiment.event
-    if isinstance(event, Event) and event.sample:
-        return runner.decide(evidence.experiment.during(event.case))
-    return evidence
+    return isinstance(event, Event) and event.part is not None
 
 
 def recommend(

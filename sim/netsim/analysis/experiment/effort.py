@@ -24,8 +24,8 @@ class Effort:
         budget_tasks: A swarm with more tasks gets a larger budget, in proportion.
         cheap_step_s: A step or a refinement of the matrix with at most this work is cheap.
         cheap_runs_s: The runs of an experiment with at most this work are cheap to repeat.
-        max_classes: Every row of a failure matrix gets a figure if it has at most this many.
-        samples_s: The work that the samples of such a matrix are sized to have in total.
+        matrix_s: The work for the first rows of the failure matrix. The worst is always simulated.
+        minor_rows_s: Further rows are simulated as long as the matrix has taken less work.
         large_scenario_events: A scenario whose runs have more events in total gets fewer or
             shorter ones. Only events count here, because no shorter run saves its setup.
         lossless_events: If the runs of an update would have more events, each batch counts as one.
@@ -42,8 +42,8 @@ class Effort:
     budget_tasks: int = 3_000
     cheap_step_s: float = 6
     cheap_runs_s: float = 2
-    max_classes: int = 20
-    samples_s: float = 20
+    matrix_s: float = 65
+    minor_rows_s: float = 20
     large_scenario_events: float = 25e6
     lossless_events: float = 10e6
     max_suspects: int = 3
@@ -54,7 +54,7 @@ class Effort:
 
     @property
     def is_thorough(self) -> bool:
-        """Whether changes and the worst rows are confirmed by plain runs, whatever those cost."""
+        """Whether rows are repeated and changes are sought, whatever that costs."""
         return self.level == "full"
 
     def for_tasks(self, tasks: int) -> Effort:
@@ -68,6 +68,8 @@ EFFORTS: dict[str, Effort] = {
     "full": Effort(
         level="full",
         budget_s=1_800,
+        matrix_s=900,
+        minor_rows_s=900,
         max_suspects=8,
         max_recommendations=4,
         max_rows_with_fixes=6,

@@ -30,6 +30,7 @@ class Evidence:
         obstacles: The cause code and place of each problem that prevented a simulation.
         batches: The number of runs each time they were judged.
         longer: The longer runs from which the default checks are, if these ended too soon.
+        tail: The evidence of the last parts of `case_runs`, unless work keeps failing in one.
     """
 
     experiment: Experiment
@@ -39,6 +40,7 @@ class Evidence:
     obstacles: Sequence[tuple[str, str]] = ()
     batches: Sequence[int] = ()
     longer: Evidence | None = None
+    tail: Evidence | None = None
 
     @property
     def records(self) -> Sequence[RunRecord]:

@@ -13,10 +13,12 @@ from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.experiment import (
     Event,
     Experiment,
+    describe_window,
 )
 from netsim.analysis.experiment.models import describe_invalid_scenario
 from netsim.analysis.experiment.observation import (
     CaseRun,
+    find_worst_run,
 )
 from netsim.analysis.experiment.rates import compute_load_rps
 from netsim.analysis.experiment.run_length import (
@@ -64,9 +66,15 @@ def _compute_metrics(
     """Return full metrics for the scenario's own runs, and brief ones for others if possible."""
     if experiment.event == "planned":
         return compute_run_metrics(model, records, brief=False)
+    return _compute_brief_metrics(model, records, experiment.scenario.duration)
+
+
+def _compute_brief_metrics(
+    model: Model, records: Sequence[RunRecord], count_period_ps: int
+) -> RunMetrics:
     kinds = {threshold.kind for threshold in parse_thresholds(model.scenario)}
     metrics = compute_run_metrics(model, records, brief=kinds.isdisjoint(RESOURCE_THRESHOLD_KINDS))
-    return replace(metrics, count_period_ps=experiment.scenario.duration)
+    return replace(metrics, count_period_ps=count_period_ps)
 
 
 def judge_as(experiment: Experiment, known: Evidence) -> Evidence:
@@ -95,13 +103,36 @@ def judge_matrix(base: Experiment, matrix: Summary) -> Evidence:
 def judge_event_runs(
     experiment: Experiment, event: Event, model: Model, runs: Sequence[CaseRun]
 ) -> Evidence:
-    """Return the evidence of runs during a crash, update or drain. A sample gets no checks."""
+    """Return the evidence of runs during a crash, update or drain. A part gets no checks."""
     checks: list[ThresholdResult] = []
-    if not event.sample:
+    tail = None
+    if not event.part:
+        tail = _judge_tails(experiment, model, runs)
         checks += _find_failed_recovery_checks(model, runs)
         if event.is_lossless:
             checks.append(_judge_losses(runs))
-    return Evidence(experiment, checks, case_runs=tuple(runs))
+    return Evidence(experiment, checks, case_runs=tuple(runs), tail=tail)
+
+
+def _judge_tails(experiment: Experiment, model: Model, runs: Sequence[CaseRun]) -> Evidence | None:
+    """Return the evidence on the state that the runs of an event leave."""
+    if any(harm.is_ongoing for run in runs for harm in run.impact.harms.values()):
+        return None
+    worst = find_worst_run(runs)
+    # The calculated checks use the placement of the first.
+    ordered = sorted(runs, key=lambda run: run is not worst)
+    tails = [run.record.tail for run in ordered if run.record.tail]
+    if not tails:
+        return None
+    model = replace(model, scenario=describe_window(worst.scenario, tails[0].duration_ps))
+    return judge_runs(experiment, model, tails)
+
+
+def judge_window(count_period_ps: int, model: Model, window: RunRecord) -> list[ThresholdResult]:
+    """Return the checks of a part of a run in progress. Limits on counts refer to a period."""
+    model = replace(model, scenario=describe_window(model.scenario, window.duration_ps))
+    checks = judge(_compute_brief_metrics(model, [window], count_period_ps))
+    return [check for check in checks if not check.is_model_caveat]
 
 
 def _find_failed_recovery_checks(model: Model, runs: Sequence[CaseRun]) -> list[ThresholdResult]:

@@ -13,6 +13,7 @@ from netsim.results.records.run_record import RecordedEvent, RunRecord, get_mile
 from netsim.results.schema.outcome import RECOVERY_STATES_WORST_FIRST
 from netsim.scenario.call_graph import list_route_handlers
 from netsim.scenario.schema.events import OperationSpec
+from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import ServiceSpec, estimate_startup_ps
 from netsim.scenario.schema.targets import Selector
 from netsim.simulation.controlplane.recovery.failover_timeline import FailoverRecord
@@ -41,6 +42,25 @@ def estimate_replacement_s(spec: ServiceSpec) -> float:
     return _estimate_stop_s(spec) + estimate_start_s(spec)
 
 
+def estimate_batch_s(spec: ServiceSpec) -> float:
+    """Return the time from one batch of an update to the next."""
+    config = spec.update_config
+    is_stop_first = config.order == "stop-first"
+    time_s = estimate_replacement_s(spec) if is_stop_first else estimate_start_s(spec)
+    if not spec.readiness_check:  # Swarm does not wait for the task to listen.
+        time_s -= estimate_startup_ps(spec) / PS_PER_S
+    return time_s + config.delay / PS_PER_S
+
+
+def estimate_failover_s(scenario: Scenario, spec: ServiceSpec, *, has_leader: bool) -> float:
+    """Return the time from a crash until a service's replacement tasks get requests."""
+    constants = load_swarm_constants()
+    wait_ps = constants.grace_multiplier * scenario.swarm.dispatcher_heartbeat
+    if has_leader:  # A new leader gives each node twice the time.
+        wait_ps = 2 * wait_ps + constants.election_ticks * constants.raft_tick_ps
+    return (wait_ps + spec.restart_policy.delay) / PS_PER_S + estimate_start_s(spec)
+
+
 def _estimate_stop_s(spec: ServiceSpec) -> float:
     stop_ps = spec.stop_grace_period
     if spec.image.shutdown_time is not None:
@@ -62,14 +82,13 @@ class Operator:
     The scenario itself drains the first node. Nodes without tasks are skipped.
 
     Attributes:
-        waves: The nodes that are left, starting with the current one. Only an estimate drains
-            several at once.
+        nodes: The nodes that are left, starting with the current one.
         patience_s: How long to wait for tasks, which may have nowhere to go.
         since_ps: The time of the last command.
         is_drained: Whether the current node has yet to be activated.
     """
 
-    waves: Sequence[Sequence[str]]
+    nodes: Sequence[str]
     patience_s: float
     since_ps: int
     is_drained: bool = True
@@ -77,20 +96,19 @@ class Operator:
     def __call__(self, run: SimulationRun) -> bool:
         """Send the next command if it is due, and return whether the maintenance is over."""
         waited_s = (run.env.now_ps - self.since_ps) / PS_PER_S
-        if self.waves and waited_s > 0 and (waited_s > self.patience_s or self._is_ready(run)):
+        if self.nodes and waited_s > 0 and (waited_s > self.patience_s or self._is_ready(run)):
             if not self.is_drained:
-                self.waves = self._list_from_next_node_with_tasks(run)
-            if self.waves:
+                self.nodes = self._list_from_next_node_with_tasks(run)
+            if self.nodes:
                 self.since_ps = run.env.now_ps + REACTION_PS
                 verb = "activate" if self.is_drained else "drain"
-                for node in self.waves[0]:
-                    run.operations.start(build_operation(self.since_ps, verb, node))
+                run.operations.start(build_operation(self.since_ps, verb, self.nodes[0]))
                 self.is_drained = not self.is_drained
-        return not self.waves
+        return not self.nodes
 
     def _is_ready(self, run: SimulationRun) -> bool:
         failovers = run.swarm.failovers
-        last = [each for each in failovers.records if each.verb == "drain"][-len(self.waves[0]) :]
+        last = [each for each in failovers.records if each.verb == "drain"][-1:]
         if any(each.is_awaiting_recovery for each in last):
             return False
         # The tasks of global services do not move. They stop, and return with their node.
@@ -102,13 +120,11 @@ class Operator:
         nothing_lost = FailoverRecord("activate", "", run.env.now_ps)
         return all(failovers.has_all_replicas(nothing_lost, name) for name in names)
 
-    def _list_from_next_node_with_tasks(self, run: SimulationRun) -> Sequence[Sequence[str]]:
+    def _list_from_next_node_with_tasks(self, run: SimulationRun) -> Sequence[str]:
         swarm = run.swarm
-        for position, wave in enumerate(self.waves[1:], 1):
-            if swarm.store.find_services_running_on_nodes(
-                frozenset(swarm.underlay.index[x] for x in wave)
-            ):
-                return self.waves[position:]
+        for position, node in enumerate(self.nodes[1:], 1):
+            if swarm.store.find_services_running_on_nodes(frozenset([swarm.underlay.index[node]])):
+                return self.nodes[position:]
         return ()
 
 

@@ -215,7 +215,7 @@ class RunLength:
         settling_ps = max(MIN_DURATION_PS, estimate_settling_ps(scenario))
         min_warmup_ps = settling_ps
         # Events with a negative time need the scenario's own warm-up to happen.
-        if work_kinds.needs_whole_warmup(scenario) or scenario.undisturbed_ps < 0:
+        if work_kinds.needs_whole_warmup(scenario) or scenario.has_warmup_events:
             min_warmup_ps = max(settling_ps, scenario.warmup_ps)
         return cls(
             duration_ps=events / events_per_ps,

@@ -207,6 +207,7 @@ class RunStore:
         return replace(
             record,
             network=network,
+            tail=record.tail and self._page_record(record.tail),
             workloads=page(PagedMapping(record.workloads)),
             endpoints=page(PagedMapping(record.endpoints)),
             accounts=page(PagedMapping(record.accounts)),

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -86,7 +85,6 @@ class StoppingRule(NamedTuple):
         trusts_one_pass: Whether one run that clearly passes is enough. One that clearly fails is.
         brackets_load: Whether a load only has to bound the max load. The utilization over `runs` is
             then enough; see `rules_out_pass` and `nearly_passes`.
-        max_work_s: The work that one run of a crash or update may be expected to take.
     """
 
     min_runs: int
@@ -100,7 +98,6 @@ class StoppingRule(NamedTuple):
     may_extend: bool = False
     trusts_one_pass: bool = False
     brackets_load: bool = False
-    max_work_s: float = math.inf
 
     @classmethod
     def exactly(cls, runs: int) -> StoppingRule:

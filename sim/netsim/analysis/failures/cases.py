@@ -44,7 +44,7 @@ def explain_unsupported(scenario: Scenario) -> Message | None:
     """Return why no failure can be simulated in a scenario, or None if one can."""
     if all(load.bulk is not None for load in scenario.workloads.values()):
         return message("matrix.no_requests")
-    if scenario.undisturbed_ps < 0:
+    if scenario.has_warmup_events:
         return message("matrix.warmup_events")
     crash = FaultSpec.model_construct(crash=Selector(scenario.node_names()[0]))
     with_fault = scenario.model_copy(update={"faults": (crash,)})

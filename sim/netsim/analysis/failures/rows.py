@@ -5,19 +5,21 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from statistics import fmean
 from typing import Any
 
 import numpy as np
 
 from netsim.analysis.experiment.case import Case
 from netsim.analysis.experiment.observation import CaseRun
+from netsim.analysis.experiment.part import MIN_STEPS
 from netsim.analysis.experiment.rates import count_requests
 from netsim.analysis.failures.screening import Prediction
 from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
+from netsim.core.grouping import sum_by_key
 from netsim.core.messages import message
 from netsim.core.stats.intervals import compute_poisson_interval
 from netsim.core.time_units import PS_PER_S
+from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.results.impact.history import MIN_REQUESTS_PER_ERROR_RATE_WINDOW, History
 from netsim.results.impact.outcome import (
     Circumstances,
@@ -28,27 +30,28 @@ from netsim.results.impact.outcome import (
 )
 from netsim.results.impact.recovery import get_fault_and_next_fault_times_ps
 from netsim.results.metrics.failovers import summarize_event
+from netsim.results.metrics.phases import measure_phases
 from netsim.results.records.accounts import WORK_KINDS
+from netsim.results.records.recovery_steps import BALANCER_CHECK_SETTING, HEARTBEAT_SETTING
 from netsim.results.records.run_record import RecoveryOutcome
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.causes import ErrorsByCause, EventCauses, ExplainedEvent
 from netsim.results.schema.failure_matrix import (
     FailureImpact,
 )
+from netsim.results.schema.phases import PhaseKind
 from netsim.results.schema.place import Place
 
 ERROR_RATE_TIMELINE_STEP_COUNT = 40
-#: With too few runs for a t interval, one run is assumed to be within this factor of the mean.
-#: "Failure matrix" in docs/validation/shortcuts.md says how often that holds.
-SINGLE_RUN_ERROR_FACTOR = 3.0
-#: The same for a sample that is scaled up. See "Estimates" in docs/validation/shortcuts.md.
-SAMPLE_ERROR_FACTOR = 4.0
+#: Some member probes a given node within this many intervals, with a probability of 1 - e^-3 = 95%
+#: (Das et al., SWIM, DSN 2002).
+PROBES_TO_FIND_NODE = 3
 
 
 def build_failure_matrix_row(
     case: Case, runs: Sequence[CaseRun], known: Circumstances
 ) -> FailureImpact:
-    """Summarize the plain runs of a case, or its estimate, as a row of the failure matrix."""
+    """Summarize the runs of a case, or of a part of it, as a row of the failure matrix."""
     impacts = [run.impact for run in runs]
     scale = runs[0].scale
     event = summarize_event([run.record for run in runs], 0, impacts, case.description.target)
@@ -76,7 +79,7 @@ def build_failure_matrix_row(
 
 
 def build_screened_row(case: Case, prediction: Prediction, known: Circumstances) -> FailureImpact:
-    """Return the row of a case that was neither simulated nor estimated."""
+    """Return the row of a case that was not simulated."""
     unknown = SampledEstimate(reason=message("matrix.screened"))
     expected = ClientImpact(RecoveryOutcome(prediction.outcome, prediction.cause), {})
     causes = EventCauses.without_failures(prediction.cause, None)
@@ -99,13 +102,43 @@ def estimate_failures(
     harms = [[x for place, x in run.impact.harms.items() if is_counted(place)] for run in runs]
     failed = [sum(each.failed for each in run) for run in harms]
     counted = sum(each.counted for run in harms for each in run)
-    return _estimate(failed, counted, runs[0].scale.max_weight, _get_error_factor(runs))
+    return _estimate(failed, counted, runs[0].scale.max_weight, runs)
 
 
-def _get_error_factor(runs: Sequence[CaseRun]) -> float:
-    scale = runs[0].scale
-    is_sample = scale.is_cut_off or scale.max_weight > 1
-    return SAMPLE_ERROR_FACTOR if is_sample else SINGLE_RUN_ERROR_FACTOR
+def _measure_timer_spread(run: CaseRun) -> float:
+    """Return by which fraction the outage of another run can be shorter or longer.
+
+    An event can meet each timer that clients waited for at any point of its interval. A scaled run
+    is also uncertain by one of its steps.
+    """
+    phases = measure_phases(run.record, 0, run.impact)
+    times_s = sum_by_key(((x.kind, x.setting), x.end_s - x.start_s) for x in phases)
+    total_s = sum(times_s.values()) or 1.0
+    spread = 1 / MIN_STEPS if run.scale.max_weight > 1 else 0.0
+    steps = [step for repair in run.record.repairs for step in repair.steps]
+    for key, time_s in times_s.items():
+        # Clients may have waited for only a part of the timer, which then grows in proportion.
+        lengths_ps = (x.end_ps - x.start_ps for x in steps if (x.kind, x.setting) == key)
+        timer_ps = max([time_s * PS_PER_S, *lengths_ps])
+        spread += _get_timer_interval_ps(run, *key) / timer_ps * time_s / total_s
+    return spread
+
+
+def _get_timer_interval_ps(run: CaseRun, kind: PhaseKind, setting: str | None) -> float:
+    """Return by how much a phase of an outage differs between runs."""
+    constants = load_swarm_constants()
+    if kind == "election":
+        return constants.election_spread * constants.raft_tick_ps
+    if kind != "detection":
+        return 0.0
+    if setting == HEARTBEAT_SETTING:
+        return run.scenario.swarm.dispatcher_heartbeat + 2 * constants.heartbeat_epsilon_ps
+    check = run.scenario.outside.load_balancer.healthcheck
+    interval_ps = PROBES_TO_FIND_NODE * constants.probe_interval_ps
+    if check and setting == BALANCER_CHECK_SETTING:
+        interval_ps = check.interval
+    # Each lost node is found on its own, so the times of many average out.
+    return interval_ps / math.sqrt(len(run.case.nodes) or 1)
 
 
 def _estimate_outage_s(runs: Sequence[CaseRun]) -> SampledEstimate:
@@ -115,19 +148,17 @@ def _estimate_outage_s(runs: Sequence[CaseRun]) -> SampledEstimate:
     buckets_s = [each.outage_bucket_duration_ps / PS_PER_S for each in record.workloads.values()]
     window_s = max(*buckets_s, MIN_REQUESTS_PER_ERROR_RATE_WINDOW * gap_s) if buckets_s else 0.0
     counted = sum(each.counted for run in runs for each in run.impact.select(*WORK_KINDS))
-    return _estimate(
-        [run.impact.outage_s or 0.0 for run in runs], counted, window_s, _get_error_factor(runs)
-    )
+    return _estimate([run.impact.outage_s or 0.0 for run in runs], counted, window_s, runs)
 
 
 def _describe_timeline(runs: Sequence[CaseRun], errors: ErrorsByCause | None) -> dict[str, Any]:
     """Return the fields of a row on time. A shortened event is stretched to its real length."""
     run = max(runs, key=lambda each: each.observed_s)
-    if all(each.repeats == each.width == 1 for each in run.scale.segments):
+    if run.scale.max_weight == 1:
         return {"observed_s": round(run.observed_s, 1), "error_rates": _compute_error_rates(runs)}
     at_ps, _ = get_fault_and_next_fault_times_ps(run.record, 0)
     periods = run.scale.iter_periods(at_ps, run.record.duration_ps)
-    real_s = sum((end - start) * x.repeats * x.width for start, end, x in periods) / PS_PER_S
+    real_s = sum((end - start) * x.repeats for start, end, x in periods) / PS_PER_S
     if errors:
         stretch = real_s / run.observed_s
         rates = tuple(tuple(rate / stretch for rate in each) for each in errors.failed_per_s)
@@ -141,7 +172,7 @@ def _describe_timeline(runs: Sequence[CaseRun], errors: ErrorsByCause | None) ->
 
 
 def _estimate(
-    samples: Sequence[float], count: float, resolution: float, error_factor: float
+    samples: Sequence[float], count: float, resolution: float, runs: Sequence[CaseRun]
 ) -> SampledEstimate:
     """Estimate the mean impact of a failure, such as its outage time, over several runs.
 
@@ -153,7 +184,7 @@ def _estimate(
         count: The number of failed requests in all runs.
         resolution: How much one failed request would add to a sample. It sets the width of the
             interval if no request failed.
-        error_factor: How far one run can be from the mean.
+        runs: The runs. If they are too few for a t interval, their timers give the spread.
     """
     mean = SampledEstimate.from_samples(samples)
     unit = (sum(samples) / count if count and sum(samples) else resolution) / len(samples)
@@ -164,10 +195,9 @@ def _estimate(
         low = min(low, mean.low or 0.0)
         high = max(high, mean.high or 0.0)
     else:
-        value = fmean(samples)
-        factor = error_factor ** (1 / math.sqrt(len(samples)))
-        low = min(low, value / factor, *samples)
-        high = max(high, value * factor)
+        spread = _measure_timer_spread(runs[0])
+        low = min(low * max(0.0, 1 - spread), *samples)
+        high = max(high * (1 + spread), *samples)
     return replace(mean, low=low, high=high, reason=None)
 
 

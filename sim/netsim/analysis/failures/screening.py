@@ -15,8 +15,11 @@ from functools import cached_property
 from typing import NamedTuple
 
 from netsim.analysis.experiment.case import Case, list_managers
-from netsim.analysis.experiment.maintenance import estimate_replacement_s, estimate_start_s
-from netsim.analysis.experiment.observation import PERMANENT_OUTAGE_OBSERVATION_S
+from netsim.analysis.experiment.maintenance import (
+    estimate_failover_s,
+    estimate_replacement_s,
+)
+from netsim.analysis.experiment.recovery_watch import PERMANENT_OUTAGE_OBSERVATION_S
 from netsim.analysis.experiment.run_length import estimate_settling_ps
 from netsim.analysis.failures.cases import explain_lost_quorum
 from netsim.analysis.failures.exposure import Exposure, Traffic
@@ -421,13 +424,8 @@ class Screener:
         return find_replica_set_of(self._scenario, name) is not None
 
     def _estimate_failover_s(self, name: str, case: Case) -> float:
-        """Return the time from a crash until a service's replacement tasks get requests."""
-        constants = load_swarm_constants()
         spec = self._scenario.services[name]
-        wait_ps = constants.grace_multiplier * self._scenario.swarm.dispatcher_heartbeat
-        if case.has_leader:  # A new leader gives each node twice the time.
-            wait_ps = 2 * wait_ps + constants.election_ticks * constants.raft_tick_ps
-        return (wait_ps + spec.restart_policy.delay) / PS_PER_S + estimate_start_s(spec)
+        return estimate_failover_s(self._scenario, spec, has_leader=case.has_leader)
 
     @cached_property
     def _free_addresses(self) -> dict[str, int]:

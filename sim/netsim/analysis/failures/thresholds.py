@@ -1,7 +1,7 @@
 """Simulates the cases that thresholds on the matrix or on the availability depend on.
 
-An estimate can fail such a threshold, but only plain runs can pass it. The cheap evidence therefore
-comes first, and the work ends as soon as every threshold has failed.
+A part of an event can fail such a threshold, but only plain runs can pass it. The worst cases come
+first, and the work ends as soon as every threshold has failed.
 """
 
 from __future__ import annotations
@@ -10,11 +10,19 @@ import math
 from collections.abc import Sequence
 
 from netsim.analysis.experiment.stopping import EVENT, RUNS_TO_AVERAGE
-from netsim.analysis.failures.follow_up import follow_up, repeat, rule_out_rare_losses
 from netsim.analysis.failures.matrix import FailureMatrix
-from netsim.analysis.failures.runs import execute, plan_figures, plan_plain_run
+from netsim.analysis.failures.runs import (
+    execute,
+    plan_first_run,
+    plan_plain_run,
+    refine,
+    repeat,
+    rule_out_rare_losses,
+)
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.failures.zero_failure import count_lossless_runs
+from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.thresholds.verdict import LIMIT_MULTIPLE_FOR_CERTAIN_FAILURE
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import parse_thresholds
 
@@ -37,19 +45,17 @@ def decide_thresholds(matrix: FailureMatrix) -> None:
     """Add evidence to a matrix until its thresholds are decided, or the budget is spent."""
     runner = matrix.runner
     covered = _list_covered(matrix)
-    execute(runner, plan_figures(matrix, covered))
-    estimated = [series for series in covered if not series.runs]
-    estimated.sort(key=lambda series: series.row.severity, reverse=True)
-    for start in range(0, len(estimated), BATCH_SIZE):
-        if _have_all_failed(matrix):
-            return
-        batch = estimated[start : start + BATCH_SIZE]
-        execute(runner, [plan_plain_run(runner, series) for series in batch])
-    if _have_all_failed(matrix):
-        return
+    for plan_run in (plan_first_run, plan_plain_run):
+        lacking = [series for series in covered if not series.runs]
+        lacking.sort(key=lambda series: series.row.severity, reverse=True)
+        for start in range(0, len(lacking), BATCH_SIZE):
+            batch = lacking[start : start + BATCH_SIZE]
+            execute(runner, [plan_run(runner, series) for series in batch])
+            if _have_all_failed(matrix):
+                return
     rule_out_rare_losses(runner, covered, math.inf)
     _confirm_lossless_updates(matrix, covered)
-    follow_up(matrix, covered, is_thorough=False)
+    refine(matrix, covered, runner.effort.cheap_step_s)
     for total in (RUNS_TO_AVERAGE, matrix.original_runs):
         repeat(runner, dict.fromkeys(_list_undecided(matrix, covered), total))
 
@@ -81,14 +87,22 @@ def _have_all_failed(matrix: FailureMatrix) -> bool:
 
 def _list_undecided(matrix: FailureMatrix, cases: Sequence[CaseSeries]) -> list[CaseSeries]:
     """Return the cases with a plain run whose further runs could decide a threshold."""
-    undecided = [check for check in matrix.list_checks() if check.status == "inconclusive"]
-    is_availability_open = any(check.kind == "availability" for check in undecided)
-    open_texts = {check.text for check in undecided}
+    checks = matrix.list_checks()
+    is_availability_open = any(
+        x.kind == "availability" and x.status == "inconclusive" for x in checks
+    )
+    open_texts = {check.text for check in checks if check.status != "fail"}
     wanted = []
     for series in cases:
         own = [check for check in matrix.list_row_checks(series) if check.text in open_texts]
-        is_own_open = any(check.status == "inconclusive" for check in own)
+        is_near = len(series.runs) < RUNS_TO_AVERAGE and any(map(_is_near_limit, own))
+        is_own_open = is_near or any(check.status == "inconclusive" for check in own)
         counts = is_availability_open and matrix.counts_for_availability(series.case.description)
         if series.runs and series.row.is_tested and (is_own_open or counts):
             wanted.append(series)
     return wanted
+
+
+def _is_near_limit(check: ThresholdResult) -> bool:
+    """Return whether a figure is within a factor of its limit that one run cannot decide."""
+    return check.margin is not None and check.margin < 1 - 1 / LIMIT_MULTIPLE_FOR_CERTAIN_FAILURE

@@ -1,4 +1,4 @@
-"""Classes of events, and their estimates against arithmetic and plain runs."""
+"""Classes of events, and the scaled parts of long ones against arithmetic and plain runs."""
 
 from __future__ import annotations
 
@@ -7,16 +7,17 @@ import pytest
 
 from netsim.analysis.answer.plan import simulate_matrix
 from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.part import plan_batches
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.failures.estimates import plan_estimate
+from netsim.analysis.failures.extent import choose_part, list_unrelated_workloads
 from netsim.analysis.failures.matrix import FailureMatrix
+from netsim.analysis.failures.runs import plan_final_state
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.loading import loads
 from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
 from netsim.scenario.thresholds import parse_threshold
-from tools.consistency.estimates import simulate_in_full
 
 pytestmark = pytest.mark.slow
 
@@ -57,28 +58,20 @@ def screen(text: str = SWARM, seed: int = 1, **values: str) -> FailureMatrix:
 
 def estimate(matrix: FailureMatrix, label: str) -> CaseSeries:
     series = next(each for each in matrix.series if each.case.label.startswith(label))
-    sample = plan_estimate(series, series.work_s / 5).sample
-    series.add(matrix.runner.decide(series.peak.during(series.case, sample)))
+    series.add(matrix.runner.decide(series.peak.during(series.case, choose_part(series))))
     return series
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("label", ["crash app", "update web", "drain"])
-def test_estimate_is_close_to_a_plain_run_and_equals_its_chart(label: str) -> None:
-    # After a crash, chance decides whether the round robins meet the few tasks that are starting.
-    text = SWARM.replace("4s", "0s") if label == "crash app" else SWARM
-    matrix = screen(text)
+@pytest.mark.parametrize("label", ["update web", "drain"])
+def test_scaled_part_is_close_to_a_plain_run_and_equals_its_chart(label: str) -> None:
+    matrix = screen()
     series = estimate(matrix, label)
-    # The sample of a drain has two nodes, and tasks of the first may move to the second.
-    other_seeds = (2, 3) if label == "drain" else ()
-    others = [estimate(screen(text, seed), label).row for seed in other_seeds]
-
     row = series.row
-    failed = np.mean([each.failed.value for each in (row, *others)])
-    full = simulate_in_full(matrix.runner, series)
-
+    series.add(matrix.runner.decide(series.peak.during(series.case)))
+    full = series.row
     assert (row.method, row.result, row.has_interval) == ("estimated", full.result, False)
-    assert 1 / 1.5 < failed / full.failed.value < 1.5
+    assert 1 / 1.5 < row.failed.value / full.failed.value < 1.5
     chart = row.errors_by_cause
     assert chart.step_s * np.sum(chart.failed_per_s) == pytest.approx(row.failed.value)
 
@@ -120,7 +113,7 @@ def test_rare_requests_hide_no_outage_and_prove_nothing() -> None:
     assert all(row.outcome != "unaffected" for row in rows)
 
 
-def test_sample_of_an_update_spans_the_beat_of_its_batches_and_a_polling_proxy() -> None:
+def test_part_of_an_update_spans_the_beat_of_its_batches_and_a_polling_proxy() -> None:
     """Batches of 31 s meet a list that is polled every 15 s at nearly the same age."""
     api = {
         "replicas": "200",
@@ -132,4 +125,26 @@ def test_sample_of_an_update_spans_the_beat_of_its_batches_and_a_polling_proxy()
     matrix = screen(**values, **{"services.web.calls": "[{to: tasks.api, discovery: 15s}]"})
     series = next(each for each in matrix.series if each.case.label == "update api")
 
-    assert plan_estimate(series, 0.1).sample.recovery_s >= 15 * 30
+    assert plan_batches(series.screener.model, "api", choose_part(series)).simulated >= 15
+
+
+@pytest.mark.full
+def test_part_of_a_drain_is_judged_with_the_placement_that_the_whole_leaves() -> None:
+    matrix = screen(thresholds="[users.latency.p99 < 1s]")
+    series = estimate(matrix, "drain")
+    plan_final_state(matrix.runner, series).simulate()
+    placement = series.final_state.metrics.model.placement
+    [empty] = series.row.imbalance.emptied_nodes
+    assert empty not in {*placement["web"], *placement["api"]}
+    assert [x.status for x in series.row.thresholds if x.kind == "latency"] == ["pass"]
+
+
+@pytest.mark.parametrize(("calls", "left_out"), [("[]", ("staff",)), ("[{to: api}]", ())])
+def test_update_leaves_out_only_workloads_that_share_no_service(
+    calls: str, left_out: tuple[str, ...]
+) -> None:
+    admin = f"{{networks: [shop], ports: ['81:80'], calls: {calls}}}"
+    staff = "{from: outside, to: 'admin:81', rate: 5/s, timeout: 1s}"
+    matrix = screen(SWARM.replace("load:", f"  admin: {admin}\nload:\n  staff: {staff}"))
+    series = next(each for each in matrix.series if each.case.label == "update web")
+    assert list_unrelated_workloads(series) == left_out

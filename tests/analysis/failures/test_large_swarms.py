@@ -1,0 +1,36 @@
+"""The first rows of large swarms against long plain runs of the same events."""
+
+from __future__ import annotations
+
+import pytest
+
+import netsim
+from tests.helpers import REPO_ROOT
+from tools.consistency.large_failover import check_swarm
+
+pytestmark = pytest.mark.full
+
+SWARMS = REPO_ROOT / "tests" / "data" / "large_swarms"
+
+
+@pytest.mark.parametrize("name", ["market", "booking-fast"])
+def test_tail_is_judged_only_once_the_new_tasks_serve(name: str) -> None:
+    """In the first, tasks have no health check. In the second, load slows their startup."""
+    observations = list(check_swarm((SWARMS / f"{name}.yaml").read_text()))
+    assert len(observations) >= 3
+    assert [x for x in observations if not x.value and "range" not in x.figure] == []
+
+
+def test_collapse_is_recognized_and_gets_a_cure() -> None:
+    summary = netsim.run(SWARMS / "booking.yaml", effort="quick").summary
+    row = summary.failure_matrix[0]
+    [fix] = (x for x in summary.recommendations if x.failure_matrix_index == 0)
+    assert (row.kind, row.method, row.result) == ("zone", "simulated", "no_recovery")
+    assert fix.after.outcome == "recovered"
+
+
+def test_lost_spine_leaves_the_flagship_too_slow_and_not_back_to_normal() -> None:
+    values = {"duration": "25s", "warmup": "2s", "faults": "[{at: 1s, switch_down: spine-1}]"}
+    scenario = netsim.load(REPO_ROOT / "scenarios" / "datacenter.yaml", values)
+    [event] = netsim.run(scenario, runs=1, effort="verdict").failovers
+    assert (event.outcome, event.recovered_s.value) == ("degraded", None)
