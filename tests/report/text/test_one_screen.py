@@ -121,17 +121,18 @@ assumed: {nodes.node.labels.disk: {value: [other, ssd, other], alternatives: [ss
     assert fact.nodes_by_service == {"db": ("node-2",)}
 
 
-def test_overload_shows_the_unserved_share_and_not_its_first_errors() -> None:
-    """Of five requests for a link that can carry four, one is left over."""
+def test_calculated_overload_shows_its_utilization_and_no_share_of_failures() -> None:
+    """Real links at 120% have failed from 18% to 90% of their requests."""
     screening = {"requests_at_risk": 1, "at_risk_for_s": 1, "utilization": 1.25}
     screening |= {"busiest_resource": None, "doubts": [], "services_down": []}
     row = samples.make_matrix_row("spine-1", 0.3, 18, kind="spine", screening=screening)
-    row |= {"result": "overloaded", "failed": row["failed_requests"]}
+    row |= {"result": "overloaded", "method": "screened", "failed": {}, "failed_requests": {}}
 
     view = build_run_view(samples.make_result({"failure_matrix": [row]}))
 
-    assert "20%" in view.matrix.rows[0].failed_requests.value
-    assert "18" not in view.verdict.sentence
+    [shown] = view.matrix.rows
+    assert "125%" in shown.result
+    assert (shown.errors_for.value, shown.failed_requests.value) == ("-", "-")
 
 
 @pytest.mark.parametrize("name", ["--limit", "--a-long-option" * 4])

@@ -7,17 +7,15 @@ some_screened: not every case has a figure; --failure-matrix simulates all
 screened: the case was only screened
 screened_outage: requests would keep failing ({{ target }}, {{ method }})
 only_estimated: >-
-  {{ target }} was only estimated, because a full run would take too long; --effort full simulates more
+  {{ target }} was simulated only in part, because a full run would take too long
 limit_in_range: the limit is within that range; use more runs
 endless_wait: calls to {{ target }} wait for minutes or forever, so a long hang may use up all workers; shorten their timeout
 untested: too few requests arrive to test the event ({{ target }})
 no_figure: an event has no figure ({{ target }}); --failure-matrix gives it one
-screened_pass: >-
-  screened cases pass because riskier ones that were simulated are below the limit by a factor of
-  {{ margin }}
 only_screened: >-
-  {{ target }} was only screened, which passes only without doubts and if a riskier case is below the
-  limit by a factor of {{ margin }}; name it in a threshold to have it simulated first
+  {{ target }} was only calculated, because the runs would take too long; name it in a threshold to have
+  it simulated first
+unfinished: the swarm had not settled when its run reached the bound of {{ observed_s | duration }} ({{ target }})
 nothing_left: >-
   {% if service %}no task of {{ service }} is left{% else %}no node is left to receive the external traffic{% endif %}
 no_node: '{{ service }} cannot be replaced. Docker reports "{{ error }}"'
@@ -26,7 +24,6 @@ never_healthy: "no new task of {{ service }} starts, because {{ reason }}"
 overloaded: "the {{ resource | resource }} needs {{ utilization | percent }} of its capacity afterward"
 interrupted: the simulation was interrupted
 warmup_events: the scenario already has faults or operations in its warm-up
-never_settles: the swarm does not settle after the crash
 errors_continue: requests still failed or piled up after {{ observed_s | duration }} ({{ target }})
 may_be_overloaded: >-
   the swarm may stay overloaded afterward ({{ target }}), so more requests could fail later; check with --n-plus 1

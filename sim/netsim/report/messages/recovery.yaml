@@ -8,6 +8,9 @@ unserved: >-
 low_throughput: >-
   all tasks are running again, but "{{ workload }}" has only {{ fraction | percent }} of its
   earlier throughput
+high_latency: >-
+  all tasks are running again, but the requests of "{{ workload }}" take {{ "%g" % factor }} times as
+  long as before
 request_backlog: >-
   all tasks are running again, but {{ count | plural("request") }} of "{{ workload }}" are still
   unanswered

@@ -26,10 +26,9 @@ from netsim.report.presentation.events import describe_job_and_session_effects
 from netsim.report.presentation.matrix_figures import (
     count_failures,
     format_error_duration,
-    format_failure_range,
     format_failures,
     format_lasting_share,
-    has_lasting_errors,
+    is_lower_bound,
     name_work,
 )
 from netsim.report.presentation.phases import add_longest_phase
@@ -64,8 +63,6 @@ MAX_SIMILAR_IMPACT_RATIO = 1.2
 MAX_SKIPPED_CASES_NAMED = 4
 # A row that stands for this many further nodes is labeled by their number.
 MIN_NODES_COUNTED = 5
-# One run leaves most thresholds undecided, so only those within this margin are mentioned.
-CLOSE_THRESHOLD_MARGIN = 0.1
 MAX_EQUIVALENT_NODES_NAMED = 12
 _TEXT_AND_TONE_BY_OUTCOME: dict[Outcome, tuple[str, Tone]] = {
     Outcome.DATA_LOST: ("loses data", "bad"),
@@ -79,6 +76,7 @@ _TEXT_AND_TONE_BY_OUTCOME: dict[Outcome, tuple[str, Tone]] = {
     Outcome.MISSES_THRESHOLDS: ("misses its thresholds", "warning"),
     Outcome.FEWER_REPLICAS: ("recovers with tasks missing", "warning"),
     Outcome.DEGRADED: ("stays degraded", "warning"),
+    Outcome.UNFINISHED: ("has not settled when the run ends", "warning"),
     Outcome.MAY_BE_OVERLOADED: ("may be overloaded", "warning"),
     Outcome.DELAYS_REQUESTS: ("delays requests", "neutral"),
     Outcome.RECOVERS: ("recovers", "neutral"),
@@ -96,11 +94,6 @@ _STATE_BY_MISSED_CHECK = {
     "capacity": "stays saturated",
     "limit": "stays above a limit",
 }
-
-
-def _has_close_threshold(row: FailureImpact) -> bool:
-    margins = (each.margin for each in row.thresholds if each.status == "inconclusive")
-    return any(x is not None and x < CLOSE_THRESHOLD_MARGIN for x in margins)
 
 
 def list_distinct_rows(rows: Sequence[FailureImpact]) -> list[FailureImpact]:
@@ -174,7 +167,7 @@ def _describe_harm(result: ResultData, row: FailureImpact) -> str:
     if row.is_by_service:
         return ""  # It has no figure, and a section of its own.
     condition, effect = describe_consequence(result, row)
-    if has_lasting_errors(row):
+    if row.is_ongoing:
         return f"{condition}, {effect}"
     if row.outcome == "not_recovered" and row.sessions and row.sessions.still_disconnected:
         return f"{condition}, sessions stay disconnected"
@@ -211,16 +204,18 @@ def describe_lost_data(row: FailureImpact) -> str:
 def describe_consequence(result: ResultData, row: FailureImpact) -> tuple[str, str]:
     """Return two clauses, such as `if worker-1 crashes` and `64 requests fail`."""
     condition = format_failure_condition(row)
-    if has_lasting_errors(row):
+    if row.is_ongoing:
         is_fatal_crash = row.kind == "node" and row.is_ongoing
         nodes = name_single_points_of_failure(result) if is_fatal_crash else ""
         return f"if {nodes} crashes" if nodes else condition, _describe_lasting_errors(result, row)
     failed = count_failures(row)
     if failed and result.summary.is_load_assumed:
         return condition, f"{name_work(row)}s fail"
-    if failed and row.method == "estimated":
-        return condition, f"{format_failure_range(row)} {name_work(row)}s fail"
+    if row.result == Outcome.OVERLOADED and not failed:
+        return condition, "the swarm stays overloaded"
     about = "" if row.has_interval and failed < 100 else "about "
+    if is_lower_bound(row):
+        about = "at least "
     noun = name_work(row)
     effects = {
         0: f"{'almost ' * (row.method == 'estimated')}no requests fail",
@@ -241,8 +236,6 @@ def _describe_lasting_errors(result: ResultData, row: FailureImpact) -> str:
         return "every request fails until that is fixed"
     if share:
         return f"{share} of requests fail until that is fixed"
-    if row.result == Outcome.OVERLOADED:
-        return "the swarm stays overloaded"
     return f"{name_work(row)}s fail until that is fixed"
 
 
@@ -300,8 +293,6 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         for index, row in enumerate(summary.failure_matrix)
         if id(row) in shown or index in addressed
     ]
-    # A short table must show figures, unless a row without any is an outage or loses data.
-    listed.sort(key=lambda row: row.method == "screened" and not row.is_ongoing)
     listed.sort(key=lambda row: not row.fails_threshold)  # These explain the verdict.
     listed.sort(key=lambda row: not row.lost_data)
     leaders = [row.equivalent[0] for row in listed if row.target == LEADER_TARGET]
@@ -337,7 +328,7 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
             dict.fromkeys(map(name_target, unjudged)), limit=MAX_SKIPPED_CASES_NAMED
         )
         notes.append(f"Thresholds were not checked without {names}; use `--n-plus 1`.")
-    if undecided := list(filter(_has_close_threshold, recovered)):
+    if undecided := [row for row in recovered if row.has_close_threshold]:
         events = map(format_failure_case_name, undecided)
         names = join_with_conjunction(events, limit=MAX_SKIPPED_CASES_NAMED)
         notes.append(f"It is undecided whether the thresholds still hold after {names}.")
@@ -350,7 +341,7 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         cases = map(format_failure_case_name, summary.failure_matrix_skipped)
         notes.append(
             Detail(
-                f"{to_sentence(reason)} Only screened, with the most requests at risk first: "
+                f"{to_sentence(reason)} Only calculated, with the most requests at risk first: "
                 f"{join_with_conjunction(cases, limit=MAX_SKIPPED_CASES_NAMED)}."
             )
         )
@@ -364,13 +355,13 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
 def _describe_scope(rows: Sequence[FailureImpact]) -> str:
     methods = Counter(row.method for row in rows)
     if methods["screened"]:
-        parts = [f"{methods['screened']:,} of {len(rows):,} have no figure"]
+        parts = [f"worst first; {methods['screened']:,} of {len(rows):,} only calculated"]
     elif any(row.fails_threshold for row in rows):
         parts = ["failed thresholds first"]
     else:
         parts = ["worst first"]
     if methods["estimated"]:
-        parts.append("ranges are estimates")
+        parts.append("~ is scaled")
     return "; ".join(parts) if rows else ""
 
 
@@ -383,8 +374,8 @@ def _list_methods(result: ResultData, rows: Sequence[FailureImpact]) -> Iterator
         yield "Error duration is the total time with an error rate above 1%."
     if any(row.method == "estimated" for row in rows):
         yield (
-            "Estimates are scaled up from a fraction of the load, and from a part of a long update "
-            "or drain. They cannot show queueing, and are too low if workers or pools run out."
+            "A figure with ~ is scaled up from a few steps of a long update or drain, which were "
+            "simulated at the full load. It cannot show harm that builds up over many steps."
         )
 
 
@@ -492,7 +483,9 @@ def _describe_row(
     outcome, tone = describe_outcome(row)
     has_no_phase = row.is_ongoing or row.lost_data or _blames_assumed_proxy(row)
     if row.method == "screened" and row.is_tested:
-        outcome += " (screened)"
+        is_about_load = row.result in (Outcome.OVERLOADED, Outcome.MAY_BE_OVERLOADED)
+        load = f": {row.screening.utilization:.0%}" if is_about_load and row.screening else ""
+        outcome += f" (calculated{load})"
     is_in_label = row.kind == "spine" or (
         row.kind == "zone" and len(row.equivalent) < MAX_NODES_NAMED
     )
@@ -517,7 +510,7 @@ def _describe_row(
 def _format_figures(result: ResultData, row: FailureImpact) -> tuple[ImpactFigure, ImpactFigure]:
     """Return the error duration and the failures, unless the operator of a drain decides them."""
     failed = format_failures(row, result.workload_metrics)
-    is_drain_that_ends = row.kind == "drain" and not has_lasting_errors(row)
+    is_drain_that_ends = row.kind == "drain" and not row.is_ongoing
     if is_drain_that_ends and list_services_that_await_activation(result.summary.failure_matrix):
         return ImpactFigure("while drained", ""), ImpactFigure(f"e.g. {failed.value}", "")
     return format_error_duration(row), failed

@@ -42,9 +42,9 @@ def has_client_figures(row: FailureImpact) -> bool:
     return row.is_tested and row.method != "screened" and not is_unobserved
 
 
-def has_lasting_errors(row: FailureImpact) -> bool:
-    """Return whether errors went on in the runs, or must follow from an overload."""
-    return row.is_ongoing or row.result == Outcome.OVERLOADED
+def is_lower_bound(row: FailureImpact) -> bool:
+    """Return whether the runs ended while work still failed, or before the swarm had settled."""
+    return row.is_ongoing or row.result == Outcome.UNFINISHED
 
 
 def format_lasting_share(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]) -> str:
@@ -69,7 +69,7 @@ def format_lasting_share(row: FailureImpact, workloads: Mapping[str, WorkloadMet
 
 def format_error_duration(row: FailureImpact) -> ImpactFigure:
     """Return how long clients see errors, such as `35 s` or `until fixed`."""
-    if has_lasting_errors(row):
+    if row.is_ongoing:
         return ImpactFigure("until fixed", "")
     if not has_client_figures(row):
         return _NO_FIGURE
@@ -77,22 +77,23 @@ def format_error_duration(row: FailureImpact) -> ImpactFigure:
         return _format_estimate(row, row.errors_for_s, format_seconds)
     if (row.failed.value or 0) > MAX_NEGLIGIBLE_FAILURES:
         return ImpactFigure("sporadic", "(under 1% fail)")
-    return _NO_FIGURE if row.method == "estimated" else ImpactFigure("0 s", "")
+    is_whole = row.method == "simulated" and not is_lower_bound(row)
+    return ImpactFigure("0 s", "") if is_whole else _NO_FIGURE
 
 
 def format_failures(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]) -> ImpactFigure:
     """Return how much work fails, such as `4,800` or, if the errors do not end, `33%`."""
     if share := format_lasting_share(row, workloads):
         return ImpactFigure(share, "")
-    if row.result == Outcome.OVERLOADED or _has_unobserved_overload(row):
-        return _format_excess(row)
+    if _has_unobserved_overload(row):
+        return _NO_FIGURE if row.method == "screened" else ImpactFigure("rising", "")
     if not has_client_figures(row):
         return _NO_FIGURE
     if not row.failed.value:
         if row.method != "estimated":
             return ImpactFigure("0", "")
         if row.has_lasting_damage or row.may_be_overloaded:
-            return _NO_FIGURE  # A sample cannot show the errors of an overload.
+            return _NO_FIGURE  # The first steps cannot show the errors of a later overload.
         return ImpactFigure(f"under ~{_format_count(row.failed.high or 0)}", "")
     if not count_failures(row):
         return ImpactFigure("under 1", "")
@@ -112,19 +113,6 @@ def _has_unobserved_overload(row: FailureImpact) -> bool:
     return row.screening.utilization > 1
 
 
-def _format_excess(row: FailureImpact) -> ImpactFigure:
-    """Return the share of its demand that an overloaded resource cannot serve, if it is known."""
-    utilization = row.screening.utilization if row.screening else 0
-    if utilization <= 1:
-        return ImpactFigure("rising", "")
-    return ImpactFigure(f"~{format_percent(1 - 1 / utilization, 1)} at bottleneck", "(calculated)")
-
-
-def format_failure_range(row: FailureImpact) -> str:
-    """Return the range of an estimate of the failures, such as `650 to 10,000`."""
-    return join_range(_format_count(row.failed.low or 0), _format_count(row.failed.high or 0))
-
-
 def _format_count(count: float) -> str:
     return f"{round_to_two_digits(count):,.0f}"
 
@@ -133,10 +121,11 @@ def _format_estimate(
     row: FailureImpact, estimate: SampledEstimate, format_value: Callable[[float], str]
 ) -> ImpactFigure:
     value, low, high = (format_value(x or 0) for x in (estimate.value, estimate.low, estimate.high))
-    if row.is_ongoing:  # The runs ended while work still failed, so only a lower bound is known.
+    if is_lower_bound(row):
         return ImpactFigure(f"over {low if row.method == 'estimated' else value}", "")
     if row.method == "estimated":
-        return ImpactFigure(join_range(low, high), "")
+        return ImpactFigure(f"~{value}", f"(scaled, {join_range(low, high)})")
     if not row.has_interval:
-        return ImpactFigure(value, f"({format_count(len(row.failed.samples), 'run')})")
+        runs = format_count(len(row.failed.samples), "run")
+        return ImpactFigure(value, f"({runs}, {join_range(low, high)})")
     return ImpactFigure(value, f"(95% CI {join_range(low, high)})" if low != high else "")

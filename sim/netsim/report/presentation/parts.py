@@ -17,7 +17,6 @@ PART_BY_STEP = {
     "event_fixes": "changes for the scenario's own faults",
     "other_values": "the other values of the defaults",
     "figures": "figures for some failures",
-    "plain_runs": "runs that confirm uncertain failures",
     "failure_fix": "a change for the worst failure",
     "headroom": "a change for more headroom",
 }

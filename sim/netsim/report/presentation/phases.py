@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from netsim.report.presentation.phrases import format_seconds
-from netsim.results.records.recovery_steps import BALANCER_CHECK_SETTING
+from netsim.results.records.recovery_steps import BALANCER_CHECK_SETTING, HEARTBEAT_SETTING
 from netsim.results.schema.causes import ExplainedEvent
 from netsim.results.schema.phases import PhaseKind
 
 PHASE_LABELS: dict[PhaseKind, str] = {
     "fault": "active fault",
+    "boot": "boot of the node",
     "detection": "failure detection",
     "election": "election",
     "stop": "stop of the old task",
@@ -25,7 +26,7 @@ PHASE_LABELS: dict[PhaseKind, str] = {
 #: These detect the loss of a node independently of each other.
 DETECTOR_BY_SETTING = {
     None: "gossip (fixed timers)",
-    "swarm.dispatcher_heartbeat": "the managers",
+    HEARTBEAT_SETTING: "the managers",
     BALANCER_CHECK_SETTING: "the load balancer",
 }
 #: A shorter phase is not worth changing a setting for.

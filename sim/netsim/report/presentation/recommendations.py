@@ -25,13 +25,13 @@ from netsim.report.presentation.causes import MAX_NEGLIGIBLE_ERROR_RATE
 from netsim.report.presentation.events import format_recovery_outcome, refer_to_event
 from netsim.report.presentation.failure_matrix import describe_outcome
 from netsim.report.presentation.findings import list_findings
-from netsim.report.presentation.matrix_figures import has_lasting_errors
 from netsim.report.presentation.parts import PART_BY_STEP, describe_missing_parts
 from netsim.report.presentation.phrases import format_max_load, round_to_two_digits, to_sentence
 from netsim.report.presentation.view import RecommendationEffect, RecommendationView
 from netsim.results.impact.outcome import is_missed
 from netsim.results.result import ResultData
 from netsim.results.schema.failure_matrix import FailureImpact
+from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.summary import Performance, Recommendation
 
 # A figure that gets worse by less than this factor is probably noise, not a trade-off.
@@ -242,7 +242,7 @@ def _iter_recommendation_effects(
             old = describe_outcome(row)[0]
         yield RecommendationEffect(f"Result{condition}", old, new)
     # A run that ended before the overload failed requests has counted only the first moments.
-    is_counted = row is None or row.is_ongoing or not has_lasting_errors(row)
+    is_counted = row is None or row.is_ongoing or row.result != Outcome.OVERLOADED
     needs_count = is_counted or before.outcome == after.outcome
     if needs_count and before.failed_requests is not None and after.failed_requests is not None:
         yield RecommendationEffect(

@@ -24,6 +24,7 @@ from netsim.report.presentation.view import (
     Detail,
     Essential,
     EventsView,
+    FailureMatrixRow,
     FailureMatrixView,
     FindingRow,
     RunView,
@@ -294,6 +295,10 @@ def _build_events_section(events: EventsView) -> TextSection:
     return TextSection("Events in the scenario", events.scope, [*blocks, *events.notes])
 
 
+#: A calculated row among this many first ones comes with the command that simulates it.
+MAX_ROWS_WITH_COMMAND = 3
+
+
 def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSection:
     header = ("Event", "Error duration", "Failed requests", "Result")
     cells = slice(None if verbose else 1)  # The confidence intervals are details.
@@ -323,14 +328,24 @@ def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSe
     effects = [row.other_effects for row in matrix.rows if row.other_effects]
     blocks += dict.fromkeys([*main[:2], *matrix.notes, *effects, *main, *map(Detail, causes)])
     if not verbose:
+        # The command of a drain names every node, and is left to the details.
+        shown = (row for row in ordered[:MAX_ROWS_WITH_COMMAND] if row.impact.kind != "drain")
+        calculated = [row for row in shown if row.impact.method == "screened"]
+        blocks += _list_reproductions(calculated[:1])
         return TextSection("Failure matrix", matrix.scope, blocks)
     alike = [(row.label, row.equivalent) for row in matrix.rows if row.equivalent]
     blocks += list_table(("Event", "Also stands for"), alike)
-    for row in matrix.rows:
+    blocks += _list_reproductions(matrix.rows)
+    return TextSection("Failure matrix", matrix.scope, blocks)
+
+
+def _list_reproductions(rows: Sequence[FailureMatrixRow]) -> Iterator[ListEntry]:
+    for row in rows:
         if row.reproduction:
             title = f'To reproduce "{row.label}" ({row.reproduction.expected}):'
-            blocks.append(ListEntry("", title, [UnwrappedCommandText(row.reproduction.command)]))
-    return TextSection("Failure matrix", matrix.scope, blocks)
+            if row.impact.method != "simulated":
+                title = f'To simulate "{row.label}":'
+            yield ListEntry("", title, [UnwrappedCommandText(row.reproduction.command)])
 
 
 def _build_availability_section(view: RunView, *, verbose: bool) -> TextSection:
