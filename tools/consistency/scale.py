@@ -3,7 +3,7 @@
 Usage: `python -m tools.consistency.scale FILE...`
 
 Such swarms get short runs and a low-precision search. The plain runs have neither. The files need
-a constant load. `tools.consistency.estimates` checks their failure matrix.
+a constant load. `tools.consistency.large_failover` checks their failure matrix.
 """
 
 from __future__ import annotations

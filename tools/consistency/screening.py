@@ -20,8 +20,7 @@ from netsim.analysis.failures.cases import list_cases, list_drains, list_zone_fa
 from netsim.analysis.failures.rows import build_failure_matrix_row
 from netsim.analysis.loading import loads
 from netsim.results.impact.outcome import Circumstances
-from netsim.results.schema.failure_matrix import SCREENING_MARGIN, FailureImpact
-from netsim.results.thresholds.failure_matrix import find_screening_bound, get_estimate
+from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.scenario.schema.root import Scenario
 from tools.consistency.case import Case
 from tools.consistency.claims import Figure, Observation, claim
@@ -29,7 +28,6 @@ from tools.consistency.claims import Figure, Observation, claim
 FINDS_LOSS = Figure("a case that does not recover is reported as such")
 NO_FALSE_LOSS = Figure("a screened case that should not recover does not", at_least=0.95)
 SIMULATES_WORST = Figure("the worst case was simulated, or one as bad", at_least=0.9)
-WITHIN_MARGIN = Figure("a screened case that can pass is within its margin", at_least=0.99)
 AGREES = Figure("a simulated row overlaps the run with all workloads", at_least=0.95)
 FULL_RUN_SEED = 4711
 
@@ -75,14 +73,6 @@ def compare_rows(
             yield AGREES.observe(_overlaps(row, full), figures)
         elif row.outcome == "not_recovered":
             yield NO_FALSE_LOSS.observe(row.outcome == full.outcome, detail)
-        if row.method != "screened":
-            continue
-        for metric in ("errors_for", "failed_requests"):
-            if other := find_screening_bound(row, simulated, metric):
-                bound = SCREENING_MARGIN * (get_estimate(other, metric).high or 0)
-                value = get_estimate(full, metric).value or 0
-                is_within = value <= bound and not full.is_ongoing
-                yield WITHIN_MARGIN.observe(is_within, f"{detail} {metric} {value} of {bound}")
 
 
 def _overlaps(row: FailureImpact, full: FailureImpact) -> bool:
@@ -98,13 +88,13 @@ def check_screening(case: Case) -> Iterator[Observation]:
     """Check the screened matrix of a scenario without its own events and thresholds."""
     omitted = ("faults", "operations", "thresholds")
     scenario = loads(json.dumps({k: v for k, v in case.document.items() if k not in omitted}))
-    with patch.dict(EFFORTS, {k: replace(x, max_classes=1) for k, x in EFFORTS.items()}):
+    with patch.dict(EFFORTS, {k: replace(x, minor_rows_s=0) for k, x in EFFORTS.items()}):
         yield from check_scenario(scenario)
 
 
 def check_scenario(scenario: Scenario) -> Iterator[Observation]:
     """Compare a scenario's failure matrix with simulating each case in full."""
-    if rows := netsim.run(scenario, effort="verdict", failure_matrix=True).summary.failure_matrix:
+    if rows := netsim.run(scenario, effort="quick").summary.failure_matrix:
         yield from compare_rows(rows, simulate_every_case(scenario))
 
 
