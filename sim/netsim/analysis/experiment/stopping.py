@@ -21,7 +21,7 @@ from netsim.core.stats.sequential import (
 )
 from netsim.core.time_units import PS_PER_S
 from netsim.results.schema.manifest import PrecisionReport
-from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.scenario.schema.root import Scenario
 
 # An experiment is first judged after this many runs, and then whenever their number has tripled.
@@ -59,6 +59,9 @@ class Stopping:
             thresholds. This never happens if the number of runs, a precision or a baseline is set.
         until_decided: Whether the number of runs is only a minimum. An inconclusive verdict then
             gets more or longer runs, as far as these are cheap, at any effort.
+        at_any_size: Whether a small scenario gets fewer and shorter runs too, as a large one does.
+        expected: The verdict that other results imply. If a scenario may get fewer runs, one that
+            has this verdict is enough.
     """
 
     precision: float | None = None
@@ -66,6 +69,8 @@ class Stopping:
     max_time_s: float | None = None
     allow_early_stop: bool = True
     until_decided: bool = False
+    at_any_size: bool = False
+    expected: Status | None = None
 
 
 class StoppingRule(NamedTuple):
@@ -81,6 +86,8 @@ class StoppingRule(NamedTuple):
         early_precision: The same half-width of the busiest workload, without which the experiment
             does not end before `runs`, unless it fails.
         may_shorten: Whether shorter runs may decide a large scenario.
+        at_any_size: Whether they may decide a small one too.
+        expected: The verdict that other results imply, which one run is enough to confirm.
         may_extend: Whether longer runs follow if these were too short to decide.
         trusts_one_pass: Whether one run that clearly passes is enough. One that clearly fails is.
         brackets_load: Whether a load only has to bound the max load. The utilization over `runs` is
@@ -95,6 +102,8 @@ class StoppingRule(NamedTuple):
     max_time_s: float | None = None
     early_precision: float | None = None
     may_shorten: bool = False
+    at_any_size: bool = False
+    expected: Status | None = None
     may_extend: bool = False
     trusts_one_pass: bool = False
     brackets_load: bool = False
@@ -200,6 +209,8 @@ class StoppingRule(NamedTuple):
 
     def _is_one_run_decisive(self, evidence: Evidence) -> bool:
         """Return whether the first run of a large scenario decides its verdict."""
+        if evidence.status == self.expected:
+            return True
         is_clear_pass = evidence.status == "pass" and evidence.margin > CLEAR_MARGIN
         if is_clear_pass:
             return self.trusts_one_pass and is_typical(evidence)
