@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
+from typing import Any
 
 from netsim.analysis.answer.capacity_range import CAPACITY_RANGE
 from netsim.analysis.answer.plan import run_steps, select_steps
@@ -15,6 +17,7 @@ from netsim.analysis.answer.thresholds import THRESHOLDS
 from netsim.analysis.answer.verdict_summary import summarize_verdict
 from netsim.analysis.capacity.placement_range import list_placement_warnings
 from netsim.analysis.experiment.effort import get_effort
+from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.judging import judge_runs, list_reported_checks
 from netsim.analysis.experiment.replay import describe_command
@@ -44,7 +47,14 @@ from netsim.simulation.runner.work import RunSize, load_unit_costs
 
 
 @collect_missing_parts()
-def run(
+def run(scenario: Scenario | Model | InputFiles, **options: Any) -> ResultData:
+    """Simulate a scenario. `options` are the arguments of `open_run`."""
+    with open_run(scenario, **options) as opened:
+        return opened.run_steps()
+
+
+@contextmanager
+def open_run(
     scenario: Scenario | Model | InputFiles,
     *,
     seed: int | None = None,
@@ -57,10 +67,12 @@ def run(
     stopping: Stopping | None = None,
     execution: Execution | None = None,
     progress: ProgressCallbacks | None = None,
-) -> ResultData:
-    """Simulate a scenario. `netsim.run` documents the arguments and exceptions.
+    tries_changes: bool = True,
+) -> Iterator[OpenRun]:
+    """Prepare to simulate a scenario. `netsim.run` documents the arguments and exceptions.
 
     In addition to what `netsim.run` accepts, `scenario` can be a model that is already built.
+    Without `tries_changes`, the result has no recommendations.
     """
     execution = execution or Execution()
     progress = progress or ProgressCallbacks()
@@ -99,8 +111,10 @@ def run(
         runner.setup_fraction = cost.setup_time_fraction
         runner.executor.call_time_s = run_size.work_s
         answer = Answer(runner, base, run_size, rule, wants_all_figures=bool(failure_matrix))
-        steps = select_steps(limits, failure_matrix=failure_matrix, unknowns=unknowns)
-        return _answer(_Report(answer, command), steps, progress)
+        steps = select_steps(
+            limits, failure_matrix=failure_matrix, unknowns=unknowns, tries_changes=tries_changes
+        )
+        yield OpenRun(answer, command, steps, progress)
 
 
 def _has_nothing_to_judge(scenario: Scenario, unknowns: Collection[Unknown]) -> bool:
@@ -124,27 +138,6 @@ def _shorten(size: RunSize, short: Experiment | None) -> RunSize:
     return size._replace(events=size.events_per_s * length_s, length_s=length_s)
 
 
-def _answer(report: _Report, steps: Sequence[Step], progress: ProgressCallbacks) -> ResultData:
-    """Run the steps, and show each early part of the result. Ctrl-C keeps what is finished."""
-    tracker = ProgressTracker(progress, report.answer, steps)
-    report.answer.runner.on_progress = tracker.add_runs
-    tracker.report_forecast()
-
-    def finish(step: Step) -> None:
-        tracker.finish_step()
-        if step is THRESHOLDS:
-            report.finish_own_runs()
-        is_section_complete = step in (THRESHOLDS, CAPACITY_RANGE)
-        if progress.on_partial_result and is_section_complete and CAPACITY_RANGE in steps:
-            progress.on_partial_result(report.build())
-
-    try:
-        run_steps(report.answer, steps, finish)
-    except Interrupted:
-        return report.build_incomplete()
-    return report.build()
-
-
 def _load_model(source: Scenario | Model | InputFiles) -> Model:
     if not isinstance(source, Model):
         source = build_model(source if isinstance(source, Scenario) else load(source))
@@ -152,14 +145,52 @@ def _load_model(source: Scenario | Model | InputFiles) -> Model:
     return source
 
 
-class _Report:
-    """Builds the result from an answer, at any time after the scenario's own runs."""
+class OpenRun:
+    """Runs the steps of an answer, and builds its result at any time after the first of them.
 
-    def __init__(self, answer: Answer, command: RunCommand) -> None:
+    Its runner stays open, so that a comparison can add runs.
+    """
+
+    def __init__(
+        self,
+        answer: Answer,
+        command: RunCommand,
+        steps: Sequence[Step],
+        progress: ProgressCallbacks,
+    ) -> None:
         self.answer = answer
         self._command = command
+        self._steps = steps
+        self._progress = progress
         self._started_at_s = time.perf_counter()
         self._own_result: ResultData | None = None
+
+    def run_steps(self) -> ResultData:
+        """Run the steps, and show each early part of the result. Ctrl-C keeps what is finished."""
+        steps = self._steps
+        show = self._progress.on_partial_result
+        tracker = ProgressTracker(self._progress, self.answer, steps)
+        self.answer.runner.on_progress = tracker.add_runs
+        tracker.report_forecast()
+
+        def finish(step: Step) -> None:
+            tracker.finish_step()
+            if step is THRESHOLDS:
+                self.finish_own_runs()
+            is_section_complete = step in (THRESHOLDS, CAPACITY_RANGE)
+            if show and is_section_complete and CAPACITY_RANGE in steps:
+                show(self.build())
+
+        try:
+            run_steps(self.answer, steps, finish)
+        except Interrupted:
+            return self.build_incomplete()
+        return self.build()
+
+    def replace_own_runs(self, evidence: Evidence) -> None:
+        """Take the figures and checks of the scenario itself from further runs."""
+        self.answer.verdict[0] = evidence
+        self._own_result = None
 
     def finish_own_runs(self) -> ResultData:
         """Return the part of the result that the scenario's own runs give. It is built once."""

@@ -52,7 +52,11 @@ _SEARCH_STEPS = (FINAL_STATE, CURE, EVENT_FIXES, OTHER_VALUES)
 
 
 def select_steps(
-    effort: Effort, *, failure_matrix: bool | None, unknowns: Collection[Unknown] = ()
+    effort: Effort,
+    *,
+    failure_matrix: bool | None,
+    unknowns: Collection[Unknown] = (),
+    tries_changes: bool = True,
 ) -> list[Step]:
     """Return the steps of an effort.
 
@@ -60,10 +64,13 @@ def select_steps(
         effort: The value of `--effort`.
         failure_matrix: True for `--failure-matrix`, and False for `--no-failure-matrix`.
         unknowns: The inputs that are only assumed. No step that rests on one of them runs.
+        tries_changes: Whether to simulate changes and other values, for the recommendations.
     """
     wanted = set(STEPS)
     if effort.level == "verdict":
         wanted = {THRESHOLDS, MATRIX_THRESHOLDS, REDUNDANCY}
+    if not tries_changes:
+        wanted -= {CURE, EVENT_FIXES, OTHER_VALUES, FAILURE_FIX, HEADROOM}
     if failure_matrix is True:
         wanted |= set(MATRIX_STEPS)
     if failure_matrix is False:
