@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping, Sequence
+from datetime import date
 from html import escape
 from typing import TYPE_CHECKING
 
@@ -68,10 +69,12 @@ def plan(
     margin: float | None = None,
     n_plus: int = 0,
     spine_down: bool = False,
+    zero_downtime: bool = False,
     accept: Sequence[str] = (),
     thresholds: Sequence[str] = (),
     growth: tuple[float, str] | None = None,
     months: int | None = None,
+    start: date | None = None,
     overrides: Mapping[str, object] | Overrides | None = None,
     search: SearchOptions | None = None,
     execution: Execution | None = None,
@@ -92,14 +95,16 @@ def plan(
         n_plus: The number of nodes that may be down. Without a search, the scenario is checked as
             it is.
         spine_down: Whether the thresholds must also hold with one spine switch down.
-        accept: With `n_plus`, services whose outage is a known risk. Crashes that leave them no
-            node to run on are ignored.
+        zero_downtime: Whether rolling updates must fail no request.
+        accept: With `n_plus` or `zero_downtime`, services whose outage is a known risk. Their
+            updates, and crashes that leave them no node to run on, are ignored.
         thresholds: The conditions to meet, such as "p99 < 50ms". They default to the scenario's
             thresholds. The default checks of `netsim.run` apply too.
         growth: A growth rate of all workloads and its period, such as `(0.08, "month")`. The answer
             is in `forecast`. `min_nodes` and `cheapest` instead size for the last month's load.
         months: With `growth`, the length of the plan. The default is a year, and a forecast
             reaches at least its first limit.
+        start: With `growth`, the date on which the load is that of the file. The default is today.
         overrides: Values to change in the file, as for `netsim.load`.
         search: The precision, seed and engine of the search.
         execution: The number of threads, or a Dask cluster. By default, all cores are used. This
@@ -130,6 +135,8 @@ def plan(
         margin=margin,
         growth=growth and _convert_to_monthly(*growth),
         months=months,
+        start=start,
+        zero_downtime=zero_downtime,
         accept=(accept,) if isinstance(accept, str) else tuple(accept),
     )
     return Plan.wrap(

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
+from datetime import date
 from pathlib import Path
 from typing import Annotated
 
@@ -85,7 +87,16 @@ def plan_capacity(
             PLANNING_HELP_HEADING,
         ),
     ] = None,
+    start: Annotated[
+        str | None,
+        declare_option(
+            "--start DATE",
+            "The first day of the plan for --growth, as YYYY-MM-DD. Default: today.",
+            PLANNING_HELP_HEADING,
+        ),
+    ] = None,
     thresholds: options.ThresholdOption = None,
+    zero_downtime: options.ZeroDowntimeOption = False,
     n_plus: options.NPlusOption = 0,
     spine_down: options.SpineDownOption = False,
     accept: options.AcceptOption = None,
@@ -169,6 +180,8 @@ def plan_capacity(
             thresholds=thresholds or (),
             growth=None if growth is None else _parse_growth_rate(growth),
             months=months,
+            start=None if start is None else _parse_date(start),
+            zero_downtime=zero_downtime,
             overrides=options.parse_overrides(set_values, add_values, loads, nodes, cpu_times),
             search=SearchOptions(
                 tolerance=precision, max_runs=max_runs, seed=seed, engine=engine, on_point=on_point
@@ -184,6 +197,13 @@ def plan_capacity(
         quiet=quiet,
     )
     raise typer.Exit(get_exit_code(describe_verdict(result)[0]))
+
+
+def _parse_date(text: str) -> date:
+    if re.fullmatch(r"2[0-9]{3}-[0-9]{2}-[0-9]{2}", text):
+        with suppress(ValueError):
+            return date.fromisoformat(text)
+    raise UsageError(f"invalid --start {text}: expected a date, such as 2030-01-31")
 
 
 def _parse_margin(text: str) -> float:

@@ -8,10 +8,12 @@ from typing import Any
 import pytest
 
 import netsim
+from netsim.analysis.cures.goals import NPlus
 from netsim.analysis.loading import loads
 from netsim.analysis.plan.catalog import load_machine_types
-from netsim.analysis.sweep.sizing import find_cheapest_passing_point_per_load
+from netsim.analysis.plan.cheapest import compute_cpu_limited_load_factor
 from netsim.core.errors import EngineError
+from netsim.network.build import build_model
 from netsim.report.html.plan_page import build_cost_vs_max_load_chart
 from netsim.report.text.plan import render_plan_text
 from netsim.scenario.instance_types import load_machine_catalog
@@ -107,6 +109,24 @@ def test_catalog_file_must_not_mix_currencies(tmp_path: Path) -> None:
         load_machine_types(file, NodeGroup.defaults())
 
 
+@pytest.mark.parametrize(
+    ("goal", "factor"),
+    [(NPlus(), 3), (NPlus(1), 0), (NPlus(1, ["db"]), 2), (NPlus(2, ["db"]), 1)],
+)
+def test_cpu_bound_ignores_the_crash_of_an_accepted_service(goal: NPlus, factor: float) -> None:
+    """The database has the largest node. web needs 2 CPUs, of which each app node has 2."""
+    scenario = loads("""netsim: 1
+nodes: {app: {role: manager, count: 3, cores: 2}, data: {cores: 16}}
+services:
+  web: {mode: global, placement: {constraints: [node.role == manager]}}
+  db: {placement: {constraints: [node.role == worker]}}
+""")
+
+    bound, _ = compute_cpu_limited_load_factor(build_model(scenario), {"web": 2, "db": 4}, goal)
+
+    assert bound == pytest.approx(factor)
+
+
 @pytest.mark.full
 @pytest.mark.parametrize(
     ("n_plus", "answer", "cpus"),
@@ -169,7 +189,7 @@ def test_sweep_does_not_price_extra_cores_of_a_named_machine(tmp_path: Path) -> 
 
     assert [point.get_number("price_per_h") for point in sweep.points] == [0.085, None]
     assert [point.result for point in sweep.points] == ["fail", "pass"]
-    assert find_cheapest_passing_point_per_load(sweep) == []
+    assert (sweep.answer.criterion, sweep.answer.best) == ("size", (1,))
 
 
 @pytest.mark.slow

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from datetime import date
 from pathlib import Path
 
 import pytest
@@ -35,9 +36,10 @@ def file(tmp_path: Path) -> Path:
 
 @pytest.mark.full
 def test_all_workloads_grow_and_a_store_gets_a_larger_machine(file: Path) -> None:
-    plan = netsim.plan(file, growth=(0.08, "month"))
+    plan = netsim.plan(file, growth=(0.08, "month"), start=date(2030, 7, 31))
 
     (step,) = plan.forecast.steps
+    assert step.due == date(2031, 2, 28)
     assert plan.forecast.months_left == pytest.approx(math.log(1.75, 1.08), abs=0.4)
     assert (plan.status, step.month, step.last_month) == ("found", 7, 12)
     assert step.set == {"nodes.box.machine": "hetzner/ccx23"}
@@ -239,3 +241,4 @@ thresholds: [users.errors < 0.1%]
     today = netsim.plan(file, growth=(0.08, "month"), months=1).forecast.today
 
     assert today.node_down.factor.value == pytest.approx(2, rel=0.15)
+    assert today.node_down.months.high <= today.capacity.months.high

@@ -90,13 +90,18 @@ def verify(runner: Runner, base: Experiment, rule: StoppingRule, goal: NPlus) ->
     """Return the evidence on a scenario and a goal, up to the first that fails."""
     found = take_until_failure(iter_thresholds(runner, base, rule))
     if found[-1].point_status != "fail" and has_matrix_thresholds(base.system):
-        matrix = FailureMatrix(runner, base, found[0])
-        with runner.outside_budget():
-            decide_thresholds(matrix)
-        found.append(judge_matrix(base, matrix.add_to(Summary())))
+        found.append(verify_matrix(runner, base, found[0]))
     if found[-1].point_status != "fail":
         found += take_until_failure(iter_n_plus(runner, goal, base, rule))
     return found
+
+
+def verify_matrix(runner: Runner, base: Experiment, original: Evidence) -> Evidence:
+    """Return the evidence on the thresholds of the failure matrix. `original` has plain runs."""
+    matrix = FailureMatrix(runner, base, original)
+    with runner.outside_budget():
+        decide_thresholds(matrix)
+    return judge_matrix(base, matrix.add_to(Summary()))
 
 
 def iter_thresholds(runner: Runner, base: Experiment, rule: StoppingRule) -> Iterable[Evidence]:

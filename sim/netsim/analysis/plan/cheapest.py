@@ -17,6 +17,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
+from netsim.analysis.cures.goals import NPlus
 from netsim.analysis.cures.memory_budget import compute_memory_shortages
 from netsim.analysis.experiment.models import describe_invalid_scenario
 from netsim.analysis.plan.catalog import MachineType
@@ -53,7 +54,7 @@ def compute_cpu_demand(scenario: Scenario) -> dict[str, float]:
 
 
 def compute_cpu_limited_load_factor(
-    model: Model, demand: dict[str, float], n_plus: int
+    model: Model, demand: dict[str, float], goal: NPlus
 ) -> tuple[float, Message]:
     """Return an upper bound on the load that the nodes' CPUs can handle, without simulating.
 
@@ -63,7 +64,7 @@ def compute_cpu_limited_load_factor(
     Args:
         model: The swarm with all nodes up.
         demand: The number of CPUs that each service keeps busy at the current load.
-        n_plus: The number of nodes that may be down. Tasks can then move to any eligible node.
+        goal: The crashes to survive. Tasks can then move to any eligible node.
 
     Returns:
         The bound as a multiple of the current load, and a message that names the limiting services.
@@ -80,8 +81,9 @@ def compute_cpu_limited_load_factor(
         services = [name for name in hosts if hosts[name] <= nodes]
         needed = math.fsum(demand[name] for name in services)
         specs = [scenario.services[name] for name in services]
-        eligible = (cpus[n.name] for n in all_nodes if any(meets_constraints(n, s) for s in specs))
-        left = sorted(eligible, reverse=True)[n_plus:]
+        eligible = [n.name for n in all_nodes if any(meets_constraints(n, s) for s in specs)]
+        down = _choose_crashes(model, sorted(eligible, key=cpus.__getitem__, reverse=True), goal)
+        left = (cpus[node] for node in eligible if node not in down)
         available = min(math.fsum(cpus[node] for node in nodes), math.fsum(left))
         reason = message(
             "analysis.too_few_cpus",
@@ -94,6 +96,18 @@ def compute_cpu_limited_load_factor(
     return min(bounds, key=lambda bound: bound[0])
 
 
+def _choose_crashes(model: Model, nodes: Sequence[str], goal: NPlus) -> set[str]:
+    """Return the first nodes that can crash together and leave each accepted service a node."""
+    specs = [model.scenario.services[name] for name in goal.accepted]
+    homes = [{k for k, node in model.nodes.items() if meets_constraints(node, x)} for x in specs]
+    down: set[str] = set()
+    for node in nodes:
+        is_ignored = any(node in home and home <= down | {node} for home in homes)
+        if len(down) < goal.size and not is_ignored:
+            down.add(node)
+    return down
+
+
 @dataclass
 class CheapestMachineSearch:
     """Finds the cheapest machine type and count for one node group.
@@ -101,7 +115,7 @@ class CheapestMachineSearch:
     Attributes:
         scenario: The scenario at its peak, with the margin added to its load.
         group: The name of the node group.
-        n_plus: The number of nodes that may be down.
+        goal: The crashes to survive.
         demand: The result of `compute_cpu_demand`.
         simulate: Verifies the scenario with a number of machines of a type in the group.
         on_candidate: Receives each candidate that was simulated.
@@ -112,7 +126,7 @@ class CheapestMachineSearch:
 
     scenario: Scenario
     group: str
-    n_plus: int
+    goal: NPlus
     demand: dict[str, float]
     simulate: Callable[[MachineType, int], PlanPoint]
     on_candidate: Callable[[PlanPoint], None] | None = None
@@ -175,7 +189,7 @@ class CheapestMachineSearch:
         services = self.scenario.services.values()
         if any(service.is_global for service in services):
             return max(MAX_NODE_COUNT, MAX_COUNT_FACTOR * current)
-        return max(current, sum(each.initial_task_count for each in services) + 2 * self.n_plus)
+        return max(current, sum(each.initial_task_count for each in services) + 2 * self.goal.size)
 
     def _get_max_node_count_below_best_cost(self, machine: MachineType, high: int) -> int:
         """Return the most nodes of this type, up to `high`, that cost less than the best so far.
@@ -214,7 +228,7 @@ class CheapestMachineSearch:
         except ScenarioError as error:
             reason = describe_invalid_scenario(error)
             return candidate(status="fail" if lacks_nodes(error) else "inconclusive", reason=reason)
-        bound, reason = compute_cpu_limited_load_factor(model, self.demand, self.n_plus)
+        bound, reason = compute_cpu_limited_load_factor(model, self.demand, self.goal)
         max_headroom = bound * (1 + self.margin) - 1 if bound < math.inf else None
         if bound < 1:
             return candidate(status="fail", reason=reason, max_headroom=max_headroom)

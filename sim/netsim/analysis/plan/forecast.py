@@ -19,7 +19,9 @@ import json
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from datetime import date
 
+from netsim.analysis.answer.defaults.table import describe_uses, find_in_max_load
 from netsim.analysis.answer.resource_limits import Crash, iter_calculated_crashes, rank_limits
 from netsim.analysis.capacity.explain import explain_failure
 from netsim.analysis.capacity.result import MaxLoad
@@ -46,13 +48,14 @@ from netsim.analysis.experiment.stopping import CHANGE, LOAD, PROBE, Stopping, S
 from netsim.analysis.failures.cases import explain_unsupported
 from netsim.analysis.plan.deficits import CapacityDeficit, InconclusiveMonth
 from netsim.analysis.plan.planner import DEFAULT_TOLERANCE, CapacityPlanner
-from netsim.analysis.plan.result import Forecast, ForecastStep, Growth, Runway
+from netsim.analysis.plan.result import Forecast, ForecastStep, Growth, Runway, add_months
 from netsim.core.errors import EngineError
 from netsim.core.messages import message
 from netsim.core.prices import HOURS_PER_MONTH
 from netsim.core.stats.intervals import Estimate
 from netsim.results.cost import estimate_price
 from netsim.results.findings import collect_findings
+from netsim.scenario.goals import Goals
 
 DEFAULT_MONTHS = 12
 MAX_MONTHS = 120
@@ -68,11 +71,13 @@ class Forecaster:
     Attributes:
         planner: Has the runner and the tolerated crashes, and receives the status and the notes.
         growth: The growth of all workloads.
+        start: The date of month 0.
         forecast: The result so far, which an interruption keeps.
     """
 
     planner: CapacityPlanner
     growth: Growth
+    start: date
     forecast: Forecast | None = None
     _noted_findings: set[tuple[str, ...]] = field(default_factory=set)
 
@@ -83,12 +88,15 @@ class Forecaster:
         months = months or self._choose_default_months(max_load)
         load_rps = compute_load_rps(base.system, [max_load.peaks[0].pilot])
         today = self._evaluate_step(base, max_load, (), 0, months)
+        defaults = find_in_max_load(max_load) if 1.0 in max_load.evidence else []
         self.forecast = Forecast(
             growth=self.growth,
+            start=self.start,
             months=months,
             load_rps=load_rps,
             today=today,
             limits=rank_limits(planner.runner, max_load),
+            defaults=tuple(describe_uses(defaults)),
         )
         for step in self._iter_later_steps(base, max_load, today, months):
             steps = (*self.forecast.steps, step)
@@ -311,9 +319,14 @@ class Forecaster:
             owner = root_cause.bottleneck.owner_name if root_cause else None
             node_down, single_points = self._assess_node_crashes(max_load, owner)
 
+        if node_down:
+            node_down = self._convert_to_months(_cap(node_down.factor, capacity), node_down.node)
+
+        due_month = max(0, first_month - 1)
         overrides = {key: text for each in base.changes for key, text in each.cli_overrides.items()}
         return ForecastStep(
-            month=max(0, first_month - 1),
+            month=due_month,
+            due=add_months(self.start, due_month),
             last_month=last_month,
             status=runs[reported_month].status,
             changes=join_changes(changes).instructions if changes else (),
@@ -337,7 +350,9 @@ class Forecaster:
         """Return the command that repeats the plain run of a month."""
         runner = self.planner.runner
         grown = base.at_load(self.growth.compute_factor(month))
-        thresholds = grown.system.thresholds
+        size, accepted, spine_down = self.planner.goal
+        goals = Goals(n_plus=size, accept=tuple(accepted), spine_down=spine_down)
+        thresholds = tuple(dict.fromkeys([*grown.system.thresholds, *goals.list_thresholds()]))
         if thresholds != grown.scenario.thresholds:
             overrides = overrides | {"thresholds": json.dumps(thresholds)}
         command = describe_command(
@@ -387,7 +402,11 @@ class Forecaster:
                 peak, runner.models.get(peak.loaded), runner.effort.ranked_tasks
             )
         ]
-        fatal_nodes = {crash.case.subject for crash, _ in crashes if crash.saturations is None}
+        fatal_nodes = {
+            crash.case.subject
+            for crash, _ in crashes
+            if crash.saturations is None and not self.planner.goal.list_accepted_on(crash.case)
+        }
         single_points = tuple(sorted(fatal_nodes))
         survivable = [(crash, peak) for crash, peak in crashes if crash.factor]
         if not survivable or not self._should_simulate_crashes(max_load, peaks):
@@ -481,6 +500,17 @@ def _choose_worst_crashes(
     )
     by_case = {crash.case: (crash, peak) for crash, peak in ordered}
     return list(by_case.values())
+
+
+def _cap(factor: Estimate, all_up: Estimate) -> Estimate:
+    """Limit the max load after a crash to that before it, since the swarm has to pass both."""
+
+    def choose_lower(*factors: float | None) -> float | None:
+        return min((each for each in factors if each is not None), default=None)
+
+    low = choose_lower(factor.low, all_up.low)
+    high = choose_lower(factor.high, all_up.high)
+    return Estimate(choose_lower(factor.value, all_up.value), low, high)
 
 
 def _get_load(runway: Runway | None) -> float:

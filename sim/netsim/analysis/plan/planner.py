@@ -28,6 +28,7 @@ from netsim.analysis.cures.goals import (
     list_measured_checks,
     list_nodes_down,
     verify,
+    verify_matrix,
 )
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.experiment import SATURATION_THRESHOLD, Experiment
@@ -45,6 +46,7 @@ from netsim.core.cause import Cause
 from netsim.core.errors import EngineError, Interrupted
 from netsim.core.messages import Message, message
 from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.scenario.goals import read_goals
 from netsim.scenario.safety import suggest_fix_for_stored_data
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import (
@@ -57,6 +59,9 @@ from netsim.scenario.thresholds import (
 MAX_NODE_COUNT_FACTOR = 64
 #: The relative precision of a max load with nodes down, or of one workload among several.
 DEFAULT_TOLERANCE = 0.02
+#: If updates fail requests at the max load, loads down to this many times less are tried, and the
+#: limit is found within this fraction. Each load needs several runs of every update.
+UPDATE_LOAD_RANGE, UPDATE_TOLERANCE = 16, 0.1
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -149,13 +154,40 @@ class CapacityPlanner:
         if bracket.end_reason == "all_pass":
             self.notes.append(message("analysis.search_range_exhausted"))
         judged = {text for each in search.peaks for text in each.list_thresholds()}
-        judged.update(each.text for each in parse_thresholds(scenario) if each.kind == "redundancy")
+        judged.update(each.text for each in parse_thresholds(scenario) if read_goals(each))
         if others := [text for text in scenario.thresholds if text not in judged]:
             self.notes.append(message("analysis.without_events", thresholds=others))
         factor = search.factor
         value = scale(factor.value) if factor.low else None
         update = {"value": value, "low": scale(factor.low or None), "high": scale(factor.high)}
         return summary.model_copy(update=update)
+
+    def limit_by_updates(self, base: Experiment, name: str, found: PlanSummary) -> PlanSummary:
+        """Lower a max load of workload `name` until its rolling updates fail no request."""
+        highest = found.low
+        current = found.current
+        if not (highest and current):
+            return found
+        texts = tuple(each.text for each in parse_thresholds(base.system) if read_goals(each))
+
+        def evaluate(at: float) -> SearchPointVerdict:
+            loaded = replace(base, workload=name).at_load(at / current).loaded
+            variant = Experiment(loaded, thresholds=texts)
+            original = self.runner.decide(variant)
+            matrix = verify_matrix(self.runner, variant, original)
+            if matrix.status != "pass" or at != highest:
+                self._record(at, [original, matrix] if matrix.status != "pass" else [matrix])
+            return SearchPointVerdict(matrix.status)
+
+        space = SearchSpace(highest / UPDATE_LOAD_RANGE, highest, UPDATE_TOLERANCE)
+        edge = find_pass_fail_boundary(evaluate, space, [space.hardest, space.easiest])
+        if edge.passing_bound == highest:
+            return found
+        self.status = "inconclusive"
+        self.evaluated_points = [x for x in self.evaluated_points if (x.at or 0) <= highest]
+        self._conclude(edge)
+        low = edge.passing_bound
+        return found.model_copy(update={"value": low, "low": low, "high": edge.failing_bound})
 
     def _search_as_run(
         self, base: Experiment, scale: Callable[[float], float | None]

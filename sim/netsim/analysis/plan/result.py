@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import calendar
+import datetime
 import math
 from typing import Literal
 
@@ -12,7 +14,7 @@ from netsim.core.cause import Cause
 from netsim.core.messages import Message
 from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.schema.manifest import ScenarioIdentity
-from netsim.results.schema.summary import ResourceLimit, Slowdown
+from netsim.results.schema.summary import AssumedInput, ResourceLimit, Slowdown
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.scenario.goals import Goals
 
@@ -20,6 +22,13 @@ PlanStatus = Literal["found", "impossible", "pass", "fail", "inconclusive"]
 
 
 MONTHS_PER_PERIOD = {"day": 12 / 365, "week": 84 / 365, "month": 1, "quarter": 3, "year": 12}
+
+
+def add_months(start: datetime.date, months: int) -> datetime.date:
+    """Return the same day in a later month, or the last day of a month that is too short."""
+    year, month_index = divmod(12 * start.year + start.month - 1 + months, 12)
+    _, days = calendar.monthrange(year, month_index + 1)
+    return datetime.date(year, month_index + 1, min(start.day, days))
 
 
 class Growth(AnalysisModel):
@@ -47,28 +56,32 @@ class PlanQuestion(AnalysisModel):
         n_plus: Number of nodes that may be down. Without the other fields, the question is
             whether the scenario as it is meets its thresholds with that many nodes down.
         spine_down: Whether the thresholds must also hold with one spine down.
+        zero_downtime: Whether rolling updates must fail no request.
         cheapest: Name of the node group whose cheapest machine type and count were searched for.
         margin: With `cheapest`, the further load and memory that the machines must allow for, as
             a fraction.
         accept: Services whose outage is accepted. Crashes that leave them no node are ignored.
         growth: Asks for a forecast. `min_nodes` and `cheapest` instead size for its last month.
         months: The length of the plan, if it was given.
+        start: The date of month 0, if it was given.
     """
 
     max_load: str | None
     min_nodes: str | None
     n_plus: int
     spine_down: bool = False
+    zero_downtime: bool = False
     cheapest: str | None = None
     margin: float = 0.0
     accept: tuple[str, ...] = ()
     growth: Growth | None = None
     months: int | None = None
+    start: datetime.date | None = None
 
     @property
     def goals(self) -> Goals:
         """The failures that the answer must survive."""
-        return Goals(n_plus=self.n_plus, accept=self.accept, spine_down=self.spine_down)
+        return Goals(self.zero_downtime, self.n_plus, self.accept, self.spine_down)
 
 
 class PlanSummary(AnalysisModel):
@@ -166,6 +179,7 @@ class ForecastStep(AnalysisModel):
 
     Attributes:
         month: When the changes are due, which is the last month of the step before.
+        due: The date of that month.
         last_month: The last month of the plan whose load passed a plain run. None if none did.
         status: The verdict of that run or, without one, of today's.
         command: The command for that run.
@@ -176,12 +190,13 @@ class ForecastStep(AnalysisModel):
         capacity: The max load, with the crashes that `n_plus` tolerates.
         bottleneck: The resource that limits it.
         limit: What fails first above it.
-        node_down: The max load after the worst crash that is no outage. None with `n_plus`, and
-            after changes if each run takes a second or more.
-        single_points: The nodes whose crash is an outage at any load.
+        node_down: The max load after the worst crash that is no outage, but at most `capacity`.
+            None with `n_plus`, and after changes if each run takes a second or more.
+        single_points: The nodes whose crash is an outage at any load, unless that is accepted.
     """
 
     month: int
+    due: datetime.date
     last_month: int | None
     status: Status
     command: str
@@ -206,19 +221,23 @@ class Forecast(AnalysisModel):
 
     Attributes:
         growth: The growth of all workloads.
+        start: The date of month 0.
         months: The length of the plan.
         load_rps: Today's peak load.
         today: The swarm without changes.
         limits: What runs out in it, as in `summary.capacity.limits` of a run.
         steps: The changes, in order.
+        defaults: The defaults that decide today's max load, as in `summary.assumptions` of a run.
     """
 
     growth: Growth
+    start: datetime.date
     months: int
     load_rps: RoundedFloat
     today: ForecastStep
     limits: tuple[ResourceLimit, ...] = ()
     steps: tuple[ForecastStep, ...] = ()
+    defaults: tuple[AssumedInput, ...] = ()
 
     @computed_field  # type: ignore[prop-decorator]
     @property

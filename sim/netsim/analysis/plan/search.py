@@ -8,6 +8,7 @@ import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from datetime import date
 
 from netsim.analysis.capacity.search import TOLERANCE
 from netsim.analysis.cures.change import ScenarioChange
@@ -56,6 +57,7 @@ from netsim.network.build import build_model
 from netsim.results.cost import estimate_price
 from netsim.results.docker_releases import list_newer_release_notes
 from netsim.results.schema.manifest import ScenarioIdentity
+from netsim.scenario.goals import Goals
 from netsim.scenario.instance_types import load_machine_catalog
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
@@ -98,7 +100,8 @@ def plan(
     notes += list_newer_release_notes(map(original.release, original.nodes))
     _validate_names(question, original)
     all_thresholds = expand_thresholds(original, thresholds, question.max_load)
-    base = Experiment(original, thresholds=all_thresholds)
+    updates = Goals(question.zero_downtime, accept=question.accept).list_thresholds()
+    base = Experiment(original, thresholds=tuple(dict.fromkeys([*all_thresholds, *updates])))
     scenario = base.system
     question = _include_redundancy_thresholds(question, scenario)
     _validate_swarm(question, base)
@@ -126,7 +129,8 @@ def plan(
     planner.notes += _list_closing_notes(planner, scenario, question, answer.summary)
     checks = (each for point in planner.evaluated_points for each in point.thresholds)
     implicit = dict.fromkeys(each.text for each in checks if each.implicit and each.unit)
-    stated = dict.fromkeys([*scenario.thresholds, *question.goals.list_thresholds()])
+    redundancy = question.goals._replace(zero_downtime=False).list_thresholds()
+    stated = dict.fromkeys([*scenario.thresholds, *redundancy])
     change = answer.change
     result = PlanData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
@@ -166,7 +170,7 @@ def plan(
 def _include_redundancy_thresholds(question: PlanQuestion, scenario: Scenario) -> PlanQuestion:
     """Return the question with the spare nodes and spines that the thresholds ask for."""
     thresholds = [each for each in parse_thresholds(scenario) if each.kind == "redundancy"]
-    goals = question.goals.include(thresholds)
+    goals = question.goals._replace(zero_downtime=False).include(thresholds)
     spine_down = must_survive_spine(scenario, is_requested=goals.spine_down)
     update = {"n_plus": goals.n_plus, "accept": goals.accept, "spine_down": spine_down}
     return question.model_copy(update=update)
@@ -188,10 +192,12 @@ def _run_search(
         )
     elif question.growth and question.min_nodes is None:
         answer.summary = PlanSummary(unit="/s")
-        answer.forecaster = Forecaster(planner, question.growth)
+        answer.forecaster = Forecaster(planner, question.growth, question.start or date.today())
         answer.forecaster.run(base, question.months)
     elif question.max_load is not None:
         answer.summary = planner.find_max_load(base, question.max_load)
+        if Goals().include(parse_thresholds(base.system)).zero_downtime:
+            answer.summary = planner.limit_by_updates(base, question.max_load, answer.summary)
     elif question.min_nodes is not None:
         answer.summary = planner.find_min_nodes(base, question.min_nodes)
     else:
@@ -246,7 +252,7 @@ def _list_closing_notes(
         notes += _list_caveats(scenario, question, summary)
     elif planner.limiting_point:
         notes += planner.limiting_point.notes
-    if question.accept:
+    if question.accept and question.n_plus:
         notes.append(message("analysis.accepted", services=question.accept))
     return notes
 
@@ -279,7 +285,7 @@ def _validate_plan_goal(question: PlanQuestion, *, has_catalog: bool) -> None:
     goals = [each for each in exclusive_options if each is not None]
     if len(goals) > 1:
         raise EngineError("--max-load, --min-nodes and --cheapest cannot be used together")
-    if not (goals or question.n_plus or question.spine_down or question.growth):
+    if not (goals or question.goals.list_thresholds() or question.growth):
         raise EngineError(
             "nothing to plan: pass --growth 5%/month, --min-nodes GROUP or --cheapest GROUP; "
             "netsim run reports the max load"
@@ -292,8 +298,10 @@ def _validate_plan_goal(question: PlanQuestion, *, has_catalog: bool) -> None:
         raise EngineError("--margin requires --cheapest GROUP")
     if not 0 <= question.margin <= MAX_MARGIN:
         raise EngineError(f"--margin must be from 0% to {MAX_MARGIN:.0%}")
-    if question.accept and not question.n_plus:
-        raise EngineError("--accept requires --n-plus N")
+    if question.accept and not (question.n_plus or question.zero_downtime):
+        raise EngineError("--accept requires --zero-downtime or --n-plus N")
+    if question.start and not question.growth:
+        raise EngineError("--start requires --growth")
 
 
 def _find_cheapest_machines(
@@ -324,7 +332,7 @@ def _find_cheapest_machines(
     scenario = peak.on(base).loaded
     on_point = planner.options.on_point
     search = CheapestMachineSearch(
-        scenario, group, planner.goal.size, demand, simulate, on_point, margin
+        scenario, group, planner.goal, demand, simulate, on_point, margin
     )
     try:
         candidates = search.run(types)

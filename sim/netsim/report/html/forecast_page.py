@@ -13,25 +13,30 @@ from netsim.report.text.forecast import ForecastText
 if TYPE_CHECKING:
     from plotly.graph_objects import Figure
 
+_MAX_TICKS = 6
+
 
 def render_forecast(plan: PlanData, forecast: Forecast) -> str:
     """Return a forecast as a self-contained HTML document."""
     text = ForecastText(plan, forecast)
     figures = {
-        "months": _build_month_chart(forecast, text.condition),
+        "months": _build_month_chart(forecast, text),
         "limits": build_limits_chart(forecast.limits),
     }
     return render_page("forecast.html.j2", figures, plan=plan, text=text)
 
 
-def _build_month_chart(forecast: Forecast, condition: str) -> Figure:
+def _build_month_chart(forecast: Forecast, text: ForecastText) -> Figure:
     months = [*range(forecast.months + 1)]
     rps = forecast.load_rps
     today = forecast.today.capacity
     figure = charts.create_figure(
         340,
-        xaxis=charts.build_axis("", "Months from today")
-        | {"range": [0, forecast.months], "dtick": -(-forecast.months // 12), "tickangle": 0},
+        xaxis={
+            "range": [0, forecast.months],
+            "dtick": -(-forecast.months // _MAX_TICKS),
+            "labelalias": {str(month): text.format_date(month) for month in months},
+        },
         yaxis=charts.build_axis("", "req/s"),
         hovermode="x unified",
     )
@@ -45,7 +50,7 @@ def _build_month_chart(forecast: Forecast, condition: str) -> Figure:
     )
     stages = [[x for x in forecast.stages if x.month <= month][-1] for month in months]
     for name, color, dash, runways in (
-        (f"Max load, {condition}", charts.BLUE, "solid", [x.capacity for x in stages]),
+        (f"Max load, {text.condition}", charts.BLUE, "solid", [x.capacity for x in stages]),
         ("Max load, a node down", charts.ORANGE, "solid", [x.node_down for x in stages]),
         ("Without changes", charts.BLUE, "dot", [today for _ in stages if forecast.steps]),
     ):

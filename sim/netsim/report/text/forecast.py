@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator
+from datetime import date, timedelta
 
-from netsim.analysis.plan.result import Forecast, ForecastStep, PlanData, Runway
+from netsim.analysis.plan.forecast import MAX_MONTHS
+from netsim.analysis.plan.result import Forecast, ForecastStep, PlanData, Runway, add_months
 from netsim.core.formatting import format_count, format_percent, format_rps, join_with_conjunction
 from netsim.core.prices import HOURS_PER_MONTH, format_monthly_cost
 from netsim.report.messages import render
+from netsim.report.presentation.defaults import list_default_notes
 from netsim.report.presentation.limits import format_factor, label_limit
 from netsim.report.presentation.phrases import drop_period, format_max_load, to_sentence
 from netsim.report.presentation.view import Verdict
@@ -19,8 +22,12 @@ from netsim.report.text.page import (
     format_notes,
     replace_node_names,
 )
+from netsim.results.schema.summary import Summary
 
 MAX_LIMITS_SHOWN = 3
+DAYS_PER_MONTH = 365.25 / 12
+#: `strftime` would follow the locale.
+_MONTH_NAMES = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec"
 
 
 def name_tolerated_failures(plan: PlanData) -> str:
@@ -82,7 +89,8 @@ class ForecastText:
         """The scenario and the question."""
         rate = format_percent(self.forecast.growth.per_month)
         months = format_count(self.forecast.months, "month")
-        return f"{self.plan.scenario.name}: all workloads grow by {rate} a month for {months}"
+        growth = f"all workloads grow by {rate} a month for {months}"
+        return f"{self.plan.scenario.name}: {growth} from {self.format_date(0)}"
 
     @property
     def verdict(self) -> Verdict:
@@ -93,16 +101,17 @@ class ForecastText:
         if today.status != "pass":
             text = f"The thresholds {'fail' if today.status == 'fail' else 'are undecided'} today."
         elif today.last_month == self.forecast.months:
-            text = f"The swarm lasts through month {today.last_month} without a change."
+            text = f"Without a change, the swarm lasts through {self._name_month(today.end_month)}."
         else:
-            text = f"Without a change, the thresholds hold through month {today.last_month}."
+            last = self._name_month(today.end_month)
+            text = f"Without a change, the thresholds hold through {last}."
         if steps:
             count = format_count(len(steps), "step")
-            text += f" With {count}, they hold through month {final.last_month}."
+            text += f" With {count}, they hold through {self._name_month(final.end_month)}."
         if self.plan.manifest.interrupted:
             return Verdict("INTERRUPTED", text, "warning")
         if final.end_month < self.forecast.months:
-            text += f" No change was found for month {final.end_month + 1}."
+            text += f" No change was found for {self._name_month(final.end_month + 1)}."
         if is_fragile := today.single_points or (
             today.node_down and today.node_down.months.value == 0
         ):
@@ -121,20 +130,21 @@ class ForecastText:
         yield (
             "Peak load today",
             format_rps(forecast.load_rps),
-            f"{format_rps(end)} in month {forecast.months}",
+            f"{format_rps(end)} on {self.format_date(forecast.months)}",
             "",
         )
         for label, each in (
             ("Thresholds fail", today.capacity),
-            ("With a node down", today.node_down),
+            ("Fail with a node down", today.node_down),
         ):
             if each:
                 condition = (
                     self._rename(f"without {each.node}") if each.node else f"with {self.condition}"
                 )
-                detail = f"max load {self._format_load(each)} {condition}"
+                after, by = self._describe_failure_time(each)
+                detail = f"{by}max load {self._format_load(each)} {condition}"
                 status = "fail" if each.months.value == 0 else ""
-                yield label, _format_months(each), detail, status
+                yield label, after, detail, status
         if self._final.monthly_cost is not None:
             detail = f"{self._format_cost(today)} today" if forecast.steps else "unchanged"
             detail += ", with traffic" if self.plan.counts_traffic else ", nodes only"
@@ -165,15 +175,38 @@ class ForecastText:
                 if self._today.monthly_cost is None
                 else "The final cost is unknown, because the new hardware has no price."
             )
+        yield from list_default_notes(Summary(assumptions=self.forecast.defaults))
         notes = (note for step in self.forecast.steps for note in step.notes)
         yield from dict.fromkeys(map(render, (*notes, *self.plan.notes)))
+
+    def format_date(self, month: int) -> str:
+        """Return the date of a month of the plan, such as `2 Aug 2030`."""
+        day = add_months(self.forecast.start, month)
+        return f"{day.day} {_format_month(day)}"
+
+    def _name_month(self, month: int) -> str:
+        return f"{self.format_date(month)} (month {month})"
+
+    def _describe_failure_time(self, runway: Runway) -> tuple[str, str]:
+        """Return the last date on which a max load is enough, and the one by which it is not."""
+        if runway.months.high == 0:
+            return "today", ""
+        passing = min(math.floor(runway.months.low or 0), MAX_MONTHS)
+        if runway is self._today.capacity and self._today.end_month < self.forecast.months:
+            passing = max(0, self._today.end_month)  # The plain runs decide, as in the verdict.
+        after = f"after {self.format_date(passing)}" if passing else "possibly today"
+        if runway.months.low and not passing:
+            after = "after today"
+        if runway.months.high is None or runway.months.high > MAX_MONTHS:
+            return after, ""
+        return after, f"by {self.format_date(max(passing + 1, math.ceil(runway.months.high)))}; "
 
     def _format_step(self, step: ForecastStep) -> tuple[str, ...]:
         limit = step.bottleneck.message if step.bottleneck else step.limit
         if step is self._today:
             when = "Today"
         elif step.month:
-            when = f"By month {step.month}"
+            when = f"By {self.format_date(step.month)}"
         else:
             when = "Now"
         return (
@@ -181,7 +214,7 @@ class ForecastText:
             to_sentence(join_with_conjunction(map(render, step.changes)) or "no change"),
             self._format_cost(step),
             self._format_load(step.capacity),
-            "-" if step.last_month is None else f"month {step.last_month}",
+            "-" if step.last_month is None else self.format_date(step.last_month),
             drop_period(self._rename(render(limit))) if limit else "none found",
         )
 
@@ -196,19 +229,15 @@ class ForecastText:
     def _format_full(self, factor: float | None) -> str:
         if not factor:
             return "-" if factor is None else "outage"
-        months = self.forecast.growth.count_months(factor)
-        return f"{f'month {months:.1f}' if months else 'today'} ({format_factor(factor)})"
+        months = self.forecast.growth.count_months(factor) or 0
+        if months > MAX_MONTHS:
+            return f"after {format_count(MAX_MONTHS // 12, 'year')} ({format_factor(factor)})"
+        day = self.forecast.start + timedelta(days=months * DAYS_PER_MONTH)
+        return f"{_format_month(day) if months else 'today'} ({format_factor(factor)})"
 
     def _rename(self, text: str) -> str:
         return replace_node_names(text, self.plan.hostnames)
 
 
-def _format_months(runway: Runway) -> str:
-    """Format the interval of the time left in whole months, rounded outward."""
-    low = math.floor(runway.months.low or 0)
-    high = runway.months.high
-    if high is None:
-        return f"after month {low}"
-    if not high:
-        return "today"
-    return f"month {low} to {math.ceil(high)}" if low else f"today to month {math.ceil(high)}"
+def _format_month(day: date) -> str:
+    return f"{_MONTH_NAMES.split()[day.month - 1]} {day.year}"

@@ -118,7 +118,8 @@ def describe_header(plan: PlanData) -> str:
 
 def _describe_tolerated_node_failures(plan: PlanData) -> str:
     down = name_tolerated_failures(plan)
-    return down and f" with {down}"
+    goals = [down, "lossless updates" if plan.question.zero_downtime else ""]
+    return f" with {' and '.join(filter(None, goals))}" if any(goals) else ""
 
 
 def describe_verdict(plan: PlanData) -> tuple[str, str]:
