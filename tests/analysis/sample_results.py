@@ -13,7 +13,8 @@ from netsim.analysis.plan.result import (
     PlanQuestion,
     PlanSummary,
 )
-from netsim.analysis.sweep.result import SweepPoint
+from netsim.analysis.sweep.answer import find_answer
+from netsim.analysis.sweep.result import SweepAnswer, SweepPoint
 from netsim.analysis.verify import VerifiedMetric
 from netsim.api.plan import Plan
 from netsim.api.sweep import Sweep
@@ -55,6 +56,7 @@ def make_sweep(*, with_thresholds: bool = True, with_prices: bool = True) -> Swe
             status = "pass" if p99_s < 0.025 else "fail"
             check = ThresholdResult(
                 text=SWEEP_THRESHOLD,
+                metric="users.latency.p99",
                 value=p99_s,
                 low=0.9 * p99_s,
                 high=1.1 * p99_s,
@@ -68,6 +70,7 @@ def make_sweep(*, with_thresholds: bool = True, with_prices: bool = True) -> Swe
                     values={"nodes.node.count": str(nodes), "load.users.rate": f"{load_rps}/s"},
                     status="ok",
                     thresholds={SWEEP_THRESHOLD: status} if with_thresholds else {},
+                    checks=(check,) if with_thresholds else (),
                     unmet=(check,) if with_thresholds and status == "fail" else (),
                     metrics=metrics | ({"price_per_h": 0.1 * nodes} if with_prices else {}),
                 )
@@ -78,8 +81,20 @@ def make_sweep(*, with_thresholds: bool = True, with_prices: bool = True) -> Swe
         status="invalid",
         reason=message("analysis.invalid_scenario", problem="a swarm needs a node"),
     )
-    return Sweep(
+    sweep = Sweep(
         scenario="shop.yaml", design="grid", varied=tuple(invalid.values), points=(*points, invalid)
+    )
+    return change_sweep(sweep)
+
+
+def change_sweep(sweep: Sweep, **fields: object) -> Sweep:
+    """Return a copy of a sweep with other fields, renumbered points and the answer for them."""
+    changed = sweep.model_copy(update=fields)
+    points = [each.model_copy(update={"point": n}) for n, each in enumerate(changed.points)]
+    changed = changed.model_copy(update={"points": tuple(points)})
+    has_answer = changed.is_complete and not changed.sensitivity
+    return changed.model_copy(
+        update={"answer": find_answer(changed) if has_answer else SweepAnswer()}
     )
 
 

@@ -18,7 +18,13 @@ from netsim.report.text.plan import describe_verdict, render_plan_text
 from netsim.report.text.sweep import render_sweep_text
 from netsim.report.text.trace import render_trace
 from netsim.report.text.verify import render_verification_text
-from tests.analysis.sample_results import make_plan, make_sweep, make_verification, scale_samples
+from tests.analysis.sample_results import (
+    change_sweep,
+    make_plan,
+    make_sweep,
+    make_verification,
+    scale_samples,
+)
 from tests.results.fake_results import SCENARIO_TEXT, make_result
 
 HOSTNAMES = {"nodes.worker.hostnames": ["fra-app-01", "fra-app-02"]}
@@ -152,7 +158,7 @@ def test_verbose_plan_with_report(snapshot: SnapshotAssertion) -> None:
 
 @pytest.mark.parametrize("case", SWEEP_CHANGES)
 def test_sweep_table(case: str, snapshot: SnapshotAssertion) -> None:
-    assert render_sweep_text(make_sweep().model_copy(update=SWEEP_CHANGES[case])) == snapshot
+    assert render_sweep_text(change_sweep(make_sweep(), **SWEEP_CHANGES[case])) == snapshot
 
 
 @pytest.mark.slow

@@ -25,7 +25,7 @@ from netsim.report.text.compare import render_comparison_markdown, render_compar
 from netsim.report.text.markdown import render_run_markdown
 from netsim.results.io import format_resources_csv
 from netsim.results.result import ResultData
-from tests.analysis.sample_results import make_plan, make_sweep, make_verification
+from tests.analysis.sample_results import change_sweep, make_plan, make_sweep, make_verification
 from tests.report.hostile_results import CONTROL_CHARACTERS, MARKUP, PAYLOAD, make_hostile
 from tests.report.html.parsed_page import ParsedPage
 from tests.report.simulated_results import simulate
@@ -90,9 +90,7 @@ def test_sweep_page_escapes_paths_and_values() -> None:
     )
     varied = tuple(path + PAYLOAD for path in sweep.varied)
 
-    assert_markup_is_text(
-        render_sweep(sweep.model_copy(update={"varied": varied, "points": points}))
-    )
+    assert_markup_is_text(render_sweep(change_sweep(sweep, varied=varied, points=points)))
 
 
 def test_plan_page_escapes_thresholds() -> None:

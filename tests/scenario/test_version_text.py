@@ -9,7 +9,6 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
-from netsim.analysis.sweep.sizing import find_cheapest_passing_point_per_load
 from netsim.analysis.sweep.spec import apply_point, read_sweep_file
 from netsim.network.build import build_model
 from netsim.scenario import ScenarioError
@@ -141,7 +140,7 @@ def test_variants_named_after_releases_have_no_size(tmp_path: Path) -> None:
 
     sweep = netsim.sweep(write_sweep(tmp_path, variants), runs=1)
 
-    assert find_cheapest_passing_point_per_load(sweep) == []
+    assert sweep.answer.criterion == "metrics"
 
 
 @pytest.mark.parametrize(

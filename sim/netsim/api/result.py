@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
 from netsim.api.tables import build_table
@@ -13,6 +14,8 @@ from netsim.results.result import ResultData
 if TYPE_CHECKING:
     import pandas as pd
     import plotly.graph_objects as go
+
+    from netsim.api.sweep import Sweep
 
 
 class Result(ResultData):
@@ -105,15 +108,16 @@ class Result(ResultData):
         return render_notebook(self)
 
 
-def load_result(path: str | os.PathLike[str]) -> Result:
-    """Load a result that `Result.save` or `netsim run --out` wrote.
+def load_result(path: str | os.PathLike[str]) -> Result | Sweep:
+    """Load what `netsim run --out`, `netsim sweep --out` or their `save` methods wrote.
 
     Args:
-        path: The output directory, or its `result.json`. The CSV tables next to that file are read
-            if they exist. Without them, the result has no time series and at most 200 resources.
+        path: The output directory, or its `result.json` or `sweep.json`. The CSV tables next to a
+            `result.json` are read if they exist. Without them, the result has no time series and
+            at most 200 resources.
 
     Returns:
-        The result.
+        The `Result` of a run, or the `Sweep`.
 
     Raises:
         ResultError: A file cannot be read, is damaged or has a different schema version.
@@ -126,4 +130,11 @@ def load_result(path: str | os.PathLike[str]) -> Result:
         ...     netsim.load_result(directory).to_dict() == result.to_dict()
         True
     """
+    from netsim.api.sweep import SWEEP_FILE, load_sweep
+
+    file = Path(path)
+    if (file / SWEEP_FILE).is_file() and not (file / io.RESULT_FILE).exists():
+        file /= SWEEP_FILE
+    if file.name == SWEEP_FILE:
+        return load_sweep(file)
     return Result.wrap(io.load_result(path))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -10,7 +11,8 @@ from typing import TYPE_CHECKING, Any
 from netsim.analysis.experiment.runner import Execution
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.analysis.sweep import run as analysis
-from netsim.analysis.sweep.result import VARIANT_PARAMETER, SweepData
+from netsim.analysis.sweep.result import SweepData
+from netsim.analysis.sweep.roles import list_numbers
 from netsim.analysis.sweep.sensitivity import Sensitivity
 from netsim.api.json_document import JsonDocument
 from netsim.core.atomic_write import write_files_atomically
@@ -19,12 +21,20 @@ from netsim.report.ci.junit import render_sweep_junit
 from netsim.report.html.sweep_page import render_sweep
 from netsim.report.save import JUNIT_FILE
 from netsim.report.text.sweep import explain_point
-from netsim.results.io import REPORT_FILE, format_csv, write_text_files
+from netsim.report.text.sweep_answer import describe_answer
+from netsim.results.io import (
+    REPORT_FILE,
+    format_csv,
+    read_document,
+    validate_document,
+    write_text_files,
+)
 from netsim.scenario.overrides import Overrides
-from netsim.scenario.version_text import is_version_path
 
 if TYPE_CHECKING:
     import pandas as pd
+
+SWEEP_FILE = "sweep.json"
 
 
 class Sweep(SweepData, JsonDocument):
@@ -32,16 +42,31 @@ class Sweep(SweepData, JsonDocument):
 
     @property
     def frame(self) -> pd.DataFrame:
-        """The table of `points.csv`. Varied values without a unit are numbers, except versions."""
+        """A row for each point, with its varied values and the metrics of `points.csv`.
+
+        `status` is "pass", "fail" or "inconclusive", or says why the point has no results. `best`
+        is true for the points of `answer.best`. Varied quantities are numbers in base units, such
+        as seconds or req/s. A confidence interval has the columns `NAME_low` and `NAME_high`.
+        """
         import pandas as pd
 
         columns, rows = self._build_table()
         table = pd.DataFrame(rows, columns=columns)
-        for path in set(self.varied) - {VARIANT_PARAMETER}:
-            numbers = pd.to_numeric(table[path], errors="coerce")
-            if not numbers.isna().any() and not is_version_path(path):
-                table[path] = numbers
-        return table
+        table["status"] = [
+            point.gate_status if point.status == "ok" else point.status for point in self.points
+        ]
+        for path in self.varied:
+            numbers = list_numbers(self, path)
+            if any(number is not None for number in numbers):
+                table[path] = pd.Series(numbers)
+        table.insert(2, "best", table["point"].isin(self.answer.best))
+        return table.rename(columns=lambda name: re.sub(r"\.(low|high)$", r"_\1", name))
+
+    def to_dict(self) -> dict[str, Any]:
+        """Return the content of `sweep.json`, in which the answer includes its English text."""
+        document = super().to_dict()
+        document["answer"]["text"] = describe_answer(self)
+        return document
 
     def to_csv(self) -> str:
         """Return the text of `points.csv`, which does not depend on the number of workers."""
@@ -63,7 +88,7 @@ class Sweep(SweepData, JsonDocument):
         """
         texts = {
             "points.csv": self.to_csv(),
-            "sweep.json": self.to_json(),
+            SWEEP_FILE: self.to_json(),
             JUNIT_FILE: render_sweep_junit(self),
         }
         paths = write_text_files(directory, texts | {REPORT_FILE: render_sweep(self)})
@@ -92,6 +117,20 @@ class Sweep(SweepData, JsonDocument):
         return self.frame.to_html(index=False, max_rows=60, max_cols=20)
 
 
+def load_sweep(file: Path) -> Sweep:
+    """Load a `sweep.json`.
+
+    Raises:
+        ResultError: The file cannot be read or is damaged.
+    """
+    document = read_document(file)
+    if isinstance(document, dict):
+        document["schema_version"] = document.pop("schema", None)
+        if isinstance(document.get("answer"), dict):
+            document["answer"].pop("text", None)
+    return validate_document(Sweep, document, file)
+
+
 def sweep(
     file: str | os.PathLike[str],
     *,
@@ -100,9 +139,11 @@ def sweep(
     runs: int | None = None,
     engine: str = "auto",
     cache: bool = True,
+    fail_fast: bool = False,
     sensitivity: Sensitivity | None = None,
     execution: Execution | None = None,
     progress: ProgressCallbacks | None = None,
+    on_point: analysis.PointCallback | None = None,
 ) -> Sweep:
     """Simulate every point of a sweep file.
 
@@ -110,14 +151,17 @@ def sweep(
         file: The path of the sweep file.
         overrides: Values to change in the scenario at every point, as for `netsim.load`.
         seed: The random seed, which all points share. Defaults to the scenario's seed.
-        runs: The exact number of runs per point. By default, a point starts with the runs of the
-            sweep file or the scenario, and gets more if it is inconclusive.
+        runs: The exact number of runs per point. By default, a point gets as many as its verdict
+            needs, and at least those that the sweep file or the scenario sets.
         engine: The simulation engine, as for `netsim.run`.
         cache: Whether to keep the runs on disk and reuse them.
+        fail_fast: Whether to start with the hardest point by calculation, and to end at the first
+            point that fails. With several jobs, which other points are finished then can vary.
         sensitivity: A sensitivity analysis to perform instead of the file's design.
         execution: The number of processes or a Dask address. By default, all points are simulated
             in the calling process. This does not affect the results.
-        progress: `on_progress` is called after each point that is simulated.
+        progress: `on_progress` is called after each point.
+        on_point: Receives the sweep without results, and each point as soon as it is finished.
 
     Returns:
         The results. A point that cannot be simulated has a `status` and a `reason`. After Ctrl-C,
@@ -141,8 +185,10 @@ def sweep(
             runs=runs,
             engine=engine,
             cache=cache,
+            fail_fast=fail_fast,
             sensitivity=sensitivity,
             execution=execution,
             progress=progress,
+            on_point=on_point,
         )
     )

@@ -10,14 +10,14 @@ import typer
 
 from netsim.cli import options
 from netsim.cli.ci import write_summary
-from netsim.cli.errors import ExitCode, UsageError, get_exit_code, require_complete
+from netsim.cli.errors import ExitCode, UsageError, get_exit_code, print_stderr, require_complete
 from netsim.cli.options import OutputFormat, declare_option
 from netsim.cli.output import (
     convert_write_errors_to_usage_errors,
     create_output_directory,
     print_result,
 )
-from netsim.cli.progress import show_progress
+from netsim.cli.progress import is_interactive, show_progress
 
 SENSITIVITY_HELP_HEADING = "Sensitivity options"
 
@@ -46,6 +46,14 @@ def run_sweep(
             "Sweep options",
         ),
     ] = None,
+    fail_fast: Annotated[
+        bool,
+        declare_option(
+            "--fail-fast",
+            "With --fail-on any, start with the hardest point and end at the first that fails.",
+            "Sweep options",
+        ),
+    ] = False,
     set_values: options.SetOverrideOption = None,
     add_values: options.AddOverrideOption = None,
     loads: options.LoadOption = None,
@@ -101,9 +109,10 @@ def run_sweep(
 ) -> None:
     """Simulate many variants of a scenario, for example in CI.
 
-    Each combination is a point. Results are cached, so an interrupted sweep continues where it
-    stopped. Without --fail-on, it exits with code 0 even if points fail their thresholds. It exits
-    with code 3 if no point could be simulated.
+    Each combination is a point. The last line names the best choice, or what each load needs.
+    Results are cached, so an interrupted sweep continues where it stopped. Without --fail-on, it
+    exits with code 0 even if points fail their thresholds. It exits with code 3 if no point could
+    be simulated.
 
     Examples:
         netsim sweep sweep.yaml -o out
@@ -111,15 +120,28 @@ def run_sweep(
         netsim sweep sweep.yaml --sensitivity morris --metric users.latency.p99
     """
     from netsim.analysis.experiment.runner import Execution
+    from netsim.analysis.sweep.result import SweepData, SweepPoint
     from netsim.analysis.sweep.sensitivity import Sensitivity
     from netsim.api.sweep import sweep
     from netsim.core.extras import require_extra
-    from netsim.report.text.sweep import describe_verdict, render_sweep_markdown, render_sweep_text
+    from netsim.report.text.sweep import (
+        PointLog,
+        describe_verdict,
+        render_sweep_markdown,
+        render_sweep_text,
+    )
 
     if method is None and (metric is not None or samples is not None):
         raise UsageError("--metric and --samples require --sensitivity morris or sobol")
+    if fail_fast and fail_on is not FailCondition.ANY:
+        raise UsageError("--fail-fast requires --fail-on any")
     if parquet:
         require_extra("parquet", "--parquet")
+    log = PointLog()
+
+    def log_point(planned: SweepData, point: SweepPoint) -> None:
+        print_stderr(log.add(planned, point))
+
     create_output_directory(out)
     with show_progress(quiet=quiet) as progress:
         result = sweep(
@@ -129,11 +151,13 @@ def run_sweep(
             runs=runs,
             engine=engine,
             cache=not no_cache,
+            fail_fast=fail_fast,
             sensitivity=None
             if method is None
             else Sensitivity(method=method, metric=metric, samples=samples),
             execution=Execution(jobs=jobs, dask_address=dask),
             progress=progress,
+            on_point=None if quiet or is_interactive() else log_point,
         )
     result = result.model_copy(update={"fail_on": fail_on and fail_on.value})
     write_summary(lambda: render_sweep_markdown(result), summary_file)
@@ -149,6 +173,6 @@ def run_sweep(
     )
     if not result.interrupted:
         require_complete(result.missing_parts)
-    if not (result.simulated_points or result.interrupted):
+    if result.is_complete and not result.simulated_points:
         raise typer.Exit(ExitCode.INVALID_INPUT)
     raise typer.Exit(get_exit_code(describe_verdict(result)[0]))

@@ -12,9 +12,9 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import chain
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
-from pydantic import ValidationError
+from pydantic import BaseModel, ValidationError
 
 from netsim.core.atomic_write import write_files_atomically
 from netsim.core.errors import ResultError
@@ -41,6 +41,8 @@ MAX_LISTED_VALIDATION_PROBLEMS = 8
 _SPREADSHEET_FORMULA_PREFIXES = tuple("=+-@\t\r")
 #: A signed quantity, such as -5ms or +3%, is harmless although it starts like a formula.
 _SIGNED_QUANTITY_PATTERN = re.compile(r"[+-]?[0-9.]+ ?[A-Za-z%/]*")
+
+_Model = TypeVar("_Model", bound=BaseModel)
 
 
 def write_text_files(
@@ -108,7 +110,7 @@ def load_result(path: str | os.PathLike[str]) -> ResultData:
     The files may come from anywhere, so control characters in all their strings are escaped.
     """
     file = Path(path) / RESULT_FILE if Path(path).is_dir() else Path(path)
-    document = sanitize_strings(_read_json(file), multiline_key="diff")
+    document = read_document(file)
     if not isinstance(document, dict) or not {"schema", "manifest"} <= document.keys():
         raise ResultError(f"{file} is not a result of `netsim run`")
     if document["schema"] != SCHEMA_VERSION:
@@ -116,17 +118,9 @@ def load_result(path: str | os.PathLike[str]) -> ResultData:
             f"{file} has result schema {document['schema']!r}, but this version of netsim reads "
             f"only schema {SCHEMA_VERSION}. Run the scenario again to create a new result."
         )
-    try:
-        result = ResultData.model_validate(document)
-    except ValidationError as error:
-        problems = [f"{'.'.join(map(str, x['loc']))}: {x['msg']}" for x in error.errors()]
-    else:
-        problems = list(_find_broken_references(result))
-    if problems:
-        raise ResultError(
-            f"{file} is damaged. Run the scenario again to create a new result.\n"
-            f"{_list_problems(problems)}"
-        )
+    result = validate_document(ResultData, document, file)
+    if problems := list(_find_broken_references(result)):
+        raise _describe_damage(file, problems)
     resource_parsers = (
         dict.fromkeys(RESOURCE_COLUMNS, sanitize_strings)
         | dict.fromkeys(ESTIMATE_COLUMNS, _parse_optional_number)
@@ -142,6 +136,35 @@ def load_result(path: str | os.PathLike[str]) -> ResultData:
     return result.with_tables(
         ColumnarResourceMetrics(partial(dict, resources)) if resources["resource"] else None,
         list(map(WorkloadTimeSeriesRow, *series.values())),
+    )
+
+
+def read_document(file: Path) -> Any:
+    """Read a JSON file that netsim wrote, and escape the control characters in its strings.
+
+    Raises:
+        ResultError: The file cannot be read, or is not JSON.
+    """
+    return sanitize_strings(_read_json(file), multiline_key="diff")
+
+
+def validate_document(model: type[_Model], document: Any, file: Path) -> _Model:
+    """Convert the content of a file to a model.
+
+    Raises:
+        ResultError: It does not fit the model. The error lists the problems.
+    """
+    try:
+        return model.model_validate(document)
+    except ValidationError as error:
+        problems = [f"{'.'.join(map(str, x['loc']))}: {x['msg']}" for x in error.errors()]
+    raise _describe_damage(file, problems)
+
+
+def _describe_damage(file: Path, problems: Sequence[str]) -> ResultError:
+    return ResultError(
+        f"{file} is damaged. Run the scenario again to create a new result.\n"
+        f"{_list_problems(problems)}"
     )
 
 

@@ -13,8 +13,8 @@ import pytest
 
 import netsim
 from netsim.analysis.sweep.result import SweepPoint
-from netsim.analysis.sweep.sizing import find_cheapest_passing_point_per_load
 from netsim.analysis.sweep.worker import flatten_estimates
+from netsim.cli.main import main
 from netsim.report.text.sweep import render_sweep_text
 from netsim.results.schema.base import SampledEstimate
 
@@ -48,10 +48,10 @@ def test_frame_has_a_row_of_metrics_for_each_point(write_sweep: WriteSweep) -> N
     frame = netsim.sweep(write_sweep(GRID)).frame
 
     assert list(frame["services.web.replicas"]) == [1, 1, 1, 2, 2, 2]
-    assert list(frame["load.users.rate"]) == ["100/s", "200/s", "300/s"] * 2
-    assert list(frame["thresholds"]) == ["pass"] * 6
+    assert list(frame["load.users.rate"]) == [100, 200, 300] * 2
+    assert list(frame["status"]) == ["pass"] * 6
     assert (frame["users.throughput"].diff().iloc[[1, 2, 4, 5]] > 50).all()
-    assert (frame["users.latency.p50.low"] <= frame["users.latency.p50"]).all()
+    assert (frame["users.latency.p50_low"] <= frame["users.latency.p50"]).all()
     assert {"users.errors", "users.offered", "bottleneck.utilization"} <= set(frame.columns)
 
 
@@ -61,6 +61,56 @@ def test_save_writes_tables_and_report(write_sweep: WriteSweep, tmp_path: Path) 
 
     names = [Path(path).name for path in paths if Path(path).exists()]
     assert names == ["points.parquet", "points.csv", "sweep.json", "junit.xml", "report.html"]
+
+
+@pytest.mark.slow
+def test_saved_sweep_is_loaded_with_its_answer(write_sweep: WriteSweep, tmp_path: Path) -> None:
+    sweep = netsim.sweep(write_sweep("vary: {services.web.replicas: [2, 1, -1]}"))
+    sweep.save(tmp_path / "out")
+
+    loaded = netsim.load_result(tmp_path / "out")
+
+    assert isinstance(loaded, netsim.Sweep)
+    assert loaded.to_dict() == sweep.to_dict()
+    assert list(loaded.frame["status"]) == ["pass", "pass", "invalid"]
+    assert list(loaded.frame["best"]) == [False, True, False]
+
+
+@pytest.mark.slow
+def test_one_run_confirms_a_pass_below_a_load_that_passes(write_sweep: WriteSweep) -> None:
+    scenario = WORKER_POOL_SCENARIO.replace("3s", "20s")
+
+    sweep = netsim.sweep(write_sweep("vary: {load: [60/s, 120/s]}", scenario))
+
+    lighter, heavier = sweep.points
+    assert (lighter.result, heavier.result) == ("pass", "pass")
+    assert lighter.runs == 1 < heavier.runs
+
+
+@pytest.mark.slow
+def test_run_that_contradicts_its_neighbor_keeps_its_own_verdict(write_sweep: WriteSweep) -> None:
+    """A lower limit on the throughput is met only at the higher load."""
+    scenario = WORKER_POOL_SCENARIO + "thresholds: [users.throughput > 90/s]\n"
+
+    sweep = netsim.sweep(write_sweep("vary: {load: [30/s, 150/s]}", scenario))
+
+    assert [point.result for point in sweep.points] == ["fail", "pass"]
+
+
+@pytest.mark.slow
+def test_fail_fast_simulates_only_the_hardest_point(
+    write_sweep: WriteSweep, capsys: pytest.CaptureFixture[str], tmp_path: Path
+) -> None:
+    vary = "vary: {services.web.work.io_wait: [5ms, 20ms, 10ms], load: [50/s, 250/s, 100/s]}"
+    file = write_sweep(vary, WORKER_POOL_SCENARIO)
+    options = ["--fail-on", "any", "--fail-fast", "--jobs", "1", "-o", str(tmp_path / "out")]
+
+    code = main(["sweep", str(file), *options])
+
+    sweep = netsim.load_result(tmp_path / "out")
+    assert (code, sweep.interrupted) == (99, False)
+    assert [point.point for point in sweep.simulated_points] == [4]
+    assert capsys.readouterr().err.count("Point 4") == 1
 
 
 @pytest.mark.slow
@@ -158,7 +208,7 @@ def test_variants_with_other_loads_have_their_own_cheapest_point(write_sweep: Wr
 
     sweep = netsim.sweep(write_sweep(f"{variants}, {vary}", WORKER_POOL_SCENARIO))
 
-    assert find_cheapest_passing_point_per_load(sweep) == [sweep.points[0], sweep.points[3]]
+    assert [each.best for each in sweep.answer.frontier] == [(0,), (3,)]
 
 
 @pytest.mark.slow
@@ -168,7 +218,7 @@ def test_growing_backlog_fails_a_point_without_thresholds(write_sweep: WriteSwee
     sweep = netsim.sweep(write_sweep(vary, WORKER_POOL_SCENARIO))
 
     assert [point.result for point in sweep.points] == ["pass", "pass", "fail", "pass"]
-    assert find_cheapest_passing_point_per_load(sweep) == [sweep.points[0], sweep.points[3]]
+    assert [each.best for each in sweep.answer.frontier] == [(0,), (3,)]
 
 
 @pytest.mark.slow

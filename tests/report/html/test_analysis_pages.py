@@ -36,7 +36,7 @@ def test_plan_chart_shows_every_point_with_the_limit_and_the_answer() -> None:
 def test_sweep_table_and_csv_have_a_row_for_each_point() -> None:
     page = ParsedPage(ANALYSIS_PAGES["sweep"]())
 
-    assert page.count("#summary tbody tr") == len(make_sweep().points)
+    assert page.count("#points tbody tr") == len(make_sweep().points)
     assert len(page.csv_downloads["points.csv"]) == 1 + len(make_sweep().points)
 
 
@@ -46,6 +46,16 @@ def test_sweep_comparison_has_a_bar_for_each_point_and_metric() -> None:
 
     # The columns are p50, p99 and the utilization.
     assert page.count(".bars .value") == 3 * len(make_sweep().simulated_points)
+
+
+@pytest.mark.slow
+def test_sweep_charts_its_frontier_first_and_then_the_limit() -> None:
+    frontier, curves, *_ = ParsedPage(ANALYSIS_PAGES["sweep"]()).figures
+
+    best, *verdicts = frontier["data"]
+    assert (best["x"], best["y"]) == ([0, 1, 2], [0, 1, 2])
+    assert {each["marker"]["symbol"]: len(each["x"]) for each in verdicts} == {"circle": 6, "x": 4}
+    assert curves["layout"]["shapes"][0]["y0"] == 0.025
 
 
 @pytest.mark.slow

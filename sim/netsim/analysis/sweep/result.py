@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Literal
 
 from pydantic import Field
@@ -9,6 +10,7 @@ from pydantic import Field
 from netsim.analysis.result_base import AnalysisModel
 from netsim.core.messages import Message
 from netsim.core.missing_parts import MissingPart
+from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.schema.thresholds import Status, ThresholdResult, combine_statuses
 from netsim.scenario.findings import Finding
 
@@ -17,12 +19,24 @@ PRICE_METRIC = "price_per_h"
 TRAFFIC_COST_METRIC = "monthly_cost.traffic"
 UTILIZATION_METRIC = "bottleneck.utilization"
 MAX_LOAD_METRIC = "max_load"
+LOAD_METRIC = "load_rps"
+WORST_FAILURE_METRIC = "failure_matrix.failed_requests"
 #: The parameter whose values are the names of the variants.
 VARIANT_PARAMETER = "variant"
 OPTIONAL_MEASUREMENTS = ("max_load", "failure_matrix")
 
 PointStatus = Literal["ok", "invalid", "limit", "error", "not run"]
 MetricValues = dict[str, int | float | str | None]
+#: What makes one passing point better than another; see `SweepAnswer`.
+Criterion = Literal["price", "size", "metrics"]
+
+
+def expand_variant(
+    variants: Mapping[str, dict[str, str]], values: Mapping[str, str]
+) -> dict[str, str]:
+    """Return the scenario values of a point, with its variant replaced by what that sets."""
+    varied = dict(values)
+    return variants.get(varied.pop(VARIANT_PARAMETER, ""), {}) | varied
 
 
 class SweepPoint(AnalysisModel):
@@ -32,16 +46,18 @@ class SweepPoint(AnalysisModel):
         point: Position in the design, counted from 0.
         values: The value of each varied path, as YAML text, and the name of the `variant`.
         status: "ok" (simulated), "invalid" (not a valid scenario), "limit" (exceeds a hard
-            limit), "error" (the simulation failed) or "not run" (the sweep was interrupted).
+            limit), "error" (the simulation failed) or "not run" (the sweep ended early).
         reason: Why the point is invalid, exceeds a limit or failed.
         runs: The number of runs that were simulated.
         thresholds: "pass", "fail" or "inconclusive" for each threshold that `netsim run` lists
             for this point, including the implicit ones.
+        checks: The thresholds that the scenario lists, with their measurements and limits.
         unmet: The thresholds that fail or are inconclusive, with their measurements and reasons.
         sustained: Whether no implicit threshold fails. None if the point was not simulated.
         metrics: Values by metric path, such as `users.latency.p99` (seconds). The paths that end
             in `.low` and `.high` hold the 95% confidence interval. Those that end in `.range_low`
             and `.range_high` hold the values with a faster or slower network stack.
+        samples: The value of each run, for the metrics by which points are compared.
         findings: The errors and warnings about the point's scenario.
         missing_parts: What internal errors have left out. If the verdict depends on it, the status
             is "error".
@@ -54,9 +70,11 @@ class SweepPoint(AnalysisModel):
     reason: Message | None = None
     runs: int = 0
     thresholds: dict[str, Status] = {}
+    checks: tuple[ThresholdResult, ...] = ()
     unmet: tuple[ThresholdResult, ...] = ()
     sustained: bool | None = None
     metrics: MetricValues = {}
+    samples: dict[str, tuple[RoundedFloat | None, ...]] = {}
     findings: tuple[Finding, ...] = ()
     missing_parts: tuple[MissingPart, ...] = ()
     cached: bool = Field(default=False, exclude=True)
@@ -82,6 +100,57 @@ class SweepPoint(AnalysisModel):
         """Return the value of a metric, or None if it is missing or not a number."""
         value = self.metrics.get(metric)
         return float(value) if isinstance(value, (int, float)) else None
+
+    def get_estimate(self, metric: str) -> Estimate:
+        """Return a metric with its confidence interval, as a threshold on it has measured it."""
+        for check in self.checks:
+            if check.metric == metric:
+                return check.estimate
+        value, low, high = (self.get_number(metric + end) for end in ("", ".low", ".high"))
+        return Estimate(value, low, high)
+
+
+class ConditionAnswer(AnalysisModel):
+    """The best choice under one condition, such as one load.
+
+    Attributes:
+        condition: The values of the varied conditions. Empty if only choices vary.
+        points: The numbers of the points that have this condition.
+        best: The best of those that pass, followed by those that tie with it.
+        undecided: The points without a verdict that would be cheaper or smaller if they passed.
+        reference: The first point that passes. Of a max load, it is the first that has one.
+        changes: By point, the paired difference of the answer's `metric` from `reference`, as a
+            fraction, with its 95% confidence interval if both points have several runs.
+    """
+
+    condition: dict[str, str]
+    points: tuple[int, ...]
+    best: tuple[int, ...] = ()
+    undecided: tuple[int, ...] = ()
+    reference: int | None = None
+    changes: dict[int, Estimate] = {}
+
+
+class SweepAnswer(AnalysisModel):
+    """Which choice is best, and which conditions it meets.
+
+    Attributes:
+        best: The number of the best point, followed by those that tie with it. All of them pass.
+            If conditions vary, they have the hardest condition that the most robust choices pass.
+        choices: The entries of `varied` that the user can decide, such as a number of replicas.
+        conditions: The entries that the swarm has to cope with: the load, faults and operations.
+        criterion: The best point has the lowest "price", the smallest "size" or the best
+            "metrics". The later ones break the ties of the earlier ones.
+        metric: The main one of those metrics.
+        frontier: The answer under each condition, in the order of the load.
+    """
+
+    best: tuple[int, ...] = ()
+    choices: tuple[str, ...] = ()
+    conditions: tuple[str, ...] = ()
+    criterion: Criterion = "metrics"
+    metric: str | None = None
+    frontier: tuple[ConditionAnswer, ...] = ()
 
 
 class ParameterEffect(AnalysisModel):
@@ -136,6 +205,7 @@ class SweepData(AnalysisModel):
         variants: The values that each variant sets, by path.
         fail_on: The gate of `--fail-on`, which sets the verdict of all reports.
         interrupted: Whether some points were not run because of Ctrl-C.
+        answer: The best points. It is empty if the sweep ended early, or ranks its parameters.
         sensitivity: The ranking, if a sensitivity analysis was requested and completed.
         points: The points in the order of the design.
     """
@@ -147,6 +217,7 @@ class SweepData(AnalysisModel):
     variants: dict[str, dict[str, str]] = {}
     fail_on: Literal["any", "all"] | None = None
     interrupted: bool = False
+    answer: SweepAnswer = SweepAnswer()
     sensitivity: SensitivityRanking | None = None
     points: tuple[SweepPoint, ...]
 
@@ -161,6 +232,11 @@ class SweepData(AnalysisModel):
         if "pass" in statuses:
             return "pass"
         return "inconclusive" if statuses - {"fail"} else "fail"
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether neither Ctrl-C nor `--fail-fast` has left a point out."""
+        return all(point.status != "not run" for point in self.points)
 
     @property
     def missing_parts(self) -> tuple[MissingPart, ...]:

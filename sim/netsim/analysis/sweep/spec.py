@@ -20,7 +20,8 @@ from netsim.analysis.sweep.axes import (
     parse_axis,
 )
 from netsim.analysis.sweep.constraints import ConstraintError, SweepConstraint
-from netsim.analysis.sweep.result import OPTIONAL_MEASUREMENTS, VARIANT_PARAMETER
+from netsim.analysis.sweep.result import OPTIONAL_MEASUREMENTS, VARIANT_PARAMETER, expand_variant
+from netsim.results.schema.thresholds import Status
 from netsim.scenario.file_scope import COMMAND_LINE, FileScope
 from netsim.scenario.key_paths import select_override_path_problems
 from netsim.scenario.named_files import check_named_files
@@ -64,6 +65,7 @@ class PointSettings(NamedTuple):
         engine: The simulation engine.
         measure: The optional measurements. A threshold on the failure matrix turns that one on.
         until_decided: Whether `runs` is only a minimum; see `Stopping`.
+        expected: The verdict that the results of other points imply.
     """
 
     seed: int
@@ -71,6 +73,7 @@ class PointSettings(NamedTuple):
     engine: str
     measure: tuple[str, ...] = ()
     until_decided: bool = False
+    expected: Status | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,9 +111,8 @@ class SweepSpec:
         return [p for p in points if all(rule.is_satisfied_by(p) for rule in self.constraints)]
 
     def expand_variant(self, values: Mapping[str, str]) -> dict[str, str]:
-        """Return the scenario values of a point, with its variant replaced by what that sets."""
-        varied = dict(values)
-        return self.variants.get(varied.pop(VARIANT_PARAMETER, ""), {}) | varied
+        """Return the scenario values of a point."""
+        return expand_variant(self.variants, values)
 
 
 def read_sweep_file(path: str | os.PathLike[str]) -> SweepSpec:

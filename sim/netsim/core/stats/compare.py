@@ -18,6 +18,8 @@ from netsim.core.stats.intervals import (
 #: Reasons why a comparison has no confidence interval.
 REASON_ZERO_BASELINE = message("estimate.zero_baseline")
 REASON_TOO_FEW_RUNS = message("estimate.single_pair")
+#: Relative changes up to this size count as no change, even if they are significant.
+MAX_NEGLIGIBLE_RELATIVE_CHANGE = 0.01
 
 PerRunValues = Sequence[float | None]
 

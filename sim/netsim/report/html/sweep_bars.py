@@ -8,14 +8,16 @@ from netsim.analysis.sweep.result import MAX_LOAD_METRIC, UTILIZATION_METRIC, Sw
 from netsim.report.presentation.phrases import join_range
 from netsim.report.text.sweep import format_metric, format_point_metric
 from netsim.report.text.sweep_labels import SweepLabels
+from netsim.results.schema.thresholds import Status
 
 MAX_COMPARED_POINTS = 24
-_MAX_COLUMNS = 4
+_MAX_COLUMNS = 5
 #: The candidates for the columns, in order. Of several workloads or events, the first is shown.
 _TITLE_BY_METRIC_SUFFIX = {
     MAX_LOAD_METRIC: "Max load",
     ".latency.p50": "p50 latency",
     ".latency.p99": "p99 latency",
+    ".errors": "Errors",
     ".network_cpu": "Network CPU time per request",
     ".recovery_time": "Recovery time",
     UTILIZATION_METRIC: "Busiest resource",
@@ -30,21 +32,21 @@ class Bar(NamedTuple):
         end: The end of the bar.
         interval: The ends of the 95% confidence interval, if there is one.
         spread: The ends of the range with a faster or slower network stack, if there is one.
-        spread_text: That range, formatted.
+        ranges_text: Both ranges, formatted and named.
     """
 
     text: str
     end: float
     interval: tuple[float, ...]
     spread: tuple[float, ...]
-    spread_text: str
+    ranges_text: str
 
 
 class PointComparison(NamedTuple):
-    """The column titles of the chart, and the label and the bars of each point."""
+    """The column titles of the chart, and the label, verdict and bars of each point."""
 
     titles: list[str]
-    rows: list[tuple[str, list[Bar]]]
+    rows: list[tuple[str, Status, list[Bar]]]
 
 
 def compare_points(sweep: SweepData, labels: SweepLabels) -> PointComparison | None:
@@ -64,7 +66,11 @@ def compare_points(sweep: SweepData, labels: SweepLabels) -> PointComparison | N
             columns[title + owner] = _build_bars(points, names[0])
     titles = list(columns)[:_MAX_COLUMNS]
     rows = [
-        (labels.describe(point.values), [columns[title][index] for title in titles])
+        (
+            labels.describe(point.values),
+            point.gate_status,
+            [columns[title][index] for title in titles],
+        )
         for index, point in enumerate(points)
     ]
     return PointComparison(titles, rows) if titles else None
@@ -81,17 +87,26 @@ def _build_bars(points: list[SweepPoint], metric: str) -> list[Bar]:
 
     bars = []
     for point, value, spread in zip(points, values, spreads, strict=True):
-        ends = list(dict.fromkeys(format_metric(metric, end) for end in spread))
+        interval = _get_ends(point, f"{metric}.")
+        ranges = (
+            _name_range("95% CI", metric, interval),
+            _name_range("other stacks", metric, spread),
+        )
         bars.append(
             Bar(
                 format_point_metric(point, metric),
                 place(value)[0],
-                place(*_get_ends(point, f"{metric}.")),
+                place(*interval),
                 place(*spread),
-                join_range(*ends) if len(ends) > 1 else "",
+                "; ".join(filter(None, ranges)),
             )
         )
     return bars
+
+
+def _name_range(name: str, metric: str, ends: tuple[float, ...]) -> str:
+    texts = list(dict.fromkeys(format_metric(metric, end) for end in ends))
+    return f"{name} {join_range(*texts)}" if len(texts) > 1 else ""
 
 
 def _get_ends(point: SweepPoint, prefix: str) -> tuple[float, ...]:

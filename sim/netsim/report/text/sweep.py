@@ -9,16 +9,14 @@ from collections.abc import Sequence
 from netsim.analysis.sweep.result import (
     MAX_LOAD_METRIC,
     PRICE_METRIC,
-    TRAFFIC_COST_METRIC,
     UTILIZATION_METRIC,
     SensitivityRanking,
+    SweepAnswer,
     SweepData,
     SweepPoint,
 )
-from netsim.analysis.sweep.sizing import find_cheapest_passing_point_per_load
 from netsim.analysis.sweep.summaries import (
     P99_METRIC_SUFFIX,
-    find_values_shared_by_failures,
     get_metric_unit,
 )
 from netsim.core.criteria import BUSY_UTILIZATION
@@ -37,13 +35,14 @@ from netsim.report.presentation.findings import list_findings
 from netsim.report.presentation.parts import INCOMPLETE, describe_missing_parts
 from netsim.report.presentation.phrases import format_max_load
 from netsim.report.presentation.verdict import format_measured_threshold_value, format_threshold
-from netsim.report.text.layout import format_section
+from netsim.report.text.layout import format_section, wrap
 from netsim.report.text.markdown import escape_markdown, format_markdown_table
 from netsim.report.text.page import (
     FormattedTable,
     format_command_output,
     format_notes,
 )
+from netsim.report.text.sweep_answer import describe_answer, format_change, name_metric
 from netsim.report.text.sweep_labels import SweepLabels
 
 #: Without `verbose`, the terminal shows at most this many points.
@@ -64,6 +63,7 @@ _VERBOSE_COLUMN_TITLE_BY_METRIC_SUFFIX = {
     ".throughput": "throughput",
     ".network_cpu": "network CPU",
 }
+_WORD_BY_CRITERION = {"price": "cheapest", "size": "smallest", "metrics": "best"}
 _LABEL_BY_POINT_STATUS = {
     "invalid": "INVALID",
     "limit": "OVER LIMIT",
@@ -93,6 +93,7 @@ def render_sweep_text(
             f"  {len(rows) - len(shown)} more (-v lists them)"
             if 0 < len(shown) < len(rows)
             else "",
+            wrap(explain_changes(sweep)) if shown else "",
         ),
         format_notes(_list_reasons(sweep.points[: len(shown)]), "REASONS"),
         format_notes(list_sweep_findings(sweep, verbose=verbose), "FINDINGS"),
@@ -109,7 +110,7 @@ def render_sweep_text(
 
 
 def render_sweep_markdown(sweep: SweepData) -> str:
-    """Render the verdict, the table and the reasons for the summary page of a CI job.
+    """Render the answer, the table and the reasons for the summary page of a CI job.
 
     Of a large sweep, the points that do not pass are shown first.
     """
@@ -119,9 +120,10 @@ def render_sweep_markdown(sweep: SweepData) -> str:
     shown = sorted(sorted(range(len(rows)), key=is_passing.__getitem__)[:MAX_TABLE_ROWS_SHOWN])
     reasons = _list_reasons([sweep.points[index] for index in shown]) + list_sweep_findings(sweep)
     paragraphs = [
-        f"## netsim sweep: {escape_markdown(describe_header(sweep))}",
         f"**{word}** {escape_markdown(sentence)}",
+        f"## netsim sweep: {escape_markdown(describe_header(sweep))}",
         format_markdown_table(columns, [rows[index] for index in shown]),
+        escape_markdown(explain_changes(sweep)),
         "\n".join(f"- {escape_markdown(reason)}" for reason in reasons),
         f"points.csv has all {len(rows):,} points." if len(shown) < len(rows) else "",
     ]
@@ -155,8 +157,26 @@ def list_sweep_findings(sweep: SweepData, *, verbose: bool = False) -> list[str]
     return lines
 
 
-def _name_best(sweep: SweepData) -> str:
-    return "cheapest" if sweep.has_comparable_prices else "smallest"
+def label_result(point: SweepPoint) -> str:
+    """Return the verdict of a point, or why it has none, such as `PASS` or `OVER LIMIT`."""
+    return _LABEL_BY_POINT_STATUS.get(point.status, (point.result or "-").upper())
+
+
+class PointLog:
+    """Builds the line that a log gets for each finished point of one sweep."""
+
+    def __init__(self) -> None:
+        self._finished = 0
+        self._labels: SweepLabels | None = None
+
+    def add(self, sweep: SweepData, point: SweepPoint) -> str:
+        """Count a point, and return its line."""
+        self._finished += 1
+        self._labels = self._labels or SweepLabels(sweep)
+        line = f"[{self._finished}/{len(sweep.points)}] Point {point.point}"
+        line += f" ({self._labels.describe(point.values)}): {label_result(point)}"
+        runs = f" after {format_count(point.runs, 'run')}" if point.runs else ""
+        return line + runs + (" from the cache" if point.cached else "")
 
 
 def explain_point(point: SweepPoint) -> str:
@@ -195,9 +215,9 @@ def describe_verdict(sweep: SweepData) -> tuple[str, str]:
     INCOMPLETE after an internal error, and INTERRUPTED if the sweep was stopped early.
     """
     word, sentence = _summarize_points(sweep)
-    return sweep.judge(
-        sweep.fail_on
-    ).upper() if sweep.fail_on and word == "DONE" else word, sentence
+    if sweep.fail_on and word == "DONE":
+        word = sweep.judge(sweep.fail_on).upper()
+    return word, sentence
 
 
 def _summarize_points(sweep: SweepData) -> tuple[str, str]:
@@ -209,45 +229,35 @@ def _summarize_points(sweep: SweepData) -> tuple[str, str]:
         count = sum(bool(point.missing_parts) for point in sweep.points)
         missing = describe_missing_parts(sweep.missing_parts)
         return INCOMPLETE, f"{missing} That affects {count} of {total}."
+    if not sweep.is_complete:
+        point = next(point for point in sweep.points if point.gate_status == "fail")
+        name = SweepLabels(sweep).describe(point.values)
+        left = sum(point.status == "not run" for point in sweep.points)
+        return "FAIL", f"{name} fails. {explain_point(point)} {left} of {total} were not run."
     if not sweep.simulated_points:
         return "FAIL", "No point could be simulated (exit code 3)."
     if (ranking := sweep.sensitivity) is not None:
         if not ranking.fields[0].effect:
             return "DONE", f"None of the swept parameters affects {ranking.metric}."
         return "DONE", f"{ranking.fields[0].path} has the largest effect on {ranking.metric}."
-    results = Counter(point.result for point in sweep.simulated_points)
-    if set(results) == {None}:
-        return "DONE", f"Simulated {results[None]} of {total}. The scenario has no thresholds."
-    counts = Counter(point.gate_status for point in sweep.points)
+    sentences = describe_answer(sweep), _describe_rejections(sweep), _count_verdicts(sweep)
+    return "DONE", " ".join(filter(None, sentences))
+
+
+def _describe_rejections(sweep: SweepData) -> str:
     labels = SweepLabels(sweep)
-    sentence = f"{counts['pass']} of {total} passed"
+    rejected = [point for point in sweep.points if point.status != "ok"]
+    if len(rejected) == 1:
+        return f"{labels.describe(rejected[0].values)} could not be simulated."
+    return f"{len(rejected):,} points could not be simulated." if rejected else ""
+
+
+def _count_verdicts(sweep: SweepData) -> str:
+    counts = Counter(point.gate_status for point in sweep.points)
+    sentence = f"{counts['pass']} of {format_count(len(sweep.points), 'point')} passed"
     sentence += f", {counts['fail']} failed" if counts["fail"] else ""
     sentence += f", {counts['inconclusive']} inconclusive." if counts["inconclusive"] else "."
-    shared = None if counts["inconclusive"] else find_values_shared_by_failures(sweep)
-    if shared:
-        sentence += f" It fails only with {labels.describe(shared)}."
-    has_traffic = any(TRAFFIC_COST_METRIC in point.metrics for point in sweep.points)
-    if sweep.has_comparable_prices and not has_traffic:
-        sentence += " Costs are for nodes only."
-    if best := _describe_best_point(sweep, labels, passed=results["pass"]):
-        sentence += f" {best}"
-    return "DONE", sentence
-
-
-def _describe_best_point(sweep: SweepData, labels: SweepLabels, passed: int) -> str:
-    """Return a sentence on the cheapest of the `passed` points, on why it is unknown, or ""."""
-    cheapest = find_cheapest_passing_point_per_load(sweep)
-    if len(cheapest) == 1 and cheapest[0] is not None:
-        return f"{_name_best(sweep).capitalize()}: {labels.describe(cheapest[0].values)}."
-    if passed and cheapest:
-        return f"The {_name_best(sweep)} point for each load is marked."
-    if sweep.has_comparable_prices:
-        return ""
-    if passed and any(PRICE_METRIC in point.metrics for point in sweep.points):
-        return "The cheapest is unknown: prices are missing or in different currencies."
-    if passed > 1 and any(path.startswith("nodes.") for path in sweep.varied):
-        return "Add prices to the node groups to see the cheapest."
-    return ""
+    return sentence
 
 
 def build_table(sweep: SweepData, *, verbose: bool = False) -> FormattedTable:
@@ -256,19 +266,51 @@ def build_table(sweep: SweepData, *, verbose: bool = False) -> FormattedTable:
     A row shows the parameter values, the main metrics and whether the thresholds were met.
     """
     titles = _choose_metric_columns(sweep, verbose=verbose)
-    cheapest = {point.point for point in find_cheapest_passing_point_per_load(sweep) if point}
+    marks = _mark_best_points(sweep.answer)
+    changes = _format_changes(sweep.answer)
     labels = SweepLabels(sweep)
     rows = [
         (
             str(point.point),
             *(labels.values[path][value] for path, value in point.values.items()),
             *(format_point_metric(point, metric) for metric in titles),
-            _LABEL_BY_POINT_STATUS.get(point.status, (point.result or "-").upper())
-            + (f"  <- {_name_best(sweep)}" if point.point in cheapest else ""),
+            *([changes.get(point.point, "-")] if changes else []),
+            label_result(point) + marks.get(point.point, ""),
         )
         for point in sweep.points
     ]
-    return FormattedTable(("Point", *labels.names.values(), *titles.values(), "Result"), rows)
+    columns = ["Point", *labels.names.values(), *titles.values()]
+    if changes:
+        columns.append("Change ±95% CI")
+    return FormattedTable((*columns, "Result"), rows)
+
+
+def explain_changes(sweep: SweepData) -> str:
+    """Return what the column of changes means, or "" if the table has none."""
+    if not _format_changes(sweep.answer):
+        return ""
+    return f"The change is that of the {name_metric(sweep.answer.metric or '')} from the reference."
+
+
+def _mark_best_points(answer: SweepAnswer) -> dict[int, str]:
+    marks: dict[int, str] = {}
+    for entry in answer.frontier:
+        word = _WORD_BY_CRITERION[answer.criterion]
+        if answer.criterion == "metrics" and len(entry.best) > 1:
+            word = "tied"
+        if len(entry.points) > 1:
+            marks |= dict.fromkeys(entry.best, f"  <- {word}")
+    return marks
+
+
+def _format_changes(answer: SweepAnswer) -> dict[int, str]:
+    """Return each point's difference from its reference, if the metrics decide the answer."""
+    cells = {}
+    for entry in answer.frontier:
+        if answer.criterion == "metrics" and entry.changes and entry.reference is not None:
+            cells[entry.reference] = "reference"
+            cells |= {number: format_change(each) for number, each in entry.changes.items()}
+    return cells
 
 
 def format_point_metric(point: SweepPoint, metric: str) -> str:

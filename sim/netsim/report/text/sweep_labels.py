@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 
+from netsim.analysis.sweep.quantity import split_quantity, to_base_unit
 from netsim.analysis.sweep.result import VARIANT_PARAMETER, SweepData
+from netsim.analysis.sweep.roles import is_load, is_size, split_path
+from netsim.core.formatting import format_count, format_group_node, format_rps
+from netsim.scenario.problems import PathTuple
 
 
 class SweepLabels:
@@ -26,6 +30,7 @@ class SweepLabels:
             for path in sweep.varied
         }
         self._changing = sweep.changing_parameters or sweep.varied
+        self._changing_loads = list(filter(is_load, self._changing))
 
     def describe(self, values: Mapping[str, str]) -> str:
         """Return a label such as `mesh, users.rate=200/s`, without the values that never change."""
@@ -34,6 +39,46 @@ class SweepLabels:
             for path, value in values.items()
             if path in self._changing
         )
+
+    def name(
+        self, values: Mapping[str, str], paths: Collection[str], *, is_short: bool = False
+    ) -> str:
+        """Return some of a point's values for a sentence, such as `150 replicas of api`.
+
+        With `is_short`, the path or the service is left out.
+        """
+        return ", ".join(self._name_value(path, values[path], is_short=is_short) for path in paths)
+
+    def name_axis(self, path: str) -> str:
+        """Return the title of an axis with the numbers of `list_numbers`."""
+        texts = self.values[path]
+        if not is_load(path):
+            has_unit = any(to_base_unit(x) != (split_quantity(x) or [None])[0] for x in texts)
+            return self.names[path] + (" (in base units)" if has_unit else "")
+        if path.endswith(".users"):
+            return "Concurrent users"
+        is_rate = path != "load" or any("/" in text for text in texts)
+        return "Load (req/s)" if is_rate else "Multiple of the scenario's load"
+
+    def _name_value(self, path: str, text: str, *, is_short: bool) -> str:
+        keys = split_path(path)
+        number = to_base_unit(text)
+        if is_load(path) and self._changing_loads == [path]:
+            return _name_load(keys, text, number)
+        if number is not None and is_size(path) and keys[2] == "replicas":
+            return format_count(number, "replica") + ("" if is_short else f" of {keys[1]}")
+        if number is not None and is_size(path) and keys[2] == "count":
+            return format_count(number, format_group_node(str(keys[1])))
+        label = self.values[path][text]
+        return label if is_short or path == VARIANT_PARAMETER else f"{self.names[path]}={label}"
+
+
+def _name_load(keys: PathTuple, text: str, number: float | None) -> str:
+    if keys[-1] == "users" and number is not None:
+        return format_count(number, "user")
+    if keys == ("load",) and "/" not in text:
+        return f"{text.removesuffix('x')}x the load"
+    return text if number is None else format_rps(number, 6)
 
 
 def label_values(texts: Iterable[str]) -> dict[str, str]:

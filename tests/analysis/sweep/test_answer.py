@@ -1,0 +1,165 @@
+"""The winner, the ties and the frontier of a sweep, on made-up points."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from statistics import fmean
+
+import pytest
+
+from netsim.analysis.sweep.result import SweepPoint
+from netsim.analysis.sweep.roles import sort_parameters
+from netsim.api.sweep import Sweep
+from netsim.core.stats.intervals import estimate_mean
+from netsim.report.text.sweep import render_sweep_markdown, render_sweep_text
+from netsim.report.text.sweep_answer import describe_answer
+from tests.analysis.sample_results import SWEEP_THRESHOLD, change_sweep, make_sweep
+
+#: The runs differ far more than the points below, so only a paired test can rank those.
+NOISE = (0.7, 1.3, 1.0, 0.85, 1.15)
+
+
+def make_point(
+    values: dict[str, str], status: str = "pass", p99_s: Sequence[float] = NOISE, **metrics: float
+) -> SweepPoint:
+    p99 = estimate_mean(p99_s)
+    latency = {"": fmean(p99_s), ".low": p99.low, ".high": p99.high}
+    return SweepPoint(
+        point=0,
+        values=values,
+        status="ok",
+        thresholds={"default": status},
+        metrics={f"users.latency.p99{end}": x for end, x in latency.items()} | metrics,
+        samples={"users.latency.p99": tuple(p99_s)},
+    )
+
+
+def answer(*points: SweepPoint, **fields: object) -> Sweep:
+    sweep = Sweep(scenario="s", design="grid", varied=tuple(points[0].values), points=points)
+    return change_sweep(sweep, **fields)
+
+
+def scale(factor: float) -> list[float]:
+    return [factor * each for each in NOISE]
+
+
+def list_best_node_counts(sweep: Sweep) -> list[list[str]]:
+    frontier = sweep.answer.frontier
+    return [[sweep.points[n].values["nodes.node.count"] for n in each.best] for each in frontier]
+
+
+@pytest.mark.parametrize(("with_prices", "criterion"), [(True, "price"), (False, "size")])
+def test_frontier_has_the_smallest_passing_cluster(*, with_prices: bool, criterion: str) -> None:
+    """4.6 / (150 n - load) < 25 ms requires 184 req/s of spare capacity."""
+    sweep = make_sweep(with_prices=with_prices)
+
+    assert list_best_node_counts(sweep) == [["2"], ["3"], ["4"]]
+    assert (sweep.answer.criterion, sweep.answer.best) == (criterion, (8,))
+
+
+def test_smaller_point_without_a_verdict_is_named_but_does_not_win() -> None:
+    sweep = make_sweep()
+    for index, status in {1: "inconclusive", 8: "fail"}.items():
+        sweep.points[index].thresholds[SWEEP_THRESHOLD] = status
+
+    sweep = change_sweep(sweep)
+
+    assert list_best_node_counts(sweep) == [["2"], ["3"], []]
+    assert [each.undecided for each in sweep.answer.frontier] == [(), (1,), ()]
+    assert sweep.answer.best == (4,)
+
+
+def test_equal_prices_leave_the_decision_to_the_size() -> None:
+    points = (make_point({"services.api.replicas": n}, price_per_h=1) for n in ("9", "3", "6"))
+
+    found = answer(*points).answer
+
+    assert (found.criterion, found.best) == ("size", (1,))
+
+
+@pytest.mark.parametrize(
+    ("p99_s", "best"),
+    [
+        (scale(0.9), (1,)),
+        (scale(1.1), (0,)),
+        (scale(0.995), (1, 0)),  # The difference is certain, but negligible.
+        ([1.2, 0.6, 1.1, 0.9, 0.7], (1, 0)),  # The mean is 10% lower by chance.
+    ],
+)
+def test_paired_difference_names_the_winner_or_the_tie(
+    p99_s: list[float], best: tuple[int, ...]
+) -> None:
+    sweep = answer(make_point({"swarm.x": "1s"}), make_point({"swarm.x": "2s"}, p99_s=p99_s))
+
+    assert sweep.answer.best == best
+    assert sweep.answer.frontier[0].changes[1].value == pytest.approx(fmean(p99_s) - 1)
+
+
+@pytest.mark.parametrize("status", ["fail", "inconclusive"])
+def test_fastest_point_does_not_win_unless_it_passes(status: str) -> None:
+    sweep = answer(make_point({"a.b": "x"}, status, scale(0.1)), make_point({"a.b": "y"}))
+
+    assert sweep.answer.best == (1,)
+    assert sweep.answer.frontier[0].reference == 1
+
+
+def test_choice_that_is_best_only_under_one_fault_does_not_win() -> None:
+    sweep = answer(
+        make_point({"a.b": "fragile", "faults": "crash"}, p99_s=scale(0.5)),
+        make_point({"a.b": "fragile", "faults": "partition"}, "fail"),
+        make_point({"a.b": "robust", "faults": "crash"}),
+        make_point({"a.b": "robust", "faults": "partition"}),
+    )
+
+    assert sweep.answer.best == (3,)
+
+
+def test_max_loads_tie_if_their_intervals_overlap() -> None:
+    points = (
+        make_point(
+            {"services.api.replicas": str(number)},
+            **{"max_load": rps, "max_load.low": 0.95 * rps, "max_load.high": 1.05 * rps},
+        )
+        for number, rps in enumerate((348, 921, 936))
+    )
+
+    found = answer(*points).answer
+
+    assert (found.metric, found.best) == ("max_load", (2, 1))
+
+
+def test_loads_are_ordered_by_their_size_and_not_by_the_file() -> None:
+    statuses = {"1000/s": "fail", "90/s": "pass", "300/s": "pass"}
+
+    sweep = answer(*(make_point({"load": load}, status) for load, status in statuses.items()))
+
+    assert [each.points for each in sweep.answer.frontier] == [(1,), (2,), (0,)]
+    assert sweep.answer.best == (2,)
+
+
+@pytest.mark.parametrize(
+    ("second", "choices", "conditions"),
+    [
+        ({"load.users.connection": "new"}, ["variant"], []),
+        ({"faults": "[]", "load.users.rate": "9/s"}, [], ["variant"]),
+        ({"faults": "[]", "services.web.replicas": "3"}, ["variant"], ["variant"]),
+    ],
+)
+def test_variants_are_what_they_differ_in(
+    second: dict[str, str], choices: list[str], conditions: list[str]
+) -> None:
+    variants = {"a": {"duration": "9s"}, "b": {"duration": "9s"} | second}
+
+    sweep = answer(make_point({"variant": "a"}), make_point({"variant": "b"}), variants=variants)
+
+    assert sort_parameters(sweep) == (choices, conditions)
+
+
+def test_answer_ends_the_terminal_output_and_starts_the_summary() -> None:
+    sweep = make_sweep()
+
+    text = describe_answer(sweep)
+
+    assert text in render_sweep_text(sweep).splitlines()[-1]
+    assert text in render_sweep_markdown(sweep).splitlines()[0]
+    assert sweep.to_dict()["answer"]["text"] == text != ""
