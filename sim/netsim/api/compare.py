@@ -16,7 +16,7 @@ from netsim.api.json_document import JsonDocument
 from netsim.report.html.compare_page import render_comparison
 from netsim.report.text.compare import render_comparison_text
 from netsim.results.io import REPORT_FILE, write_text_files
-from netsim.results.result import build_data_frame, flatten_metrics
+from netsim.results.result import ResultData, flatten_metrics
 from netsim.scenario.overrides import Overrides
 
 if TYPE_CHECKING:
@@ -24,15 +24,15 @@ if TYPE_CHECKING:
 
 
 class Comparison(ComparisonData, JsonDocument):
-    """The result of `netsim.compare`. `regression` says whether anything got worse."""
+    """The result of `netsim.compare`. `regression` and `inconclusive` give its verdict."""
 
     @property
     def frame(self) -> pd.DataFrame:
         """A table of all changes with their confidence intervals, indexed by metric."""
-        changes = self.to_dict()["differences"]
-        return build_data_frame(
-            {row.pop("metric"): flatten_metrics(row) for row in changes}, "metric"
-        )
+        import pandas as pd
+
+        rows = list(map(flatten_metrics, self.to_dict()["differences"]))
+        return pd.DataFrame(rows, columns=None if rows else ["metric"]).set_index("metric")
 
     def save(self, directory: str | os.PathLike[str]) -> list[str]:
         """Write `comparison.json` and `report.html` to a directory, and return their paths."""
@@ -49,6 +49,7 @@ def compare(
     *,
     overrides: Mapping[str, object] | Overrides | None = None,
     shared_overrides: Overrides | None = None,
+    like: ResultData | str | os.PathLike[str] | None = None,
     seed: int | None = None,
     runs: int | None = None,
     engine: str = "auto",
@@ -61,7 +62,8 @@ def compare(
 
     Scenarios are simulated with common random numbers. By default, a scenario that is compared
     with a result uses that result's seed, run count, engine and effort, and two scenarios
-    use those of `a`.
+    use those of `a`. Two scenarios get the same rows of the failure matrix, and further runs while
+    a large change is undecided. A saved result gets none.
 
     Args:
         a: The baseline: a `Result`, a `Scenario`, or the path of a scenario file, a stack file, a
@@ -69,8 +71,10 @@ def compare(
         b: The changed version, in any of these forms.
         overrides: Values to change in the file `b`, as for `netsim.load`.
         shared_overrides: Changes to both files, such as the load and the nodes.
+        like: A result, or its path. Both files get the options of the run that gave it: its
+            overrides, thresholds, seed and effort.
         seed: The random seed for the sides that are simulated.
-        runs: The number of runs for the sides that are simulated.
+        runs: The exact number of runs for the sides that are simulated.
         engine: The simulation engine, as for `netsim.run`.
         effort: As for `netsim.run`. With "verdict", the maximum load and the failure matrix are
             not compared.
@@ -83,7 +87,7 @@ def compare(
 
     Raises:
         ScenarioError: A scenario is invalid.
-        ResultError: A result cannot be read, or the sides have no metric in common.
+        ResultError: A result cannot be read.
         EngineError: An option is invalid.
 
     Example:
@@ -98,6 +102,7 @@ def compare(
             b,
             overrides=overrides,
             shared_overrides=shared_overrides,
+            like=like,
             seed=seed,
             runs=runs,
             engine=engine,

@@ -40,11 +40,21 @@ def compare_scenarios(
         FailCondition,
         declare_option(
             "--fail-on WHEN",
-            'With "regression", exit with code 99 if there is a regression. By default, '
-            "regressions do not change the exit code.",
+            'With "regression", exit with code 99 if there is a regression, and with code 98 if a '
+            "large change stays undecided or nothing could be compared. By default, neither "
+            "changes the exit code.",
             "Comparison options",
         ),
     ] = FailCondition.NOTHING,
+    like: Annotated[
+        Path | None,
+        declare_option(
+            "--like RESULT",
+            "Simulate both files with the options of the netsim run that wrote this result, such "
+            "as its --set, --load, thresholds and effort.",
+            "Comparison options",
+        ),
+    ] = None,
     effort: options.EffortOption = None,
     advice: options.AdviceOption = None,
     set_values: options.SetOverrideOption = None,
@@ -68,8 +78,8 @@ def compare_scenarios(
     """Compare two scenarios or results and detect regressions.
 
     A metric regresses if it is more than 1% worse and the difference is statistically significant.
-    A lower maximum load, a worse failure matrix, a threshold that is no longer met, and a new error
-    or warning are also regressions.
+    A lower maximum load or calculated capacity, a worse row of the failure matrix, a threshold that
+    is no longer met, and a new error or warning are also regressions.
 
     --set and --add change only AFTER. --load, --nodes and --cpu apply to both, and so does the
     seed. If one of them is a saved result, its seed, run count, engine and effort are reused.
@@ -94,6 +104,7 @@ def compare_scenarios(
             _split_paths(after),
             overrides=overrides,
             shared_overrides=shared,
+            like=like,
             seed=seed,
             runs=runs,
             engine=engine,

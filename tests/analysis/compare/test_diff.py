@@ -115,6 +115,7 @@ def test_large_noisy_change_is_a_possible_regression(baseline: ResultData) -> No
 
     assert not comparison.regressions
     assert index_changes(comparison)["users.latency.p99"].is_possible_regression
+    assert comparison.inconclusive
 
 
 def test_completion_rate_is_judged_instead_of_throughput_if_load_differs(
@@ -142,9 +143,21 @@ def test_disjoint_services_are_noted(baseline: ResultData) -> None:
     services = [spec.model_copy(update={"name": "other"}) for spec in baseline.setup.services]
     setup = baseline.setup.model_copy(update={"services": services})
 
-    (note,) = compare_results(baseline, baseline.model_copy(update={"setup": setup})).notes
+    comparison = compare_results(baseline, baseline.model_copy(update={"setup": setup}))
 
-    assert note.code == "analysis.no_common_service"
+    assert [note.code for note in comparison.notes] == ["analysis.no_common_service"]
+    assert comparison.inconclusive
+
+
+def test_cpu_usage_of_a_group_covers_the_nodes_that_one_side_lacks(baseline: ResultData) -> None:
+    busy = baseline.samples["nodes.worker-1.cpu"]
+    idle = {path: [0.0] * len(busy) for path in ("nodes.worker-2.cpu", "nodes.worker-3.cpu")}
+    before = baseline.model_copy(update={"samples": baseline.samples | idle})
+    samples = {path: values for path, values in baseline.samples.items() if path not in idle}
+
+    comparison = compare_results(before, baseline.model_copy(update={"samples": samples}))
+
+    assert index_changes(comparison)["nodes.worker-*.cpu"].relative.value == pytest.approx(2)
 
 
 def test_workload_on_one_side_only_is_noted(baseline: ResultData) -> None:

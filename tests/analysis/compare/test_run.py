@@ -62,6 +62,34 @@ def test_scenario_takes_seed_and_runs_from_the_other_result(file: Path) -> None:
     assert comparison.runs == (2, 2)
 
 
+@pytest.mark.slow
+def test_files_get_further_runs_but_saved_results_do_not(tmp_path: Path) -> None:
+    """One run cannot show that a quarter more waiting time is no noise."""
+    files = [tmp_path / "a.yaml", tmp_path / "b.yaml"]
+    for path, wait in zip(files, ("40ms", "60ms"), strict=True):
+        text = SCENARIO.replace("workers: 8", f"workers: 64, io_wait: {wait}")
+        path.write_text(text.replace("duration: 20s", "duration: 4s\nruns: 1"))
+
+    saved = netsim.compare(*(netsim.run(path, effort="verdict") for path in files))
+    simulated = netsim.compare(*files, effort="verdict")
+
+    assert (saved.runs, saved.inconclusive) == ((1, 1), True)
+    assert (simulated.runs, simulated.regression) == ((5, 5), True)
+
+
+@pytest.mark.slow
+def test_options_of_a_run_apply_to_both_files_across_a_rename(file: Path, tmp_path: Path) -> None:
+    renamed = tmp_path / "renamed.yaml"
+    renamed.write_text(SCENARIO.replace("web", "shop"))
+    options = netsim.Overrides({"services.shop.replicas": 2, "duration": "2s"}, load=0.5)
+    like = netsim.run(netsim.load(renamed, options), seed=4, runs=2, effort="verdict")
+
+    comparison = netsim.compare(file, renamed, like=like)
+
+    assert (comparison.renamed, comparison.inputs) == ({"web": "shop"}, ())
+    assert [result.samples for result in comparison.results] == [like.samples] * 2
+
+
 def test_overrides_cannot_change_a_result(baseline: netsim.Result) -> None:
     with pytest.raises(netsim.EngineError):
         netsim.compare(baseline, baseline, overrides={"services.web.replicas": 2})

@@ -137,6 +137,68 @@ def test_losing_many_more_jobs_is_a_regression() -> None:
     assert not compare_results(many, few).regression
 
 
+def with_rows(*rows: tuple[str, tuple[str, ...], list[float]]) -> ResultData:
+    """Return crashes of nodes with some services. That of `db` is an outage without an end."""
+    matrix = []
+    for node, services, failed in rows:
+        ending = {"outcome": "not_recovered", "is_ongoing": True} if "db" in services else {}
+        matrix += with_node_loss(node, failed, services=services, **ending).summary.failure_matrix
+    return with_summary(failure_matrix=matrix)
+
+
+def test_endless_outage_hides_no_other_crash_and_has_no_figure() -> None:
+    pinned = ("data-1", ("db",), [2400.0] * 3)
+    before = with_rows(pinned, ("app-1", ("web",), [100, 110, 90]))
+    after = with_rows(pinned, ("app-1", ("web",), [850, 870, 890]))
+
+    comparison = compare_results(before, after)
+
+    assert {each.target for each in comparison.differences if each.is_of_row} == {"app-1"}
+    assert [each.b for each in comparison.regressions] == [870]
+
+
+def test_rows_follow_their_services_to_other_nodes() -> None:
+    light, heavy = [30.0, 33, 27], [600.0, 660, 540]
+    before = with_rows(("app-1", ("web",), light), ("app-2", ("web", "cache"), heavy))
+    after = with_rows(("app-1", ("web", "cache"), heavy), ("app-2", ("web",), light))
+
+    comparison = compare_results(before, after)
+
+    assert (comparison.regression, comparison.inconclusive) == (False, False)
+
+
+@pytest.mark.parametrize(("failed", "is_open"), [(170, False), (300, True)])
+def test_one_run_of_a_much_worse_row_decides_nothing(failed: float, *, is_open: bool) -> None:
+    comparison = compare_results(with_node_loss("a-1", [100]), with_node_loss("a-1", [failed]))
+
+    assert (comparison.regression, comparison.inconclusive) == (False, is_open)
+
+
+@pytest.mark.parametrize(("rps", "is_open"), [(930, False), (800, True)])
+def test_much_lower_max_load_with_a_wide_interval_is_undecided(rps: int, *, is_open: bool) -> None:
+    comparison = compare_results(with_capacity(1000, 850, 1150), with_capacity(rps, 700, 1000))
+
+    assert (comparison.regression, comparison.inconclusive) == (False, is_open)
+
+
+@pytest.mark.parametrize(("rps", "verdict"), [(980, "same"), (900, "worse"), (1100, "better")])
+def test_calculated_capacity_needs_no_significance(rps: float, verdict: str) -> None:
+    comparison = compare_results(make_result(), make_result(), capacities=(1000, rps))
+
+    (change,) = (each for each in comparison.differences if each.section == "calculated")
+    assert change.verdict == verdict
+
+
+@pytest.mark.slow
+def test_stack_with_fewer_cpus_regresses_and_shows_no_guessed_figure(tmp_path: Path) -> None:
+    six, four = (write_stack(tmp_path, "web", replicas) for replicas in (6, 4))
+
+    comparison = netsim.compare(six, four, effort="verdict")
+
+    assert [(x.metric, x.a, x.b) for x in comparison.differences] == [("services.web.cpus", 12, 8)]
+    assert comparison.regression
+
+
 def test_result_without_a_capacity_search_is_compared_with_a_note() -> None:
     comparison = compare_results(with_capacity(1000, 950, 1050), with_summary())
 

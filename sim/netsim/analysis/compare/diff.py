@@ -8,9 +8,14 @@ from collections.abc import Iterator, Sequence
 from statistics import fmean
 from typing import NamedTuple, get_args
 
+from netsim.analysis.compare.calculated import (
+    CALCULATED_CAPACITY_METRIC,
+    Capacities,
+    list_calculated_changes,
+)
 from netsim.analysis.compare.input_diff import list_input_changes
+from netsim.analysis.compare.matching import Renames, RowPair, pair_rows
 from netsim.analysis.compare.result import (
-    MAX_NEGLIGIBLE_RELATIVE_CHANGE,
     MIN_RELATIVE_CHANGE_TO_HIGHLIGHT,
     SIGNIFICANCE_LEVEL,
     ChangeSection,
@@ -19,21 +24,36 @@ from netsim.analysis.compare.result import (
     InputChange,
     MetricChange,
 )
+from netsim.analysis.compare.row_diff import (
+    MIN_CONCLUSIVE_OUTAGE_S,
+    MIN_RUNS_TO_SEPARATE,
+    describe_lasting_harm,
+    is_newly_unfinished,
+    is_riskier,
+    lacks_figures,
+    list_row_changes,
+    name_rows,
+)
 from netsim.analysis.compare.summary_diff import (
     MAX_LOAD_METRIC_NAME,
     MIN_CAPACITY_CHANGE_FACTOR,
-    list_new_failures,
+    list_failed_thresholds,
+    list_max_load_changes,
     list_new_findings,
-    list_summary_changes,
 )
-from netsim.core.errors import ResultError
 from netsim.core.messages import Message, message
 from netsim.core.metrics import METRICS, list_compared_metrics
-from netsim.core.stats.compare import PerRunValues, adjust_p_values_holm, compare_means
+from netsim.core.stats.compare import (
+    MAX_NEGLIGIBLE_RELATIVE_CHANGE,
+    PerRunValues,
+    adjust_p_values_holm,
+    compare_means,
+)
 from netsim.core.stats.intervals import estimate_mean
-from netsim.results.docker_releases import list_release_differences
+from netsim.results.docker_releases import list_failures_during_upgrade, list_release_differences
 from netsim.results.result import ResultData
 from netsim.results.thresholds.verdict import LIMIT_MULTIPLE_FOR_CERTAIN_FAILURE
+from netsim.scenario.assumptions import Unknown
 
 #: Metrics that are listed near the top even if they did not change.
 HEADLINE_QUANTITIES = (
@@ -42,9 +62,11 @@ HEADLINE_QUANTITIES = (
     "throughput",
     "completion_rate",
     MAX_LOAD_METRIC_NAME,
+    CALCULATED_CAPACITY_METRIC,
 )
-#: All runs of one side exceed all of the other by chance in 1 of 70 cases with this many runs.
-_MIN_RUNS_TO_COMPARE_MEANS = 4
+#: An unclear change of at least this fraction leaves the comparison undecided. The time of a
+#: failover varies more between runs than the other metrics do.
+LARGE_RELATIVE_CHANGE, LARGE_FAILOVER_CHANGE = 0.2, 0.5
 #: Nodes and resources below this utilization in both results are left out, and a smaller change
 #: in the utilization of nodes counts as none.
 _MIN_UTILIZATION_TO_COMPARE = 0.01
@@ -69,7 +91,11 @@ class _MetricSamplePair(NamedTuple):
 
 
 def compare_results(
-    a: ResultData, b: ResultData, names: tuple[str, str] | None = None
+    a: ResultData,
+    b: ResultData,
+    names: tuple[str, str] | None = None,
+    renames: Renames | None = None,
+    capacities: Capacities = (None, None),
 ) -> ComparisonData:
     """Test every metric that two results share for a change from `a` to `b`.
 
@@ -79,59 +105,89 @@ def compare_results(
         a: The baseline.
         b: The changed result.
         names: The names to show. They default to the names of the scenarios.
+        renames: What corresponds to what, if that is already known.
+        capacities: The calculated capacities, which a result does not have.
 
     Returns:
         The comparison.
-
-    Raises:
-        ResultError: The results have no metric in common.
     """
     name_a, name_b = names or (a.name, b.name)
-    paired = a.manifest.seed == b.manifest.seed
-    inputs = list_input_changes(a, b)
-    pairs = [
-        *_pair_workload_metrics_across_results(a, b, inputs),
-        *_pair_failover_times_across_results(a, b),
-        *_pair_utilizations_across_results(a, b),
-    ]
-    # Separate corrections keep thousands of resources from weakening the tests that matter.
+    renames = renames or Renames.find(a.inputs, b.inputs)
+    inputs = list_input_changes(a, b, renames)
+    rows = pair_rows(a.summary.failure_matrix, b.summary.failure_matrix, renames)
     differences = [
-        *list_summary_changes(a.summary, b.summary),
-        *_run_significance_tests([pair for pair in pairs if pair.can_be_regression], paired=paired),
-        *_run_significance_tests(
-            [pair for pair in pairs if not pair.can_be_regression], paired=paired
-        ),
+        *list_max_load_changes(a.summary, b.summary),
+        *list_calculated_changes(a, b, renames, capacities),
+        *(change for pair in rows for change in list_row_changes(pair, a.summary, b.summary)),
+        *_test_own_runs(a, b, renames, inputs),
     ]
-    if not differences:
-        raise ResultError(f"cannot compare {name_a} and {name_b}: they have no metric in common")
+    failures = [
+        *list_failures_during_upgrade(a.setup.docker, b.setup.docker),
+        *filter(None, map(describe_lasting_harm, rows)),
+        *list_failed_thresholds(a, b, renames),
+    ]
     return ComparisonData(
         a=name_a,
         b=name_b,
-        paired=paired,
+        paired=a.manifest.seed == b.manifest.seed,
         runs=(a.manifest.runs, b.manifest.runs),
-        notes=tuple(_list_comparison_caveats(a, b)),
+        notes=(*_list_comparison_caveats(a, b, renames), *_list_row_caveats(b, rows)),
         upgrade=tuple(list_release_differences(a.setup.docker, b.setup.docker)),
+        renamed=renames.changed,
         inputs=inputs,
         differences=tuple(sorted(differences, key=_get_change_sort_key)),
-        new_failures=tuple(list_new_failures(a, b)),
-        new_findings=tuple(list_new_findings(a, b)),
+        new_failures=tuple(dict.fromkeys(failures)),
+        new_findings=tuple(list_new_findings(a, b, renames)),
+        resolved_findings=tuple(list_new_findings(b, a, renames.invert())),
+        undecided=tuple(_list_doubts(a, b, renames, rows, has_figures=bool(differences))),
         results=(a, b),
     )
 
 
+def _test_own_runs(
+    a: ResultData, b: ResultData, renames: Renames, inputs: Sequence[InputChange]
+) -> Iterator[MetricChange]:
+    """Test the metrics of the scenarios' own runs, except those that rest on assumed inputs."""
+    unknowns = {*a.summary.unknowns, *b.summary.unknowns}
+    pairs = [
+        pair
+        for pair in (
+            *_pair_workload_metrics_across_results(a, b, renames, inputs),
+            *_pair_failover_times_across_results(a, b, renames),
+            *_pair_utilizations_across_results(a, b, renames),
+        )
+        if unknowns.isdisjoint(_list_needed_inputs(pair))
+    ]
+    paired = a.manifest.seed == b.manifest.seed
+    # Separate corrections keep thousands of resources from weakening the tests that matter.
+    for is_judged in (True, False):
+        family = [pair for pair in pairs if pair.can_be_regression == is_judged]
+        yield from _run_significance_tests(family, paired=paired)
+
+
+def _list_needed_inputs(pair: _MetricSamplePair) -> tuple[Unknown, ...]:
+    """Return the inputs without which `netsim run` does not show a metric."""
+    if pair.section == "utilization":
+        return get_args(Unknown)
+    if pair.section == "events":
+        return ()
+    return ("load", "cpu") if pair.quantity.startswith(("latency.", "jitter")) else ("load",)
+
+
 def _pair_workload_metrics_across_results(
-    a: ResultData, b: ResultData, inputs: Sequence[InputChange]
+    a: ResultData, b: ResultData, renames: Renames, inputs: Sequence[InputChange]
 ) -> Iterator[_MetricSamplePair]:
-    for workload in a.workload_metrics:
+    for old_name in a.workload_metrics:
+        workload = renames.get("load", old_name)
         load_paths = (f"load.{workload}.", "--load.")
         has_other_load = any(f"{item.path}.".startswith(load_paths) for item in inputs)
         for metric in list_compared_metrics("workload"):
-            path = f"workloads.{workload}.{metric.path}"
-            if path in a.samples and path in b.samples:
+            old_path, path = (f"workloads.{name}.{metric.path}" for name in (old_name, workload))
+            if old_path in a.samples and path in b.samples:
                 yield _MetricSamplePair(
                     f"{workload}.{metric.name}",
                     metric.unit,
-                    a.samples[path],
+                    a.samples[old_path],
                     b.samples[path],
                     metric.higher_is_worse,
                     quantity=metric.name,
@@ -140,7 +196,7 @@ def _pair_workload_metrics_across_results(
                     clear_difference=metric.clear_difference,
                 )
         if has_other_load and workload in b.workload_metrics:
-            rates = _list_completion_rates(a, workload), _list_completion_rates(b, workload)
+            rates = _list_completion_rates(a, old_name), _list_completion_rates(b, workload)
             yield _MetricSamplePair(
                 f"{workload}.completion_rate",
                 "share",
@@ -163,7 +219,7 @@ def _list_completion_rates(result: ResultData, workload: str) -> PerRunValues:
 
 
 def _pair_failover_times_across_results(
-    a: ResultData, b: ResultData
+    a: ResultData, b: ResultData, renames: Renames
 ) -> Iterator[_MetricSamplePair]:
     """Pair up the recovery times of the faults that two compared results have in common.
 
@@ -174,42 +230,55 @@ def _pair_failover_times_across_results(
             field = milestone.path
             time_a = getattr(first, field)
             time_b = getattr(second, field)
-            if first.fault == second.fault and time_a is not None and time_b is not None:
+            is_same_fault = second.fault in renames.list_spellings(first.fault)
+            if is_same_fault and time_a is not None and time_b is not None:
                 metric = f"failover.{field.removesuffix('_s')}" + (f"[{index}]" if index else "")
                 yield _MetricSamplePair(
                     metric, "s", time_a.samples, time_b.samples, section="events"
                 )
 
 
-def _pair_utilizations_across_results(a: ResultData, b: ResultData) -> Iterator[_MetricSamplePair]:
+def _pair_utilizations_across_results(
+    a: ResultData, b: ResultData, renames: Renames
+) -> Iterator[_MetricSamplePair]:
     """Pair up the utilization samples of the nodes and resources in two compared results.
 
-    Of these, only the mean CPU utilization of a node group can count as a regression.
+    Of these, only the mean CPU utilization of a node group can count as a regression. Each side's
+    mean is over all its own nodes.
     """
-    groups = {setup.group for setup in a.setup.nodes}
-    cpu_paths_by_group = defaultdict(list)
-    for path in a.samples:
-        if path not in b.samples:
-            continue
-        section, name, metric = _parse_sample_path(path)
-        if section == "nodes" or (section, metric) == ("resources", "utilization"):
+    for old_path in a.samples:
+        section, name, metric = _parse_sample_path(old_path)
+        path = f"{section}.{renames.translate(name)}.{metric}"
+        is_usage = section == "nodes" or (section, metric) == ("resources", "utilization")
+        if is_usage and path in b.samples:
             yield _MetricSamplePair(
                 path,
                 "share",
-                a.samples[path],
+                a.samples[old_path],
                 b.samples[path],
                 can_be_regression=False,
                 quantity=metric,
                 section="utilization",
             )
+    before, after = map(_list_cpu_paths_by_group, (a, b))
+    for old_group, old_paths in before.items():
+        group = renames.get("nodes", old_group)
+        if group in after:
+            means = _average_by_run(a, old_paths), _average_by_run(b, after[group])
+            yield _MetricSamplePair(
+                f"nodes.{group}-*.cpu", "share", *means, quantity="cpu", section="utilization"
+            )
+
+
+def _list_cpu_paths_by_group(result: ResultData) -> dict[str, list[str]]:
+    groups = {setup.group for setup in result.setup.nodes}
+    paths = defaultdict(list)
+    for path in result.samples:
+        section, name, metric = _parse_sample_path(path)
         group, _, _ = name.rpartition("-")
         if (section, metric) == ("nodes", "cpu") and group in groups:
-            cpu_paths_by_group[group].append(path)
-    for group, paths in cpu_paths_by_group.items():
-        means = _average_by_run(a, paths), _average_by_run(b, paths)
-        yield _MetricSamplePair(
-            f"nodes.{group}-*.cpu", "share", *means, quantity="cpu", section="utilization"
-        )
+            paths[group].append(path)
+    return paths
 
 
 def _parse_sample_path(path: str) -> tuple[str, str, str]:
@@ -247,6 +316,7 @@ def _run_significance_tests(
             unit=pair.unit,
             section=pair.section,
             quantity=pair.quantity,
+            runs=min(len(pair.samples_a), len(pair.samples_b)),
             a=test.baseline_mean,
             b=test.candidate_mean,
             difference=test.difference,
@@ -255,7 +325,22 @@ def _run_significance_tests(
             higher_is_worse=pair.higher_is_worse,
             can_be_regression=pair.can_be_regression,
         )
-        yield metric.model_copy(update={"verdict": _classify_metric_change(metric, pair)})
+        metric = metric.model_copy(update={"verdict": _classify_metric_change(metric, pair)})
+        yield metric.model_copy(update={"is_undecided": _is_undecided(metric, pair)})
+
+
+def _is_undecided(metric: MetricChange, pair: _MetricSamplePair) -> bool:
+    """Return whether a metric looks much worse, and is steady enough for runs to decide that."""
+    if not metric.is_possible_regression:
+        return False
+    difference = abs(metric.difference.value or 0.0)
+    if pair.section == "events":
+        return metric.effect_size >= LARGE_FAILOVER_CHANGE and difference > MIN_CONCLUSIVE_OUTAGE_S
+    if pair.section == "workloads" and pair.quantity != "completion_rate":
+        is_steady = pair.clear_difference is not None and pair.quantity != "jitter"
+        if not is_steady or difference <= (pair.clear_difference or 0.0):
+            return False
+    return metric.effect_size >= LARGE_RELATIVE_CHANGE
 
 
 def _is_too_large_for_noise(pair: _MetricSamplePair) -> bool:
@@ -268,7 +353,7 @@ def _is_too_large_for_noise(pair: _MetricSamplePair) -> bool:
     low, high = sorted(sides, key=lambda values: min(values, default=0.0))
     if pair.clear_difference is None or not (low and high):
         return False
-    if min(len(low), len(high)) < _MIN_RUNS_TO_COMPARE_MEANS:
+    if min(len(low), len(high)) < MIN_RUNS_TO_SEPARATE:
         smaller = max(low)
         larger = min(high)
     else:
@@ -321,8 +406,10 @@ def _classify_metric_change(metric: MetricChange, pair: _MetricSamplePair) -> Ch
 def is_minor_change(metric: MetricChange) -> bool:
     """Return whether the change in a metric is too small to be worth highlighting.
 
-    A change in p99 latency, errors, throughput or completion rate never counts as minor.
+    A change in p99 latency, errors, throughput or capacity never counts as minor.
     """
+    if metric.section == "calculated" and metric.metric.endswith(".cpus"):
+        return False
     is_small = metric.verdict == "unclear" and metric.effect_size < MIN_RELATIVE_CHANGE_TO_HIGHLIGHT
     return (is_small or metric.verdict == "same") and metric.quantity not in HEADLINE_QUANTITIES
 
@@ -335,16 +422,25 @@ def _get_change_sort_key(metric: MetricChange) -> tuple[bool, int, int, float, s
     """
     section = {"events": 1, "utilization": 2}.get(metric.section, 0)
     severity = get_args(ChangeVerdict).index(metric.verdict)
-    size = math.inf if metric.section == "max_load" else metric.effect_size
-    return is_minor_change(metric), section, severity, -size, metric.metric
+    size = math.inf if metric.section in ("max_load", "calculated") else metric.effect_size
+    return (
+        is_minor_change(metric),
+        section,
+        severity,
+        -size,
+        "" if metric.section == "max_load" else metric.metric,
+    )
 
 
-def _list_comparison_caveats(a: ResultData, b: ResultData) -> Iterator[Message]:
+def _list_comparison_caveats(a: ResultData, b: ResultData, renames: Renames) -> Iterator[Message]:
     runs = min(a.manifest.runs, b.manifest.runs)
     paired = a.manifest.seed == b.manifest.seed
     if not paired:
         yield message("analysis.seeds_differ", seed_a=a.manifest.seed, seed_b=b.manifest.seed)
-    if runs < 2:
+    unknowns = [x for x in get_args(Unknown) if x in (*a.summary.unknowns, *b.summary.unknowns)]
+    if unknowns:
+        yield message("analysis.unknown_inputs", unknowns=unknowns)
+    if runs < 2 and "load" not in unknowns:
         yield message("analysis.single_run")
     elif paired and a.manifest.runs != b.manifest.runs:
         yield message("analysis.run_counts_differ", runs=runs)
@@ -354,8 +450,42 @@ def _list_comparison_caveats(a: ResultData, b: ResultData) -> Iterator[Message]:
     ):
         if bool(has_a) != bool(has_b):
             yield message("analysis.not_compared", is_matrix=is_matrix, is_in_first=bool(has_a))
-    services_a, services_b = ({spec.name for spec in side.setup.services} for side in (a, b))
-    if services_a and services_b and services_a.isdisjoint(services_b):
+    if _share_no_service(a, b, renames):
         yield message("analysis.no_common_service")
-    if unmatched := sorted(a.workload_metrics.keys() ^ b.workload_metrics.keys()):
+    workloads = {renames.get("load", name) for name in a.workload_metrics}
+    if unmatched := sorted(workloads ^ b.workload_metrics.keys()):
         yield message("analysis.unmatched_workloads", workloads=unmatched)
+
+
+def _share_no_service(a: ResultData, b: ResultData, renames: Renames) -> bool:
+    before = {renames.get("services", spec.name) for spec in a.setup.services}
+    after = {spec.name for spec in b.setup.services}
+    return bool(before and after) and before.isdisjoint(after)
+
+
+def _list_row_caveats(b: ResultData, rows: Sequence[RowPair]) -> Iterator[Message]:
+    lacking = [pair for pair in rows if lacks_figures(pair)]
+    if lacking:
+        yield message("analysis.rows_not_simulated", rows=name_rows(lacking))
+    matched = {id(new) for _, new in rows}
+    added = [(row, row) for row in b.summary.failure_matrix if id(row) not in matched]
+    if rows and added:
+        yield message("analysis.rows_not_matched", rows=name_rows(added))
+
+
+def _list_doubts(
+    a: ResultData, b: ResultData, renames: Renames, rows: Sequence[RowPair], *, has_figures: bool
+) -> Iterator[Message]:
+    """Yield the reasons, apart from single metrics, for which a regression is not ruled out."""
+    if a.interrupted or b.interrupted:
+        yield message("analysis.side_interrupted")
+    workloads = {renames.get("load", name) for name in a.workload_metrics}
+    share_no_workload = bool(workloads) and workloads.isdisjoint(b.workload_metrics)
+    if _share_no_service(a, b, renames) or share_no_workload or not (has_figures or rows):
+        yield message("analysis.nothing_compared")
+    riskier = [pair for pair in rows if lacks_figures(pair) and is_riskier(pair)]
+    if riskier:
+        yield message("analysis.rows_riskier", rows=name_rows(riskier))
+    unfinished = list(filter(is_newly_unfinished, rows))
+    if unfinished:
+        yield message("analysis.rows_unfinished", rows=name_rows(unfinished))

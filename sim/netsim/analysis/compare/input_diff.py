@@ -7,6 +7,8 @@ from typing import Any
 
 import yaml
 
+from netsim.analysis.compare.alignment import are_equivalent
+from netsim.analysis.compare.matching import Renames
 from netsim.analysis.compare.result import InputChange
 from netsim.results.result import ResultData
 from netsim.scenario.problems import PathTuple, format_key_path
@@ -17,17 +19,23 @@ _IGNORED_SCENARIO_KEYS = ("name", "description", "assumed")
 _SORT_RANK_BY_SCENARIO_SECTION = {"load": 0, "services": 1, "nodes": 2}
 
 
-def list_input_changes(a: ResultData, b: ResultData) -> tuple[InputChange, ...]:
-    """List the scenario settings and command-line options that differ between two results."""
-    changes = _diff_values(
-        _collect_scenario_settings_and_options(a), _collect_scenario_settings_and_options(b), ()
+def list_input_changes(a: ResultData, b: ResultData, renames: Renames) -> tuple[InputChange, ...]:
+    """List the settings and options that differ between two results, by their new names."""
+    before, after = map(_collect_scenario_settings_and_options, (a, b))
+    changes = sorted(
+        _diff_values(before, after, (), renames), key=lambda x: _get_section_sort_key(x[0][0])
     )
     return tuple(
         InputChange(path=format_key_path(path), a=_to_yaml_line(old), b=_to_yaml_line(new))
-        for path, old, new in sorted(
-            changes, key=lambda change: _get_section_sort_key(change[0][0])
-        )
+        for path, old, new in changes
     )
+
+
+def list_changed_services(a: ResultData, b: ResultData, renames: Renames) -> list[str]:
+    """Return the new names of the services whose settings differ."""
+    before, after = (side.inputs.get("services") or {} for side in (a, b))
+    changes = _diff_values(before, after, (), renames)
+    return list(dict.fromkeys(str(path[0]) for path, _, _ in changes))
 
 
 def _get_section_sort_key(key: str | int) -> int:
@@ -50,7 +58,9 @@ def _collect_scenario_settings_and_options(result: ResultData) -> dict[str, Any]
     }
 
 
-def _diff_values(a: Any, b: Any, path: PathTuple) -> Iterator[tuple[PathTuple, Any, Any]]:
+def _diff_values(
+    a: Any, b: Any, path: PathTuple, renames: Renames
+) -> Iterator[tuple[PathTuple, Any, Any]]:
     """Recursively find the keys whose values differ between two scenario fragments.
 
     Mappings and equally long lists of mappings are compared item by item. All other values are
@@ -58,12 +68,13 @@ def _diff_values(a: Any, b: Any, path: PathTuple) -> Iterator[tuple[PathTuple, A
     """
     are_aligned_lists = isinstance(a, list) and isinstance(b, list) and len(a) == len(b)
     if isinstance(a, dict) and isinstance(b, dict):
+        a = renames.align_keys(a, b)
         for key in a | b:
-            yield from _diff_values(a.get(key), b.get(key), (*path, key))
+            yield from _diff_values(a.get(key), b.get(key), (*path, key), renames)
     elif are_aligned_lists and any(isinstance(item, dict) for item in a):
         for index, (old, new) in enumerate(zip(a, b, strict=True)):
-            yield from _diff_values(old, new, (*path, index))
-    elif a != b:
+            yield from _diff_values(old, new, (*path, index), renames)
+    elif not are_equivalent(a, b, renames):
         yield path, a, b
 
 

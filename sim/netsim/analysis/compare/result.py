@@ -3,21 +3,20 @@
 from __future__ import annotations
 
 import math
-from typing import Literal
+from typing import Any, Literal
 
 from pydantic import Field, computed_field
 
 from netsim.analysis.result_base import AnalysisModel
 from netsim.core.messages import Message
 from netsim.core.missing_parts import MissingPart
+from netsim.core.stats.compare import MAX_NEGLIGIBLE_RELATIVE_CHANGE
 from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.result import ResultData
 from netsim.scenario.findings import Finding
 
 #: The significance level, which applies to all metrics of a comparison together.
 SIGNIFICANCE_LEVEL = 0.01
-#: Relative changes up to this size count as no change, even if they are significant.
-MAX_NEGLIGIBLE_RELATIVE_CHANGE = 0.01
 #: Relative changes of at least this size are pointed out even if they are not significant.
 MIN_RELATIVE_CHANGE_TO_HIGHLIGHT = 0.1
 
@@ -33,8 +32,8 @@ class InputChange(AnalysisModel):
     b: str | None
 
 
-#: What a metric is about: the max load, a workload, a failure or a resource.
-ChangeSection = Literal["max_load", "workloads", "events", "utilization"]
+#: What a metric is about: the max load, a calculation, a workload, a failure or a resource.
+ChangeSection = Literal["max_load", "calculated", "workloads", "events", "utilization"]
 
 
 class MetricChange(AnalysisModel):
@@ -43,7 +42,8 @@ class MetricChange(AnalysisModel):
     Attributes:
         metric: The path of the metric, such as `users.latency.p99`.
         unit: A unit of `netsim.core.formatting.format_quantity`.
-        a: The mean in the first result, or None if it is unknown.
+        target: For the crash of a node or a zone, its row in the second failure matrix.
+        a: The mean in the first result. None if it is unknown, or rests on assumed inputs.
         b: The mean in the second result.
         difference: `b - a` with its 95% confidence interval.
         relative: The difference as a fraction of `a`. It is unknown if `a` is 0.
@@ -51,6 +51,9 @@ class MetricChange(AnalysisModel):
         verdict: "worse" or "better" ("changed" unless `can_be_regression`) if the change is
             significant and larger than 1%, or too large to be noise;
             "same" if its whole interval is within 1%; otherwise "unclear".
+        runs: The runs that both sides have of it. None if it is calculated or searched for.
+        is_undecided: Whether it is unclear although it looks much worse.
+        deserves_runs: Whether it is unclear, and looks so much worse that it is worth more runs.
         section: What the metric is about.
         quantity: What is measured, without its owner, such as `latency.p99`.
         higher_is_worse: Whether an increase is a regression.
@@ -59,17 +62,38 @@ class MetricChange(AnalysisModel):
     """
 
     metric: str
-    unit: str
+    unit: str = ""
+    target: str | None = None
     a: RoundedFloat | None
     b: RoundedFloat | None
     difference: Estimate
     relative: Estimate
     p_adjusted: RoundedFloat | None = None
     verdict: ChangeVerdict = "unclear"
+    runs: int | None = None
+    is_undecided: bool = False
+    deserves_runs: bool = Field(default=False, exclude=True)
     section: ChangeSection = Field(default="workloads", exclude=True)
     quantity: str = Field(default="", exclude=True)
     higher_is_worse: bool = Field(default=True, exclude=True)
     can_be_regression: bool = Field(default=True, exclude=True)
+
+    @classmethod
+    def between(cls, a: float, b: float, *, metric: str, **fields: Any) -> MetricChange:
+        """Return the change between two figures whose difference has no interval."""
+        difference = Estimate(b - a)
+        relative = Estimate(b / a - 1 if a else None)
+        fields |= {"metric": metric, "quantity": metric} | ({"verdict": "same"} if a == b else {})
+        return cls(a=a, b=b, difference=difference, relative=relative, **fields)
+
+    def withhold(self) -> MetricChange:
+        """Return a copy with only the relative change, for figures that rest on assumed inputs."""
+        return self.model_copy(update={"a": None, "b": None, "difference": Estimate()})
+
+    @property
+    def is_of_row(self) -> bool:
+        """Whether it is a figure of the failure matrix."""
+        return self.metric.startswith("failure_matrix.")
 
     @property
     def effect_size(self) -> float:
@@ -81,15 +105,16 @@ class MetricChange(AnalysisModel):
     @property
     def is_adverse(self) -> bool:
         """Whether the mean moved in the bad direction, significantly or not."""
-        return ((self.difference.value or 0.0) > 0) == self.higher_is_worse
+        return ((self.difference.value or self.relative.value or 0.0) > 0) == self.higher_is_worse
 
     @property
     def is_possible_regression(self) -> bool:
         """Whether the metric looks notably worse, but the runs are too few to be sure."""
+        if self.is_of_row:  # Its figures vary far more.
+            return self.deserves_runs
         is_unclear = self.can_be_regression and self.verdict == "unclear"
-        return (
-            is_unclear and self.is_adverse and self.effect_size >= MIN_RELATIVE_CHANGE_TO_HIGHLIGHT
-        )
+        is_notable = self.effect_size >= MIN_RELATIVE_CHANGE_TO_HIGHLIGHT
+        return is_unclear and self.is_adverse and is_notable
 
 
 class ComparisonData(AnalysisModel):
@@ -104,11 +129,14 @@ class ComparisonData(AnalysisModel):
         effect: The smallest relative change that counts.
         notes: Caveats about the comparison.
         upgrade: Relevant differences between the Docker Engine releases, if those differ.
+        renamed: The new name of each renamed service, node group or other entry.
         inputs: The scenario keys and options that differ.
         differences: The changes of all metrics, most important first.
         new_failures: The thresholds that only the second result fails, and the node failures and
             updates from which only the first recovers.
         new_findings: The errors and warnings that only the second result has.
+        resolved_findings: Those that only the first result has.
+        undecided: Why a regression cannot be ruled out, apart from the changes that say so.
         is_gate: Whether a regression makes the verdict FAIL. It is not part of the JSON.
         results: The two results. They are not part of the JSON.
     """
@@ -121,10 +149,13 @@ class ComparisonData(AnalysisModel):
     effect: float = MAX_NEGLIGIBLE_RELATIVE_CHANGE
     notes: tuple[Message, ...]
     upgrade: tuple[Message, ...]
+    renamed: dict[str, str] = {}
     inputs: tuple[InputChange, ...]
     differences: tuple[MetricChange, ...]
     new_failures: tuple[Message, ...] = ()
     new_findings: tuple[Finding, ...] = ()
+    resolved_findings: tuple[Finding, ...] = ()
+    undecided: tuple[Message, ...] = ()
     is_gate: bool = Field(default=True, exclude=True)
     results: tuple[ResultData, ResultData] = Field(exclude=True, repr=False)
 
@@ -145,3 +176,10 @@ class ComparisonData(AnalysisModel):
     def regression(self) -> bool:
         """Whether a metric is worse, or there is a new failure or finding."""
         return bool(self.regressions or self.new_failures or self.new_findings)
+
+    @computed_field  # type: ignore[prop-decorator]
+    @property
+    def inconclusive(self) -> bool:
+        """Whether there is no regression, but a large change is undecided or nothing compares."""
+        is_open = self.undecided or any(change.is_undecided for change in self.differences)
+        return bool(is_open) and not self.regression

@@ -1,29 +1,52 @@
-"""Loading and simulation of the two sides of a comparison."""
+"""Loads and simulates the two sides of a comparison, until no large change is undecided."""
 
 from __future__ import annotations
 
+import math
 import os
-from collections.abc import Mapping
-from dataclasses import replace
+from collections.abc import Mapping, Sequence
+from contextlib import ExitStack, suppress
+from dataclasses import dataclass, replace
+from typing import Any
 
+from netsim.analysis.compare.alignment import align, find_renames, is_same_system
 from netsim.analysis.compare.diff import compare_results
-from netsim.analysis.compare.result import ComparisonData
+from netsim.analysis.compare.input_diff import list_changed_services
+from netsim.analysis.compare.matching import Renames, RowPair, pair_rows
+from netsim.analysis.compare.result import ComparisonData, MetricChange
+from netsim.analysis.compare.row_diff import (
+    count_runs,
+    describe_lasting_harm,
+    is_riskier,
+    lacks_figures,
+    list_row_changes,
+    name_rows,
+)
+from netsim.analysis.compare.side import Side
+from netsim.analysis.experiment.replay import read_overrides
 from netsim.analysis.experiment.runner import Execution
-from netsim.analysis.experiment.stopping import Stopping
 from netsim.analysis.loading import InputFiles, list_input_files, load
 from netsim.analysis.progress import ProgressCallbacks
-from netsim.analysis.run import run
-from netsim.core.errors import EngineError
+from netsim.analysis.run import open_run
+from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
+from netsim.core.errors import EngineError, Interrupted, ResultError
+from netsim.core.interrupt import catch_first_ctrl_c, stop_simulations_on_event
+from netsim.core.messages import Message, message
+from netsim.core.missing_parts import collect_missing_parts
 from netsim.results.io import load_result
 from netsim.results.result import ResultData
-from netsim.scenario.overrides import Overrides
-from netsim.scenario.problems import PathTuple
-from netsim.scenario.replace import replace_values
+from netsim.results.schema.manifest import RunCommand
+from netsim.scenario.overrides import Overrides, to_yaml_text
+from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 
 ComparisonInput = ResultData | Scenario | InputFiles
 
+#: In each further round, what is undecided gets this many runs: the scenario, and a row.
+RUNS_BY_ROUND = ((5, MIN_RUNS_FOR_T_INTERVAL), (10, 5), (20, 10))
 
+
+@collect_missing_parts()
 def compare(
     a: ComparisonInput,
     b: ComparisonInput,
@@ -36,89 +59,292 @@ def compare(
     execution: Execution | None,
     progress: ProgressCallbacks | None,
     shared_overrides: Overrides | None = None,
+    like: ResultData | str | os.PathLike[str] | None = None,
 ) -> ComparisonData:
     """Compare two results or scenarios. `netsim.compare` documents the arguments."""
     changes = Overrides.coerce(overrides)
-    names = _get_input_name(a), " ".join([_get_input_name(b), *changes.describe()])
-    shared = shared_overrides or Overrides()
-    first = _load_comparison_input(a, shared)
-    second = _load_comparison_input(b, shared.merge(changes))
-    if isinstance(first, ResultData) and isinstance(second, ResultData) and shared != Overrides():
+    name_a = _get_input_name(a)
+    name_b = " ".join([_get_input_name(b), *changes.describe()])
+    template = load_result(like) if isinstance(like, str | os.PathLike) else like
+    first, second = _load_inputs(a, b, shared_overrides or Overrides(), changes, template)
+    options = _RunOptions(seed, runs, engine, effort, execution, progress or ProgressCallbacks())
+    with ExitStack() as stack:
+        # One Ctrl-C must stop both sides.
+        stack.enter_context(stop_simulations_on_event(stack.enter_context(catch_first_ctrl_c())))
+        if isinstance(first, Scenario) and isinstance(second, Scenario):
+            first, second = align(first, second)
+            if is_same_system(first, second):
+                options = replace(options, seed=first.seed if seed is None and not like else seed)
+                side = options.open(stack, second, template, (0, 1))
+                return _compare_with_itself(side, find_renames(first, second), (name_a, name_b))
+        sides = _open_sides(stack, (first, second), options, template)
+        gate = _Gate(sides, (name_a, name_b), may_add_own_runs=runs is None)
+        with suppress(Interrupted):
+            gate.add_runs()
+        return gate.compare()
+
+
+@dataclass(frozen=True)
+class _RunOptions:
+    """The arguments of `netsim.compare` that say how a side is simulated."""
+
+    seed: int | None
+    runs: int | None
+    engine: str
+    effort: str | None
+    execution: Execution | None
+    progress: ProgressCallbacks
+
+    def open(
+        self,
+        stack: ExitStack,
+        scenario: Scenario,
+        template: ResultData | None,
+        position: tuple[int, int],
+    ) -> Side:
+        """Simulate one side, and keep its run open for as long as `stack` is.
+
+        The seed, run count, engine and effort of `template` are the defaults. `position` has the
+        number of scenarios that are simulated before this one, and in all.
+        """
+        given: dict[str, Any] = {"seed": self.seed, "runs": self.runs, "effort": self.effort}
+        options: dict[str, Any] = {"engine": self.engine}
+        if template:
+            options = _read_options(template)
+            if self.engine != "auto" or not scenario.workloads:
+                options["engine"] = self.engine
+        options |= {key: value for key, value in given.items() if value is not None}
+        done, total = position
+        report = self.progress.on_progress
+        progress = ProgressCallbacks(
+            on_progress=report and (lambda fraction: report((done + fraction) / total)),
+            on_compile=self.progress.on_compile,
+        )
+        run = stack.enter_context(
+            open_run(
+                scenario,
+                execution=self.execution,
+                progress=progress,
+                tries_changes=False,
+                **options,
+            )
+        )
+        return Side(run.run_steps(), run)
+
+
+def _read_options(result: ResultData) -> dict[str, Any]:
+    manifest = result.manifest
+    options: dict[str, Any] = {"seed": manifest.seed, "runs": manifest.runs}
+    if manifest.command:
+        options |= manifest.command.model_dump(include={"runs", "effort", "failure_matrix"})
+    return options | {"engine": manifest.engine}
+
+
+def _open_sides(
+    stack: ExitStack,
+    inputs: Sequence[ResultData | Scenario],
+    options: _RunOptions,
+    template: ResultData | None,
+) -> tuple[Side, Side]:
+    """Simulate the sides that are scenarios, with the options of the first result that is known."""
+    saved = [each for each in inputs if isinstance(each, ResultData)]
+    template = template or next(iter(saved), None)
+    sides: list[Side] = []
+    for each in inputs:
+        if isinstance(each, ResultData):
+            sides.append(Side(each))
+            continue
+        position = sum(side.run is not None for side in sides), len(inputs) - len(saved)
+        sides.append(options.open(stack, each, template, position))
+        template = template or sides[-1].result
+    return sides[0], sides[1]
+
+
+def _compare_with_itself(side: Side, renames: Renames, names: tuple[str, str]) -> ComparisonData:
+    comparison = _Gate((side, side), names, may_add_own_runs=False).compare()
+    undecided = comparison.undecided if side.result.interrupted else ()
+    notes = (message("analysis.same_system"),)
+    update = {"renamed": renames.changed, "notes": notes, "undecided": undecided}
+    return comparison.model_copy(update=update)
+
+
+class _Gate:
+    """Adds runs to two sides, until they have the same rows and no large change is undecided."""
+
+    def __init__(
+        self, sides: tuple[Side, Side], names: tuple[str, str], *, may_add_own_runs: bool
+    ) -> None:
+        self._sides = sides
+        self._before, self._after = sides
+        self._names = names
+        self._may_add_own_runs = may_add_own_runs
+        self._suspects: list[Message] = []
+        self._renames = Renames.find(self._before.result.inputs, self._after.result.inputs)
+        self._capacities = (
+            self._before.calculate_capacity_rps(),
+            self._after.calculate_capacity_rps(),
+        )
+
+    def compare(self) -> ComparisonData:
+        """Return the comparison of the results so far."""
+        names = None if self._names[0] == self._names[1] else self._names
+        before, after = (side.result for side in self._sides)
+        comparison = compare_results(before, after, names, self._renames, self._capacities)
+        # If the budget has paid for plain runs on one side only, their figures no longer compare.
+        lacking = name_rows(list(filter(lacks_figures, self._pair_rows())))
+        lost = [row for row in lacking if row in self._suspects]
+        if not lost:
+            return comparison
+        undecided = (*comparison.undecided, message("analysis.rows_riskier", rows=lost))
+        return comparison.model_copy(update={"undecided": undecided})
+
+    def add_runs(self) -> None:
+        """Simulate what is missing. A certain regression needs no further runs to fail the gate."""
+        if not all(side.run for side in self._sides):
+            self._simulate_rows(list(filter(_is_simulated_once, self._pair_rows())))
+            return
+        if all(_has_matrix(side.result) for side in self._sides):
+            for side in self._sides:
+                side.screen_matrix()
+        self._simulate_rows(self._select_rows())
+        for own_runs, row_runs in RUNS_BY_ROUND:
+            # One run of a row can be far worse than another by chance.
+            suspects = list(filter(self._looks_worse, self._pair_rows()))
+            self._suspects += name_rows(suspects)
+            self._repeat_rows(suspects, row_runs)
+            comparison = self.compare()
+            if comparison.regression or not all(side.has_budget for side in self._sides):
+                return
+            self._add_own_runs([x for x in comparison.differences if x.is_undecided], own_runs)
+
+    def _pair_rows(self) -> list[RowPair]:
+        before, after = (side.result.summary.failure_matrix for side in self._sides)
+        return pair_rows(before, after, self._renames)
+
+    def _select_rows(self) -> list[RowPair]:
+        """Return the rows that lack figures, but are among the worst or may have become worse.
+
+        Screening does not know every setting. So each changed service also gets its update and the
+        riskiest crash that it recovers from, and any change gets the riskiest such crash of all.
+        """
+        pairs = self._pair_rows()
+        wanted = [pair for pair in pairs if is_riskier(pair)]
+        wanted += filter(_is_simulated_once, pairs)
+        crashes = [pair for pair in pairs if _is_brief_crash(pair)]
+        crashes.sort(key=_get_requests_at_risk, reverse=True)
+        wanted += crashes[:1]
+        for name in list_changed_services(self._before.result, self._after.result, self._renames):
+            wanted += [pair for pair in pairs if (pair[1].kind, pair[1].target) == ("update", name)]
+            wanted += [pair for pair in crashes if name in pair[1].services][:1]
+        return list(filter(lacks_figures, wanted))
+
+    def _looks_worse(self, pair: RowPair) -> bool:
+        changes = list(list_row_changes(pair, *(side.result.summary for side in self._sides)))
+        is_worse = any(change.verdict == "worse" for change in changes)
+        if is_worse or describe_lasting_harm(pair):
+            return 0 < count_runs(pair) < MIN_RUNS_FOR_T_INTERVAL
+        return any(change.deserves_runs for change in changes)
+
+    def _simulate_rows(self, pairs: Sequence[RowPair]) -> None:
+        for index, side in enumerate(self._sides):
+            side.simulate_rows([pair[index] for pair in pairs])
+        # A row that one side has scaled up cannot be compared with a plain run of the other.
+        methods = {"simulated", "estimated"}
+        self._repeat_rows(
+            [x for x in self._pair_rows() if {x[0].method, x[1].method} == methods], 1
+        )
+
+    def _repeat_rows(self, pairs: Sequence[RowPair], total: int) -> None:
+        for index, side in enumerate(self._sides):
+            side.repeat_rows([pair[index] for pair in pairs], total)
+
+    def _add_own_runs(self, undecided: Sequence[MetricChange], total: int) -> None:
+        for change in undecided:
+            for side in self._sides:
+                if change.section == "max_load":
+                    side.test_load(math.sqrt((change.a or 0) * (change.b or 0)))
+                elif self._may_add_own_runs and not change.is_of_row:
+                    side.add_own_runs(total)
+
+
+def _has_matrix(result: ResultData) -> bool:
+    command = result.manifest.command
+    return command is not None and command.has_failure_matrix and not result.interrupted
+
+
+def _is_simulated_once(pair: RowPair) -> bool:
+    return lacks_figures(pair) and pair[0].method != pair[1].method
+
+
+def _is_brief_crash(pair: RowPair) -> bool:
+    old, new = pair
+    return new.kind == "node" and not (new.is_by_service or old.is_ongoing or new.is_ongoing)
+
+
+def _get_requests_at_risk(pair: RowPair) -> float:
+    screening = pair[1].screening
+    return screening.requests_at_risk if screening else 0.0
+
+
+def _get_input_name(side: ComparisonInput) -> str:
+    if isinstance(side, (ResultData, Scenario)):
+        return side.name
+    files = list_input_files(side)
+    return ",".join(os.path.basename(file) if os.path.isabs(file) else file for file in files)
+
+
+def _load_inputs(
+    a: ComparisonInput,
+    b: ComparisonInput,
+    shared: Overrides,
+    changes: Overrides,
+    template: ResultData | None,
+) -> tuple[ResultData | Scenario, ResultData | Scenario]:
+    """Load both sides. Options that name a renamed entry of `b` apply to that of `a` too."""
+    command = template.manifest.command if template else None
+    if template and not command:
+        raise ResultError(f"the result of {template.name} does not record its options")
+    is_given = shared != Overrides()
+    shared = read_overrides(command).merge(shared) if command else shared
+    second = _load_input(b, shared.merge(changes), command)
+    try:
+        first = _load_input(a, shared, command)
+    except ScenarioError:
+        plain = _load_input(a, Overrides(nodes=shared.nodes), command)
+        if not (isinstance(plain, Scenario) and isinstance(second, Scenario)):
+            raise
+        first = _load_input(a, _translate(shared, find_renames(plain, second).invert()), command)
+    if isinstance(first, ResultData) and isinstance(second, ResultData) and is_given:
         raise EngineError("--load, --nodes and --cpu need a scenario, but both are saved results")
     if isinstance(second, ResultData) and changes != Overrides():
         raise EngineError(
             f"--set and --add need a scenario, but {_get_input_name(b)} is a saved result"
         )
-    if isinstance(first, Scenario) and isinstance(second, Scenario):
-        first, second = _align_assumed_clients(first, second)
-    scenarios = [side for side in (first, second) if isinstance(side, Scenario)]
-    callbacks = progress or ProgressCallbacks()
-
-    def simulate(scenario: Scenario, other: ResultData | Scenario, position: int) -> ResultData:
-        """Simulate one side of the comparison.
-
-        If the other side, `other`, is a result, its seed, run count, engine and effort are
-        the defaults. `position` counts the scenarios simulated before, for the progress report.
-        """
-        template = other.manifest if isinstance(other, ResultData) else None
-        command = template.command if template else None
-        on_progress = callbacks.on_progress
-        return run(
-            scenario,
-            seed=template.seed if template and seed is None else seed,
-            runs=(template.command or template).runs if template and runs is None else runs,
-            # Small differences need all runs, unless the other side stopped early.
-            stopping=Stopping(allow_early_stop=template is not None),
-            engine=template.engine
-            if template and engine == "auto" and scenario.workloads
-            else engine,
-            effort=command.effort if command and effort is None else effort,
-            failure_matrix=command.failure_matrix if command else None,
-            execution=execution,
-            progress=replace(
-                callbacks,
-                on_progress=on_progress
-                and (lambda done: on_progress((position + done) / len(scenarios))),
-                on_forecast=None,
-                on_partial_result=None,
-            ),
-        )
-
-    if isinstance(first, Scenario):
-        first = simulate(first, second, 0)
-    if isinstance(second, Scenario):
-        second = simulate(second, first, len(scenarios) - 1)
-    return compare_results(first, second, names if names[0] != names[1] else None)
+    return first, second
 
 
-def _get_input_name(side: ComparisonInput) -> str:
-    return (
-        side.name if isinstance(side, (ResultData, Scenario)) else ",".join(list_input_files(side))
+def _translate(overrides: Overrides, renames: Renames) -> Overrides:
+    to_set, to_add = (
+        {renames.translate(path): renames.translate(to_yaml_text(x)) for path, x in values.items()}
+        for values in (overrides.set, overrides.add)
     )
+    return replace(overrides, set=to_set, add=to_add)
 
 
-def _load_comparison_input(side: ComparisonInput, overrides: Overrides) -> ResultData | Scenario:
+def _load_input(
+    side: ComparisonInput, overrides: Overrides, command: RunCommand | None
+) -> ResultData | Scenario:
     if isinstance(side, (ResultData, Scenario)):
         return side
     files = list_input_files(side)
-    is_result = len(files) == 1 and (os.path.isdir(files[0]) or files[0].endswith(".json"))
-    return load_result(files[0]) if is_result else load(files, overrides)
-
-
-def _align_assumed_clients(first: Scenario, second: Scenario) -> tuple[Scenario, Scenario]:
-    """Give two versions of a stack the same clients, which the importer fits to each one.
-
-    Both get the first one's rate and the smaller pool. Clients that the user set are left alone.
-    """
-    for side in (first, second):
-        is_set = side.overrides.load != 1 or any(k.startswith("load") for k in side.overrides.set)
-        if is_set or not (side.is_generated and side.is_load_assumed):
-            return first, second
-    values: dict[PathTuple, object] = {}
-    for name in first.load.keys() & second.load.keys():
-        pools = (side.load[name].connection for side in (first, second))
-        values["load", name, "connection"] = min(pools, key=lambda each: (each.max_pool, each.size))
-        values["load", name, "rate"] = first.load[name].rate
-        fitted = replace_values(first, values).load[name].fit_pool_to_rate()
-        values["load", name, "connection"] = fitted.connection
-    return replace_values(first, values), replace_values(second, values)
+    if len(files) == 1 and (os.path.isdir(files[0]) or files[0].endswith(".json")):
+        return load_result(files[0])
+    if command and command.file and len(files) == 1:
+        # Each version has its own copies of the further stack files.
+        folder = os.path.dirname(command.file) or os.curdir
+        merged = (os.path.relpath(file, folder) for file in command.merged_files)
+        files += [os.path.join(os.path.dirname(files[0]), file) for file in merged]
+    scenario = load(files, overrides)
+    if command and command.ignore_limits:
+        scenario.ignore_limits()
+    return scenario

@@ -27,8 +27,10 @@ def render_comparison(comparison: ComparisonData) -> str:
     """Return the report of a comparison as a self-contained HTML document."""
     before, after = comparison.results
     figures = {"changes": _build_metric_change_chart(comparison)}
-    for name, workload in select_workloads_to_chart(before).items():
-        if name in after.workload_metrics:
+    has_latency = {"load", "cpu"}.isdisjoint([*before.summary.unknowns, *after.summary.unknowns])
+    for old_name, workload in select_workloads_to_chart(before).items():
+        name = comparison.renamed.get(old_name, old_name)
+        if has_latency and name in after.workload_metrics:
             sides = {"Before": workload, "After": after.workload_metrics[name]}
             components_s = {
                 label: sum_latency_by_component(side.attribution.get("p99", {}))
@@ -38,10 +40,15 @@ def render_comparison(comparison: ComparisonData) -> str:
             figures[f"p99 latency of {name} by component"] = charts.build_bar_chart(
                 components_s, "s"
             )
-    judged = [change for change in comparison.differences if change.can_be_regression]
-    # After the max load come the metrics with a threshold, and then the default percentile.
+    judged = [
+        change
+        for change in comparison.differences
+        if change.can_be_regression and change.b is not None
+    ]
+    # Regressions lead. Then come the max load, metrics with a threshold and the default percentile.
     judged.sort(
         key=lambda change: (
+            change.verdict != "worse",
             change.section != "max_load",
             not _is_limited(change, after),
             change.quantity != "latency.p99",

@@ -73,11 +73,28 @@ not_compared: >-
   The {{ "failure matrix" if is_matrix else "max load" }} was not compared, because only the
   {{ "first" if is_in_first else "second" }} result has one.
 lasting_failure: >-
-  After {{ {"update": "an update of", "drain": "a drain of"}.get(kind, "the loss of") }}
+  After {{ {"update": "an update of", "drain": "a drain of", "service": "the loss of the node of"}.get(kind, "the loss of") }}
   {{ {("node", "leader"): "the leader", ("drain", "all"): "each node"}.get((kind, target), target) }},
   {{ "requests now keep failing" if is_ongoing else "the swarm no longer recovers fully" }}{{ ": " ~ cause if cause }}.
 threshold_fails: "This threshold is no longer met: {{ threshold }}."
 no_common_service: The two sides have no service in common, so they may be different applications.
+same_system: >-
+  The two sides differ at most in names and in the order of entries, so only the second was simulated.
+unknown_inputs: >-
+  Unknown: {{ unknowns | map("replace", "cpu", "CPU times") | list | listed }}. Figures that rest on assumed values
+  are left out. A change without figures is the one with those values.
+row: >-
+  {{ {"update": "an update of", "drain": "a drain of", "external": "an outage of"}.get(kind, "the loss of") }}
+  {{ {("node", "leader"): "the leader", ("drain", "all"): "each node"}.get((kind, target), target) }}
+rows_not_simulated: >-
+  Only calculated on at least one side, so the failed requests were not compared: {{ rows | listed(limit=5) }}.
+rows_not_matched: "Not compared, because only the second side has them: {{ rows | listed(limit=5) }}."
+rows_riskier: >-
+  It looks as if {{ rows | listed(limit=3) }} would do more harm than before, but that was not simulated alike on both
+  sides. Compare the two files with --effort full.
+rows_unfinished: "The run of {{ rows | listed(limit=3) }} now ends before its outcome is known."
+nothing_compared: The two sides have no service, workload or figure in common, so nothing could be compared.
+side_interrupted: A simulation was interrupted, so the comparison is incomplete.
 unmatched_workloads: "Not compared, because only one side has them: {{ workloads | listed }}."
 
 # Likely causes of a mismatch in a verification

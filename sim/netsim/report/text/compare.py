@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from netsim.analysis.compare.diff import is_minor_change
 from netsim.analysis.compare.result import ComparisonData, InputChange, MetricChange
-from netsim.analysis.compare.summary_diff import list_new_findings
 from netsim.core.formatting import (
     MISSING_VALUE_TEXT,
     format_count,
@@ -13,6 +12,7 @@ from netsim.core.formatting import (
     join_with_conjunction,
 )
 from netsim.core.metrics import list_metrics
+from netsim.core.stats.compare import MAX_NEGLIGIBLE_RELATIVE_CHANGE
 from netsim.report.messages import render
 from netsim.report.presentation.parts import INCOMPLETE, describe_missing_parts
 from netsim.report.text.layout import format_section, format_table
@@ -24,6 +24,7 @@ from netsim.report.text.page import (
     replace_node_names,
     shorten_value,
 )
+from netsim.results.schema.failure_matrix import LEADER_TARGET
 
 # Limits that apply without `verbose`.
 MAX_CHANGED_INPUTS_SHOWN = 12
@@ -85,8 +86,9 @@ def render_comparison_markdown(comparison: ComparisonData) -> str:
         *map(render, comparison.upgrade),
         *list_notes(comparison),
     ]
+    title = " → ".join(dict.fromkeys([comparison.a, comparison.b]))
     blocks = (
-        f"## netsim: {escape_markdown(comparison.a)} → {escape_markdown(comparison.b)}",
+        f"## netsim compare: {escape_markdown(title)}",
         f"**{word}** {escape_markdown(sentence)}",
         format_markdown_table(("Input", "Before", "After"), inputs) if inputs else "",
         format_markdown_table(*build_table(comparison)),
@@ -108,7 +110,7 @@ def describe_verdict(comparison: ComparisonData) -> tuple[str, str]:
     """Return the verdict of a comparison and a short explanation of it.
 
     The verdict is PASS without a regression. With one, it is FAIL for a gate, and otherwise DONE.
-    It is INCOMPLETE if either result lacks a part.
+    A gate is INCONCLUSIVE if it cannot rule one out, and INCOMPLETE if a result lacks a part.
     """
     if comparison.missing_parts:
         return INCOMPLETE, describe_missing_parts(comparison.missing_parts)
@@ -121,12 +123,25 @@ def describe_verdict(comparison: ComparisonData) -> tuple[str, str]:
         if comparison.is_gate:
             return "FAIL", " ".join(parts)
         return "DONE", " ".join([*parts, "Pass --fail-on regression to exit with code 99."])
+    if comparison.inconclusive:
+        return "INCONCLUSIVE" if comparison.is_gate else "DONE", _explain_doubts(comparison)
     if suspects := [change for change in comparison.differences if change.is_possible_regression]:
         names = join_with_conjunction(map(label_metric, suspects), limit=2)
         return "PASS", f"No significant regression, but {names} may be worse. Increase --runs."
     better = sum(change.verdict == "better" for change in comparison.differences)
     improved = f" {format_count(better, 'metric')} improved." if better else ""
     return "PASS", f"No regressions.{improved}"
+
+
+def _explain_doubts(comparison: ComparisonData) -> str:
+    sentences = list(map(render, comparison.undecided))
+    undecided = [change for change in comparison.differences if change.is_undecided]
+    if undecided:
+        changes = (f"{label_metric(x)} ({_format_relative_change(x)})" for x in undecided)
+        names = join_with_conjunction(changes, limit=2)
+        sentences.append(f"The runs cannot tell a regression from noise in {names}.")
+        sentences.append("Use more --runs, or compare two scenario files, which get further runs.")
+    return " ".join(sentences)
 
 
 def list_new_problems(comparison: ComparisonData) -> list[str]:
@@ -143,11 +158,11 @@ def list_new_problems(comparison: ComparisonData) -> list[str]:
 
 def list_notes(comparison: ComparisonData) -> list[str]:
     """Return a comparison's caveats, and a sentence for each problem that the change resolved."""
-    before, after = comparison.results
-    resolved = list_new_findings(after, before)
+    renamed = [f"{old} to {new}" for old, new in comparison.renamed.items()]
     return [
+        *([f"Renamed: {join_with_conjunction(renamed, limit=8)}."] if renamed else []),
         *map(render, comparison.notes),
-        *(f"Resolved finding: {render(each.full_detail)}" for each in resolved),
+        *(f"Resolved finding: {render(each.full_detail)}" for each in comparison.resolved_findings),
     ]
 
 
@@ -156,18 +171,15 @@ def label_metric(change: MetricChange) -> str:
     owner, _, name = change.metric.partition(".")
     if change.section == "max_load":
         return "max load"
+    if change.section == "calculated":
+        service, _, figure = name.rpartition(".")
+        labels = {"calculated": "calculated capacity", "cpus": "usable CPUs", "tasks": "tasks"}
+        subject = "all nodes" if owner == "nodes" else service
+        return f"{labels[figure]} of {subject}" if subject else labels[figure]
     if owner == "failure_matrix":
         case, _, name = name.rpartition(".")
-        events = {
-            "node": "if a node fails",
-            "zone": "if a zone fails",
-            "spine": "if a spine fails",
-            "drain": "in a drain",
-        }
-        event = events.get(
-            case, f"in an {case.replace('external.', 'outage.').replace('.', ' of ', 1)}"
-        )
-        return f"{'error duration' if name == 'errors_for' else name.replace('_', ' ')} {event}"
+        figure = "error duration" if name == "errors_for" else name.replace("_", " ")
+        return f"{figure} {_name_event(change, case)}"
     if owner == "nodes" and change.can_be_regression:
         return f"CPU usage of {name.removesuffix('-*.cpu')} nodes".replace(
             " node nodes", " the nodes"
@@ -176,6 +188,15 @@ def label_metric(change: MetricChange) -> str:
     labels["completion_rate"] = "completion rate"
     is_workload = owner != "failover" and name in labels
     return f"{labels[name]} of {owner}" if is_workload else change.metric
+
+
+def _name_event(change: MetricChange, case: str) -> str:
+    if change.target is None:
+        kind, _, target = case.replace("external.", "outage.").partition(".")
+        return f"in an {kind} of {target}" if target else "in a drain"
+    if change.runs is None:
+        return f"of {change.target} if its node fails"
+    return f"if {'the ' if change.target == LEADER_TARGET else ''}{change.target} fails"
 
 
 def build_table(comparison: ComparisonData, *, verbose: bool = False) -> FormattedTable:
@@ -189,7 +210,9 @@ def build_table(comparison: ComparisonData, *, verbose: bool = False) -> Formatt
         relative = change.relative
         note = _NOTE_BY_VERDICT.get(change.verdict, "")
         if change.is_possible_regression:
-            note = f"too few runs ({min(comparison.runs)})"
+            note = f"too few runs ({change.runs})" if change.runs else "the intervals overlap"
+        if change.runs is None and change.section != "max_load":
+            note = ", ".join(filter(None, [note, "calculated"]))
         if verbose and relative.low is not None and relative.low != relative.high:
             interval = (
                 f"95% CI {format_signed_percent(relative.low)} to "
@@ -219,14 +242,18 @@ def _select_metric_changes_to_show(
 
 
 def _format_relative_change(change: MetricChange) -> str:
-    if change.verdict == "same":
+    is_small = change.effect_size <= MAX_NEGLIGIBLE_RELATIVE_CHANGE
+    if change.verdict == "same" and (is_small or change.runs is not None):
         return "none"
-    return "from 0" if change.a == 0 and change.b else format_signed_percent(change.relative.value)
+    is_from_zero = change.relative.value is None and (change.b or change.a is None)
+    return "from 0" if is_from_zero else format_signed_percent(change.relative.value)
 
 
 def _get_pass_fail_label_for_change(change: MetricChange) -> str:
-    if change.is_possible_regression:
+    if change.is_undecided:
         return "INCONCLUSIVE"
+    if change.is_possible_regression:
+        return ""
     if change.verdict == "worse":
         return "FAIL"
     return "PASS" if change.can_be_regression else ""

@@ -1,0 +1,200 @@
+"""Compares two failure matrices row by row.
+
+A row has few runs, and the time to detect a dead node varies by a factor of two. Its figures are
+therefore judged by their ratio, and by how far the runs of the two sides lie apart.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Collection, Iterator, Sequence
+from statistics import fmean
+
+from netsim.analysis.compare.matching import RowPair
+from netsim.analysis.compare.result import SIGNIFICANCE_LEVEL, ChangeVerdict, MetricChange
+from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
+from netsim.core.messages import Message, message
+from netsim.core.stats.compare import compare_means
+from netsim.core.stats.intervals import estimate_mean
+from netsim.results.schema.base import SampledEstimate
+from netsim.results.schema.failure_matrix import MIN_COMPARED_OUTAGE_S, FailureImpact
+from netsim.results.schema.other_work import COMPARED_FIGURES
+from netsim.results.schema.outcome import Outcome
+from netsim.results.schema.summary import Summary
+
+#: From this factor on, a row deserves further runs, and counts if the change is significant.
+NOTABLE_OUTAGE_FACTOR = 1.5
+#: From this one on, the change is large: it counts if the runs lie apart, and is undecided if not.
+LARGE_OUTAGE_FACTOR = 2.0
+#: From this one on, a single run is enough, unless the outage is so short that it comes from a
+#: handful of requests.
+CONCLUSIVE_OUTAGE_FACTOR, MIN_CONCLUSIVE_OUTAGE_S = 4.0, 3.0
+#: All runs of one side exceed all of the other by chance in 1 of 70 cases with this many runs.
+MIN_RUNS_TO_SEPARATE = 4
+
+
+def list_row_changes(pair: RowPair, a: Summary, b: Summary) -> Iterator[MetricChange]:
+    """Yield how the figures of one row changed. `a` and `b` are the summaries that have it."""
+    old, new = pair
+    # Errors that never end grow with the time for which they were observed.
+    if any(map(is_open_ended, pair)):
+        return
+    if new.is_by_service:
+        yield from _list_downtime_changes(pair)
+    if old.method != new.method or new.method == "screened":
+        return
+    unknowns = {*a.unknowns, *b.unknowns}
+    # More load alone fails more requests, so they are compared as seconds of the load.
+    verdict = _judge(_to_seconds(old.failed, a.load_rps), _to_seconds(new.failed, b.load_rps))
+    failed = _build_change(pair, "failed_requests", (old.failed.value, new.failed.value), verdict)
+    yield failed.withhold() if "load" in unknowns else failed
+    if new.method == "simulated":
+        verdict = _judge(_to_seconds(old.errors_for_s), _to_seconds(new.errors_for_s))
+        values = old.errors_for_s.value, new.errors_for_s.value
+        duration = _build_change(pair, "errors_for", values, verdict, "s")
+        yield duration.withhold() if {"load", "nodes"} <= unknowns else duration
+    for metric, figure in COMPARED_FIGURES.items():
+        before, after = map(figure.read, pair)
+        if before or after:
+            # These figures have no runs to test, so only a conclusive change counts.
+            conclusive, _ = _judge([before], [after])
+            yield _build_change(pair, metric, (before, after), (conclusive, 1.0), figure.unit)
+
+
+def _list_downtime_changes(pair: RowPair) -> Iterator[MetricChange]:
+    """Yield the change of the longest time for which a service is down after its node crashed."""
+    old, new = (row.errors_for_s for row in pair)
+    if not (old.low and old.high and new.low and new.high):
+        return
+    factors = new.low / old.low, new.high / old.high
+    verdict: ChangeVerdict = "same"
+    if max(factors) > NOTABLE_OUTAGE_FACTOR:
+        verdict = "worse"
+    elif min(factors) < 1 / NOTABLE_OUTAGE_FACTOR:
+        verdict = "better"
+    change = _build_change(pair, "longest_downtime", (old.high, new.high), (verdict, 1.0), "s")
+    yield change.model_copy(update={"runs": None})
+
+
+def _to_seconds(figure: SampledEstimate, per_s: float | None = 1) -> list[float]:
+    """Return each run's figure in seconds of outage, of at least `MIN_COMPARED_OUTAGE_S`."""
+    values = [value for value in figure.samples if value is not None] or [figure.value or 0.0]
+    return [max(value / (per_s or 1), MIN_COMPARED_OUTAGE_S) for value in values]
+
+
+def _judge(before: Sequence[float], after: Sequence[float]) -> tuple[ChangeVerdict, float]:
+    """Return the verdict on two sets of outages, and the factor by which their mean grew."""
+    factor = fmean(after) / max(fmean(before), math.ulp(1))
+    if _is_higher(after, before):
+        return "worse", factor
+    if _is_higher(before, after):
+        return "better", factor
+    return "same" if fmean(before) == fmean(after) else "unclear", factor
+
+
+def _is_higher(high: Sequence[float], low: Sequence[float]) -> bool:
+    runs = min(len(high), len(low))
+    if fmean(high) <= NOTABLE_OUTAGE_FACTOR * fmean(low):
+        return False
+    is_conclusive = fmean(high) > max(
+        CONCLUSIVE_OUTAGE_FACTOR * fmean(low), MIN_CONCLUSIVE_OUTAGE_S
+    )
+    if is_conclusive and min(high) > max(low):
+        return True
+    if runs < MIN_RUNS_FOR_T_INTERVAL:
+        return False
+    p_value = compare_means(low, high, paired=True).p_value
+    if p_value is not None and p_value < SIGNIFICANCE_LEVEL:
+        return True
+    if fmean(high) <= LARGE_OUTAGE_FACTOR * fmean(low):
+        return False
+    is_separate = runs >= MIN_RUNS_TO_SEPARATE and min(high) > max(low)
+    return is_separate or (estimate_mean(high).low or 0) > (estimate_mean(low).high or math.inf)
+
+
+def _build_change(
+    pair: RowPair,
+    metric: str,
+    values: tuple[float | None, float | None],
+    judgment: tuple[ChangeVerdict, float],
+    unit: str = "",
+) -> MetricChange:
+    _, row = pair
+    verdict, factor = judgment
+    has_target = row.kind in ("update", "external")
+    case = f"{row.kind}.{row.target}" if has_target else row.kind
+    return MetricChange.between(
+        values[0] or 0.0,
+        values[1] or 0.0,
+        metric=f"failure_matrix.{case}.{metric}",
+        unit=unit,
+        verdict=verdict,
+        section="events",
+        target=None if has_target or row.kind == "drain" else row.target,
+        runs=count_runs(pair),
+        is_undecided=verdict == "unclear" and factor > LARGE_OUTAGE_FACTOR,
+        deserves_runs=verdict == "unclear" and factor > NOTABLE_OUTAGE_FACTOR,
+    )
+
+
+def is_open_ended(row: FailureImpact) -> bool:
+    """Return whether a row's figures depend on the time for which it was observed."""
+    return row.is_ongoing or row.result is Outcome.UNFINISHED
+
+
+def is_newly_unfinished(pair: RowPair) -> bool:
+    """Return whether only the second side's run of an event ended before its outcome was known."""
+    old, new = pair
+    return new.result is Outcome.UNFINISHED and not is_open_ended(old)
+
+
+def count_runs(pair: RowPair) -> int:
+    """Return the number of runs that both sides have of a row."""
+    return min(0 if row.method == "screened" else len(row.failed.samples) or 1 for row in pair)
+
+
+def describe_lasting_harm(pair: RowPair) -> Message | None:
+    """Return a message if the swarm ends worse after an event than it did before the change."""
+    old, new = pair
+    # A calculation cannot rule out what only a simulation shows, so its side may have it too.
+    is_comparable = old.method != "screened" or new.method == "screened" or new.is_ongoing
+    if not is_comparable or new.result is Outcome.UNFINISHED:
+        return None
+    if _rank_lasting_harm(new) <= _rank_lasting_harm(old):
+        return None
+    cause = new.outcome_cause or new.cause
+    return message(
+        "analysis.lasting_failure",
+        kind="service" if new.is_by_service else new.kind,
+        target=new.target,
+        is_ongoing=new.is_ongoing,
+        cause=cause.message if cause else None,
+    )
+
+
+def _rank_lasting_harm(row: FailureImpact) -> tuple[bool, bool]:
+    if row.outcome_cause and row.outcome_cause.code == "threshold":  # A close miss can be noise.
+        return False, any(each.status == "fail" for each in row.thresholds)
+    return row.is_ongoing, row.has_lasting_damage
+
+
+def is_riskier(pair: RowPair) -> bool:
+    """Return whether screening expects an event to do notably more harm than before."""
+    old, new = (row.screening for row in pair)
+    if not (old and new):
+        return False
+    return new.at_risk_for_s > NOTABLE_OUTAGE_FACTOR * max(old.at_risk_for_s, MIN_COMPARED_OUTAGE_S)
+
+
+def lacks_figures(pair: RowPair) -> bool:
+    """Return whether a row could have comparable figures, but a side has not simulated it."""
+    old, new = pair
+    if any(map(is_open_ended, pair)) or new.is_by_service or not new.is_tested:
+        return False
+    return old.method != new.method or new.method == "screened"
+
+
+def name_rows(pairs: Collection[RowPair]) -> list[Message]:
+    """Return the events of some rows, each once."""
+    rows = (new for _, new in pairs)
+    return list(dict.fromkeys(message("analysis.row", kind=x.kind, target=x.target) for x in rows))

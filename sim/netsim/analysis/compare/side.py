@@ -1,0 +1,100 @@
+"""One side of a comparison, which can get further runs unless it is a saved result."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from netsim.analysis.compare.calculated import calculate_capacity_rps
+from netsim.analysis.experiment.evidence import find_worst, take_until_failure
+from netsim.analysis.experiment.stopping import PEAK, StoppingRule
+from netsim.analysis.failures.runs import repeat
+from netsim.analysis.failures.selection import simulate_all
+from netsim.analysis.failures.series import CaseSeries
+from netsim.analysis.run import OpenRun
+from netsim.core.stats.intervals import Estimate
+from netsim.results.result import ResultData
+from netsim.results.schema.failure_matrix import FailureCase, FailureImpact
+
+#: A tested load lies inside the interval of the max load by this fraction.
+_BOUND_MARGIN = 1e-6
+
+
+@dataclass
+class Side:
+    """A result and, if it was simulated for this comparison, the run that gave it."""
+
+    result: ResultData
+    run: OpenRun | None = None
+
+    @property
+    def has_budget(self) -> bool:
+        """Whether it can get further runs."""
+        return bool(self.run and not self.result.interrupted and self.run.answer.runner.left_s > 0)
+
+    def calculate_capacity_rps(self) -> float | None:
+        """Return the calculated capacity, which a saved result does not have."""
+        metrics = self.run.answer.original.metrics if self.run else None
+        return calculate_capacity_rps(metrics.model) if metrics else None
+
+    def add_own_runs(self, total: int) -> None:
+        """Give the scenario itself this many runs, of the length that it has had."""
+        if not self.run or self.result.manifest.runs >= total:
+            return
+        answer = self.run.answer
+        rule = StoppingRule.exactly(total)._replace(may_extend=answer.rule.may_extend)
+        self.run.replace_own_runs(answer.runner.decide(answer.original.experiment, rule))
+        self.result = self.run.build()
+
+    def screen_matrix(self) -> None:
+        """List the rows that `netsim run` leaves out if the load is assumed."""
+        if self.run and self.run.answer.matrix is None:
+            self.run.answer.screen_matrix()
+            self.result = self.run.build()
+
+    def simulate_rows(self, rows: Sequence[FailureImpact]) -> None:
+        """Give some rows of the failure matrix a figure, as far as the budget allows."""
+        cases = self._find_cases(rows)
+        if self.run and cases:
+            simulate_all(self.run.answer.screen_matrix(), cases)
+            self.result = self.run.build()
+
+    def repeat_rows(self, rows: Sequence[FailureImpact], total: int) -> None:
+        """Give some rows this many plain runs, as far as the budget allows."""
+        cases = self._find_cases(rows)
+        if self.run and cases:
+            repeat(self.run.answer.runner, dict.fromkeys(cases, total))
+            self.result = self.run.build()
+
+    def _find_cases(self, rows: Sequence[FailureImpact]) -> list[CaseSeries]:
+        matrix = self.run.answer.matrix if self.run else None
+        if matrix is None:
+            return []
+        wanted = set(map(_identify, rows))
+        return [series for series in matrix.series if _identify(series.row) in wanted]
+
+    def test_load(self, rps: float) -> None:
+        """Narrow the interval of the max load by the verdict at one load."""
+        capacity = self.result.summary.capacity
+        load_rps = self.result.summary.load_rps
+        if not (self.run and self.run.answer.limits and capacity and load_rps):
+            return
+        answer = self.run.answer
+        peaks = (peak.at_load(rps / load_rps) for peak in answer.limits[-1].found.peaks)
+        status = find_worst(take_until_failure(answer.runner.decide(x, PEAK) for x in peaks)).status
+        value, low, high = capacity.rps.value or rps, capacity.rps.low, capacity.rps.high
+        if status == "pass":
+            low = max(low or 0, rps * (1 + _BOUND_MARGIN))
+            narrowed = Estimate(max(value, low), low, high and max(high, low))
+        elif status == "fail":
+            high = min(high or rps, rps * (1 - _BOUND_MARGIN))
+            narrowed = Estimate(min(value, high), low and min(low, high), high)
+        else:
+            return
+        factor = narrowed.map_increasing(lambda each: each / load_rps)
+        answer.update(capacity=capacity.model_copy(update={"rps": narrowed, "factor": factor}))
+        self.result = self.run.build()
+
+
+def _identify(row: FailureCase) -> tuple[object, ...]:
+    return row.kind, row.target, row.has_leader, row.equivalent, row.services
