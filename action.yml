@@ -21,7 +21,8 @@ inputs:
   base:
     description: >-
       A commit or branch to compare with, such as the base of a pull request. A regression fails
-      the step. The commit must be in the checkout (fetch-depth: 0).
+      the step, and a comparison that decides nothing is inconclusive. The commit must be in the
+      checkout (fetch-depth: 0).
     default: ""
   token:
     description: >-
@@ -97,18 +98,39 @@ runs:
           echo "::error::Set either scenario, or sweep without base and baseline."
           exit 2
         fi
-        if [ -n "$NETSIM_BASE" ]; then
-          base_dir=$(mktemp -d)
-          git worktree add --quiet --detach "$base_dir/tree" "$NETSIM_BASE"
-          (cd "$base_dir/tree" && netsim run "$NETSIM_SCENARIO" --out "$base_dir/out" \
-            --quiet "${extra_args[@]}") || true
-          git worktree remove --force "$base_dir/tree"
-          if [ -f "$base_dir/out/result.json" ] && [ -f "$NETSIM_OUT/result.json" ]; then
-            compare_code=0
-            netsim compare "$base_dir/out" "$NETSIM_OUT" --fail-on regression \
-              --summary "$NETSIM_OUT/change.md" || compare_code=$?
-            if [ "$compare_code" != 0 ] && [ "$code" != 99 ]; then code=$compare_code; fi
+        compare_with_base() {
+          if ! git worktree add --quiet --detach "$1" "$NETSIM_BASE"; then
+            echo "::error::The base is not in the checkout. Use fetch-depth: 0."
+            return 2
           fi
+          # The file may have had another name. Git gives paths from the root of the repository.
+          local path before status old new shared_args=() compare_code=0
+          path=$(git -C "$(dirname "$NETSIM_SCENARIO")" rev-parse --show-prefix)$(basename "$NETSIM_SCENARIO")
+          before=$path
+          while IFS= read -r -d '' status && IFS= read -r -d '' old && IFS= read -r -d '' new; do
+            if [ "$new" = "$path" ]; then before=$old; fi
+          done < <(git diff -z --name-status --find-renames=30% --diff-filter=R "$NETSIM_BASE" --)
+          # The result has the other options.
+          local where=" (--jobs|-j)[ =]?([0-9]+) "
+          if [[ " $NETSIM_ARGUMENTS " =~ $where ]]; then shared_args+=(--jobs "${BASH_REMATCH[2]}"); fi
+          if [[ " $NETSIM_ARGUMENTS " == *" --no-cache "* ]]; then shared_args+=(--no-cache); fi
+          netsim compare "$1/$before" "$NETSIM_SCENARIO" --like "$NETSIM_OUT" --fail-on regression \
+            --summary "$NETSIM_OUT/change.md" "${shared_args[@]}" || compare_code=$?
+          git worktree remove --force "$1"
+          if [ "$compare_code" = 3 ]; then
+            local text="Nothing could be compared: in the base, the file is missing or invalid."
+            echo "::warning::$text"
+            printf '## netsim compare\n\n**INCONCLUSIVE** %s\n' "$text" \
+              | tee "$NETSIM_OUT/change.md" >> "${GITHUB_STEP_SUMMARY:-/dev/null}"
+            return 98
+          fi
+          return "$compare_code"
+        }
+        # With any other code, the run has left no result, and the step fails anyway.
+        if [ -n "$NETSIM_BASE" ] && [[ "$code" =~ ^(0|98|99)$ ]]; then
+          compare_code=0
+          compare_with_base "$(mktemp -d)/tree" || compare_code=$?
+          if [ "$compare_code" != 0 ] && [ "$code" != 99 ]; then code=$compare_code; fi
         fi
         echo "exit-code=$code" >> "$GITHUB_OUTPUT"
         if [ "$code" = 98 ] && [ "$NETSIM_ALLOW_INCONCLUSIVE" = true ]; then exit 0; fi

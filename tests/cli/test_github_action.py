@@ -83,17 +83,45 @@ def test_action_gates_on_a_sweep(
     assert "users.latency.p50" in Path("job.md").read_text()
 
 
-@pytest.mark.full
-def test_action_fails_on_a_regression_from_the_base(shell_environment: dict[str, str]) -> None:
-    Path("my shop.yaml").write_text(SCENARIO)
+def commit_base(environment: dict[str, str], name: str, text: str) -> None:
+    Path(name).write_text(text)
     git = "git -c user.name=a -c user.email=a@example.org -c commit.gpgsign=false"
-    run_bash(f"git init -q; git add 'my shop.yaml'; {git} commit -qm base", shell_environment)
-    Path("my shop.yaml").write_text(SCENARIO.replace("cpu: 1ms", "cpu: 9ms"))
+    run_bash(f"git init -q; git add '{name}'; {git} commit -qm base", environment)
 
-    result = run_action(shell_environment, base="HEAD")
+
+@pytest.mark.full
+@pytest.mark.parametrize("old_name", ["my shop.yaml", "old name.yaml"])
+def test_action_fails_on_a_regression_from_the_base(
+    shell_environment: dict[str, str], old_name: str
+) -> None:
+    commit_base(shell_environment, old_name, SCENARIO)
+    Path(old_name).unlink()
+    Path("my shop.yaml").write_text(SCENARIO.replace("cpu: 1ms", "cpu: 9ms"))
+    run_bash("git add --update; git add 'my shop.yaml'", shell_environment)
+
+    result = run_action(shell_environment, "--effort verdict", base="HEAD")
 
     assert result.returncode == 99, result.stderr
     assert "services.web.work.cpu | 1ms | 9ms" in Path("out/change.md").read_text()
+    titles = [line for line in Path("job.md").read_text().splitlines() if line.startswith("## ")]
+    assert len(titles) == len(set(titles)) == 2
+    assert "/" not in "".join(titles)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(
+    ("name", "text"), [("notes.txt", "x"), ("my shop.yaml", "netsim: 1\nx: 1")]
+)
+def test_action_is_inconclusive_without_a_valid_base(
+    shell_environment: dict[str, str], name: str, text: str
+) -> None:
+    commit_base(shell_environment, name, text)
+    Path("my shop.yaml").write_text(SCENARIO)
+
+    result = run_action(shell_environment, "--effort verdict", base="HEAD")
+
+    assert result.returncode == 98, result.stderr
+    assert "INCONCLUSIVE" in Path("out/change.md").read_text()
 
 
 def test_action_restores_the_runs_where_netsim_keeps_them(
