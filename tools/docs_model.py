@@ -166,8 +166,11 @@ SIMPLIFICATIONS = """\
 - With `pfifo_fast`, TCP Small Queues does not apply to traffic that is routed on its way to the
   NIC, or bridged while `bridge-nf-call-iptables` is 1. Both detach an skb from its socket.
 - Nagle's algorithm does not delay small writes.
-- A connection is in the accept queue while its first request waits for a worker. A full queue drops
-  SYNs and first segments. Half-open connections have no limit, as with SYN cookies.
+- A connection is queued while its first request waits for a worker: up to `work.queue` in the
+  program, and further ones in the accept queue. A full accept queue drops SYNs and first segments.
+  Half-open connections have no limit, as with SYN cookies.
+- When a client abandons a request, its kernel goes on sending up to one send buffer of it, until
+  an RST, eight timeouts in a row, or the exit of the client's task.
 - A bulk sender writes `write_size` bytes at a time. TCP splits each write into full skbs, the
   remaining full segments, and a partial segment. The profile's `held` value is the extra CPU time
   for that split. Skbs are always full without `write_size`, after the sender has waited for its
@@ -263,9 +266,10 @@ SIMPLIFICATIONS = """\
   Throttled threads keep their order, and are spread evenly over the CPUs when they resume.
 - With `work.threads`, each piece of a task's CPU work runs to completion in order of arrival, as in
   an event loop. All processes of a task share one queue. Background threads do not count.
-- With `work.cancel_on_disconnect`, a server skips queued requests whose client has left, ends an
-  I/O wait at the client's timeout, and makes no further calls. It awaits a call that is in flight.
-  CPU work stops when it is next scheduled after at least 10 ms, as in Go.
+- A server learns half a round trip later that a client has left, even across a partition. With
+  `work.on_disconnect: cancel`, it ends the request's I/O wait and abandons its calls wherever they
+  wait. CPU work stops when it is next scheduled after at least 10 ms, as in Go. Until a server is
+  done with a request, its connection counts toward `work.connections`.
 - Threads are scheduled as by EEVDF (Linux 6.6 and later), all with equal weight. Among the threads
   that have not exceeded their fair share, the one with the earliest deadline runs until that
   deadline. A waking thread keeps up to two slices of credit and preempts a thread that is over its

@@ -10,7 +10,7 @@ from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.simulation.run import SimulationRun
 from tools.consistency.leaks import find_leaks, list_resources_in_use
-from tools.consistency.scenarios import generate_scenario
+from tools.consistency.scenarios import generate_impatient_scenario, generate_scenario
 
 TWO_TIER_YAML = """
 netsim: 1
@@ -89,6 +89,13 @@ def test_generated_scenarios_are_valid_and_reproducible() -> None:
 @pytest.mark.parametrize("seed", [*range(100), 94015])  # That one ends during a startup.
 def test_generated_scenario_has_no_leak(seed: int) -> None:
     assert find_leaks(generate_scenario(seed)) == []
+
+
+@pytest.mark.slow
+@pytest.mark.sample(every=20)
+@pytest.mark.parametrize("seed", range(100))
+def test_abandoned_calls_leave_no_leak(seed: int) -> None:
+    assert find_leaks(generate_impatient_scenario(seed)) == []
 
 
 @pytest.mark.slow

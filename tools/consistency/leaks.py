@@ -138,6 +138,13 @@ class _Audit:
         for bucket in self.buckets.values():
             at_backends -= bucket.active_count * run.call_limits[bucket.limit_id].is_per_backend
         yield "places at backends without a call", at_backends
+        load = sum(row.load for row in _list_rows(run.backends))
+        yield (
+            "load of backends without a call",
+            load - sum(x.counts_in_backend_load for x in requests),
+        )
+        at_limits = sum(row.proxy.waiting_count for row in _list_rows(run.clients))
+        yield "calls that are counted at limits", at_limits - len(self.queued_calls)
 
     def _index_rows(self, name: str, row_class: Any, end_flag: str) -> dict[int, Any]:
         rows = self.memory.view_table(name, row_class)
@@ -171,7 +178,8 @@ class _Audit:
             if is_running and server.connection_and_dns_limits_id != NULL_ROW_INDEX:
                 limits = self.run.task_limits[server.connection_and_dns_limits_id]
                 surplus = limits.open_connections - opened[server_id, server.process_epoch]
-                yield f"closed connections that count against the limit of {name}", surplus
+                if server_id not in self.blocked_servers:  # Its requests hold their connections.
+                    yield f"closed connections that count against the limit of {name}", surplus
                 yield f"DNS queries of {name}", limits.forwarded_dns_query_count
             if server_id in self.blocked_servers:
                 continue

@@ -31,6 +31,22 @@ def generate_scenario(seed: int) -> Keys:
     return {"netsim": 1, "name": f"generated-{seed}", **_Generator(seed).draw_scenario()}
 
 
+def generate_impatient_scenario(seed: int) -> Keys:
+    """Return a generated scenario in which clients give up early, and calls wait in every place."""
+    scenario = generate_scenario(seed)
+    draws = _Generator(-seed - 1)
+    users = scenario["load"]["users"]
+    users["timeout"] = draws.pick("5ms", "30ms", "150ms", "1s")
+    for service in scenario["services"].values():
+        work = service.setdefault("work", {})
+        work["on_disconnect"] = draws.pick("finish", "skip-queued", "cancel", "cancel")
+        work |= draws.some(0.2, queue=3, queue_timeout="50ms", connections=12)
+        for call in service.get("calls", ()):
+            if "to" in call:
+                call |= draws.draw_waiting_places(call)
+    return scenario
+
+
 class _Generator:
     """Draws the parts of one scenario."""
 
@@ -155,6 +171,18 @@ class _Generator:
             call["dns"] = self.pick({"cache": True}, {"once": True})
         mode: Keys = self.pick({}, {}, {}, {"wait": False}, {"optional": True}, {"parallel": True})
         return call | mode
+
+    def draw_waiting_places(self, call: Keys) -> Keys:
+        """Draw further keys that make a call wait at a limit, for a pool or in a backoff."""
+        limit = {"concurrency": 2, "queue": 50, "per": self.pick("task", "backend")}
+        rate_limit = {"rate": f"{self.rps / 2}/s", "max_delay": "1s"}
+        retries = {"max": 3, "backoff": "200ms", "same_backend": self.chance(0.3)}
+        keys = self.some(0.3, limit=limit, rate_limit=rate_limit, retries=retries, timeout="10ms")
+        if "client" not in call and self.chance(0.4):
+            keys["connection"] = {"pool": 2} | self.some(
+                0.5, pool_timeout=self.pick("0s", "20ms"), timeout_from="send", reset_on_close=True
+            )
+        return keys
 
     def add_call(self, callers: list[str], call: Keys) -> None:
         caller = self.services[self.pick(*callers)]

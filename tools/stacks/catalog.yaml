@@ -311,7 +311,7 @@ jvm:
 tomcat:
   port: 8080
   files:
-    /usr/local/tomcat/conf/server.xml: <Connector port="8080" maxThreads="{{ max_threads }}" />
+    /usr/local/tomcat/conf/server.xml: <Connector port="8080" maxThreads="{{ max_threads }}" maxConnections="{{ max_connections }}" />
 go:
   image: golang:1.24
   command: /app/shop
@@ -368,7 +368,9 @@ postgres:
   weight: 4
   data: /var/lib/postgresql/data
   files:
-    /etc/postgresql/postgresql.conf: "max_connections = {{ max_connections }}"
+    /etc/postgresql/postgresql.conf: |
+      max_connections = {{ max_connections }}
+      client_connection_check_interval = {{ connection_check }}
   client: &postgres_client {DATABASE_URL: "postgres://shop@{{ host }}:5432/shop"}
 patroni:
   image: ghcr.io/zalando/spilo-17:4.0-p2

@@ -17,6 +17,7 @@ neighbor_loss_s: {value: 8, unit: s, source: "delay_first_probe_time and ucast_s
 arp_timeout_s: {value: 3, unit: s, source: "mcast_solicit times retrans_time in arp(7), after which the waiting connects fail", confidence: high}
 port_probe_s: {value: 0.000000142, unit: s, source: "measured on Linux 7.3: connect() takes about 2 ms when it finds all 14,116 even ports in use; a second series on a busy machine gave 4.5 ms", confidence: low}
 retries2: {value: 15, unit: count, source: "net.ipv4.tcp_retries2", confidence: high}
+orphan_retries: {value: 8, unit: count, source: "tcp_orphan_retries in net/ipv4/tcp_timer.c, where the default of 0 stands for 8", confidence: high}
 path_mtu_expiry_s: {value: 600, unit: s, source: "net.ipv4.route.mtu_expires", confidence: high}
 tls_hello_bytes: {value: 330, unit: B, source: "TLS 1.3 ClientHello with usual extensions, RFC 8446", confidence: medium}
 tls_answer_bytes: {value: 3200, unit: B, source: "TLS 1.3 ServerHello to Finished with a chain of two certificates", confidence: medium}

@@ -4,6 +4,7 @@ options:
   limit: {type: count, default: 100}
   keepalive_timeout: {type: duration, default: 15s}
   total: {type: duration, default: 5m}
+  connect: {type: duration}
 settings:
   connection:
     formula: >-
@@ -13,4 +14,9 @@ settings:
       measured: the order, and a close after 29 s. It stops reusing a connection after 15 s
       (aiohttp/connector.py)
   timeout: {formula: total, source: DEFAULT_TIMEOUT in aiohttp/client.py}
-  connect_timeout: {value: 30s, source: DEFAULT_TIMEOUT in aiohttp/client.py}
+  connection.pool_timeout:
+    formula: connect
+    source: "documented: ClientTimeout.connect includes the wait for a full pool, and is unset by default"
+  connect_timeout:
+    formula: "[connect or 30.0, 30.0] | min"
+    source: DEFAULT_TIMEOUT in aiohttp/client.py

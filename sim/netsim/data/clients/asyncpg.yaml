@@ -4,6 +4,7 @@ options:
   max_size: {type: count, default: 10}
   command_timeout: {type: duration}
   timeout: {type: duration, default: 60s}
+  acquire_timeout: {type: duration}  # The timeout of Pool.acquire().
 settings:
   connection.on_promotion: {value: keep, source: "it looks for the primary only when it connects"}
   connection:
@@ -11,6 +12,7 @@ settings:
     source: >-
       https://magicstack.github.io/asyncpg/current/api/; measured: it notices when an idle
       connection is closed
+  connection.pool_timeout: {formula: acquire_timeout, source: "documented: no limit by default"}
   timeout:
     formula: command_timeout
     source: >-

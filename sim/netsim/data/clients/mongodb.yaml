@@ -5,6 +5,7 @@ options:
   serverSelectionTimeoutMS: {type: count, default: 30000}
   socketTimeoutMS: {type: count}
   maxPoolSize: {type: count, default: 100}
+  waitQueueTimeoutMS: {type: count}
   retryWrites: {type: flag, default: true}
 settings:
   connection:
@@ -17,6 +18,12 @@ settings:
       takes the rest of a heartbeat plus the connect timeout
   connect_timeout: {formula: connectTimeoutMS / 1000, source: documented}
   timeout: {formula: "socketTimeoutMS / 1000 if socketTimeoutMS else none", source: documented}
+  connection.timeout_from:
+    formula: "'send' if socketTimeoutMS else none"
+    source: "documented: socketTimeoutMS applies to the operations on a socket"
+  connection.pool_timeout:
+    formula: "waitQueueTimeoutMS / 1000 if waitQueueTimeoutMS else none"
+    source: "documented: no limit by default"
   retries:
     formula: >-
       {'max': [serverSelectionTimeoutMS // 500, 100] | min, 'backoff': 0.5, 'exponential': false,

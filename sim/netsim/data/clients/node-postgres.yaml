@@ -17,7 +17,10 @@ settings:
       {'interval': keepAliveInitialDelayMillis, 'timeout': 10.0, 'tcp': true} if keepAlive else none
     source: "documented: Node.js sends 10 probes, 1 s apart"
   timeout: {formula: query_timeout, source: "measured: the timeout closes the connection"}
-  connection.timeout_from: {value: send, source: "measured: query_timeout does not cover connecting"}
+  connection.timeout_from: {value: send, source: "measured: query_timeout covers neither connecting nor the pool"}
+  connection.pool_timeout:
+    formula: connectionTimeoutMillis
+    source: "measured: it also ends the wait for a full pool, which otherwise has no limit"
   connect_timeout:
     formula: connectionTimeoutMillis
     source: "measured: without it, an attempt to connect lasts until the kernel gives up"

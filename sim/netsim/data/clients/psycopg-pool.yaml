@@ -4,11 +4,14 @@ measured_on: psycopg_pool 3.3.4
 options:
   min_size: {type: count, default: 4}
   max_size: {type: count}
+  timeout: {type: duration, default: 30s}
   max_lifetime: {type: duration, default: 1h}
   check: {type: flag, default: false}
 settings:
   connection:
-    formula: "{'pool': max_size or min_size, 'min_size': min_size, 'max_age': max_lifetime}"
+    formula: >-
+      {'pool': max_size or min_size, 'min_size': min_size, 'max_age': max_lifetime,
+      'pool_timeout': timeout}
     source: https://www.psycopg.org/psycopg3/docs/api/pool.html
   connection.detect_close: {value: on_use, source: "measured: each closed connection fails once"}
   retries:

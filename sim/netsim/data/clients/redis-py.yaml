@@ -10,6 +10,9 @@ settings:
   connection:
     formula: "{'pool': max_connections, 'order': 'lifo'}"
     source: redis/connection.py
+  connection.pool_timeout:
+    value: 0s
+    source: "measured: a full ConnectionPool raises MaxConnectionsError at once, without a retry"
   timeout: {formula: socket_timeout, source: "measured: the timeout closes the connection"}
   connection.timeout_from: {value: send, source: "documented: connecting has its own timeout"}
   connect_timeout: {formula: socket_connect_timeout, source: measured}

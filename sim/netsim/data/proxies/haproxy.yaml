@@ -29,6 +29,14 @@ rules:
     set: {connect_timeout: =time(value)}
   - match: 'option (?:http-server-close|httpclose|forceclose)'
     set: {connection: new}
+  # The preset has the default of each release. In TCP mode, a close is always passed on.
+  - match: option abortonclose off
+    set: {ignore_disconnect: true}
+  - match: option abortonclose
+    set: {ignore_disconnect: false}
+  - match: '(?:backend|option abortonclose off)'
+    if: given.get('mode') != 'http'
+    set: {ignore_disconnect: false}
 
   # Names are resolved on a timer, whatever their TTL. A plain server uses only one address.
   - match: 'server resolvers .*'

@@ -37,6 +37,8 @@ rules:
     set: {timeout: =time(value)}
   - match: '[a-z]+_connect_timeout (\S+)'
     set: {connect_timeout: =time(value)}
+  - match: '[a-z]+_ignore_client_abort on'
+    set: {ignore_disconnect: true}
 
   # Since 1.29.7, an upstream block keeps 32 connections, and HTTP/1.1 is the default.
   - match: '(?:upstream|keepalive \d+(?: local)?)'

@@ -10,6 +10,10 @@ image.shutdown_time:
   source: >-
     measured: on SIGWINCH, the image's stop signal, it finishes its requests and exits 3 s later
 work.backlog: {value: 511, source: measured}
+work.on_disconnect: {value: finish, source: measured}
+work.queue:
+  value: 0
+  source: "documented: connections beyond MaxRequestWorkers wait in the backlog"
 calls.timeout: {value: 60s, source: measured}
 calls.connection:
   value: {pool: 200}

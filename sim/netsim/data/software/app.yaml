@@ -6,6 +6,14 @@ image.startup_cpu:
   source: >-
     assumed for an imported service (low confidence). Minimal applications took from 0.02 s
     (PHP-FPM) to 1.8 s (npm start), and real ones load more code or run migrations first
+work.on_disconnect:
+  formula: "'finish' if is_imported else none"
+  source: >-
+    assumed (medium confidence): of the measured application servers, only Puma notices by itself
+    that a client has left
+work.queue:
+  formula: "0 if is_imported else none"
+  source: "assumed (low confidence): only a free worker accepts a connection"
 cost:
   cpu: [300us, 10ms, 200ms]
   source: >-

@@ -7,7 +7,7 @@ measured_on: caddy 2.6.2 on Debian 12
 image.startup_time: {value: 200ms, source: measured}
 image.shutdown_time: {after_last_request: 0s, source: measured}
 image.stop_exit_code: {value: 0, source: "measured as PID 1 with Caddy 2.6"}
-work.cancel_on_disconnect: {value: true, source: measured on 2.11.2}
+work.on_disconnect: {value: cancel, source: measured on 2.11.2}
 work.backlog: {value: 4096, source: measured}
 calls.connection:
   value: {pool: 200, idle: 120s, order: lifo}

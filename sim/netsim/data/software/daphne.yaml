@@ -13,6 +13,12 @@ measured_on: Daphne 4.2.3
 image.startup_cpu: {value: 1s, source: "measured with a minimal application"}
 image.shutdown_time: {value: 0s, source: "measured: requests in progress are cut off"}
 work.backlog: {value: 50, source: measured}
+work.on_disconnect:
+  value: finish
+  source: >-
+    measured with requests of 2 s. It ends a handler 10 s after the disconnect (documented:
+    --application-close-timeout), which is not simulated
+work.queue: {value: 1000000, source: "measured: it accepts every connection at once"}
 work.keepalive_timeout: {value: 60s, source: measured}
 work.threads:
   value: 1

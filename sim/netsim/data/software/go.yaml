@@ -31,6 +31,9 @@ work.threads:
   formula: gomaxprocs
   source: >-
     documented: the number of threads that run Go code at once
+work.queue:
+  value: 1000000
+  source: "measured with Go 1.26: net/http accepts every connection at once"
 wakeup_fraction:
   value: 0.7
   log_sd: 0.6

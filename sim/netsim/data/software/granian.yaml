@@ -55,6 +55,14 @@ work.workers:
     if interface == 'wsgi' else none
   source: "measured: WSGI runs on the blocking threads, whose default is half of the backpressure"
 work.backlog: {formula: backlog, source: measured}
+work.on_disconnect: {value: finish, source: measured}
+work.queue:
+  formula: >-
+    workers * [(backpressure or backlog // workers)
+    - (blocking_threads or (backpressure or backlog // workers) // 2), 0] | max
+  source: >-
+    measured: it accepts connections while its threads are busy. That --backpressure bounds them is
+    documented
 work.keepalive_timeout:
   formula: header_timeout_ms ~ 'ms'
   source: "measured: the timeout for reading headers also closes an idle connection"

@@ -57,6 +57,15 @@ callers.timeout:
   setting: gunicorn's --timeout
   source: "measured: the synchronous worker is replaced, and its request fails"
 work.backlog: {formula: backlog, source: measured}
+work.on_disconnect: {value: finish, source: measured}
+work.queue:
+  formula: >-
+    0 if worker_class | lower in ('gevent', 'eventlet') or worker_class | lower == 'sync' and threads == 1
+    else workers * [worker_connections - threads, 0] | max
+    if worker_class | lower in ('sync', 'gthread') else 1000000
+  source: >-
+    measured: a threaded worker accepts up to --worker-connections, and the ASGI worker any number.
+    A synchronous worker and gevent accept only what they can start
 options:
   backlog:
     flags: [--backlog]

@@ -11,6 +11,15 @@ image.shutdown_time:
   source: >-
     measured: on SIGUSR1, the image's stop signal, it finishes its requests
 work.backlog: {value: 4096, source: measured}
+work.on_disconnect:
+  value: cancel
+  source: "measured: with option abortonclose, a request leaves its queue or its server at once"
+work.queue: {value: 1000000, source: "measured: it accepts every connection at once"}
+calls.ignore_disconnect:
+  formula: version < (3, 3)
+  source: >-
+    measured: option abortonclose is off by default in 2.6.12 and 3.2.26, and on in 3.4.7. That it
+    changed with 3.3 is documented
 calls.connection:
   value: {pool: 200}
   source: >-

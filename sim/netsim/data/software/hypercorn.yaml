@@ -26,6 +26,8 @@ image.drain_timeout:
     measured: on Python 3.11, requests that are still running then get status 500. On 3.13, it waits
     for them whatever the timeout, because asyncio's wait_closed() does since 3.12 (documented)
 work.backlog: {formula: backlog, source: measured}
+work.on_disconnect: {value: finish, source: measured}
+work.queue: {value: 1000000, source: "measured: it accepts every connection at once"}
 options:
   workers:
     flags: [-w, --workers]

@@ -39,6 +39,9 @@ work.workers:
   source: >-
     documented: the request threads of Spring Boot's Tomcat. The JVM uses all CPUs, and
     -XX:ActiveProcessorCount only sizes its own pools
+work.queue:
+  formula: "[8192 - max_threads, 0] | max if max_threads else none"
+  source: "documented: server.tomcat.max-connections of Spring Boot's Tomcat"
 wakeup_fraction:
   value: 0.7
   log_sd: 0.6

@@ -7,6 +7,8 @@ connection_per_worker: true
 process_setting: MaxRequestWorkers
 measured_on: Apache 2.4.72 with PHP 8.2
 work.backlog: {value: 511, source: measured}
+work.on_disconnect: {value: finish, source: measured}
+work.queue: {value: 0, source: "measured: only a free worker accepts a connection"}
 work.keepalive_timeout: {value: 5s, source: "measured: KeepAliveTimeout"}
 ignored: ['-[Dfde]']
 options:

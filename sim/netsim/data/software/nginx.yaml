@@ -16,6 +16,10 @@ image.drain_timeout:
   formula: "shutdown_timeout ~ 's' if shutdown_timeout else none"
   source: "documented: worker_shutdown_timeout"
 work.backlog: {formula: backlog, source: measured}
+work.on_disconnect:
+  value: cancel
+  source: "measured on 1.31.1: it closes the connection to the backend when the client leaves"
+work.queue: {value: 1000000, source: "measured: it accepts every connection at once"}
 calls.connection: {value: new, source: measured}
 calls.closes_first:
   value: 25%
@@ -36,7 +40,7 @@ calls.retries:
   source: >-
     measured: proxy_next_upstream error timeout
 calls.passive_check:
-  value: {max_fails: 1, fail_timeout: 10s, count_abandoned: false}
+  value: {max_fails: 1, fail_timeout: 10s}
   source: >-
     measured: a backend is ejected for 10 s after one failure, but not if the client gave up first
 options:

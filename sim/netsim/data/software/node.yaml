@@ -25,6 +25,10 @@ image.keeps_connections:
     open until the process is killed. Fastify answers a further request on it with status 503,
     which is not simulated
 work.backlog: {value: 511, source: measured}
+work.on_disconnect:
+  value: finish
+  source: "measured, also with Bun and Deno: a handler goes on unless it listens for the close"
+work.queue: {value: 1000000, source: "measured: it accepts every connection at once"}
 calls.dns:
   formula: >-
     dict(getaddrinfo, aaaa=false, next_address='500ms' if version >= (25,)

@@ -28,6 +28,12 @@ calls.dns:
     measured on 1.26.1: c-ares keeps an answer for its TTL despite dns_max_ttl. The version is
     inferred: c-ares has had that cache by default since 1.31, which is as old as PgBouncer 1.23
 work.backlog: {value: 128, source: measured}
+work.on_disconnect:
+  value: cancel
+  source: >-
+    measured on 1.26.1: a client that leaves frees its place in the queue or in the pool. Its server
+    connection is closed, and PostgreSQL finishes the query
+work.queue: {value: 1000000, source: "documented: it is one event loop"}
 options:
   max_client_conn:
     directive: max_client_conn

@@ -49,6 +49,8 @@ work.backlog:
   value: 4096
   source: >-
     measured with PHP 8.4.27: listen.backlog is -1 on Linux, so net.core.somaxconn applies
+work.on_disconnect: {value: finish, source: "measured with a script that writes its output at its end"}
+work.queue: {value: 0, source: "measured: only a free worker accepts a connection"}
 cost:
   cpu: [1500us, 10ms, 200ms]
   source: >-

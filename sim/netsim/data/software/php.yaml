@@ -14,6 +14,8 @@ options:
 work.workers:
   formula: "workers if is_server == 'true' else none"
   source: "measured with the default: the built-in server handles one request at a time"
+work.on_disconnect: {value: finish, source: measured}
+work.queue: {value: 0, source: "measured: only a free worker accepts a connection"}
 callers.connection:
   formula: "'new' if is_server == 'true' else none"
   source: "measured: it closes each connection after its response"

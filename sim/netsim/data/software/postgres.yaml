@@ -10,7 +10,16 @@ image.shutdown_time:
   source: >-
     measured: SIGINT, the image's stop signal, aborts running queries
 work.backlog: {value: 244, source: measured}
+work.on_disconnect:
+  formula: "'cancel' if connection_check else 'finish'"
+  source: >-
+    measured: a query goes on, and keeps its connection slot. With client_connection_check_interval,
+    it ends at the next check, which is simulated without that delay
 options:
+  connection_check:
+    directive: 'client[_-]connection[_-]check[_-]interval'
+    pattern: '(\d{1,7})(?:m?s)?'
+    source: https://www.postgresql.org/docs/current/runtime-config-connection.html
   max_connections:
     flags: [-N]
     directive: 'max[_-]connections'

@@ -8,6 +8,14 @@ variable_prefix: PUMA_
 version_images: []
 connection_per_worker: true
 work.backlog: {value: 1024, source: measured with Puma 5.6.5}
+work.on_disconnect:
+  value: skip-queued
+  source: "measured with Puma 5.6.5 and 8.0.2: a thread skips a request whose socket is closed"
+work.queue:
+  formula: "1000000 if version >= (7,) else 0"
+  source: >-
+    measured: Puma 8.0.2 accepts every connection at once, and 5.6.5 only for a free thread. That
+    it changed with 7.0 is assumed
 work.keepalive_timeout:
   formula: "(persistent_timeout or (65 if version >= (7,) else 20)) ~ 's'"
   source: >-

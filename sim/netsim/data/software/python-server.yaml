@@ -31,6 +31,8 @@ callers.connection:
 work.backlog:
   formula: "10 if is_django == 'true' else 128"
   source: measured for the development servers of Django and Flask
+work.on_disconnect: {value: finish, source: measured}
+work.queue: {value: 1000000, source: "measured: it accepts every connection at once"}
 ignored:
   - '-A|app|(no-)?(debug|debugger|reload)|use-(reloader|debugger)|extra-files|exclude-patterns|cert|key'
   - 'ssl-context|with-threads(?! (?i:false|0))|threaded True'

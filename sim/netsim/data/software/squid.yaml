@@ -4,6 +4,8 @@ images: [squid]
 caches: true
 measured_on: squid 5.7 on Debian 12
 image.startup_time: {value: 200ms, source: measured}
+work.on_disconnect: {value: cancel, source: "measured with responses that it does not cache"}
+work.queue: {value: 1000000, source: "measured: it accepts every connection at once"}
 calls.connection:
   value: {pool: 200, idle: 60s}
   source: >-

@@ -7,7 +7,18 @@ work.backlog:
   value: 100
   source: >-
     documented: acceptCount, https://tomcat.apache.org/tomcat-10.1-doc/config/http.html
+work.on_disconnect: {value: finish, source: measured}
+work.queue:
+  formula: "[max_connections - max_threads, 0] | max"
+  source: >-
+    measured: it accepts connections while its threads are busy. That maxConnections bounds them is
+    documented
 options:
+  max_connections:
+    directive: maxConnections
+    default: 8192
+    source: >-
+      https://tomcat.apache.org/tomcat-10.1-doc/config/http.html
   max_threads:
     directive: maxThreads
     default: 200

@@ -18,8 +18,8 @@ work.workers:
   source: >-
     measured on 3.7.1: it has no pool of workers, and kept 9,800 requests open, nearly all that
     its limit of open files allowed
-work.cancel_on_disconnect:
-  value: true
+work.on_disconnect:
+  value: cancel
   source: >-
     measured on 3.7.1: it closes the connection to the task when the client leaves
 calls.connection:

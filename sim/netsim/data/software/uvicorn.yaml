@@ -31,6 +31,8 @@ image.stop_exit_code:
     measured below tini and uv: a single process ends itself with the signal after its last request.
     As PID 1, or with several workers, it exits with 0
 work.backlog: {formula: backlog, source: measured}
+work.on_disconnect: {value: finish, source: measured}
+work.queue: {value: 1000000, source: "measured: it accepts every connection at once"}
 work.connections:
   formula: >-
     (1 if reload | default('') == 'true' else workers) * [limit_concurrency - 1, 1] | max

@@ -61,6 +61,8 @@ image.shutdown_time:
     killed, which is simulated as an exit
 callers.connection: {value: new, source: "measured: it closes each connection after its response"}
 work.backlog: {formula: backlog, source: measured}
+work.on_disconnect: {value: finish, source: measured}
+work.queue: {value: 0, source: "measured: only a free worker accepts a connection"}
 callers.timeout:
   formula: "harakiri ~ 's' if harakiri else none"
   option: harakiri

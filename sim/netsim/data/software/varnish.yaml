@@ -3,6 +3,8 @@ extends: [proxy]
 images: [varnish]
 caches: true
 measured_on: varnish 7.1.1 on Debian 12
+work.on_disconnect: {value: finish, source: measured}
+work.queue: {value: 1000000, source: "measured: it accepts every connection at once"}
 calls.connection:
   value: {pool: 200, idle: 60s}
   source: >-

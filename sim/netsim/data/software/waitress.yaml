@@ -15,6 +15,12 @@ measured_on: waitress 3.0.2 on Debian 12
 image.startup_time: {value: 600ms, source: measured}
 image.shutdown_time: {value: never, source: "measured: it keeps serving until it is killed"}
 work.backlog: {formula: backlog, source: measured}
+work.on_disconnect:
+  formula: "'skip-queued' if lookahead else 'finish'"
+  source: "measured: it notices a closed connection only with --channel-request-lookahead"
+work.queue:
+  formula: "[connection_limit - 2 - threads, 0] | max"
+  source: "measured: it accepts connections up to its limit, which includes two sockets of its own"
 work.keepalive_timeout:
   formula: channel_timeout ~ 's'
   source: "measured: it closes a connection at its next cleanup, which is up to 30 s later"
@@ -31,6 +37,11 @@ options:
     flags: [--channel-timeout]
     default: 120
     source: *adjustments
+  lookahead:
+    flags: [--channel-request-lookahead]
+    pattern: '(\d{1,6})'
+    default: 0
+    source: *adjustments
   connection_limit:
     flags: [--connection-limit]
     default: 100
@@ -46,6 +57,6 @@ work.threads:
     documented: the global interpreter lock lets a process run Python code on one CPU at a time
 ignored:
   - 'app|call|ipv4|(no-)?ipv6|unix-socket-perms|url-(scheme|prefix)|ident|\S*trusted-proxy\S*|asyncore-\S+'
-  - 'no-log-socket-errors|(no-)?expose-tracebacks|cleanup-interval|channel-request-lookahead'
+  - 'no-log-socket-errors|(no-)?expose-tracebacks|cleanup-interval'
   # Buffers, and limits that only an unusually large request reaches.
   - '(recv|send)-bytes|(in|out)buf-\S+|max-request-header-size \d{4,}|max-request-body-size \d{7,}'

@@ -132,6 +132,12 @@ def _has_choice_of_services(client: CallSpec | WorkloadSpec) -> bool:
     return len(list_targets(client.to)) > 1 and not get_replica_set_name(client.to)
 
 
+def _forwards_at_once(scenario: Scenario, name: str) -> bool:
+    """Return whether a proxy or a pooler passes a request on before its client can leave."""
+    program = identify_endpoint(scenario, name)
+    return program.role == "proxy" or bool(program.facts.get("stateless"))
+
+
 def _remove_avoidable_work(scenario: Scenario) -> Scenario:
     """Return the scenario without the work that may be dropped, cut short or done elsewhere."""
     has_timeouts = any(client.timeout for _, _, client in iter_clients(scenario))
@@ -150,9 +156,8 @@ def _remove_avoidable_work(scenario: Scenario) -> Scenario:
         return call
 
     def reduce_endpoint(name: str, spec: EndpointSpec) -> EndpointSpec:
-        may_cancel = has_timeouts and spec.work.cancel_on_disconnect
-        # A proxy has passed a request on before its client can leave.
-        if not may_cancel or identify_endpoint(scenario, name).role == "proxy":
+        may_cancel = has_timeouts and spec.work.on_disconnect != "finish"
+        if not may_cancel or _forwards_at_once(scenario, name):
             return transform_calls(spec, reduce_call)
         cpu = ZERO_DURATION if getattr(spec, "routes", None) else spec.work.cpu
         work = spec.work.model_copy(update={"cpu": cpu, "io_wait": ZERO_DURATION})

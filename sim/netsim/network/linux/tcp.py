@@ -29,6 +29,7 @@ class TcpConstants:
     arp_timeout_ps: int
     port_probe_ps: int
     retries2: int
+    orphan_retries: int
     path_mtu_expiry_ps: int
     tls_hello_bytes: int
     tls_answer_bytes: int

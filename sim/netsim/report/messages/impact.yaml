@@ -5,6 +5,9 @@ other_nodes: >-
 other_links: '{{ cause }}, and likewise for {{ count | plural("other link") }}'
 tied_up: "{{ cause }}, which tied up {{ queue }}"
 left_backlog: "{{ cause }}, which left a backlog"
+abandoned_work: >-
+  {{ cause }}, {{ "which left a backlog of abandoned requests at " ~ service
+  if is_backlog else "while " ~ service ~ " worked on abandoned requests" }}
 workers_of: the workers of {{ service }}
 pool_of: the connection pool of {{ caller }}
 unexplained: netsim recorded no reason

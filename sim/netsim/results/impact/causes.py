@@ -180,7 +180,12 @@ def _describe(losses: Sequence[Loss]) -> Message:
     text = first[0].failure.cause.message
     if others and _sum(others[0]) >= limit and others[0][0].failure.cause.message != text:
         return message("impact.both", first=text, second=others[0][0].failure.cause.message)
-    if _sum(each for each in losses if each.failure.is_backlog) >= limit:
+    is_backlog = _sum(each for each in losses if each.failure.is_backlog) >= limit
+    abandoned = [each for each in losses if each.failure.abandoned_at]
+    if _sum(abandoned) >= limit:
+        service = abandoned[0].failure.abandoned_at
+        return message("impact.abandoned_work", cause=text, service=service, is_backlog=is_backlog)
+    if is_backlog:
         return message("impact.left_backlog", cause=text)
     queued = [each for each in losses if each.failure.queue]
     # A shortage of CPU time always fills the workers, and a refined cause is long enough.

@@ -88,6 +88,7 @@ class FailedRequests(NamedTuple):
         is_backlog: Whether they waited behind the requests that the cause had held up earlier.
         events: The index in `RunRecord.failovers` of the event that caused them, and that of a
             second one if it took both. Empty if the cause leads to none, or the run has only one.
+        abandoned_at: The service that was busy with requests whose clients had left, or "".
     """
 
     workload: str
@@ -101,3 +102,4 @@ class FailedRequests(NamedTuple):
     is_at_node: bool = False
     is_backlog: bool = False
     events: tuple[int, ...] = ()
+    abandoned_at: str = ""

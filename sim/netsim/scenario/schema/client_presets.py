@@ -64,7 +64,7 @@ def compute_client_preset(caller: dict[str, Any]) -> dict[str, Any]:
     if name is None or name not in list_client_presets() or not isinstance(given, dict):
         return {}  # The fields report their own errors.
     preset = load_client_preset(name)
-    options = _parse_options(name, given)
+    options = _parse_options(name, given) | {"has_own_timeout": "timeout" in caller}
     defaults: dict[str, Any] = {}
     for path, entry in preset["settings"].items():
         value = compile_formula(entry["formula"])(options) if "formula" in entry else entry["value"]

@@ -6,6 +6,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.distributions import ZERO_DURATION, RandomDuration
 from netsim.scenario.schema.effects import Effect, declare_key
 from netsim.scenario.schema.types import (
+    DurationPs,
     PositiveDurationPs,
     SchemaModel,
     StrictBoolean,
@@ -21,7 +22,15 @@ TCP_CONGESTION_ALGORITHMS = ("cubic", "reno", "bbr")
 #: The values of `order`, as the data plane's `POOL_ORDER_*` constants number them.
 POOL_ORDERS = ("fifo", "lifo", "first_free")
 #: The keys of `connection` that have no meaning for a channel, which owns its connections.
-_POOL_ONLY_KEYS = ("detect_close", "min_size", "new_share", "on_error", "order", "reuse_interval")
+_POOL_ONLY_KEYS = (
+    "detect_close",
+    "min_size",
+    "new_share",
+    "on_error",
+    "order",
+    "pool_timeout",
+    "reuse_interval",
+)
 #: The keys that have no meaning if each request opens its own connection.
 _REUSE_KEYS = (*_POOL_ONLY_KEYS, "idle", "max_age", "max_idle")
 #: At a very low rate, a smaller pool would delay the requests of a random burst.
@@ -106,6 +115,13 @@ class ConnectionPolicy(SchemaModel):
     )
     max_pool: Annotated[int, make_integer_range_parser(1, 1_000_000)] = declare_key(
         Effect.STEADY, default=10_000, description="Largest pool that `reuse_interval` can give."
+    )
+    pool_timeout: DurationPs | None = declare_key(
+        Effect.STEADY,
+        default=None,
+        description="Longest wait for a connection of a full pool, as with SQLAlchemy's "
+        "`pool_timeout`. With `0s`, a request fails at once. Only `retry_on: any` retries it. "
+        "Default: no limit of its own.",
     )
     new_share: ZeroToOneFraction = declare_key(
         Effect.STEADY,
@@ -199,6 +215,12 @@ class ConnectionPolicy(SchemaModel):
         description="When a request's `timeout` begins: at its `start`, like a gRPC deadline, or "
         "only when it has a connection to `send` on, like a socket's read timeout.",
     )
+    reset_on_close: StrictBoolean = declare_key(
+        Effect.STEADY,
+        default=False,
+        description="Close the connection of an abandoned request with an RST (`SO_LINGER` of 0), "
+        "which discards its unsent data. Otherwise the kernel goes on sending that.",
+    )
     on_promotion: Annotated[str, choice("drain", "close", "keep")] = declare_key(
         Effect.STEADY,
         default="drain",
@@ -272,7 +294,9 @@ class ConnectionPolicy(SchemaModel):
 
     def without_reuse(self) -> Self:
         """Return the policy that opens the same type of connection anew for each request."""
-        return self.model_construct(tls=self.tls, congestion=self.congestion)
+        return self.model_construct(
+            tls=self.tls, congestion=self.congestion, reset_on_close=self.reset_on_close
+        )
 
     @property
     def kind(self) -> Literal["new", "pool"]:

@@ -93,7 +93,7 @@ class BacklogFinder:
             root = outage._replace(is_per_connection=False, is_backlog=second not in outages)
             for failure in failures:
                 if failure.is_congestion and not self._is_outage(failure, second, burst_end_s):
-                    yield (failure, second), root
+                    yield (failure, second), root._replace(abandoned_at=failure.abandoned_at)
 
     def _find_outage_by_second(self, burst: _Timeline) -> dict[int, NamedFailure]:
         """Return the outage that failed most requests in each second that has one."""

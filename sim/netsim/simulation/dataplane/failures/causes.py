@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from netsim.core.cause import CauseCode
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.messages import Message, message
 from netsim.network.limits.max_connections import find_connection_cap
 from netsim.results.records.failures import Mechanism
@@ -37,6 +38,9 @@ def name_failure(failure: Failure) -> NamedFailure:
         if service := history.find_missing_service(failure.workload, failure.time_ps):
             outage = explain_outage(failure, service, history.find_last_lost(service))
             return outage._replace(is_indirect=True)
+    if named.is_congestion and failure.row.abandoned_at_id != NULL_ROW_INDEX:
+        server = failure.names.get_server(failure.row.abandoned_at_id)
+        named = named._replace(abandoned_at=server.task.endpoint)
     if failure.row.queue_reason in (Reason.NONE, failure.row.reason):
         return named
     return named._replace(queue=_describe_queue(failure))

@@ -43,6 +43,7 @@ class RecordedReason(NamedTuple):
     connection_phase: int
     queue_reason: int
     queue_place_id: int
+    abandoned_at_id: int
     workload_id: int
 
 

@@ -80,7 +80,7 @@ class ImbalanceFinder:
         account = self._accounts[task]
         ended = float(account.completed[last] - account.completed[first])
         server = self._topology.servers[task]
-        if not server.work.cancel_on_disconnect:
+        if server.work.on_disconnect == "finish":
             return ended
         # Canceled requests end early, so count no more than its workers had time for.
         service = server.task.endpoint

@@ -173,6 +173,7 @@ class FailureLog:
                     is_at_node=is_at_node and cause.code not in _CAUSES_BETWEEN_NODES,
                     is_backlog=root.is_backlog,
                     events=indexes,
+                    abandoned_at=root.abandoned_at,
                 )
             )
         return records

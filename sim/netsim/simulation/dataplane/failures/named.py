@@ -33,6 +33,7 @@ class NamedFailure(NamedTuple):
     is_per_connection: bool = False
     is_backlog: bool = False
     is_indirect: bool = False
+    abandoned_at: str = ""
 
     @property
     def is_congestion(self) -> bool:

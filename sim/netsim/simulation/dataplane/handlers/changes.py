@@ -24,6 +24,9 @@ from netsim.simulation.dataplane.handlers.application.connections import (
     close_connection,
 )
 from netsim.simulation.dataplane.handlers.application.failure_notes import mark_attempt_finished
+from netsim.simulation.dataplane.handlers.application.servers.cancellation import (
+    announce_disconnect,
+)
 from netsim.simulation.dataplane.handlers.application.servers.workers import schedule_worker_start
 from netsim.simulation.dataplane.handlers.application.workloads.bulk import (
     finish_bulk_flow,
@@ -45,7 +48,10 @@ from netsim.simulation.dataplane.handlers.engine import primitives
 from netsim.simulation.dataplane.handlers.engine.opcodes import DisconnectFlag, ServerSocketState
 from netsim.simulation.dataplane.handlers.engine.registry import Event
 from netsim.simulation.dataplane.handlers.loop import are_tables_nearly_full
-from netsim.simulation.dataplane.handlers.transport.listener import leave_accept_queue
+from netsim.simulation.dataplane.handlers.transport.listener import (
+    leave_accept_queue,
+    release_held_connection,
+)
 from netsim.simulation.dataplane.handlers.transport.tcp_close import send_reset
 from netsim.simulation.dataplane.randomness.keys import (
     RandomKeyPurpose,
@@ -138,6 +144,7 @@ def drop_worker_queue(run: RunState, server_id: ServerId) -> None:
         primitives.count_drop_at_resource(run, server.resource_counters_id)
         if op == Event.start_request_processing.opcode:
             leave_accept_queue(run, run.connections[run.attempts[row_id].connection_id])
+            release_held_connection(run, run.attempts[row_id].connection_id)
         primitives.release_subject(run, op, row_id)
 
 
@@ -281,6 +288,7 @@ def fail_attempt_without_retry(run: RunState, attempt_id: AttemptId) -> None:
     client = run.clients[attempt.client_id]
     primitives.call_unit(run, Event.explain_attempt(attempt_id, RequestOutcome.RESET))
     mark_attempt_finished(run, attempt)
+    announce_disconnect(run, attempt_id)
     if attempt.has_deadline:
         cancel_timeout(run, client.retry.timeout_queue_id, attempt_id)
     if attempt.slot_id != NULL_ROW_INDEX:

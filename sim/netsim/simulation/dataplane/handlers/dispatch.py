@@ -11,6 +11,7 @@ from netsim.core.jit.jump_table import JumpTable
 from netsim.simulation.dataplane.handlers import prefetch
 from netsim.simulation.dataplane.handlers.application import failure_reasons, socket_events
 from netsim.simulation.dataplane.handlers.application.clients import (
+    abandon,
     call_limits,
     connection_manager,
     proxy_checks,

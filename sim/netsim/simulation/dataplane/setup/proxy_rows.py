@@ -8,7 +8,6 @@ from netsim.scenario.schema.work import ActiveCheck, CallSpec, PassiveCheck
 from netsim.simulation.dataplane.randomness.keys import hash_name
 from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.setup.table_rows import TableRows, describe_token_bucket
-from netsim.simulation.dataplane.tables import NEVER
 from netsim.simulation.dataplane.tables.proxies import MAX_WAIT_PS
 
 #: The size of the hash table of a limit per source address.
@@ -71,7 +70,7 @@ def _get_backend_id(builder: TableRows, client: SimulatedClient, spec: CallSpec)
     if (key := (*checks, client.upstream, client.target.host)) in builder.backend_ids:
         return builder.backend_ids[key]
     row = builder.backend_ids[key] = builder.backends.add(
-        failed_at_ps=-MAX_WAIT_PS, checked_at_ps=-MAX_WAIT_PS, abandoned_at_ps=NEVER
+        failed_at_ps=-MAX_WAIT_PS, checked_at_ps=-MAX_WAIT_PS
     )
     if not spec.shared_counts:
         task = client.model.tasks[client.source]
@@ -92,7 +91,6 @@ def _build_passive_fields(check: PassiveCheck) -> dict[str, int]:
         "fail_timeout_ps": check.fail_timeout,
         "recovers_fully": check.recovery == "full",
         "ejects_single": check.eject_single,
-        "counts_abandoned": check.count_abandoned,
     }
 
 

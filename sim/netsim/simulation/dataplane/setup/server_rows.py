@@ -13,6 +13,7 @@ from netsim.scenario.call_graph import (
     list_route_handlers,
 )
 from netsim.scenario.schema.external import NatGatewaySpec
+from netsim.scenario.schema.work import DISCONNECT_REACTIONS
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.randomness.keys import hash_name
 from netsim.simulation.dataplane.setup.row_buffer import (
@@ -48,7 +49,8 @@ def get_server_row_template(builder: TableRows, server: SimulatedServer) -> Int6
             icmp_checked_at_ps=-tables.NEVER // 2,
             max_threads=work.threads or 0,
             waiting_threads=NULL_ROW_INDEX,
-            cancels_on_disconnect=work.cancel_on_disconnect,
+            on_disconnect=DISCONNECT_REACTIONS.index(work.on_disconnect),
+            queue_timeout_ps=work.queue_timeout or tables.NEVER,
             connect_cpu_distribution=builder.add_distribution(work.connect_cpu),
             wakeup_cpu_ps=work.wakeup_cpu,
             idle_time_for_full_wakeup_cost_ps=round(
@@ -58,6 +60,7 @@ def get_server_row_template(builder: TableRows, server: SimulatedServer) -> Int6
             max_workers=work.workers,
             holds_worker_during_calls=work.blocking,
             listen_backlog=work.backlog,
+            max_queued_connections=work.queue,
             send_window_bytes=send_window_bytes,
             receive_window_bytes=receive_window_bytes,
             keeps_idle_window=not kernel["tcp_slow_start_after_idle"],
@@ -126,6 +129,7 @@ def _build_url_route_template(builder: TableRows, handler: RouteHandler) -> Int6
         downstream_call_count=len(handler.calls),
         publish_queue_id=NULL_ROW_INDEX,
         has_conditional_calls=any(call.share < 1 or not call.wait for call in handler.calls),
+        ignores_disconnect=any(call.ignore_disconnect for call in handler.calls),
     )
 
 

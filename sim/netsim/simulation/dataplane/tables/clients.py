@@ -78,7 +78,7 @@ class ClientPool(Row, line=False):
     last_idle_pool_slot_id: SlotId
     holder_id: RequestId  # One in the ring of the requests that hold a slot.
     last_backend_id: ClientId  # If it has a pool for each backend: the one used last.
-    waiting_attempts: LinkedQueueHeadAndTail  # Entries: attempt ID.
+    waiting_attempts: LinkedQueueHeadAndTail  # Entries: attempt ID, deadline.
     # How long a task's pooled connections were in use in the measured period.
     pooled_connections_busy_ps: Ps
     # For a pool that opens connections on demand. Its free list has only slots with a connection.
@@ -87,6 +87,13 @@ class ClientPool(Row, line=False):
     first_empty_slot_id: SlotId  # The top of the stack of free slots without a connection.
     min_connections: int
     pool_order: int  # A `POOL_ORDER_*` constant.
+
+
+class ClientPoolTimer(Row, line=False):
+    """The limit on the wait for a pooled connection. One event serves all that wait."""
+
+    pool_timeout_ps: Ps  # Or `UNSET`.
+    is_pool_timer_armed: int
 
 
 class ClientRetry(Row, line=False):
@@ -139,6 +146,7 @@ class ClientSocket(Row, line=False):
     congestion_algorithm: int
     connect_timeout_ps: Ps  # Or `UNSET`, to wait for all SYN retries.
     user_timeout_ps: Ps  # `TCP_USER_TIMEOUT`, or `UNSET`.
+    resets_on_close: int
     dead_peer_timeout_ps: Ps  # When a proxy's TCP keepalive closes a dead connection, or `NEVER`.
     delayed: DelayedConnectionCounts
 
@@ -200,6 +208,7 @@ class ClientRow(Row):
     socket: ClientSocket
     delivery: ClientDelivery
     proxy: ClientProxy
+    pool_timer: ClientPoolTimer
 
 
 class BackendPolicy(Row, line=False):

@@ -5,7 +5,13 @@ from __future__ import annotations
 from typing import Any
 
 from netsim.core.jit.records import Row
-from netsim.simulation.dataplane.tables.ids import ClientId, ConnectionRoutesId, Ps, WorkloadId
+from netsim.simulation.dataplane.tables.ids import (
+    ClientId,
+    ConnectionRoutesId,
+    Ps,
+    ServerId,
+    WorkloadId,
+)
 
 #: A longer chain of calls keeps its first calls and its last one.
 MAX_FAILURE_HOPS = 6
@@ -63,6 +69,7 @@ class FailureRow(Row, behind=MAX_FAILURE_HOPS * CELLS_PER_HOP):
     connection_phase: int  # A `ConnectionPhase`.
     queue_reason: int  # The last queue between the request and that call, or `Reason.NONE`.
     queue_place_id: Any
+    abandoned_at_id: ServerId  # The server that spent its time on abandoned requests, if any.
     # Set when the request has ended.
     workload_id: WorkloadId
     outcome: int

@@ -10,6 +10,7 @@ from netsim.simulation.dataplane.tables.ids import (
     ClientId,
     ConnectionId,
     DatagramId,
+    EventId,
     Ps,
     RequestId,
     SlotId,
@@ -43,6 +44,8 @@ class RequestAttempt(Row):
     slot_id: SlotId
     connection_id: ConnectionId
     is_finished: int  # Whether the client has stopped waiting.
+    is_canceled: int  # Whether the server has decided to do no more work on it.
+    is_in_io_wait: int
     response_outcome: int  # What the response will tell the client.
     worker_id: WorkerId
     next_call_index: int
@@ -77,6 +80,7 @@ class RequestAttempt(Row):
     pending_call_count: int  # Parallel calls that have not finished.
     is_connecting: int
     is_resolving: int
+    has_pool_timed_out: int
     dns_record_count: int
     is_dns_query_forwarded: int  # Whether dockerd has passed the query upstream.
     is_dns_query_refused: int
@@ -133,6 +137,10 @@ class RequestRow(Row):
     last_tried_backend_client_id: ClientId
     tried_backends: LinkedQueueHeadAndTail  # Entries: client ID. Only with `try_all_backends`.
     held_bucket_id: BucketId  # The concurrency limit in which it has a place.
+    queued_bucket_id: BucketId  # The concurrency limit in whose queue it waits.
+    timer_event_id: EventId  # The end of its backoff, or of its wait for a rate limit.
+    counts_in_backend_load: int  # Whether it is part of the `load` of its last backend.
+    is_abandoned: int  # Whether its caller no longer wants the result.
     published_at_ps: Ps  # For a queue message, like the next two fields.
     redelivery_count: int
     is_awaited: int  # Whether a SimPy process waits for its outcome.

@@ -54,11 +54,9 @@ class PassiveCheckState(Row, line=False):
     fail_timeout_ps: Ps
     recovers_fully: int
     ejects_single: int
-    counts_abandoned: int
     failure_count: int
     failed_at_ps: Ps
     checked_at_ps: Ps  # The last failure, or the last request that was let through as a probe.
-    abandoned_at_ps: Ps  # When the client of such a request gives up, or `NEVER`.
 
 
 class ActiveCheckState(Row, line=False):

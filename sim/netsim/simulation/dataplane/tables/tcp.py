@@ -91,3 +91,4 @@ class TcpStream(Row):
     timer_at_ps: Ps  # A retransmission timer that fires at another time is stale.
     user_timeout_at_ps: Ps  # When `TCP_USER_TIMEOUT` expires. Valid after the first timeout.
     current_gso_skb_bytes_left: int  # The rest of the skb that the writer has already paid for.
+    is_orphan: int  # Whether the client has closed its socket, and the kernel goes on sending.

@@ -13,11 +13,13 @@ from netsim.simulation.dataplane.handlers.engine.primitives import (
 from netsim.simulation.dataplane.handlers.engine.upcalls import implements
 from netsim.simulation.dataplane.randomness.keys import hash_name
 from netsim.simulation.dataplane.tables import (
+    EMPTY_ROUTE,
     UNSET,
     AttemptKind,
     ClientRow,
     ConnectionManager,
     RunState,
+    UrlRouteHandlerRow,
 )
 from netsim.simulation.dataplane.tables.clients import FIXED_SIZE, FORWARDED_SIZE
 from netsim.simulation.dataplane.tables.ids import (
@@ -26,6 +28,7 @@ from netsim.simulation.dataplane.tables.ids import (
     RequestId,
     ServerId,
     ThreadId,
+    UrlRouteId,
 )
 from netsim.simulation.dataplane.tables.in_flight import RequestRow
 
@@ -149,6 +152,18 @@ def get_server_id(run: RunState, attempt_id: AttemptId) -> ServerId:
             run.datagrams[attempt.datagram_id].connection_routes_id
         ].server_id
     return run.connections[attempt.connection_id].server_id
+
+
+def get_url_route_handler(run: RunState, attempt_id: AttemptId) -> UrlRouteHandlerRow:
+    """Return the CPU time, I/O wait and downstream calls that a server needs for a request.
+
+    They depend on the URL route that the request is for.
+    """
+    server = run.servers[get_server_id(run, attempt_id)]
+    index = run.attempts[attempt_id].url_route_index
+    return run.url_route_handlers[
+        UrlRouteId(0) if index == EMPTY_ROUTE else server.first_url_route_handler_id + index
+    ]
 
 
 def has_server_exited(run: RunState, attempt_id: AttemptId) -> bool:

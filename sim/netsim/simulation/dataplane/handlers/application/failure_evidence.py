@@ -6,6 +6,10 @@ from netsim.network.linux.conntrack import layout
 from netsim.network.linux.cpu_speed import CPU_QUOTA_PERIOD_PS
 from netsim.network.stage import StageExecutionContext
 from netsim.results.records.run_record import RequestOutcome
+from netsim.simulation.dataplane.handlers.application.attempt import (
+    get_server_id,
+    get_url_route_handler,
+)
 from netsim.simulation.dataplane.handlers.devices.routing import get_connection_routes
 from netsim.simulation.dataplane.handlers.devices.skb import get_hop
 from netsim.simulation.dataplane.handlers.engine.opcodes import DisconnectFlag, ServerSocketState
@@ -18,8 +22,10 @@ from netsim.simulation.dataplane.tables import (
     RunState,
     has_exited,
 )
+from netsim.simulation.dataplane.tables.applications import OnDisconnect
 from netsim.simulation.dataplane.tables.failures import Reason, ServingPhase
 from netsim.simulation.dataplane.tables.ids import (
+    AttemptId,
     ConnectionId,
     ConnectionRoutesId,
     CoreId,
@@ -187,3 +193,24 @@ def find_cpu_shortage(run: RunState, server_id: ServerId) -> tuple[int, int]:
     if server.max_threads and server.waiting_threads.head != NULL_ROW_INDEX:
         return Reason.THREADS, server_id
     return Reason.SLOW_SERVER, 0
+
+
+def finishes_abandoned_work(run: RunState, server_id: ServerId) -> bool:
+    """Return whether a task did all the work of its last request, although its client had left."""
+    server = run.servers[server_id]
+    return server.on_disconnect == OnDisconnect.FINISH and server.was_last_abandoned != 0
+
+
+def find_server_of_abandoned_work(run: RunState, attempt_id: AttemptId) -> ServerId:
+    """Return the task that finishes an abandoned request which an attempt is or serves, if any."""
+    attempt = run.attempts[attempt_id]
+    while not attempt.is_finished:
+        attempt_id = run.requests[attempt.request_id].parent_attempt_id
+        if attempt_id == NULL_ROW_INDEX:
+            return NULL_ROW_INDEX
+        attempt = run.attempts[attempt_id]
+    server_id = get_server_id(run, attempt_id)
+    is_finishing = run.servers[server_id].on_disconnect == OnDisconnect.FINISH
+    if is_finishing or get_url_route_handler(run, attempt_id).ignores_disconnect:
+        return server_id
+    return NULL_ROW_INDEX

@@ -62,8 +62,8 @@ def mark_attempt_finished(run: RunState, attempt: RequestAttempt) -> None:
 
 
 def needs_reason(run: RunState, request: RequestRow, outcome: int) -> bool:
-    """Return whether a request has failed, or has taken so long that it blocked its user."""
-    return (
+    """Return whether a wanted request has failed, or has taken so long that it blocked its user."""
+    return not request.is_abandoned and (
         outcome != RequestOutcome.COMPLETED
         or run.now_ps - request.start_ps >= STALLED_REQUEST_AGE_PS
     )

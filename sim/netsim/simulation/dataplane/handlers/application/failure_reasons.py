@@ -165,6 +165,7 @@ def start_failure(run: RunState, failure: FailureRow, request_id: RequestId) -> 
         failure,
         client_id=request.client_id,
         routes_id=NULL_ROW_INDEX,
+        abandoned_at_id=NULL_ROW_INDEX,
         waited_ps=run.now_ps
         - (request.attempt_started_ps if request.attempt_count else request.start_ps),
     )
@@ -207,6 +208,7 @@ def adopt_reason(run: RunState, failure: FailureRow, request_id: RequestId) -> N
     failure.client_id = source.client_id
     failure.routes_id = source.routes_id
     failure.connection_phase = source.connection_phase
+    failure.abandoned_at_id = source.abandoned_at_id
     failure.longest_ps = NEVER
     if source.queue_reason:
         failure.queue_reason = source.queue_reason
@@ -269,6 +271,8 @@ def trace_attempt(run: RunState, failure: FailureRow, attempt_id: AttemptId, out
     earlier_id, earlier_hop_count = NULL_ROW_INDEX, 0
     for _ in range(MAX_SEARCH_STEPS):
         attempt = run.attempts[attempt_id]
+        if failure.queue_reason and failure.abandoned_at_id == NULL_ROW_INDEX:
+            failure.abandoned_at_id = evidence.find_server_of_abandoned_work(run, attempt_id)
         if step <= Step.TRANSPORT:
             if attempt.failure_reason == Reason.FAILED_CALL:
                 adopt_reason(run, failure, attempt.request_id)
@@ -433,7 +437,10 @@ def examine_server(
         return attempt_id, Step.DONE
     is_computing = attempt.serving_phase == ServingPhase.COMPUTING
     cpu_ps = run.now_ps - started_ps if is_computing else attempt.computing_ps
-    blame(run, failure, attempt, evidence.find_cpu_shortage(run, server_id), cpu_ps)
+    shortage = evidence.find_cpu_shortage(run, server_id)
+    blame(run, failure, attempt, shortage, cpu_ps)
+    if shortage[0] != Reason.SLOW_SERVER and evidence.finishes_abandoned_work(run, server_id):
+        failure.abandoned_at_id = server_id
     if not is_computing:
         blame_wait(run, failure, attempt, run.servers[server_id].fault_delay_ps)
     if step == Step.SERVER and attempt.serving_phase == ServingPhase.RESPONDED:

@@ -22,6 +22,7 @@ from netsim.simulation.dataplane.randomness.keys import (
     derive_key,
 )
 from netsim.simulation.dataplane.tables import CpuCore, CpuThread, RunState
+from netsim.simulation.dataplane.tables.applications import OnDisconnect
 from netsim.simulation.dataplane.tables.ids import CoreId, NodeId, Ps, ThreadId
 
 MAX_SOFTIRQ_TIME_PS = 2 * 10**9  # MAX_SOFTIRQ_TIME in kernel/softirq.c: 2 ms.
@@ -174,7 +175,7 @@ def run_thread(run: RunState, core_id: CoreId, thread_id: ThreadId) -> None:
         allotted_ps = thread.remaining_ps
         if (
             thread.completion_opcode & Work.IS_CANCELABLE
-            and run.servers[thread.server_id].cancels_on_disconnect
+            and run.servers[thread.server_id].on_disconnect == OnDisconnect.CANCEL
         ):
             allotted_ps = check_disconnect_and_limit_run_ps(run, thread)
         if core.runnable_thread_count > 1:

@@ -26,6 +26,7 @@ from netsim.simulation.dataplane.handlers.engine.opcodes import NotificationKind
 from netsim.simulation.dataplane.handlers.engine.registry import (
     HOLDS_OWNER,
     HOLDS_STREAM,
+    NO_OP,
     UNIT_SHIFT,
 )
 from netsim.simulation.dataplane.tables import (
@@ -35,7 +36,7 @@ from netsim.simulation.dataplane.tables import (
     RunState,
     TcpStream,
 )
-from netsim.simulation.dataplane.tables.ids import ConnectionId, Ps, ResourceId, StreamId
+from netsim.simulation.dataplane.tables.ids import ConnectionId, EventId, Ps, ResourceId, StreamId
 
 if TYPE_CHECKING:
     from netsim.simulation.dataplane.handlers.engine import event_types
@@ -199,6 +200,26 @@ def schedule_after(run: RunState, wait_ps: Ps, phase: int, key: int, operation: 
         schedule_event(run, run.now_ps + wait_ps, phase, key, operation)
 
 
+def start_timer(run: RunState, wait_ps: Ps, phase: int, key: int, operation: Operation) -> EventId:
+    """Schedule an operation like `schedule_after`, and return its event for `cancel_timer`.
+
+    The result is `NULL_ROW_INDEX` if there is no wait. It is valid only until the operation runs.
+    """
+    if wait_ps <= 0:
+        push_operation(run, operation)
+        return NULL_ROW_INDEX
+    retain_subject(run, operation[0], operation[1])
+    order = make_event_tiebreak_order(phase, key)
+    return enqueue_event(run, run.now_ps + wait_ps, order, operation)
+
+
+def cancel_timer(run: RunState, event_id: EventId) -> None:
+    """Keep the operation of a `start_timer` from running."""
+    timer = run.events[event_id]
+    release_subject(run, timer.opcode, timer.subject_id)
+    timer.opcode = NO_OP
+
+
 def append_queue_entry(
     run: RunState, queue: LinkedQueueHeadAndTail, first: int, second: int = 0, third: int = 0
 ) -> None:
@@ -253,6 +274,21 @@ def pop_linked_queue_front(run: RunState, queue: LinkedQueueHeadAndTail) -> tupl
     values = entry.first, entry.second, entry.third
     mark_row_freed(run.queue_entries, entry_id)
     return values
+
+
+def remove_queue_entry(run: RunState, queue: LinkedQueueHeadAndTail, first: int) -> None:
+    """Remove the entry with the first value `first` from a linked queue that has one."""
+    head_id = entry_id = queue.head
+    previous_id = NULL_ROW_INDEX
+    while run.queue_entries[entry_id].first != first:
+        previous_id, entry_id = entry_id, run.queue_entries[entry_id].next_id
+    if previous_id != NULL_ROW_INDEX:  # Move it to the front.
+        run.queue_entries[previous_id].next_id = run.queue_entries[entry_id].next_id
+        run.queue_entries[entry_id].next_id = head_id
+        queue.head = entry_id
+        if queue.tail == entry_id:
+            queue.tail = previous_id
+    pop_linked_queue_front(run, queue)
 
 
 def clear_queue(run: RunState, queue: LinkedQueueHeadAndTail) -> None:

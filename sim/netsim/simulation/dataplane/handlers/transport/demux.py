@@ -43,7 +43,7 @@ from netsim.simulation.dataplane.handlers.transport.tcp_timers import (
 from netsim.simulation.dataplane.handlers.transport.tsq import uncharge_dropped_skb_from_tsq
 from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose
 from netsim.simulation.dataplane.tables import NEVER, SKB_TRACKS_LATENCY_AND_TSQ, RunState, Skb
-from netsim.simulation.dataplane.tables.ids import Ps, SkbId
+from netsim.simulation.dataplane.tables.ids import ConnectionId, Ps, SkbId
 
 
 @implements(upcalls.delivered)
@@ -72,13 +72,22 @@ def handle_arrived_skb(run: RunState, skb_id: SkbId) -> None:
         handle_syn_ack(run, owner_id, skb_id)
     elif kind == PacketKind.SYN_RESET:
         fail_handshake(run, owner_id, RequestOutcome.REFUSED)
-    elif kind == PacketKind.RESET and not run.connections[owner_id].is_closed:
-        upcalls.reset(run, owner_id)
+    elif kind == PacketKind.RESET:
+        receive_reset(run, owner_id)
     elif kind == PacketKind.FIN and skb.transmission_id == CLIENT_FIN:
         send_fin(run, owner_id, SERVER_FIN)
     elif kind == PacketKind.UDP:
         call_unit(run, Event.receive_datagram(skb_id))
     free_skb(run, skb_id)
+
+
+def receive_reset(run: RunState, conn_id: ConnectionId) -> None:
+    """Stop an orphan from sending, or report the server's RST to a client that has the socket."""
+    conn = run.connections[conn_id]
+    if not conn.is_closed:
+        upcalls.reset(run, conn_id)
+    elif conn.client_socket.stream_id != NULL_ROW_INDEX:
+        run.tcp_streams[conn.client_socket.stream_id].is_orphan = 0
 
 
 def try_deliver_segment(run: RunState, skb: Skb) -> bool:

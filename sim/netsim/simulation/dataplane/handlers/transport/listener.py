@@ -88,10 +88,12 @@ def overflows_accept_queue(run: RunState, conn: ConnectionRow, server_id: Server
     """Return whether a full accept queue makes a server drop a handshake packet, and note it.
 
     The queue holds one more than the backlog (`sk_acceptq_is_full` in net/sock.h). Half-open
-    connections do not count, and SYN cookies leave their own queue without a limit.
+    connections do not count, and SYN cookies leave their own queue without a limit. Neither do
+    those that the program has taken into its own queue, which it does only once it has started.
     """
     server = run.servers[server_id]
-    if server.accept_queue_length <= server.listen_backlog:
+    in_program = server.max_queued_connections if server.max_workers else 0
+    if server.accept_queue_length - in_program <= server.listen_backlog:
         return False
     conn.handshake.found_listen_backlog_full = 1
     note_connection_drop(run, conn, Reason.BACKLOG, server_id)
@@ -124,7 +126,7 @@ def count_at_external_service(run: RunState, conn: ConnectionRow, is_open: int) 
 
 
 def join_accept_queue(run: RunState, conn: ConnectionRow) -> None:
-    """Count a connection as waiting for accept() while its first request waits for a worker."""
+    """Count a new connection as queued while its first request waits for a worker."""
     if not conn.is_accepted and not conn.is_shared and not conn.is_in_accept_queue:
         conn.is_in_accept_queue = 1
         run.servers[conn.server_id].accept_queue_length += 1
@@ -146,8 +148,26 @@ def leave_accept_queue(run: RunState, conn: ConnectionRow) -> None:
         run.servers[conn.server_id].accept_queue_length -= 1
 
 
+def hold_connection(run: RunState, conn_id: ConnectionId) -> None:
+    """Keep a connection in its server's count while it has a request, even if its client leaves.
+
+    PostgreSQL's backend, for example, occupies one of `max_connections` until its query ends.
+    """
+    conn = run.connections[conn_id]
+    if run.task_limits.rows > 0 and not conn.is_closed and not conn.is_shared:
+        run.idle_entries[conn_id].is_held = 1
+
+
+def release_held_connection(run: RunState, conn_id: ConnectionId) -> None:
+    """End `hold_connection`, because the server is done with the request."""
+    if run.task_limits.rows > 0 and run.idle_entries[conn_id].is_held:
+        run.idle_entries[conn_id].is_held = 0
+        if run.connections[conn_id].is_closed:
+            remove_connection_from_server_counts(run, conn_id)
+
+
 def remove_connection_from_server_counts(run: RunState, conn_id: ConnectionId) -> None:
-    """Remove a connection from its server's count of open connections.
+    """Remove a connection from its server's count of open connections, unless it is held.
 
     It stays in the accept queue: Linux keeps a closed connection there until it is accepted.
     """
@@ -160,6 +180,7 @@ def remove_connection_from_server_counts(run: RunState, conn_id: ConnectionId) -
             server.connection_and_dns_limits_id != NULL_ROW_INDEX
             and conn.server_process_epoch == server.process_epoch
             and run.idle_entries[conn_id].state != IdleState.RECLAIMED
+            and not run.idle_entries[conn_id].is_held
         ):
             if run.idle_entries[conn_id].state == IdleState.IDLE:
                 idle_connections.unmark_idle(run, conn_id)

@@ -44,7 +44,14 @@ from netsim.simulation.dataplane.randomness.keys import (
     derive_key,
 )
 from netsim.simulation.dataplane.randomness.random_streams import uniform
-from netsim.simulation.dataplane.tables import NEVER, UNSET, ConnectionRow, RunState, TcpTransfer
+from netsim.simulation.dataplane.tables import (
+    NEVER,
+    TCP,
+    UNSET,
+    ConnectionRow,
+    RunState,
+    TcpTransfer,
+)
 from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import (
     ConnectionId,
@@ -129,6 +136,7 @@ def open_socket(
     init_socket(conn.server_socket)
     if run.task_limits.rows > 0:
         run.idle_entries[conn_id].state = IdleState.BUSY
+        run.idle_entries[conn_id].is_held = 0
     return conn_id, RequestOutcome.COMPLETED, Reason.NONE
 
 
@@ -195,6 +203,22 @@ def shut_down(run: RunState, conn_id: ConnectionId) -> None:
         and conn.server_socket_state <= ServerSocketState.CLOSING
     ):
         send_fin(run, conn_id, CLIENT_FIN)
+
+
+def orphan_socket(run: RunState, conn_id: ConnectionId) -> None:
+    """Let the kernel go on sending what a client has written, once it closes the socket.
+
+    That is at most one send buffer of data, as in tcp_close in net/ipv4/tcp.c.
+    """
+    conn = run.connections[conn_id]
+    if conn.is_closed or conn.client_socket.stream_id == NULL_ROW_INDEX:
+        return
+    stream = run.tcp_streams[conn.client_socket.stream_id]
+    stream.is_orphan = 1
+    buffered_offset = max(stream.sent_offset, stream.acked_bytes + TCP.send_buffer_bytes)
+    stream.written_offset = min(stream.written_offset, buffered_offset)
+    if stream.unsent_transfer_id != NULL_ROW_INDEX:
+        run.transfers[stream.unsent_transfer_id].writer_thread_id = NULL_ROW_INDEX
 
 
 def close_socket(run: RunState, conn_id: ConnectionId, *, is_server_first: bool = False) -> None:

@@ -24,6 +24,7 @@ from netsim.simulation.dataplane.tables import (
     RunState,
     TcpSocket,
     TcpStream,
+    has_exited,
 )
 from netsim.simulation.dataplane.tables.ids import (
     ConnectionId,
@@ -69,11 +70,22 @@ def get_sender_and_receiver_nodes(run: RunState, stream: TcpStream) -> tuple[Nod
 
 
 def can_send(run: RunState, stream: TcpStream) -> bool:
-    """Return whether a stream's sender still has its socket."""
+    """Return whether a stream's sender still has its socket, be it as an orphan."""
     conn = run.connections[stream.connection_id]
-    return not conn.is_closed and not (
-        stream.is_server_to_client and conn.server_socket_state >= ServerSocketState.RESET
-    )
+    if stream.is_server_to_client:
+        return not conn.is_closed and conn.server_socket_state < ServerSocketState.RESET
+    return not conn.is_closed or is_sending_orphan(run, stream)
+
+
+def is_sending_orphan(run: RunState, stream: TcpStream) -> bool:
+    """Return whether the kernel still sends the data of a stream whose client has closed it.
+
+    It gives up after `tcp_orphan_retries` timeouts, and when the client's namespace is gone.
+    """
+    if not stream.is_orphan or stream.consecutive_rto_count >= TCP.orphan_retries:
+        return False
+    task_id = run.reaches[run.connections[stream.connection_id].reach_id].server_id
+    return task_id == NULL_ROW_INDEX or not has_exited(run.servers[task_id].process_epoch)
 
 
 def make_stream_key(stream: TcpStream, purpose: int) -> int:
@@ -92,6 +104,7 @@ def schedule_stream_timer(
 
 def fail_stream_after(run: RunState, stream: TcpStream, wait_ps: Ps, outcome: int) -> None:
     """Break a stream's connection with a `RequestOutcome`, if a message is under way."""
+    stream.is_orphan = 0
     if stream.transfers.head != NULL_ROW_INDEX:
         failure = Event.report_failure(run.transfers[stream.transfers.head].owner_id, outcome)
         schedule_stream_timer(

@@ -1,6 +1,7 @@
 """The calling side. It owns requests, their timeouts, and pools and channels of connections.
 
-1. `requests` creates attempts and retries them. `timeout_queue` and `timeouts` limit their time.
+1. `requests` creates attempts and retries them. `timeout_queue` and `timeouts` limit their time,
+   and `abandon` ends a call that its caller no longer wants.
 2. `connection_pool` lends each connection to one attempt. `connect` reuses it, or opens one after
    `dns`, if need be to the `next_address`.
 3. `exchange` writes the request and reads the response.

@@ -15,6 +15,7 @@ from netsim.simulation.dataplane.randomness.keys import hash_name
 from netsim.simulation.dataplane.tables import (
     DNS_MODE_API_DISCOVERY,
     NEVER,
+    RETRY_ON_ANY_FAILURE,
     RETRY_ON_CONNECTION_ERROR,
     RETRY_ON_NO_CONNECTION,
     RETRY_ON_NO_RESPONSE,
@@ -74,8 +75,8 @@ def is_ejected(run: RunState, client_id: ClientId, backend_count: int) -> bool:
         return False
     check = run.backends[backend_id].passive
     is_over = run.now_ps - check.checked_at_ps > check.fail_timeout_ps
-    if run.now_ps >= check.abandoned_at_ps or (is_over and check.recovers_fully):
-        check.failure_count, check.abandoned_at_ps = 0, NEVER
+    if is_over and check.recovers_fully:
+        check.failure_count = 0
     return run.backends[backend_id].active.is_down != 0 or (
         0 < check.max_fails <= check.failure_count
         and not is_over
@@ -196,11 +197,13 @@ def choose_backend(run: RunState, request: RequestRow) -> ClientId:
     return best_id
 
 
-def change_load(run: RunState, request: RequestRow, change: int) -> None:
-    """Add to the calls in progress at a request's backend, if it has one that is tracked."""
-    client_id = request.last_tried_backend_client_id
-    if client_id != NULL_ROW_INDEX and run.clients[client_id].proxy.backend_id != NULL_ROW_INDEX:
-        run.backends[run.clients[client_id].proxy.backend_id].load += change
+@event(unit="route_choice")
+def leave_backend(run: RunState, request_id: RequestId) -> None:
+    """Take a request out of the calls in progress at its backend, if it is among them."""
+    request = run.requests[request_id]
+    if request.counts_in_backend_load:
+        request.counts_in_backend_load = 0
+        run.backends[run.clients[request.last_tried_backend_client_id].proxy.backend_id].load -= 1
 
 
 @event(unit="route_choice")
@@ -216,6 +219,7 @@ def select_backend(run: RunState, request_id: RequestId) -> ClientId:
         if policy.avoids_tried_backends:
             append_queue_entry(run, request.tried_backends, request.last_tried_backend_client_id)
             may_repeat = not policy.tries_all_backends
+    leave_backend(run, request_id)
     set_backend(run, request, NULL_ROW_INDEX)
     client_id = choose_backend(run, request)
     if client_id == NULL_ROW_INDEX and may_repeat:
@@ -223,39 +227,36 @@ def select_backend(run: RunState, request_id: RequestId) -> ClientId:
         client_id = choose_backend(run, request)
     if client_id != NULL_ROW_INDEX:
         set_backend(run, request, client_id)
-        change_load(run, request, 1)
         client.pool.last_backend_id, request.ejected_backend_id = client_id, NULL_ROW_INDEX
         backend_id = run.clients[client_id].proxy.backend_id
         if backend_id != NULL_ROW_INDEX:
-            use_as_probe_if_due(run, request, run.backends[backend_id].passive)
+            run.backends[backend_id].load += 1
+            request.counts_in_backend_load = 1
+            use_as_probe_if_due(run, run.backends[backend_id].passive)
     return client_id
 
 
-def use_as_probe_if_due(run: RunState, request: RequestRow, check: PassiveCheckState) -> None:
+def use_as_probe_if_due(run: RunState, check: PassiveCheckState) -> None:
     """Let a request decide about its backend, if the last failure or probe is old enough."""
     if check.failure_count and run.now_ps - check.checked_at_ps > check.fail_timeout_ps:
         check.checked_at_ps = run.now_ps
-        if not check.counts_abandoned and request.parent_attempt_id != NULL_ROW_INDEX:
-            parent = run.attempts[request.parent_attempt_id]
-            if parent.has_deadline:
-                check.abandoned_at_ps = min(check.abandoned_at_ps, parent.deadline_ps)
 
 
 def update_passive_check(run: RunState, request: RequestRow, *, has_response: bool) -> None:
-    """Count the end of a request's attempt for or against its backend."""
+    """Count the end of a request's attempt for or against its backend.
+
+    An abandoned attempt counts as a success (ngx_http_upstream_free_round_robin_peer).
+    """
     client_id = request.last_tried_backend_client_id
-    parent_id = request.parent_attempt_id
     if client_id == NULL_ROW_INDEX or run.clients[client_id].proxy.backend_id == NULL_ROW_INDEX:
         return
     check = run.backends[run.clients[client_id].proxy.backend_id].passive
-    is_abandoned = parent_id != NULL_ROW_INDEX and run.attempts[parent_id].is_finished != 0
-    if has_response:
+    if has_response or request.is_abandoned:
         if check.checked_at_ps > check.failed_at_ps:
             check.failure_count = 0
-    elif check.counts_abandoned or not is_abandoned:
+    else:
         check.failure_count += 1
         check.failed_at_ps = check.checked_at_ps = run.now_ps
-        check.abandoned_at_ps = NEVER
 
 
 @event(unit="route_choice")
@@ -270,11 +271,9 @@ def update_health_and_get_retry_limit(run: RunState, attempt_id: AttemptId, outc
     policy = run.backend_policies[client.backend_policy_id]
     has_response = outcome == RequestOutcome.COMPLETED or outcome == attempt.response_outcome
     update_passive_check(run, request, has_response=has_response)
-    retries = get_retry_limit(run, attempt_id, outcome, has_response=has_response)
-    is_last = outcome == RequestOutcome.COMPLETED or request.attempt_count > retries
-    if is_last or not policy.retries_same_backend:
-        change_load(run, request, -1)
-    return retries
+    if not policy.retries_same_backend:
+        leave_backend(run, attempt.request_id)
+    return get_retry_limit(run, attempt_id, outcome, has_response=has_response)
 
 
 def get_retry_limit(
@@ -284,6 +283,8 @@ def get_retry_limit(
     attempt = run.attempts[attempt_id]
     client = run.clients[run.requests[attempt.request_id].client_id]
     policy = run.backend_policies[client.backend_policy_id]
+    if attempt.has_pool_timed_out and policy.retry_condition != RETRY_ON_ANY_FAILURE:
+        return 0
     never_connected = attempt.is_connecting or outcome == RequestOutcome.NO_BACKEND
     if (policy.retry_condition == RETRY_ON_NO_RESPONSE and has_response) or (
         policy.retry_condition == RETRY_ON_NO_CONNECTION and not never_connected

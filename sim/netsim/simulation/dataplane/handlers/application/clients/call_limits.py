@@ -105,6 +105,7 @@ def end_wait(run: RunState, request_id: RequestId) -> None:
     wait_ps = run.now_ps - request.latency_recorded_until_ps
     run.request_breakdowns[request_id][LatencyComponent.QUEUE_CONNECTION] += wait_ps
     request.latency_recorded_until_ps = run.now_ps
+    request.queued_bucket_id = NULL_ROW_INDEX
     run.clients[request.client_id].proxy.waiting_count -= 1
 
 
@@ -113,6 +114,19 @@ def fail_call(run: RunState, request_id: RequestId, outcome: int) -> None:
     end_wait(run, request_id)
     primitives.call_unit(run, Event.explain_request_without_attempt(request_id))
     finish_request(run, request_id, outcome)
+
+
+@event(unit="call_limits")
+def abandon_at_limit(run: RunState, request_id: RequestId) -> None:
+    """End an abandoned call that waits for a token or for a place. Its token is not returned."""
+    bucket_id = run.requests[request_id].queued_bucket_id
+    if bucket_id != NULL_ROW_INDEX:
+        bucket = run.limit_buckets[bucket_id]
+        primitives.remove_queue_entry(run, bucket.waiting_calls, request_id)
+        bucket.waiting_count -= 1
+        wake_queue(run, bucket_id, run.now_ps + 1)
+    end_wait(run, request_id)
+    finish_request(run, request_id, RequestOutcome.TIMEOUT)
 
 
 def reject(run: RunState, request_id: RequestId, limit: CallLimitRow, outcome: int) -> None:
@@ -142,7 +156,7 @@ def enter_rate_limit(run: RunState, attempt_id: AttemptId, request_id: RequestId
             return
         limit.delayed_count += wait_ps > 0 and primitives.is_in_measured_period(run)
         bucket.in_use_until_ps = full_at_ps + limit.token_interval_ps
-    primitives.schedule_after(
+    request.timer_event_id = primitives.start_timer(
         run,
         wait_ps,
         SimultaneousEventPriority.ARRIVAL,
@@ -155,6 +169,7 @@ def enter_rate_limit(run: RunState, attempt_id: AttemptId, request_id: RequestId
 def enter_concurrency_limit(run: RunState, request_id: RequestId, source_key: int) -> None:
     """Start a call if its concurrency limit has a free place. Otherwise queue or reject it."""
     request = run.requests[request_id]
+    request.timer_event_id = NULL_ROW_INDEX
     limit_id = run.clients[request.client_id].proxy.concurrency_limit_id
     if is_obsolete(run, request):
         fail_call(run, request_id, RequestOutcome.RESET)
@@ -172,6 +187,7 @@ def enter_concurrency_limit(run: RunState, request_id: RequestId, source_key: in
         request.limit_reason = Reason.CONCURRENCY_LIMIT
         limit.delayed_count += primitives.is_in_measured_period(run)
         bucket.waiting_count += 1
+        request.queued_bucket_id = bucket_id
         deadline_ps = run.now_ps + limit.max_wait_ps if limit.max_wait_ps < MAX_WAIT_PS else NEVER
         primitives.append_queue_entry(run, bucket.waiting_calls, request_id, deadline_ps)
     else:

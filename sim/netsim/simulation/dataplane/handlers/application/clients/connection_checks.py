@@ -6,7 +6,6 @@ from netsim.scenario.time_scales import MAX_RESPONSE_DEADLINE_PS
 from netsim.simulation.dataplane.handlers.application.attempt import (
     create_internal_attempt,
     get_connection_manager,
-    get_sending_client,
     release_attempt,
 )
 from netsim.simulation.dataplane.handlers.application.clients.connect import (
@@ -19,8 +18,8 @@ from netsim.simulation.dataplane.handlers.application.clients.subchannels import
     schedule_channel_event,
 )
 from netsim.simulation.dataplane.handlers.application.clients.timeout_queue import (
-    cancel_timeout,
-    start_timeout,
+    restart_suspended_timeout,
+    suspend_timeout,
 )
 from netsim.simulation.dataplane.handlers.application.connections import (
     MessageKind,
@@ -114,26 +113,6 @@ def handle_arrived_ping(run: RunState, attempt_id: AttemptId, kind: int) -> None
     schedule_ping(run, manager, attempt.connection_id, manager.keepalive_interval_ps)
 
 
-def suspend_timeout(run: RunState, attempt_id: AttemptId) -> None:
-    """Cancel a request's timeout while the request waits for a connection.
-
-    This applies only to clients with `timeout_from: send`, whose timeout excludes that wait.
-    """
-    attempt = run.attempts[attempt_id]
-    if (
-        attempt.has_deadline
-        and get_connection_manager(run, attempt.client_id).timeout_starts_after_send
-    ):
-        attempt.has_deadline, attempt.deadline_ps = 0, NEVER
-        cancel_timeout(run, get_sending_client(run, attempt_id).retry.timeout_queue_id, attempt_id)
-
-
-def restart_suspended_timeout(run: RunState, attempt_id: AttemptId) -> None:
-    """Start a request's timeout anew if it was canceled while the request waited to connect."""
-    if run.attempts[attempt_id].deadline_ps == NEVER:
-        start_timeout(run, get_sending_client(run, attempt_id), attempt_id)
-
-
 def check_pooled_connection(run: RunState, attempt_id: AttemptId) -> bool:
     """Check a pooled connection before a request uses it, and return False if the request fails.
 
@@ -159,4 +138,6 @@ def check_pooled_connection(run: RunState, attempt_id: AttemptId) -> bool:
             return False
     if conn_id == NULL_ROW_INDEX or run.connections[conn_id].is_closed:
         suspend_timeout(run, attempt_id)
+    else:
+        restart_suspended_timeout(run, attempt_id)
     return True

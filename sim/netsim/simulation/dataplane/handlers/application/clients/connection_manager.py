@@ -11,6 +11,7 @@ from netsim.simulation.dataplane.handlers.application.clients import (
     connection_checks,
     streams,
     subchannels,
+    timeout_queue,
 )
 from netsim.simulation.dataplane.handlers.engine.primitives import push_operation
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
@@ -58,7 +59,7 @@ def fail_stream(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
 def handle_connection_opened(run: RunState, attempt_id: AttemptId) -> None:
     """Start the timers that run from the end of the TCP handshake."""
     connection_checks.start_connection_timers(run, run.attempts[attempt_id].connection_id)
-    connection_checks.restart_suspended_timeout(run, attempt_id)
+    timeout_queue.restart_suspended_timeout(run, attempt_id)
 
 
 @event(unit="channels")

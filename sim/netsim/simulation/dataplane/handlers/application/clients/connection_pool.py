@@ -6,6 +6,7 @@ from netsim.simulation.dataplane.handlers.application.clients.idle_timer import 
     has_idled_out,
     start_idle_timer,
 )
+from netsim.simulation.dataplane.handlers.application.clients.timeout_queue import suspend_timeout
 from netsim.simulation.dataplane.handlers.application.connections import (
     ServerRequestPhase,
     close_connection,
@@ -20,9 +21,14 @@ from netsim.simulation.dataplane.handlers.engine.primitives import (
     push_operation,
     push_operation_without_retaining,
     release_connection,
+    schedule_event,
 )
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
-from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose, derive_key
+from netsim.simulation.dataplane.randomness.keys import (
+    RandomKeyPurpose,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import (
     POOL_ON_DEMAND,
     POOL_ROUND_ROBIN,
@@ -63,13 +69,41 @@ def acquire_connection_pool_slot(run: RunState, client_id: ClientId, attempt_id:
         slot_id = client.pool.first_empty_slot_id
         client.pool.first_empty_slot_id = run.pool_slots[slot_id].next_free_id
     elif connection_pool_mode and is_pool_full:
-        retain_attempt(run, attempt_id)
-        append_queue_entry(run, client.pool.waiting_attempts, attempt_id)
+        wait_for_slot(run, client_id, attempt_id)
         return
     else:
         client.pool.connection_pool_size += 1
         slot_id = create_connection_pool_slot(run, client_id, client.pool.connection_pool_size)
     push_operation(run, Event.send_or_connect_on_pool_slot(attempt_id, slot_id))
+
+
+def wait_for_slot(run: RunState, client_id: ClientId, attempt_id: AttemptId) -> None:
+    """Queue an attempt at a full pool, for at most its `pool_timeout`."""
+    client = run.clients[client_id]
+    deadline_ps = run.now_ps + client.pool_timer.pool_timeout_ps
+    retain_attempt(run, attempt_id)
+    append_queue_entry(run, client.pool.waiting_attempts, attempt_id, deadline_ps)
+    if client.connection_manager_id != NULL_ROW_INDEX:
+        suspend_timeout(run, attempt_id)
+    if client.pool_timer.pool_timeout_ps >= 0:
+        arm_pool_timer(run, client_id)
+
+
+def arm_pool_timer(run: RunState, client_id: ClientId) -> None:
+    """Make sure that a timer fires by the deadline of the first attempt that waits for a pool."""
+    client = run.clients[client_id]
+    entry_id = client.pool.waiting_attempts.head
+    if entry_id == NULL_ROW_INDEX or client.pool_timer.is_pool_timer_armed:
+        return
+    client.pool_timer.is_pool_timer_armed = 1
+    entry = run.queue_entries[entry_id]
+    schedule_event(
+        run,
+        max(run.now_ps + 1, entry.second),
+        SimultaneousEventPriority.TIMEOUT,
+        run.attempts[entry.first].entity_key,
+        Event.handle_pool_timer(client_id),
+    )
 
 
 def close_expired_connections(run: RunState, client_id: ClientId) -> None:

@@ -34,7 +34,7 @@ from netsim.simulation.dataplane.handlers.application.latency_breakdown import (
     merge_latency_breakdown,
 )
 from netsim.simulation.dataplane.handlers.application.servers.cancellation import (
-    cancel_if_client_left,
+    announce_disconnect,
 )
 from netsim.simulation.dataplane.handlers.application.workloads.senders import (
     schedule_closed_loop_user_request,
@@ -47,6 +47,7 @@ from netsim.simulation.dataplane.handlers.engine.draws import draw_uniform
 from netsim.simulation.dataplane.handlers.engine.opcodes import NotificationKind
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
 from netsim.simulation.dataplane.handlers.engine.upcalls import implements
+from netsim.simulation.dataplane.handlers.transport.sockets import orphan_socket
 from netsim.simulation.dataplane.randomness.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,
@@ -100,6 +101,8 @@ def create_request(
         last_tried_backend_client_id=NULL_ROW_INDEX,
         tried_backends=NULL_ROW_INDEX,
         held_bucket_id=NULL_ROW_INDEX,
+        queued_bucket_id=NULL_ROW_INDEX,
+        timer_event_id=NULL_ROW_INDEX,
         start_ps=run.now_ps,
         latency_recorded_until_ps=run.now_ps,
         skips_latency_breakdown=run.latency_breakdown_sampling_mask
@@ -219,6 +222,7 @@ def retry_request(run: RunState, request_id: RequestId) -> None:
     """Start the next attempt after a backoff, unless the client has exited in the meantime."""
     add_retry_time_to_latency(run, request_id)
     request = run.requests[request_id]
+    request.timer_event_id = NULL_ROW_INDEX
     process_epoch = run.clients[request.client_id].process_epoch
     if has_exited(process_epoch) or process_epoch != request.client_process_epoch:
         finish_request(run, request_id, RequestOutcome.RESET)
@@ -252,7 +256,8 @@ def end_attempt(
     """End one try of a request with a `RequestOutcome`, and return its connection to the pool.
 
     The request then finishes or is retried. `has_response` is True if a complete response has
-    arrived, even one that reports an error.
+    arrived, even one that reports an error. Otherwise the attempt is abandoned wherever it waits:
+    its connection is closed, which its server sees.
     """
     attempt = run.attempts[attempt_id]
     if attempt.is_finished:
@@ -270,9 +275,22 @@ def end_attempt(
         primitives.call_unit(run, Event.move_connection_to_session(attempt_id, outcome))
     mark_attempt_finished(run, attempt)
     primitives.push_operation(run, Event.finish_or_retry_request(attempt_id, outcome))
+    if not has_response:
+        leave_connection(run, attempt_id, outcome)
     if attempt.slot_id != NULL_ROW_INDEX:
         return_attempt_slot_to_pool(run, attempt_id, has_response=has_response)
     release_attempt(run, attempt_id)
+
+
+def leave_connection(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
+    """Tell the server that an attempt has ended without its response, and orphan its socket."""
+    announce_disconnect(run, attempt_id)
+    conn_id = run.attempts[attempt_id].connection_id
+    if conn_id == NULL_ROW_INDEX or run.connections[conn_id].is_shared:
+        return
+    is_reset = outcome == RequestOutcome.RESET
+    if not (is_reset or get_sending_client(run, attempt_id).socket.resets_on_close):
+        orphan_socket(run, conn_id)
 
 
 @event()
@@ -334,10 +352,10 @@ def finish_or_retry_request(run: RunState, attempt_id: AttemptId, outcome: int) 
         finish_request(run, request_id, outcome)
         return
     spent_ps = add_retry_time_to_latency(run, request_id)
-    if request.attempt_count > retries:
+    if request.attempt_count > retries or request.is_abandoned:
         finish_request(run, request_id, outcome)
         return
-    primitives.schedule_after(
+    request.timer_event_id = primitives.start_timer(
         run,
         draw_retry_wait_ps(run, request, spent_ps),
         SimultaneousEventPriority.TIMEOUT,
@@ -402,6 +420,8 @@ def free_request(run: RunState, request_id: RequestId, outcome: int) -> None:
     client = run.clients[run.requests[request_id].client_id]
     client.ended_count += 1
     client.failed_count += outcome != RequestOutcome.COMPLETED
+    if run.requests[request_id].counts_in_backend_load:
+        primitives.call_unit(run, Event.leave_backend(request_id))
     if run.requests[request_id].held_bucket_id != NULL_ROW_INDEX:
         primitives.call_unit(run, Event.leave_concurrency_limit(request_id))
     primitives.clear_queue(run, run.requests[request_id].tried_backends)
@@ -421,7 +441,7 @@ def resume_caller_after_downstream_call(run: RunState, request_id: RequestId, ou
         return
     client = run.clients[request.client_id]
     has_failed = outcome != RequestOutcome.COMPLETED
-    if has_failed and client.call.is_optional_call:
+    if has_failed and client.call.is_optional_call and not request.is_abandoned:
         run.servers[
             client.server_id
         ].failed_optional_call_count += primitives.is_in_measured_period(run)
@@ -437,7 +457,7 @@ def resume_caller_after_downstream_call(run: RunState, request_id: RequestId, ou
     merge_into_attempt_latency(
         run, attempt_id, run.request_breakdowns[request_id], LatencyComponent.QUEUE_OTHER
     )
-    if not client.call.is_parallel_call and (has_failed or cancel_if_client_left(run, attempt_id)):
+    if not client.call.is_parallel_call and (has_failed or attempt.is_canceled):
         primitives.push_operation(run, Event.finish_downstream_calls(attempt_id))
     elif (
         not client.call.is_parallel_call

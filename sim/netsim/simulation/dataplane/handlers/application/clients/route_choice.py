@@ -6,8 +6,8 @@ module is compiled only for scenarios that need it; see `lazy_units`.
 
 from netsim.network.linux.conntrack.address_lists import LISTED, read_entry
 from netsim.network.linux.conntrack.layout import balancer_at, conntrack_state_at
+from netsim.simulation.dataplane.handlers.application.attempt import get_url_route_handler
 from netsim.simulation.dataplane.handlers.application.clients.requests import start_downstream_call
-from netsim.simulation.dataplane.handlers.application.servers.server import get_url_route_handler
 from netsim.simulation.dataplane.handlers.engine.draws import draw_uniform
 from netsim.simulation.dataplane.handlers.engine.registry import event
 from netsim.simulation.dataplane.randomness.keys import hash_name

@@ -12,7 +12,7 @@ from netsim.simulation.dataplane.handlers.application.attempt import (
     release_attempt,
     retain_attempt,
 )
-from netsim.simulation.dataplane.handlers.application.clients import connection_checks, subchannels
+from netsim.simulation.dataplane.handlers.application.clients import subchannels, timeout_queue
 from netsim.simulation.dataplane.handlers.application.clients.connect import (
     try_forward_on_open_connection,
 )
@@ -41,7 +41,7 @@ def enqueue_request(run: RunState, channel: ConnectionManager, attempt_id: Attem
 
     A channel that has no connections yet starts its DNS lookup.
     """
-    connection_checks.suspend_timeout(run, attempt_id)
+    timeout_queue.suspend_timeout(run, attempt_id)
     retain_attempt(run, attempt_id)
     primitives.append_queue_entry(run, channel.waiting_attempts, attempt_id)
     if channel.subchannel_count == 0:
@@ -83,7 +83,7 @@ def send_next_queued_request(run: RunState, channel: ConnectionManager) -> None:
         primitives.append_queue_entry(
             run, conn.app.streams, attempt_id
         )  # It takes over the reference.
-        connection_checks.restart_suspended_timeout(run, attempt_id)
+        timeout_queue.restart_suspended_timeout(run, attempt_id)
         write_request(run, attempt_id)
     if queue.head != NULL_ROW_INDEX:
         subchannels.schedule_channel_event(

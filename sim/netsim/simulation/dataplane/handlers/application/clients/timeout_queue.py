@@ -1,6 +1,10 @@
 """The deadlines of attempts. Those with the same timeout share a sorted list and one timer."""
 
 from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.simulation.dataplane.handlers.application.attempt import (
+    get_connection_manager,
+    get_sending_client,
+)
 from netsim.simulation.dataplane.handlers.engine import primitives
 from netsim.simulation.dataplane.handlers.engine.registry import Event
 from netsim.simulation.dataplane.randomness.keys import (
@@ -8,7 +12,7 @@ from netsim.simulation.dataplane.randomness.keys import (
     SimultaneousEventPriority,
     derive_key,
 )
-from netsim.simulation.dataplane.tables import ClientRow, RunState
+from netsim.simulation.dataplane.tables import NEVER, ClientRow, RunState
 from netsim.simulation.dataplane.tables.ids import AttemptId, TimeoutQueueId
 
 
@@ -85,3 +89,23 @@ def cancel_timeout(run: RunState, queue_id: TimeoutQueueId, attempt_id: AttemptI
         run.attempts[next_id].previous_attempt_in_timeout_queue_id = previous_id
     else:
         timeouts.last_attempt_id = previous_id
+
+
+def suspend_timeout(run: RunState, attempt_id: AttemptId) -> None:
+    """Cancel a request's timeout while the request waits for a connection.
+
+    This applies only to clients with `timeout_from: send`, whose timeout excludes that wait.
+    """
+    attempt = run.attempts[attempt_id]
+    if (
+        attempt.has_deadline
+        and get_connection_manager(run, attempt.client_id).timeout_starts_after_send
+    ):
+        attempt.has_deadline, attempt.deadline_ps = 0, NEVER
+        cancel_timeout(run, get_sending_client(run, attempt_id).retry.timeout_queue_id, attempt_id)
+
+
+def restart_suspended_timeout(run: RunState, attempt_id: AttemptId) -> None:
+    """Start a request's timeout anew if it was canceled while it waited for a connection."""
+    if run.attempts[attempt_id].deadline_ps == NEVER:
+        start_timeout(run, get_sending_client(run, attempt_id), attempt_id)

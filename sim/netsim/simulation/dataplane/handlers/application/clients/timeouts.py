@@ -1,13 +1,16 @@
-"""Fails the attempts whose timeout has expired. `timeout_queue` keeps the deadlines."""
+"""Fails the attempts whose `timeout` or `pool_timeout` has expired."""
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.results.records.run_record import RequestOutcome
+from netsim.simulation.dataplane.handlers.application.attempt import release_attempt
 from netsim.simulation.dataplane.handlers.application.clients import requests
+from netsim.simulation.dataplane.handlers.application.clients.connection_pool import arm_pool_timer
 from netsim.simulation.dataplane.handlers.application.clients.timeout_queue import arm_timeout_timer
+from netsim.simulation.dataplane.handlers.engine.primitives import pop_linked_queue_front
 from netsim.simulation.dataplane.handlers.engine.registry import event
 from netsim.simulation.dataplane.handlers.transport.tcp_handshake import get_connect_failure_outcome
 from netsim.simulation.dataplane.tables import NEVER, RunState
-from netsim.simulation.dataplane.tables.ids import AttemptId, Ps, TimeoutQueueId
+from netsim.simulation.dataplane.tables.ids import AttemptId, ClientId, Ps, TimeoutQueueId
 
 
 @event()
@@ -33,6 +36,20 @@ def handle_timeout_timer(
     ):
         time_out_attempt(run, attempt_id)
     arm_timeout_timer(run, queue_id)
+
+
+@event()
+def handle_pool_timer(run: RunState, client_id: ClientId) -> None:
+    """Fail the first attempt that waits for a pool if its `pool_timeout` has expired."""
+    client = run.clients[client_id]
+    queue = client.pool.waiting_attempts
+    client.pool_timer.is_pool_timer_armed = 0
+    if queue.head != NULL_ROW_INDEX and run.queue_entries[queue.head].second <= run.now_ps:
+        attempt_id, _, _ = pop_linked_queue_front(run, queue)
+        run.attempts[attempt_id].has_pool_timed_out = 1
+        requests.end_attempt(run, attempt_id, RequestOutcome.TIMEOUT)
+        release_attempt(run, attempt_id)
+    arm_pool_timer(run, client_id)
 
 
 def time_out_attempt(run: RunState, attempt_id: AttemptId) -> None:

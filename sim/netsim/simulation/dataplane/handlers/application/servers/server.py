@@ -7,6 +7,7 @@ from netsim.results.records.run_record import RequestOutcome
 from netsim.simulation.dataplane.handlers.application.attempt import (
     get_sending_client,
     get_server_id,
+    get_url_route_handler,
     has_server_exited,
 )
 from netsim.simulation.dataplane.handlers.application.clients.requests import start_downstream_call
@@ -22,10 +23,7 @@ from netsim.simulation.dataplane.handlers.application.latency_breakdown import (
     add_elapsed_time_to_latency,
     compute_and_record_message_cpu_ps,
 )
-from netsim.simulation.dataplane.handlers.application.servers.cancellation import (
-    cancel_if_client_left,
-    shorten_wait_to_client_timeout_ps,
-)
+from netsim.simulation.dataplane.handlers.application.servers.cancellation import cancel_request
 from netsim.simulation.dataplane.handlers.application.servers.workers import (
     acquire_worker,
     push_release_worker_operation,
@@ -46,7 +44,9 @@ from netsim.simulation.dataplane.handlers.engine.prefetch_queue import (
 from netsim.simulation.dataplane.handlers.engine.registry import Event, Work, event
 from netsim.simulation.dataplane.handlers.transport.listener import (
     accept_connection,
+    hold_connection,
     join_accept_queue,
+    release_held_connection,
 )
 from netsim.simulation.dataplane.handlers.transport.sockets import block_server_write
 from netsim.simulation.dataplane.randomness.keys import (
@@ -62,10 +62,9 @@ from netsim.simulation.dataplane.tables import (
     AttemptKind,
     RunState,
     ServerRow,
-    UrlRouteHandlerRow,
 )
 from netsim.simulation.dataplane.tables.failures import Reason, ServingPhase
-from netsim.simulation.dataplane.tables.ids import AttemptId, Ps, UrlRouteId, WorkerId
+from netsim.simulation.dataplane.tables.ids import AttemptId, Ps, WorkerId
 
 CONNECT_CPU_RANDOM_KEY = hash_name("connect")
 ERROR_RANDOM_KEY = hash_name("error")
@@ -76,7 +75,9 @@ def receive_request(run: RunState, attempt_id: AttemptId) -> None:
     """Process a request that has reached its server, as soon as a worker is free."""
     run.attempts[attempt_id].server_arrived_at_ps = run.now_ps
     if run.attempts[attempt_id].kind != AttemptKind.DATAGRAM:
-        join_accept_queue(run, run.connections[run.attempts[attempt_id].connection_id])
+        conn_id = run.attempts[attempt_id].connection_id
+        join_accept_queue(run, run.connections[conn_id])
+        hold_connection(run, conn_id)
     acquire_worker(run, attempt_id, Event.start_request_processing.opcode)
 
 
@@ -90,6 +91,8 @@ def start_request_processing(run: RunState, attempt_id: AttemptId, worker_id: Wo
     client = get_sending_client(run, attempt_id)
     if server.error_probability:
         fail_at_random(run, attempt_id, server.error_probability)
+    if run.now_ps - attempt.server_arrived_at_ps > server.queue_timeout_ps:
+        cancel_request(attempt, RequestOutcome.CONCURRENCY_LIMIT)
     work = get_url_route_handler(run, attempt_id)
     attempt.serving_phase = ServingPhase.COMPUTING
     attempt.work_started_ps = run.now_ps
@@ -126,7 +129,7 @@ def start_request_processing(run: RunState, attempt_id: AttemptId, worker_id: Wo
         attempt.entity_key,
         server.cpu_time_random_key,
     )
-    if not cancel_if_client_left(run, attempt_id):
+    if not attempt.is_canceled:
         if server.wakeup_cpu_ps:
             work_ps += charge_idle_wakeup_cpu_ps(run, server, work_ps)
         cost_ps += add_cpu_time_to_latency(run, attempt_id, LatencyComponent.APP_WORK, work_ps)
@@ -187,11 +190,12 @@ def start_app_non_cpu_wait(run: RunState, attempt_id: AttemptId) -> None:
         attempt.entity_key,
         server.wait_time_random_key,
     )
+    if attempt.is_canceled:
+        wait_ps = Ps(0)
     attempt.serving_phase = ServingPhase.WAITING
+    attempt.is_in_io_wait = 1
     attempt.io_wait_ps = wait_ps
     attempt.computing_ps = run.now_ps - attempt.work_started_ps
-    if server.cancels_on_disconnect:
-        wait_ps = shorten_wait_to_client_timeout_ps(run, attempt_id, wait_ps)
     primitives.schedule_after(
         run,
         wait_ps,
@@ -207,28 +211,19 @@ def finish_app_non_cpu_wait(run: RunState, attempt_id: AttemptId) -> None:
 
     A non-blocking server releases the request's worker while those calls are in progress.
     """
-    if has_server_exited(run, attempt_id):
+    attempt = run.attempts[attempt_id]
+    if not attempt.is_in_io_wait or has_server_exited(run, attempt_id):
         return
+    attempt.is_in_io_wait = 0  # A cancellation ends the wait before its timer does.
     add_elapsed_time_to_latency(run, attempt_id, LatencyComponent.APP_WAIT)
     primitives.push_operation(run, Event.start_next_downstream_calls(attempt_id))
     if (
         get_url_route_handler(run, attempt_id).downstream_call_count
         and not run.servers[get_server_id(run, attempt_id)].holds_worker_during_calls
+        and not attempt.is_canceled
     ):
         push_release_worker_operation(run, attempt_id)
-        run.attempts[attempt_id].worker_id = NULL_ROW_INDEX
-
-
-def get_url_route_handler(run: RunState, attempt_id: AttemptId) -> UrlRouteHandlerRow:
-    """Return the CPU time, I/O wait and downstream calls that a server needs for a request.
-
-    They depend on the URL route that the request is for.
-    """
-    server = run.servers[get_server_id(run, attempt_id)]
-    index = run.attempts[attempt_id].url_route_index
-    return run.url_route_handlers[
-        UrlRouteId(0) if index == EMPTY_ROUTE else server.first_url_route_handler_id + index
-    ]
+        attempt.worker_id = NULL_ROW_INDEX
 
 
 @event()
@@ -241,7 +236,7 @@ def start_next_downstream_calls(run: RunState, attempt_id: AttemptId) -> None:
     work = get_url_route_handler(run, attempt_id)
     first = attempt.next_call_index
     count = work.downstream_call_count
-    if cancel_if_client_left(run, attempt_id):
+    if attempt.is_canceled:
         primitives.push_operation(run, Event.finish_downstream_calls(attempt_id))
         return
     if work.publish_queue_id != NULL_ROW_INDEX and not primitives.call_unit(
@@ -317,12 +312,14 @@ def send_response(run: RunState, attempt_id: AttemptId) -> None:
     """Write the response to the socket. A failed request gets an empty error response."""
     attempt = run.attempts[attempt_id]
     conn_id = attempt.connection_id
-    run.servers[get_server_id(run, attempt_id)].active_request_count -= 1
+    server = run.servers[get_server_id(run, attempt_id)]
+    server.active_request_count -= 1
+    server.was_last_abandoned = attempt.is_finished
     attempt.response_outcome = attempt.downstream_calls_outcome
     if get_sending_client(run, attempt_id).call.url_route_index != EMPTY_ROUTE:  # Not a probe.
         primitives.record_queueing_delay(
             run,
-            run.servers[get_server_id(run, attempt_id)].latency_counters_id,
+            server.latency_counters_id,
             attempt.server_arrived_at_ps,
             run.now_ps - attempt.server_arrived_at_ps,
         )
@@ -333,6 +330,7 @@ def send_response(run: RunState, attempt_id: AttemptId) -> None:
         push_release_worker_operation(run, attempt_id)
         finish_datagram(run, attempt_id, attempt.downstream_calls_outcome)
         return
+    release_held_connection(run, conn_id)
     if run.connections[conn_id].is_closed:
         push_release_worker_operation(run, attempt_id)
         return
