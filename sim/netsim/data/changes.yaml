@@ -9,14 +9,14 @@ remedies:
   cpu: &cpu [add_cpu_limit, reuse_connections, server_keepalive, rarer_checks, remove_constraints, to_workers,
     no_spread, forced_update, balancer_algorithm, entry_nodes, offloads, usual_mtu, kernel_vpn, cores, scale_out, machine]
   cpu_credits: *cpu
-  cpu_limit: [balancer_algorithm, reuse_connections, server_keepalive, rarer_checks, replicas, cpu_limit]
-  threads: [balancer_algorithm, reuse_connections, server_keepalive, replicas, processes]
-  workers: [balancer_algorithm, reuse_connections, workers, replicas]
+  cpu_limit: [balancer_algorithm, reuse_connections, server_keepalive, rarer_checks, replicas, cpu_limit, cancel]
+  threads: [balancer_algorithm, reuse_connections, server_keepalive, replicas, processes, cancel]
+  workers: [balancer_algorithm, reuse_connections, workers, replicas, queue_timeout]
   memory: [stop_first, memory_limit, nodes]
-  backlog: [balancer_algorithm, backlog, prefetch]
+  backlog: [balancer_algorithm, backlog, prefetch, queue_timeout]
   open_files: [connections, smaller_pools]
   connections: [connections, smaller_pools, quota]
-  client_pool: [balancer_algorithm, pool]
+  client_pool: [balancer_algorithm, pool, pool_timeout]
   rate_limit: [real_address, call_limit, no_retries, quota]
   concurrency_limit: [balancer_algorithm, hold_per_request, real_address, call_limit]
   queue_full: [queue_size, prefetch]
@@ -93,11 +93,11 @@ remedies:
   missing_entry: [call_retries, retries]
   reconnect_backoff: [shorter_backoff]
   degraded_task: [faster_active_check, active_check, passive_check, least_connections, call_timeouts, call_retries,
-    retries]
+    retries, queue_timeout, pool_timeout]
   dockerd: [balancer_check, faster_balancer_check, dns_cache, retries]
   unreachable: [balancer_check, routing_mesh]
   overload: &overload [start_first, one_at_a_time, no_retries, usual_heartbeat, usual_restart_delay, spread,
-    spare_replicas, cpu_limit, workers, spines, nodes]
+    spare_replicas, cpu_limit, workers, spines, nodes, queue_timeout]
   threshold: *overload
   low_throughput: *overload
   high_latency: *overload
@@ -274,6 +274,9 @@ changes:
   change.keep_alive: {manual: clients}
   change.tcp_keepalive: {manual: application}
   change.pool: {manual: application}
+  change.pool_timeout: {side_effects: [change.sheds_load], manual: application}
+  change.queue_timeout: {side_effects: [change.sheds_load], manual: application, is_workaround: true}
+  change.cancel: {manual: application, is_workaround: true}
   change.idle: {manual: application}
   change.smaller_pools: {manual: application}
   change.streams: {manual: application}

@@ -86,6 +86,10 @@ stop_first: change the update order of {{ service }} to stop-first
 start_first: change the update order of {{ service }} to start-first
 healthcheck: add a health check with a start_period of {{ period_s | duration }} to {{ service }}
 no_retries: turn off the retries of {{ clients | listed }}
+queue_timeout: let {{ service }} reject requests that have waited for a worker for over {{ timeout_s | duration }}
+pool_timeout: let {{ service }} wait at most {{ timeout_s | duration }} for a pooled connection to {{ callee }}
+cancel: let {{ service }} stop working on a request when its client disconnects
+sheds_load: The excess requests still fail, but they leave no backlog that fails later ones.
 open_files: raise the open file limit (ulimits.nofile) of {{ service }} to {{ new | number }}
 connections: let {{ service }} accept {{ new | number }} connections instead of {{ old | number }}
 tolerant_check: >-

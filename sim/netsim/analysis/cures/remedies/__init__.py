@@ -30,6 +30,7 @@ from netsim.analysis.cures.remedies import (
     replica_sets,
     services,
     sessions,
+    shedding,
     updates,
 )
 from netsim.analysis.cures.remedies.settings import propose_from_table
@@ -101,6 +102,9 @@ REMEDIES_BY_DIAGNOSIS: dict[str, Callable[[Diagnosis], Iterator[ScenarioChange]]
     "tcp_keepalive": pools.propose_tcp_keepalive,
     "idle": pools.propose_shorter_idle_time,
     "timeout": callers.propose_longer_timeout,
+    "queue_timeout": shedding.propose_queue_timeout,
+    "pool_timeout": shedding.propose_pool_timeout,
+    "cancel": shedding.propose_cancellation,
     "real_address": callers.propose_real_client_address,
     "call_limit": callers.propose_higher_call_limit,
     "remove_constraints": placement.propose_fewer_constraints,
