@@ -128,6 +128,27 @@ def test_preset_matches_the_real_server(name: str, tmp_path: Path) -> None:
         assert image.stop_exit_code == real["exit_code"]
 
 
+@pytest.mark.sample(every=4)
+@pytest.mark.parametrize("name", TABLE["departures"])
+def test_preset_treats_abandoned_requests_as_the_real_program_does(
+    name: str, tmp_path: Path
+) -> None:
+    real = load_recordings()["departures"][name]
+    reaction = "finish"
+    if real["finished"] < real["started"]:
+        reaction = "cancel"
+    elif real["started"] < probes.ABANDONED_REQUESTS:
+        reaction = "skip-queued"
+
+    scenario = load_scenario(tmp_path, TABLE["departures"][name])
+
+    web = scenario.services["web"]
+    is_ignored = any(call.ignore_disconnect for call in web.calls)
+    assert ("finish" if is_ignored else web.work.on_disconnect) == reaction
+    queue = compute_preset_values(scenario, "web", is_oldest=name == "puma-5")["work.queue"]
+    assert min(web.work.workers + queue, probes.WAITING_REQUESTS) == real["accepted"]
+
+
 def simulate_users(folder: Path, entry: dict[str, Any]) -> float:
     """Return the share of the requests that fail."""
     users = entry["users"]

@@ -2,8 +2,9 @@
 
 Usage: `python -m validation.servers SECTION [NAME...]`
 
-The sections are `options`, `presets`, `loads` and `users`. Each program must be on the PATH, as
-must `tini`, `ss` and `pgrep`. It needs Linux and root, and about five minutes for `presets`.
+The sections are `options`, `presets`, `loads`, `users` and `departures`. Each program must be on
+the PATH, as must `tini`, `ss` and `pgrep`. It needs Linux and root, and about five minutes for
+`presets`.
 """
 
 from __future__ import annotations
@@ -59,7 +60,9 @@ def list_options(entry: Mapping[str, Any]) -> dict[str, str]:
     return {"version": version, "names": " ".join(dict.fromkeys(names))}
 
 
-async def measure_all(entries: Mapping[str, Mapping[str, Any]]) -> dict[str, dict[str, Any]]:
+async def measure_all(
+    section: str, entries: Mapping[str, Mapping[str, Any]]
+) -> dict[str, dict[str, Any]]:
     """Measure the servers side by side. Leave out those that do not start."""
     starts = asyncio.Semaphore(CONCURRENT_STARTS)
     stops = asyncio.Semaphore(CONCURRENT_STOPS)
@@ -68,12 +71,13 @@ async def measure_all(entries: Mapping[str, Mapping[str, Any]]) -> dict[str, dic
 
     async def measure(port: int, name: str) -> None:
         entry = entries[name]
+        application = None
         async with AsyncExitStack() as stack:
             try:
                 async with starts:
                     if command := entry.get("upstream"):
                         upstream = run_server({"command": command}, port + UPSTREAM_PORT_OFFSET)
-                        await stack.enter_async_context(upstream)
+                        application = await stack.enter_async_context(upstream)
                     server = await stack.enter_async_context(run_server(entry, port))
                     await probes.request(server, 0)
             except ChildProcessError as error:
@@ -82,6 +86,9 @@ async def measure_all(entries: Mapping[str, Mapping[str, Any]]) -> dict[str, dic
             finally:
                 await all_started.wait()
             await asyncio.sleep(SETTLING_TIME_S)
+            if section == "departures":
+                results[name] = await probes.measure_departures(server, application or server)
+                return
             if "load" in entry:
                 results[name] = await probes.measure_load(server, entry["load"])
                 return
@@ -111,7 +118,7 @@ def main() -> None:
     if arguments.section == "options":
         results = {name: list_options(entry) for name, entry in entries.items()}
     else:
-        results = asyncio.run(measure_all(entries))
+        results = asyncio.run(measure_all(arguments.section, entries))
     recordings = json.loads(RECORDINGS.read_text(encoding="utf-8"))
     results = recordings.get(arguments.section, {}) | results
     recordings[arguments.section] = {name: results[name] for name in section if name in results}

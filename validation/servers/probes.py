@@ -27,6 +27,10 @@ MAX_IDLE_S = 160
 #: The time that a request still needs at the stop signal, and Docker's time until SIGKILL.
 REMAINING_S, STOP_GRACE_PERIOD_S = 6, 10
 CLIENT_TIMEOUT_S = 30
+#: The requests whose clients leave, which outnumber most workers, and the time that each needs.
+ABANDONED_REQUESTS, ABANDONED_SLEEP_S = 8, 2
+#: The connections that show how many a busy server accepts.
+WAITING_REQUESTS = 150
 _FASTCGI_BEGIN, _FASTCGI_PARAMS, _FASTCGI_STDIN = 1, 4, 5
 
 
@@ -132,6 +136,40 @@ async def measure_stop(server: Server, name: str) -> dict[str, float | None]:
     response = await running
     cut_s = None if response.body else round(response.ended_s - signal_s, 1)
     return {"stop_cut_s": cut_s, "exit_s": exit_s, "exit_code": server.process.returncode}
+
+
+async def _send_without_reading(
+    server: Server, count: int, sleep_s: float
+) -> list[asyncio.StreamWriter]:
+    """Send requests on new connections. Stop early if the accept queue is full."""
+    writers = []
+    with suppress(TimeoutError):
+        for _ in range(count):
+            _, writer = await asyncio.wait_for(asyncio.open_connection(HOST, server.port), 0.5)
+            writer.write(_encode_request(server, sleep_s))
+            writers.append(writer)
+            await asyncio.sleep(0.03)
+    return writers
+
+
+async def measure_departures(server: Server, application: Server) -> dict[str, int]:
+    """Return what becomes of requests whose clients leave, and how many a busy server accepts.
+
+    `application` runs the handlers. It is `server` itself, or the upstream of that proxy.
+    """
+    application.pop_handler_counts()
+    writers = await _send_without_reading(server, ABANDONED_REQUESTS, ABANDONED_SLEEP_S)
+    await asyncio.sleep(ABANDONED_SLEEP_S / 4)
+    for writer in writers:
+        writer.close()
+    await asyncio.sleep((ABANDONED_REQUESTS + 1) * ABANDONED_SLEEP_S)
+    started, finished = application.pop_handler_counts()
+    writers = await _send_without_reading(server, WAITING_REQUESTS, LONG_REQUEST_S)
+    await asyncio.sleep(0.3)
+    accepted = server.count_accepted_connections()
+    for writer in writers:
+        writer.close()
+    return {"started": started, "finished": finished, "accepted": accepted}
 
 
 async def measure_load(server: Server, load: Mapping[str, Any]) -> dict[str, int]:

@@ -18,6 +18,8 @@ HOST = "127.0.0.1"
 START_TIMEOUT_S = 120
 #: The distance from the port of a proxy to that of its upstream.
 UPSTREAM_PORT_OFFSET = 1000
+#: Each handler adds "(" to this file when it starts, and ")" when it finishes.
+HANDLER_LOG = "handlers.log"
 
 
 class Server(NamedTuple):
@@ -38,6 +40,20 @@ class Server(NamedTuple):
         line = subprocess.check_output(["ss", "-Hltn", f"sport = :{self.port}"])
         return int(line.split()[2])
 
+    def count_accepted_connections(self) -> int:
+        """Return the established connections that are no longer in the accept queue."""
+        port = f"sport = :{self.port}"
+        established = subprocess.check_output(["ss", "-Htn", "state", "established", port])
+        listeners = subprocess.check_output(["ss", "-Hltn", port]).splitlines()
+        return len(established.splitlines()) - sum(int(line.split()[1]) for line in listeners)
+
+    def pop_handler_counts(self) -> tuple[int, int]:
+        """Return how many handlers have started and have finished since the last call."""
+        log = Path(self.folder, HANDLER_LOG)
+        marks = log.read_text()
+        log.write_text("")
+        return marks.count("("), marks.count(")")
+
 
 @asynccontextmanager
 async def run_server(entry: Mapping[str, Any], port: int) -> AsyncIterator[Server]:
@@ -46,6 +62,8 @@ async def run_server(entry: Mapping[str, Any], port: int) -> AsyncIterator[Serve
     with tempfile.TemporaryDirectory() as folder:
         shutil.copytree(Path(__file__).with_name("files"), folder, dirs_exist_ok=True)
         os.chmod(folder, 0o755)
+        Path(folder, HANDLER_LOG).touch()
+        Path(folder, HANDLER_LOG).chmod(0o666)
         for name, text in entry.get("files", {}).items():
             content = text.replace("8000", str(port))
             content = content.replace("UPSTREAM", f"{HOST}:{port + UPSTREAM_PORT_OFFSET}")

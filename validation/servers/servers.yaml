@@ -307,3 +307,159 @@ users:
   pausing-160: {<<: *small-nginx, users: {<<: *busy, count: 160, think_s: 5}}
   pausing-200: {<<: *small-nginx, users: {<<: *busy, count: 200, think_s: 5}}
   idle-600: {<<: *small-nginx, users: {<<: *busy, count: 600, sleep_s: 1, think_s: 75}}
+
+# What a program does with requests whose clients leave, and how many it accepts while it is busy.
+# Where the release matters, the name has it, and that release must be first on the PATH.
+departures:
+  gunicorn: {command: "gunicorn -b 127.0.0.1:8000 -w 2 shop:wsgi"}
+  gunicorn-threads: {command: "gunicorn -b 127.0.0.1:8000 --threads 2 shop:wsgi"}
+  gunicorn-connections: {command: "gunicorn -b 127.0.0.1:8000 --threads 2 --worker-connections 40 shop:wsgi"}
+  gunicorn-gevent: {command: "gunicorn -b 127.0.0.1:8000 -k gevent --worker-connections 2 shop:wsgi"}
+  gunicorn-asgi: {command: "gunicorn -b 127.0.0.1:8000 -k asgi shop:asgi"}
+  uvicorn: {command: "uvicorn --port 8000 shop:asgi"}
+  granian: {command: "granian --port 8000 --interface asgi shop:asgi"}
+  granian-wsgi: {command: "granian --port 8000 --interface wsgi --blocking-threads 2 shop:wsgi"}
+  hypercorn: {command: "hypercorn -b 127.0.0.1:8000 shop:asgi"}
+  hypercorn-wsgi: {command: "hypercorn -b 127.0.0.1:8000 wsgi:shop:wsgi"}
+  daphne: {command: "daphne -p 8000 shop:asgi"}
+  waitress: {command: "waitress-serve --listen 127.0.0.1:8000 --threads 2 shop:wsgi"}
+  waitress-lookahead: {command: "waitress-serve --listen 127.0.0.1:8000 --threads 2 --channel-request-lookahead 1 shop:wsgi"}
+  uwsgi: {command: "uwsgi --http-socket 127.0.0.1:8000 --master -p 2 --module shop:wsgi"}
+  uwsgi-threads: {command: "uwsgi --http-socket 127.0.0.1:8000 --master --threads 2 --module shop:wsgi"}
+  flask: {command: "flask --app shop:create_flask run --port 8000"}
+  django: {command: "python manage.py runserver --noreload 8000"}
+  puma: {command: "puma -b tcp://127.0.0.1:8000 -t 2:2"}
+  puma-5: {command: "puma -b tcp://127.0.0.1:8000 -t 2:2"}
+  node: {command: node server.js}
+  pm2: {command: pm2-runtime server.js}
+  bun: {command: bun fetch.mjs}
+  deno: {command: deno serve -A --host 127.0.0.1 --port 8000 fetch.mjs}
+  php-fpm: {image: "php:8.2-fpm", command: php-fpm8.2 -F -R -y php-fpm.conf, is_fastcgi: true}
+  php: {command: "php -S 127.0.0.1:8000 index.php"}
+  tomcat:
+    image: tomcat:10
+    command: sh -c 'sed -i "s/<Connector /&maxThreads=\"2\" /" conf/server.xml; CATALINA_BASE=$PWD CATALINA_OPTS=-Dport=8000 exec catalina.sh run'
+    software_options: {max_threads: 2}
+  mod-php:
+    command: setsid apache2 -d . -f apache.conf -c 'MaxRequestWorkers 2' -DFOREGROUND
+    software: mod-php
+    software_options: {max_request_workers: 2}
+  nginx: &cancelable-nginx
+    <<: *nginx
+    upstream: &cancelable node server.js cancel
+    files:
+      nginx.conf: |
+        events {}
+        http { access_log off; server { listen 127.0.0.1:8000; location / { proxy_pass http://UPSTREAM; } } }
+  nginx-ignore:
+    <<: *cancelable-nginx
+    files:
+      nginx.conf: |
+        events {}
+        http {
+          access_log off;
+          proxy_ignore_client_abort on;
+          server { listen 127.0.0.1:8000; location / { proxy_pass http://UPSTREAM; } }
+        }
+  haproxy-3.4: &haproxy
+    image: haproxy:3.4
+    command: haproxy -n 1000 -f haproxy.cfg
+    mount: /usr/local/etc/haproxy
+    upstream: *cancelable
+    files:
+      haproxy.cfg: |
+        listen shop
+          mode http
+          bind 127.0.0.1:8000
+          server shop UPSTREAM maxconn 2
+  haproxy-3.4-off:
+    <<: *haproxy
+    files:
+      haproxy.cfg: |
+        listen shop
+          mode http
+          no option abortonclose
+          bind 127.0.0.1:8000
+          server shop UPSTREAM maxconn 2
+  haproxy-3.2: {<<: *haproxy, image: "haproxy:3.2"}
+  haproxy-2.6: {<<: *haproxy, image: "haproxy:2.6"}
+  haproxy-2.6-on:
+    <<: *haproxy
+    image: haproxy:2.6
+    files:
+      haproxy.cfg: |
+        listen shop
+          mode http
+          option abortonclose
+          bind 127.0.0.1:8000
+          server shop UPSTREAM maxconn 2
+  haproxy-2.6-tcp:
+    <<: *haproxy
+    image: haproxy:2.6
+    files:
+      haproxy.cfg: |
+        listen shop
+          bind 127.0.0.1:8000
+          server shop UPSTREAM
+  caddy:
+    image: caddy
+    command: caddy run
+    mount: /etc/caddy
+    upstream: *cancelable
+    files:
+      Caddyfile: |
+        {
+          admin off
+        }
+        :8000 {
+          reverse_proxy UPSTREAM
+        }
+  traefik:
+    image: traefik
+    command: traefik --entrypoints.web.address=127.0.0.1:8000 --global.checknewversion=false --providers.file.filename=dynamic.yml
+    mount: /etc/traefik
+    upstream: *cancelable
+    files:
+      dynamic.yml: |
+        http:
+          routers: {shop: {rule: "PathPrefix(`/`)", service: shop}}
+          services: {shop: {loadBalancer: {servers: [{url: "http://UPSTREAM"}]}}}
+  apache:
+    image: httpd
+    command: setsid apache2 -d . -f proxy.conf -DFOREGROUND
+    upstream: *cancelable
+    files:
+      proxy.conf: |
+        ServerName localhost
+        Listen 127.0.0.1:8000
+        LoadModule mpm_event_module /usr/lib/apache2/modules/mod_mpm_event.so
+        LoadModule authz_core_module /usr/lib/apache2/modules/mod_authz_core.so
+        LoadModule proxy_module /usr/lib/apache2/modules/mod_proxy.so
+        LoadModule proxy_http_module /usr/lib/apache2/modules/mod_proxy_http.so
+        User nobody
+        Group nogroup
+        PidFile apache.pid
+        ErrorLog /dev/null
+        ProxyPass / http://UPSTREAM/
+  varnish:
+    image: varnish
+    command: sh -c 'exec varnishd -F -j none -n $PWD/cache -a 127.0.0.1:8000 -f $PWD/pass.vcl'
+    upstream: *cancelable
+    files:
+      pass.vcl: |
+        vcl 4.1;
+        backend shop { .host = "UPSTREAM"; }
+        sub vcl_recv { return (pass); }
+  squid:
+    image: ubuntu/squid
+    command: sh -c 'sed -i "/^cache_peer/s/:/ parent /" squid.conf; exec squid -N -f squid.conf'
+    upstream: *cancelable
+    files:
+      squid.conf: |
+        http_port 127.0.0.1:8000 accel
+        cache_peer UPSTREAM 0 no-query no-digest no-netdb-exchange originserver
+        http_access allow all
+        cache deny all
+        access_log none
+        cache_log /dev/null
+        pid_filename none
