@@ -112,6 +112,7 @@ nav:
           - validation/inputs.md
           - validation/shortcuts.md
           - validation/servers.md
+          - validation/overload.md
           - validation/proxies.md
           - validation/balancing.md
           - validation/advice.md
