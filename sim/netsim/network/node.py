@@ -53,6 +53,7 @@ class SwarmNode:
         vpn: The VPN that carries its traffic to other nodes, if any.
         inter_node_interface_mtu_bytes: The MTU of its interface to other nodes, or None if that is
             the NIC.
+        availability: "active", "pause" or "drain", when the stack is deployed.
     """
 
     name: str
@@ -74,6 +75,12 @@ class SwarmNode:
     engine_labels: Mapping[str, str] = field(default_factory=dict)
     vpn: VpnImplementation | None = None
     inter_node_interface_mtu_bytes: int | None = None
+    availability: str = "active"
+
+    @property
+    def is_active(self) -> bool:
+        """Whether it gets new tasks when the stack is deployed."""
+        return self.availability == "active"
 
     @property
     def is_virtual_machine(self) -> bool:

@@ -23,7 +23,7 @@ from netsim.network.build import build_model
 from netsim.network.drivers.validation import NetworkDriverValidator
 from netsim.network.limits.cpu_limits import find_smallest_node
 from netsim.network.model.entities import Model
-from netsim.network.model.ranking import meets_constraints
+from netsim.network.model.ranking import can_host
 from netsim.scenario.instance_types import load_machine_catalog
 from netsim.scenario.key_paths import parse_key_path, split_last_key
 from netsim.scenario.loader import override_input, parse_input
@@ -383,7 +383,7 @@ def propose_more_nodes(
     groups = sorted(scenario.nodes, key=lambda name: scenario.nodes[name].role == "manager")
     if spec := scenario.services.get(service):
         nodes = build_model(scenario, audit=True).nodes.values()
-        eligible = {node.group for node in nodes if meets_constraints(node, spec)}
+        eligible = {node.group for node in nodes if can_host(node, spec)}
         groups = [name for name in groups if name in eligible]
     if not groups:
         return

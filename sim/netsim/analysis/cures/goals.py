@@ -24,7 +24,7 @@ from netsim.core.cause import Cause
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
 from netsim.network.model.entities import Model
-from netsim.network.model.ranking import meets_constraints
+from netsim.network.model.ranking import can_host
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failure_matrix import LEADER_TARGET, FailureCase
 from netsim.results.schema.summary import Summary
@@ -59,7 +59,7 @@ class NPlus(NamedTuple):
         def leaves_nodes(case: Case) -> bool:
             others = [node for name, node in model.nodes.items() if name not in case.nodes]
             specs = (model.scenario.services[name] for name in self.list_accepted_on(case))
-            return all(any(meets_constraints(node, spec) for node in others) for spec in specs)
+            return all(any(can_host(node, spec) for node in others) for spec in specs)
 
         # A follower leaves the same nodes behind as the leader, after a shorter outage.
         size = min(self.size, len(model.nodes))

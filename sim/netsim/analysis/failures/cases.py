@@ -199,11 +199,12 @@ def list_drains(model: Model) -> list[Case]:
     """List the drain of every node in turn, unless no task could move to another node."""
     specs = model.scenario.services
     services = tuple(sorted(x for x in specs if model.services[x] and not specs[x].is_job))
-    if len(model.nodes) < 2 or not services or model.scenario.cluster_store is not None:
+    active = [node for node in model.nodes.values() if node.is_active]
+    if len(active) < 2 or not services or model.scenario.cluster_store is not None:
         return []
     first = min(task.node.index for name in services for task in model.services[name])
     row = FailureCase(kind="drain", target=ALL_NODES_TARGET, services=services)
-    return [Case(row, ",".join(list(model.nodes)[first:]))]
+    return [Case(row, ",".join(node.name for node in active if node.index >= first))]
 
 
 def explain_lost_quorum(managers: Collection[str], down: Collection[str]) -> Message | None:

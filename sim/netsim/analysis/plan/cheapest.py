@@ -28,7 +28,7 @@ from netsim.core.prices import HOURS_PER_MONTH
 from netsim.network.build import build_model
 from netsim.network.demand import compute_min_cpus
 from netsim.network.model.entities import Model
-from netsim.network.model.ranking import meets_constraints
+from netsim.network.model.ranking import can_host
 from netsim.scenario.peaks import get_peak_rates
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
@@ -81,7 +81,7 @@ def compute_cpu_limited_load_factor(
         services = [name for name in hosts if hosts[name] <= nodes]
         needed = math.fsum(demand[name] for name in services)
         specs = [scenario.services[name] for name in services]
-        eligible = [n.name for n in all_nodes if any(meets_constraints(n, s) for s in specs)]
+        eligible = [n.name for n in all_nodes if any(can_host(n, s) for s in specs)]
         down = _choose_crashes(model, sorted(eligible, key=cpus.__getitem__, reverse=True), goal)
         left = (cpus[node] for node in eligible if node not in down)
         available = min(math.fsum(cpus[node] for node in nodes), math.fsum(left))
@@ -99,7 +99,7 @@ def compute_cpu_limited_load_factor(
 def _choose_crashes(model: Model, nodes: Sequence[str], goal: NPlus) -> set[str]:
     """Return the first nodes that can crash together and leave each accepted service a node."""
     specs = [model.scenario.services[name] for name in goal.accepted]
-    homes = [{k for k, node in model.nodes.items() if meets_constraints(node, x)} for x in specs]
+    homes = [{k for k, node in model.nodes.items() if can_host(node, x)} for x in specs]
     down: set[str] = set()
     for node in nodes:
         is_ignored = any(node in home and home <= down | {node} for home in homes)

@@ -8,7 +8,7 @@ from netsim.core.grouping import group_by_key, sum_by_key
 from netsim.core.messages import message
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.model.entities import Model
-from netsim.network.model.ranking import get_node_label_value, meets_constraints
+from netsim.network.model.ranking import can_host, get_node_label_value
 from netsim.scenario.schema.placement import parse_label_name
 
 #: A zone is undersized if its CPUs get this many times the tasks of those in the other zones.
@@ -28,7 +28,7 @@ def check_zone_sizes(model: Model) -> Iterator[Limit]:
         if spec.placement.preferences and not (spec.is_global or spec.is_job)
     )
     for (label, _), names in spread.items():
-        nodes = [node for node in model.nodes.values() if meets_constraints(node, specs[names[0]])]
+        nodes = [node for node in model.nodes.values() if can_host(node, specs[names[0]])]
         zone_of = {node.name: get_node_label_value(node, label) for node in nodes}
         cores = sum_by_key((zone_of[node.name], node.cores) for node in nodes)
         tasks = sum_by_key((zone_of[x.node.name], 1) for n in names for x in model.services[n])

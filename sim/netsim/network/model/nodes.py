@@ -72,6 +72,7 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
                 index=len(nodes),
                 group=group,
                 role=spec.role,
+                availability=spec.availability,
                 cores=spec.cores,
                 profile=scale_to_cpu_socket_count(profile, spec.sockets),
                 nic=_as_virtual_nic(spec.nic) if name in hypervisor_by_node else spec.nic,

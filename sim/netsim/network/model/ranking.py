@@ -87,7 +87,7 @@ class TaskPlacementRanker:
     Callers keep the number of a service's tasks by node name and pass it as `tasks_by_node`.
     """
 
-    def __init__(self, nodes: Iterable[SwarmNode]) -> None:
+    def __init__(self, nodes: Iterable[SwarmNode], *, with_inactive: bool = False) -> None:
         """Start with no tasks or reservations on any of `nodes`."""
         self.nodes = list(nodes)
         self.task_counts: Counter[str] = Counter()
@@ -98,10 +98,11 @@ class TaskPlacementRanker:
         self._requirements_cache: dict[int, tuple[ServiceSpec, TaskRequirements]] = {}
         self._eligible: dict[tuple[str, ...], list[SwarmNode]] = {}
         self._trees: dict[object, Branch] = {}
+        self._with_inactive = with_inactive
 
     def without_tasks(self) -> TaskPlacementRanker:
         """Return a ranker for the same nodes that has no tasks, and shares this one's caches."""
-        other = TaskPlacementRanker(self.nodes)
+        other = TaskPlacementRanker(self.nodes, with_inactive=self._with_inactive)
         other._eligible = self._eligible
         other._trees = self._trees
         return other
@@ -113,9 +114,10 @@ class TaskPlacementRanker:
         self._trees = {}
 
     def eligible_nodes(self, service: ServiceSpec) -> list[SwarmNode]:
-        """Return the nodes that meet a service's placement constraints. Callers share the list."""
+        """Return the nodes that may run a service's tasks. Callers share the list."""
         if (key := service.placement.constraints) not in self._eligible:
-            self._eligible[key] = [node for node in self.nodes if meets_constraints(node, service)]
+            is_eligible = meets_constraints if self._with_inactive else can_host
+            self._eligible[key] = [node for node in self.nodes if is_eligible(node, service)]
         return self._eligible[key]
 
     def nodes_with_capacity(
@@ -184,7 +186,7 @@ class TaskPlacementRanker:
         service: ServiceSpec,
         tasks_by_node: Mapping[str, int],
         nodes: Iterable[SwarmNode] | None = None,
-        ready: Callable[[SwarmNode], bool] = lambda node: True,
+        ready: Callable[[SwarmNode], bool] = lambda node: node.is_active,
     ) -> str:
         """Explain why a task cannot be scheduled, in the words of `docker service ps`.
 
@@ -272,6 +274,11 @@ def matches_constraint(node: SwarmNode, constraint: str) -> bool:
     }
     actual = known[key] if key in known else get_node_label_value(node, key)
     return (actual.casefold() == value.casefold()) == (operator == "==")
+
+
+def can_host(node: SwarmNode, service: ServiceSpec) -> bool:
+    """Return whether a node is active at first, and satisfies a service's constraints."""
+    return node.is_active and meets_constraints(node, service)
 
 
 def meets_constraints(node: SwarmNode, service: ServiceSpec) -> bool:

@@ -9,7 +9,7 @@ from itertools import chain
 from netsim.network.demand import compute_demand
 from netsim.network.model.cpu_load import CpuLoad, Placement
 from netsim.network.model.entities import Model
-from netsim.network.model.ranking import get_node_label_value, meets_constraints
+from netsim.network.model.ranking import can_host, get_node_label_value
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failure_matrix import Imbalance
 from netsim.scenario.schema.placement import parse_label_name
@@ -69,7 +69,7 @@ def list_displaced_services(model: Model, run: RunRecord) -> list[str]:
         if final is None or len(final.nodes) < len(first):
             continue
         left = set(first).difference(final.nodes, run.unavailable_nodes)
-        if any(meets_constraints(model.nodes[node], final.spec) for node in left):
+        if any(can_host(model.nodes[node], final.spec) for node in left):
             names.append(name)
     return names
 

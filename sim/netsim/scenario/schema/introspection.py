@@ -17,6 +17,22 @@ def list_valid_keys_at_path(path: PathTuple) -> list[str] | None:
     return None if model is None else list(model.get_fields_by_key())
 
 
+def list_paths_of_key(key: str) -> list[str]:
+    """Return the paths at which a key is valid, the shortest first, with `*` for any name."""
+    paths = []
+    queue: list[tuple[str, type[SchemaModel]]] = [("", Scenario)]
+    seen: set[type[SchemaModel]] = {Scenario}
+    for prefix, model in queue:
+        for name, field in model.get_fields_by_key().items():
+            if name == key:
+                paths.append(prefix + name)
+            inner, containers = _find_inner_model(field.annotation, field.metadata)
+            if inner and inner not in seen:
+                seen.add(inner)
+                queue.append((f"{prefix}{name}.{'*.' * containers}", inner))
+    return paths
+
+
 def format_missing_key_hint(path: PathTuple) -> str | None:
     """Return a hint that tells the user to add a missing scenario key and what the key means.
 

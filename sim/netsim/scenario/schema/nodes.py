@@ -279,6 +279,13 @@ class NodeGroup(SchemaModel):
         description="Role of the nodes in the swarm. If no group has managers, the nodes are "
         "plain Docker hosts.",
     )
+    availability: Annotated[str, choice("active", "pause", "drain")] = declare_key(
+        Effect.STEADY,
+        flow_engine=True,
+        default="active",
+        description="As in `docker node update`. Only `active` nodes get new tasks, and `drain` "
+        "nodes run none. All of them stay in the routing mesh, and managers keep their vote.",
+    )
     cores: Annotated[int, make_integer_range_parser(1, 1024)] = declare_key(
         Effect.STEADY,
         flow_engine=True,

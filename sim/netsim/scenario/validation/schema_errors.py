@@ -8,14 +8,20 @@ from pydantic_core import ErrorDetails
 from netsim.scenario.problems import (
     PathTuple,
     Problem,
+    find_closest_name,
     format_expected_vs_found_message,
     format_yaml_value,
     suggest_valid_names,
 )
-from netsim.scenario.schema.introspection import find_schema_model_at_path, format_missing_key_hint
+from netsim.scenario.schema.introspection import (
+    find_schema_model_at_path,
+    format_missing_key_hint,
+    list_paths_of_key,
+)
 from netsim.scenario.validation.compose_hints import UNKNOWN_KEY_HINTS
 from netsim.scenario.yaml_tree import YamlNode
 
+MAX_OTHER_PLACES = 2
 _EXPECTED_TEXT_BY_ERROR_TYPE = {
     "dict_type": "a mapping of keys to values",
     "tuple_type": "a list",
@@ -53,6 +59,13 @@ def find_error_key_path(tree: YamlNode, error: ErrorDetails, base: PathTuple = (
     return (*path, *error["ctx"]["at"]) if error["type"] == "netsim" else path
 
 
+def _suggest_other_place(key: str) -> str | None:
+    """Return the help line for a key that is valid somewhere else in a scenario."""
+    paths = list_paths_of_key(key)[:MAX_OTHER_PLACES]
+    places = [f'at "{path}"' if "." in path else "at the top level" for path in paths]
+    return f"{format_yaml_value(key)} is valid {' and '.join(places)}" if places else None
+
+
 def _convert_error_to_problem(tree: YamlNode, error: ErrorDetails, base: PathTuple) -> Problem:
     path = find_error_key_path(tree, error, base)
     of_key = "[key]" in error["loc"]
@@ -63,7 +76,10 @@ def _convert_error_to_problem(tree: YamlNode, error: ErrorDetails, base: PathTup
         help = None
         if model is not None:
             hint = UNKNOWN_KEY_HINTS.get(model.__name__, {}).get(key)
-            help = hint or suggest_valid_names(key, model.get_fields_by_key(), "keys")
+            keys = model.get_fields_by_key()
+            help = hint or suggest_valid_names(key, keys, "keys")
+            if not hint and not find_closest_name(key, keys):
+                help = "; ".join(filter(None, (help, _suggest_other_place(key)))) or None
         text = f"unknown key {format_yaml_value(key)}"
         return tree.create_problem(path, "UNKNOWN_KEY", text, help, of_key=True)
     if error["type"] == "missing":

@@ -5,7 +5,7 @@ nodes:
 outside:
   load_balancer:
     nodes: [m-1, w-1, x-9]
-    algorithm: random
+    algorithm: source-hash
     healthcheck: none
     vrrp:
       priorities: {m-1: 150, m-2: 100, y: 50}

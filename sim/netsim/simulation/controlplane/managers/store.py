@@ -270,9 +270,10 @@ class SwarmStore:
     """
 
     def __init__(self, model: Model) -> None:
-        self.nodes = [StoredNode() for _ in model.nodes]
+        self.nodes = [StoredNode(availability=x.availability) for x in model.nodes.values()]
         self.services: dict[str, StoredService] = {}
-        self.ranking = TaskPlacementRanker(model.nodes.values())
+        # The availability can change during a run, so the scheduler checks it for each task.
+        self.ranking = TaskPlacementRanker(model.nodes.values(), with_inactive=True)
         self.last_task_id = 0
         self.task_history: list[StoredTask] = []
 
