@@ -102,9 +102,9 @@ def estimate_connection_usage(model: Model) -> list[ConnectionUsageEstimate]:
             keep_alive = load.flows
             clients = min(clients, load.flows)
         else:
-            new_connections_per_s, keep_alive = _estimate_new_and_open_connections(
-                load.connection, rate, 1
-            )
+            share = _get_connects_per_request(model, load.connection, (name,))
+            new_connections_per_s = rate * share
+            keep_alive = load.connection.max_kept_connections
         demands.append(
             ConnectionUsageEstimate(
                 source, load.to, new_connections_per_s, keep_alive, max(1, clients), key_path
@@ -119,9 +119,9 @@ def estimate_connection_usage(model: Model) -> list[ConnectionUsageEstimate]:
             )
     for (caller, call_path), (call, rate) in call_rates.items():
         tasks = _count_senders(model, caller)
-        new_connections_per_s, keep_alive = _estimate_new_and_open_connections(
-            call.connection, rate, tasks
-        )
+        ends = caller, resolve_target_to_endpoint(scenario, call.to)
+        new_connections_per_s = rate * _get_connects_per_request(model, call.connection, ends)
+        keep_alive = call.connection.max_kept_connections * tasks
         full_path = (*model.scenario.get_endpoint_path(caller), *call_path)
         on_demand = None if call.connection.is_channel else (call, rate)
         demands.append(
@@ -168,15 +168,11 @@ def peak_request_rate(load: WorkloadSpec) -> float:
     return (load.users or 0) / think_s if think_s > 0 else 0.0
 
 
-def _estimate_new_and_open_connections(
-    connection: ConnectionPolicy, requests_per_s: float, pool_count: int
-) -> tuple[float, int]:
-    """Return the new connections per second and the number of connections that stay open.
-
-    `requests_per_s` is the total over all clients, which have `pool_count` connection pools.
-    """
-    new_per_s = requests_per_s * connection.connects_per_request
-    return new_per_s, connection.max_kept_connections * pool_count
+def _get_connects_per_request(
+    model: Model, connection: ConnectionPolicy, client: tuple[str, ...]
+) -> float:
+    """Return the share of the requests that connect. Only a run shows if a pool overflows."""
+    return max(connection.connects_per_request, model.measured_connects.get(client, 0.0))
 
 
 def _count_senders(model: Model, source: str) -> int:

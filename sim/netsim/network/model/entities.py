@@ -207,6 +207,8 @@ class Model:
             appear in no other attribute.
         down_nodes: The nodes that have crashed, in a model from `build_surviving_model`.
         down_links: Likewise the links between switches that have failed.
+        measured_connects: By the name of a workload, or by the two ends of a call, the
+            connections that runs have opened for each request, once their pools were filled.
         packet_routes: A cache of the packet routes between nodes and of their costs. Models with
             the same nodes and networks can share it.
         switch: The device that implements `fabric`.
@@ -226,6 +228,7 @@ class Model:
     tasks_without_address: tuple[str, ...] = ()
     down_nodes: frozenset[str] = frozenset()
     down_links: frozenset[FabricLink] = frozenset()
+    measured_connects: Mapping[tuple[str, ...], float] = field(default_factory=dict)
     packet_routes: dict[object, Any] = field(default_factory=dict, repr=False, compare=False)
     switch: Switch = field(init=False, repr=False, compare=False)
     cached_function_results: dict[str, Any] = field(

@@ -2,18 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
+from netsim.core.grouping import group_by_key
 from netsim.core.stats.intervals import Estimate
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.conntrack import LOAD_LIMIT_RULES
 from netsim.network.limits.max_connections import enforced_connection_limits
 from netsim.network.model.entities import Model, list_peak_models
+from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.resources import Bottleneck
 from netsim.results.schema.workloads import WorkloadMetrics
+from netsim.scenario.call_graph import iter_endpoint_calls, resolve_target_to_endpoint
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.replace import replace_values
+from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.distributions import Distribution
 
 #: Below this usage, a table is of no interest even if the CPUs are less busy still.
@@ -37,6 +42,37 @@ def add_response_time_to_think_time(
     if not think_times:
         return model
     return replace(model, scenario=replace_values(model.scenario, think_times))
+
+
+def add_measured_connects(model: Model, records: Sequence[RunRecord]) -> Model:
+    """Return a model that knows how many connections the pools of some runs have replaced.
+
+    A table that takes minutes to fill is judged by that rate, because a run ends before it is full.
+    Runs with events are left out: the connections that these break are replaced only once.
+    """
+    calm = [each for each in records if not each.failovers]
+    policies = defaultdict[tuple[str, ...], list[ConnectionPolicy]](list)
+    for name, load in model.scenario.load.items():
+        policies[name,].append(load.connection)
+    for _, caller, call in iter_endpoint_calls(model.scenario):
+        policies[caller, resolve_target_to_endpoint(model.scenario, call.to)].append(
+            call.connection
+        )
+    usage = group_by_key(
+        ((place.caller, place.name) if place.caller else (place.name,), each)
+        for record in calm
+        for place, each in record.connections.items()
+    )
+    shares: dict[tuple[str, ...], float] = {}
+    for client, runs in usage.items():
+        # Of calls that share both ends, those that connect by their settings cannot be told apart.
+        rates = {each.connects_per_request for each in policies[client]}
+        senders = len(model.tasks_of(client[0])) if client[1:] else 1
+        kept = senders * sum(each.max_kept_connections for each in policies[client])
+        replaced = sum(max(0, each.opened - kept) for each in runs)
+        if replaced and len(rates) == 1 and kept:
+            shares[client] = replaced / max(replaced, sum(each.requests for each in runs))
+    return replace(model, measured_connects=shares) if shares else model
 
 
 def find_exhausted_limit(model: Model) -> Bottleneck | None:

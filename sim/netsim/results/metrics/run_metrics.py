@@ -11,6 +11,7 @@ from netsim.network.model.entities import Model
 from netsim.results.metrics.active_periods import list_active_periods_ps
 from netsim.results.metrics.bottleneck import find_bottleneck
 from netsim.results.metrics.connection_limits import (
+    add_measured_connects,
     add_response_time_to_think_time,
     find_connection_limit_bottleneck,
     find_exhausted_limit,
@@ -52,8 +53,9 @@ class RunMetrics:
 
     @cached_property
     def measured_model(self) -> Model:
-        """The model for static limit checks, with the request rates that closed loops reached."""
-        return add_response_time_to_think_time(self.model, self.workloads)
+        """The model for static limit checks, with the rates of requests and connections seen."""
+        model = add_response_time_to_think_time(self.model, self.workloads)
+        return add_measured_connects(model, self.records)
 
     @cached_property
     def surviving_model(self) -> Model | None:
