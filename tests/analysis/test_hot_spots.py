@@ -104,3 +104,6 @@ thresholds: [users.latency.p99 < 300ms]
 
     paths = [each.path for each in result.summary.assumptions]
     assert ("outside.load_balancer.algorithm" in paths) == (not keys)
+    assert result.status == ("fail" if keys else "pass")
+    codes = [each.code for each in result.summary.slowdowns]
+    assert ("slowdown.strict_turns" in codes) == bool(keys)

@@ -36,7 +36,7 @@ warmup: 0s
 start: cold
 nodes: {{host: {{role: manager, cores: {cores}, count: 4, nic: {{rate: {rate}}}}}}}
 fabric: {{buffer: 40KiB}}
-outside: {{rtt: 2ms, load_balancer: {{nodes: [{entry}]}}}}
+outside: {{rtt: 2ms, load_balancer: {{algorithm: round-robin, nodes: [{entry}]}}}}
 networks: {{net: {{driver: overlay}}}}
 services:
   src: {{networks: [net], placement: {{constraints: [node.hostname == host-1]}}}}

@@ -37,7 +37,7 @@ def find_assumptions(scenario: Scenario, code: str) -> list[Message]:
 def test_default_load_balancer_is_marked_as_the_default() -> None:
     (balancer,) = find_assumptions(make_scenario(), "modeling.load_balancer")
 
-    assert balancer.params["algorithm"] == "round-robin"
+    assert balancer.params["algorithm"] == "random"
     assert balancer.params["is_default"] is True
 
 

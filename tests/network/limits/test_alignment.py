@@ -9,11 +9,11 @@ from netsim.network.limits.alignment import (
 )
 from tests.network.limits.edges import build, find, managers, row
 
-RANDOM = "outside: {load_balancer: {algorithm: random}}\n"
+IN_TURNS = "outside: {load_balancer: {algorithm: round-robin}}\n"
 
 
 def mesh(nodes: int, replicas: int, connection: str, keys: str = "") -> str:
-    return f"""{managers(nodes)}networks: {{net: {{}}}}
+    return f"""{managers(nodes)}{IN_TURNS}networks: {{net: {{}}}}
 services: {{web: {{replicas: {replicas}, networks: [net], ports: ['80:80', '81:81'], {keys}}}}}
 load:
   users: {{from: outside, to: 'web:80', rate: 100/s, connection: {connection}}}
@@ -27,14 +27,19 @@ def test_client_takes_up_to_nine_ports_for_each_connection() -> None:
 
 def test_entry_is_aligned_if_more_than_four_nodes_take_strict_turns() -> None:
     text = mesh(5, 5, "new")
-    aligned = (text, mesh(5, 5, "{pool: 9, max_age: 1s}"), text + "outside: {clients: 4}")
+    aligned = (
+        text,
+        mesh(5, 5, "{pool: 9, max_age: 1s}"),
+        text.replace("outside: {", "outside: {clients: 4, "),
+    )
     others = (
         mesh(4, 5, "new"),
         mesh(5, 4, "new"),
         mesh(5, 5, "{pool: 9}"),
         mesh(5, 5, "new", "ipvs: {scheduler: lc}"),
-        text + RANDOM,
-        text + "outside: {clients: 3}",  # Above 26.1/s, a client comes back to tracked ports.
+        text.replace(IN_TURNS, ""),
+        # Above 26.1/s, a client comes back to tracked ports.
+        text.replace("outside: {", "outside: {clients: 3, "),
         text + "  more: {from: outside, to: 'web:81', rate: 1/s}",
     )
 
@@ -74,7 +79,7 @@ def test_alignment_is_reported_if_there_are_enough_connections_for_all_tasks() -
     inside = inside.replace("services: {", "services: {app: {mode: global, networks: [net]}, ")
 
     (limit,), (fading,), (kept,) = (
-        find(each, "aligned-round-robin") for each in (text, text + RANDOM, inside)
+        find(each, "aligned-round-robin") for each in (text, text.replace(IN_TURNS, ""), inside)
     )
 
     assert row(limit) == ("users -> web", 5, None, "risk", "load.users")

@@ -148,6 +148,7 @@ warmup: 1s
 runs: 1
 nodes: {m: {role: manager, count: 2}}
 networks: {shop: {}}
+outside: {load_balancer: {algorithm: round-robin}}
 services: {web: {replicas: 4, networks: [shop], ports: ["8080:80"]}}
 load: {pooled: {from: outside, to: "web:8080", rate: 100/s, connection: {pool: %d}}}
 """

@@ -12,7 +12,7 @@ duration: 30s
 warmup: 1s
 nodes: {m: {role: manager}, w: {}}
 networks: {app: {attachable: true}}
-outside: {rtt: 1ms, load_balancer: {healthcheck: CHECK}}
+outside: {rtt: 1ms, load_balancer: {algorithm: round-robin, healthcheck: CHECK}}
 services:
   web: {networks: [app], ports: ["80:80"], placement: {constraints: [node.role == manager]}}
 containers: {caller: {node: w-1, networks: [app]}}

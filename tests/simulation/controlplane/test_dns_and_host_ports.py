@@ -41,7 +41,9 @@ HOST_PORTS_YAML = """netsim: 1
 duration: 30s
 warmup: 1s
 nodes: {m: {role: manager, cores: 4}, w: {count: 4, cores: 4}}
-outside: {rtt: 1ms, load_balancer: {nodes: [w-1, w-2, w-3, w-4], healthcheck: CHECK}}
+outside:
+  rtt: 1ms
+  load_balancer: {algorithm: round-robin, nodes: [w-1, w-2, w-3, w-4], healthcheck: CHECK}
 networks: {shop: {}}
 services:
   web: {replicas: REPLICAS, networks: [shop], ports: [{published: 8080, target: 80, mode: host}],

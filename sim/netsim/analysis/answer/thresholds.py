@@ -33,8 +33,9 @@ def _decide_own_runs(answer: Answer) -> None:
     assert metrics is not None
     answer.run_size = measure_run(metrics.model, metrics.records[0])
     is_load_failing = answer.summary.load_status == "failing"
+    checks = answer.original.checks
     with contain_errors("step", "other_values"):
-        answer.defaults = find_in_own_runs(metrics, is_load_failing=is_load_failing)
+        answer.defaults = find_in_own_runs(metrics, checks, is_load_failing=is_load_failing)
 
 
 def _needs_matrix(answer: Answer) -> bool:

@@ -10,7 +10,9 @@ from netsim.analysis.capacity.trial import Trial
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.criteria import MIN_IMBALANCE_RATIO
 from netsim.core.messages import message
+from netsim.network.demand.compute import compute_demand
 from netsim.network.demand.ranking import find_saturations
+from netsim.network.flows import Flow
 from netsim.network.limits.alignment import (
     MIN_ALIGNED_NODES,
     MIN_BURST,
@@ -18,6 +20,7 @@ from netsim.network.limits.alignment import (
     find_aligned_entry,
     list_hot_spots,
 )
+from netsim.network.model.entities import Model
 from netsim.results.records.accounts import ConnectionUsage
 from netsim.results.schema.summary import BalancingMechanism, UnevenBalancing
 from netsim.scenario.call_graph import list_callers_of
@@ -133,6 +136,23 @@ def _find_uneven_service(trial: Trial, bottleneck: BottleneckCandidate) -> str |
         return None
     is_queueing = diagnosis.code in QUEUEING_CAUSES
     return diagnosis.service if is_queueing and diagnosis.service == flow.client.to.name else None
+
+
+def estimate_burst_wait_s(model: Model, flow: Flow) -> float:
+    """Return the longest wait if all entry nodes send a new connection to one task in a row.
+
+    The task gets the requests at the rate of the whole service, and works them off at its own.
+    """
+    demand = compute_demand(model)
+    rps = flow.compute_rps(demand.rps_by_workload) * flow.client.connection.connects_per_request
+    if not rps:
+        return 0.0
+    tasks = flow.stops[-1]
+    task = model.tasks[tasks[0]]
+    own = [x.utilization for x in demand.resources if x.name.startswith(f"{task.name}/")]
+    cpu = demand.cpus.get(task.endpoint, 0.0) / len(tasks) / task.node.cores
+    busy_tasks = max([cpu, *own]) * len(tasks) * flow.client.connection.connects_per_request
+    return max(0.0, len(flow.stops[1]) * (busy_tasks - 1) / rps)
 
 
 def to_cause(balancing: UnevenBalancing) -> Cause:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Iterator
 from statistics import fmean
 
-from netsim.analysis.capacity.balancing import explain_balancing
+from netsim.analysis.capacity.balancing import estimate_burst_wait_s, explain_balancing
 from netsim.analysis.capacity.bottlenecks.base import TrialMeasurements
 from netsim.analysis.capacity.bottlenecks.delays import list_largest_delays
 from netsim.analysis.capacity.bottlenecks.imbalance import (
@@ -20,6 +21,8 @@ from netsim.analysis.capacity.device_slowdowns import (
 from netsim.core.criteria import BUSY_UTILIZATION, MIN_THROTTLED_FRACTION
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
+from netsim.network.demand.compute import compute_demand
+from netsim.network.limits.alignment import find_aligned_entry
 from netsim.network.model.names import parse_resource_name
 from netsim.network.model.resource_labels import resource_label
 from netsim.results.metrics.active_periods import list_active_periods_ps
@@ -31,6 +34,8 @@ from netsim.scenario.open_load import list_awaited_endpoints
 # A delay of this fraction of the requests shows in the p99 latency.
 MIN_DELAYED_FRACTION = 0.01
 HEAVY_THROTTLING_FRACTION = 0.05
+# A wait that other balancing would remove is named from this share of the median latency on.
+MIN_AVOIDABLE_WAIT_SHARE = 0.25
 # The routing mesh matters if it adds this share to a link that is busy or the busiest resource.
 MIN_MESH_SHARE, MIN_BUSY_LINK_UTILIZATION = 0.1, 0.3
 
@@ -38,6 +43,7 @@ MIN_MESH_SHARE, MIN_BUSY_LINK_UTILIZATION = 0.1, 0.3
 def explain_slowdowns(trial: TrialMeasurements) -> tuple[Slowdown, ...]:
     """Return what delayed requests or wasted capacity in the runs, as `slowdown.*` messages."""
     return (
+        *_explain_strict_turns(trial),
         *_explain_idle_new_tasks(trial),
         *_explain_hot_tasks(trial),
         *_explain_missed_latency(trial),
@@ -50,6 +56,22 @@ def explain_slowdowns(trial: TrialMeasurements) -> tuple[Slowdown, ...]:
         *explain_full_bond_links(trial),
         *explain_userland_proxy(trial),
     )
+
+
+def _explain_strict_turns(trial: TrialMeasurements) -> Iterator[Slowdown]:
+    """Yield the service behind aligned entry nodes, if that makes up much of the median latency."""
+    flow = find_aligned_entry(trial.model)
+    if flow is None:
+        return
+    workload = str(flow.key_path[1])
+    median_s = trial.metrics.workloads[workload].latency_s["p50"].value or math.inf
+    waited_s = median_s - compute_demand(trial.model).response_time_s[workload]
+    # The median request is in the middle of its burst.
+    share = min(waited_s, estimate_burst_wait_s(trial.model, flow) / 2) / median_s
+    if share >= MIN_AVOIDABLE_WAIT_SHARE:
+        service = trial.model.tasks[flow.stops[-1][0]].endpoint
+        text = message("slowdown.strict_turns", workload=workload, service=service, share=share)
+        yield Slowdown.at(service, text)
 
 
 def _explain_busy_nodes(trial: TrialMeasurements) -> Iterator[Slowdown]:

@@ -62,3 +62,7 @@ largest_delay: >-
   "queue:nic_rx": "waiting in a receive queue", "queue:other": "waiting at a limit",
   "queue:connection": "waiting for a connection", "retry": "retries", "syn.retry": "SYN retransmissions",
   "dns.upstream": "DNS lookups at the upstream resolver", "dns.retry": "DNS retries"}.get(component, "the network stage " ~ component) }}.
+strict_turns: >-
+  About {{ share | percent(2) }} of the median latency of {{ workload }} is a wait that other balancing would remove: the load
+  balancer takes the nodes in strict turns, so all of them send to the same task of {{ service }} at once. Try
+  `--set=outside.load_balancer.algorithm=random`.

@@ -24,7 +24,7 @@ _CLAUSE_BY_DEFAULT: dict[DefaultName, str] = {
     "balancer_check": "a load balancer with a health check removes a lost node within seconds",
     "open_connections": "the calls of {} open connections only as needed",
     "kept_connections": "the connections of {} are never replaced",
-    "balancer_algorithm": "the load balancer takes the nodes in strict turns",
+    "balancer_algorithm": "the load balancer does not take the nodes in strict turns",
     "host_profile": "the hosts are not tuned for latency, which delays {}",
 }
 _VERDICT_BY_STATUS = {"pass": "PASS", "fail": "FAIL"}

@@ -200,8 +200,10 @@ class LoadBalancerSpec(SchemaModel):
         declare_key(
             Effect.STEADY,
             flow_engine=True,
-            default="round-robin",
-            description="How a node is chosen for each new connection.",
+            default="random",
+            description="How a node is chosen for each new connection. `round-robin` takes them in "
+            "strict turns, as a single balancer process does. That is the worst case, because it "
+            "keeps the round robins of all nodes in step.",
         )
     )
     healthcheck: OptionalHealthcheck = declare_key(

@@ -49,7 +49,8 @@ def compare_runs(
     if before is None or after is None:
         return use
     low, high = sorted((before, after))
-    is_alike = high <= MIN_EFFECT_RATIO * low and changed.status == original.status
+    is_similar = high <= MIN_EFFECT_RATIO * low or use.default.in_verdict
+    is_alike = is_similar and changed.status == original.status
     if is_alike and runs >= original.runs:
         return None
     result = OtherValueResult(

@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
+from netsim.analysis.capacity.balancing import estimate_burst_wait_s
 from netsim.core.cause import CauseCode
 from netsim.network.demand.compute import compute_demand
-from netsim.network.limits.alignment import MIN_ALIGNED_NODES, find_aligned_entry, list_hot_spots
+from netsim.network.limits.alignment import find_aligned_entry, list_hot_spots
 from netsim.network.model.entities import Model
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.causes import ExplainedEvent
+from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.schema.workloads import WorkloadMetrics
 from netsim.scenario.assumptions import Guess, GuessKind
 from netsim.scenario.call_graph import (
@@ -138,15 +141,20 @@ def find_hot_spot_callers(model: Model) -> Iterator[UnwrittenKey]:
                 yield UnwrittenKey((*path, "connection", "max_age"), str(path[1]))
 
 
-def find_aligned_entry_nodes(model: Model) -> Iterator[UnwrittenKey]:
-    """Yield the load balancer's algorithm, if it makes many nodes choose one task at a time."""
-    if "algorithm" in model.outside.load_balancer.model_fields_set:
+def find_alignable_entry_nodes(
+    model: Model, checks: Sequence[ThresholdResult]
+) -> Iterator[UnwrittenKey]:
+    """Yield the load balancer's algorithm, if strict turns could use up the slack of a latency."""
+    balancer = model.outside.load_balancer
+    slacks_s = [
+        x.limit - x.value for x in checks if x.kind == "latency" and x.value and x.unit == "s"
+    ]
+    if "algorithm" in balancer.model_fields_set or not slacks_s:
         return
-    flow = find_aligned_entry(model)
-    if flow is None or len(flow.stops[1]) < MIN_ALIGNED_NODES:
-        return
-    reaches_few_tasks = any(spot.flow.key_path == flow.key_path for spot in list_hot_spots(model))
-    if flow.client.connection.kind == "new" or reaches_few_tasks:
+    in_turns = balancer.model_copy(update={"algorithm": "round-robin"})
+    outside = model.outside.model_copy(update={"load_balancer": in_turns})
+    flow = find_aligned_entry(replace(model, outside=outside))
+    if flow and estimate_burst_wait_s(model, flow) > min(slacks_s):
         yield UnwrittenKey(("outside", "load_balancer", "algorithm"))
 
 

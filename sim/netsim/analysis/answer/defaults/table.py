@@ -26,6 +26,7 @@ from netsim.results.schema.summary import (
     DefaultName,
     OtherValueResult,
 )
+from netsim.results.schema.thresholds import ThresholdResult
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.ingress import LoadBalancerSpec
@@ -38,7 +39,7 @@ from netsim.scenario.schema.work import DEFAULT_CALL_POOL_SIZE
 
 @dataclass(frozen=True, kw_only=True)
 class Default:
-    """A default in which real systems differ. It has one of the three kinds of signs.
+    """A default in which real systems differ. It has one of the four kinds of signs.
 
     Attributes:
         name: Its name in results.
@@ -49,6 +50,7 @@ class Default:
         in_events: Finds the keys that decided the harm of events.
         in_balancing: Finds the keys that balance the load unevenly.
         in_latency: Finds the keys that decided the latency.
+        in_verdict: Finds the keys without which a threshold that passes could fail.
     """
 
     name: DefaultName
@@ -58,6 +60,7 @@ class Default:
     in_events: Callable[[Model, Sequence[Disruption]], Iterable[UnwrittenKey]] | None = None
     in_balancing: Callable[[Model], Iterable[UnwrittenKey]] | None = None
     in_latency: Callable[[RunMetrics], Iterable[UnwrittenKey]] | None = None
+    in_verdict: Callable[[Model, Sequence[ThresholdResult]], Iterable[UnwrittenKey]] | None = None
 
 
 DEFAULTS = (
@@ -97,9 +100,9 @@ DEFAULTS = (
     Default(
         name="balancer_algorithm",
         owner=LoadBalancerSpec,
-        values=("round-robin", "random"),
+        values=("random", "round-robin"),
         figure="p99",
-        in_balancing=signs.find_aligned_entry_nodes,
+        in_verdict=signs.find_alignable_entry_nodes,
     ),
     Default(
         name="host_profile",
@@ -133,11 +136,14 @@ class DefaultUse:
         return self.keys[0].values or self.default.values
 
 
-def find_in_own_runs(metrics: RunMetrics, *, is_load_failing: bool) -> list[DefaultUse]:
+def find_in_own_runs(
+    metrics: RunMetrics, checks: Sequence[ThresholdResult] = (), *, is_load_failing: bool
+) -> list[DefaultUse]:
     """Return the defaults that decide the figures of a scenario's own runs.
 
     Args:
         metrics: Those runs.
+        checks: Their checks.
         is_load_failing: Whether the thresholds fail without any event.
     """
     uses = _find_in_events(metrics.model, _list_own_disruptions(metrics), "runs")
@@ -146,6 +152,8 @@ def find_in_own_runs(metrics: RunMetrics, *, is_load_failing: bool) -> list[Defa
     for default in DEFAULTS:
         if default.in_latency:
             uses += _group(default, default.in_latency(metrics), "runs")
+        if default.in_verdict and not is_load_failing:
+            uses += _group(default, default.in_verdict(metrics.model, checks), "runs")
     return uses
 
 
