@@ -147,8 +147,8 @@ thresholds: [users.latency.p95 < 2s]
 
 
 @pytest.mark.full
-@pytest.mark.parametrize(("cpu_ms", "has_note"), [(30, True), (10, False)])
-def test_placement_that_overloads_a_node_gets_a_note(cpu_ms: int, *, has_note: bool) -> None:
+@pytest.mark.parametrize(("cpu_ms", "holds"), [(30, False), (10, True)])
+def test_placement_that_overloads_a_node_needs_a_change(cpu_ms: int, *, holds: bool) -> None:
     # In a third of the placements, a and b share one CPU, of which they need 1.2 or 0.4.
     Path("pair.yaml").write_text(f"""netsim: 1
 duration: 10s
@@ -164,8 +164,7 @@ thresholds: [users.latency.p95 < 1s]
 
     fix = netsim.fix("pair.yaml", zero_downtime=True, accept=["a", "b"])
 
-    assert (fix.status, fix.patch) == ("pass", "")
-    assert ("fix.unlucky_placement" in [note.code for note in fix.notes]) == has_note
+    assert ((fix.status, fix.patch) == ("pass", "")) == holds
 
 
 #: The proxy polls every 15 s, and the old task serves for 12 s more, so few updates fail.

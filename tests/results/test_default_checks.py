@@ -29,13 +29,12 @@ from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.place import Place
 from netsim.results.schema.thresholds import CheckKind, Status, ThresholdResult
 from netsim.results.thresholds.accounts import is_error_burst, judge_backlog, judge_calm_errors
-from netsim.results.thresholds.collisions import judge_collisions, list_likely_collisions
 from netsim.results.thresholds.implicit import evaluate_implicit_thresholds
 from netsim.results.thresholds.judge import select_reported
 from netsim.results.thresholds.policies import flag_approximated_policies
 from netsim.results.thresholds.recovery import judge_recovery
 from netsim.results.thresholds.saturation import judge_capacity, judge_cpu_credits
-from netsim.results.thresholds.verdict import build_condition_verdict, keep_worst
+from netsim.results.thresholds.verdict import build_condition_verdict
 from netsim.scenario.findings import make_finding
 from tests.results.made_up import (
     T3,
@@ -442,29 +441,6 @@ def test_cpu_credits_must_last() -> None:
     assert judge_cpu(0.05, 0.25) == [("inconclusive", near(0.25), "implicit.near_cpu_baseline")]
 
 
-def test_likely_collision_of_channels_must_not_saturate_a_task() -> None:
-    """Each of four channels brings a quarter of the work of eight tasks. Three may collide."""
-    sections = {
-        "swarm": "{engine: '29.10', firewall_backend: nftables}",
-        "services": (
-            "{web: {replicas: 4, ports: ['80:80'], calls: [{to: api,"
-            " connection: {streams: 9}}]}, api: {replicas: 8}}"
-        ),
-    }
-
-    def judge_tasks(utilization: float) -> tuple[Any, ...]:
-        busy = [make_resource(f"api.{n}/workers", "workers", utilization) for n in range(1, 9)]
-        (check,) = keep_worst(judge_collisions(make_metrics(make_busy_run(*busy), **sections)))
-        return check.status, check.reason and check.reason.params["count"], check.margin
-
-    assert judge_tasks(0.16) == ("pass", None, near(0.02 / 0.98))
-    assert judge_tasks(0.17) == ("inconclusive", 3, near(-0.04 / 1.02))
-    assert judge_tasks(0.25)[:2] == ("inconclusive", 2)
-    # Two connections meet on a given one of n tasks with a chance of 1 / n**2.
-    assert list_likely_collisions(2, 19) == near({2: 1 - (1 - 1 / 361) ** 19})
-    assert list_likely_collisions(2, 20) == {}
-
-
 def test_approximated_policy_matters_if_one_backend_could_not_take_all_the_load() -> None:
     def flag(utilization: float, replicas: int = 2, **sections: str) -> list[tuple[str, str]]:
         call = "{to: tasks.api, discovery: once, approximates: ip_hash}"
@@ -640,21 +616,6 @@ def test_nodes_without_a_baseline_need_no_cpu_credits() -> None:
     assert not list(
         judge_cpu_credits(make_metrics(make_busy_run(make_resource("node-1/cpu0", "cpu", 1))))
     )
-
-
-def test_channels_collide_only_if_they_last_ten_seconds() -> None:
-    def list_places(max_age: str) -> set[Place | None]:
-        call = f"{{to: api, connection: {{streams: 9, max_age: {max_age}}}}}"
-        metrics = make_metrics(
-            make_busy_run(),
-            swarm="{engine: '29.10', firewall_backend: nftables}",
-            services=(
-                f"{{web: {{replicas: 2, ports: ['80:80'], calls: [{call}]}}, api: {{replicas: 2}}}}"
-            ),
-        )
-        return {each.place for each in judge_collisions(metrics)}
-
-    assert [list_places("9s"), list_places("10s")] == [set(), {Place("service", "api")}]
 
 
 @pytest.mark.parametrize(

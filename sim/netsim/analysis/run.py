@@ -15,7 +15,6 @@ from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.answer.thresholds import THRESHOLDS
 from netsim.analysis.answer.verdict_summary import summarize_verdict
-from netsim.analysis.capacity.placement_range import list_placement_warnings
 from netsim.analysis.experiment.effort import get_effort
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
@@ -227,7 +226,6 @@ class OpenRun:
         result = self.finish_own_runs()
         summary = answer.build_summary()
         warnings = [interruption] if interruption else []
-        warnings += list_placement_warnings(summary)
         warnings += result.warnings
         if original.longer:
             duration_s = original.longer.scenario.duration / PS_PER_S

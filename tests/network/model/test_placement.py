@@ -7,12 +7,13 @@ from collections.abc import Iterator, Sequence
 
 import pytest
 
-from netsim.analysis.capacity.placement_range import add_placement_range, list_placement_warnings
+from netsim.analysis.capacity.placement_range import add_placement_range
 from netsim.analysis.loading import loads
 from netsim.core.stats.intervals import Estimate
 from netsim.network.build import build_model, reuse_model
 from netsim.network.model.deployments import get_deployments
-from netsim.results.schema.summary import Capacity, Summary
+from netsim.results.schema.summary import Capacity
+from netsim.simulation.run import simulate
 from tests.network.limits.helpers import find_limits, model_of
 
 #: The two busy services use 1.4 CPUs each, so they overload a node that they share.
@@ -84,8 +85,34 @@ def test_range_covers_the_placements_that_swarm_may_choose(
     assert capacity.placement_range_rps.high == pytest.approx(140, rel=0.03)
     # Two standard errors of a share of 100 samples.
     assert capacity.overloaded_placement_share == pytest.approx(share, abs=0.075)
-    warnings = list_placement_warnings(Summary.model_construct(capacity=capacity))
-    assert [each.code for each in warnings] == ["run_warning.placement_overloaded"] * (share > 0)
+
+
+DRAINED = """nodes: {boss: {count: 3, role: manager, availability: drain}, app: {count: 2}}
+services: {web: {replicas: 4}, agent: {mode: global}}
+"""
+
+
+def test_drained_nodes_get_no_tasks() -> None:
+    placement = model_of(DRAINED).placement
+
+    assert sorted(placement["web"]) == ["app-1", "app-1", "app-2", "app-2"]
+    assert sorted(placement["agent"]) == ["app-1", "app-2"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("operations", "nodes"), [("", {"app-2"}), ("{at: 1s, activate: boss-1}", {"app-2", "boss-1"})]
+)
+def test_replacements_avoid_drained_nodes_until_these_are_activated(
+    operations: str, nodes: set[str]
+) -> None:
+    text = f"netsim: 1\n{DRAINED}faults: [{{at: 5s, crash: app-1}}]\noperations: [{operations}]"
+    scenario = loads(text)
+
+    record = simulate(scenario, build_model(scenario), 1, 0, None, None)
+
+    assert set(record.final_services["web"].nodes) == nodes
+    assert set(record.final_services["agent"].nodes) == nodes
 
 
 def test_listed_tasks_stay_and_others_go_to_the_emptiest_node() -> None:

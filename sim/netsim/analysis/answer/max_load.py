@@ -16,6 +16,7 @@ from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.answer.verdict_summary import describe_load
 from netsim.analysis.capacity.explain import list_failing_workloads
+from netsim.analysis.capacity.low_end import confirm_low_end
 from netsim.analysis.capacity.search import TOLERANCE, LoadSearch
 from netsim.analysis.cures.recommendations import CapacityLimit
 from netsim.analysis.experiment.evidence import Evidence
@@ -92,7 +93,8 @@ def _search(answer: Answer, base: Experiment, summary: Summary) -> CapacityLimit
     search = prepare_search(answer.runner, base, answer.original)
     if search is None:
         return None
-    return explain_max_load(answer.runner, search.run(answer.verdict), summary)
+    found = confirm_low_end(answer.runner, search.run(answer.verdict), answer.verdict)
+    return explain_max_load(answer.runner, found, summary)
 
 
 def _add_limit(answer: Answer, limit: CapacityLimit) -> None:

@@ -14,7 +14,7 @@ from netsim.analysis.capacity.device_slowdowns import explain_userland_proxy
 from netsim.analysis.capacity.explain import explain_failure
 from netsim.analysis.capacity.slowdowns import explain_slowdowns, explain_syn_retransmissions
 from netsim.analysis.capacity.trial import Trial, get_trial
-from netsim.analysis.experiment.evidence import Evidence, find_worst
+from netsim.analysis.experiment.evidence import Evidence, find_worst, select_peaks
 from netsim.analysis.experiment.experiment import SATURATION_THRESHOLD
 from netsim.analysis.experiment.judging import judge_as
 from netsim.analysis.experiment.rates import (
@@ -155,7 +155,7 @@ def _judge_current_load(
     if scenario.has_task_changes or list_unhealthy_services(original.records):
         return {}  # Only runs without these events can tell.
     calm = replace(original.experiment, event="none", scope="load")
-    worst = find_worst([judge_as(calm, original), *verdict[1:]])
+    worst = find_worst([judge_as(calm, original), *select_peaks(verdict)])
     if any(check.text != SATURATION_THRESHOLD for check in worst.missed):
         return {"load_status": "failing", "overload_reason": explain_failure(worst)}
     return {"load_status": "ok"}
@@ -185,9 +185,10 @@ def _measure_peak_latency_s(
     verdict: Sequence[Evidence], workload: str | None
 ) -> dict[str, float | None]:
     """Return a workload's latency by percentile while a varying load is held at its first peak."""
-    if has_constant_load(verdict[0].experiment.system) or len(verdict) < 2:
+    peaks = select_peaks(verdict)
+    if has_constant_load(verdict[0].experiment.system) or not peaks:
         return {}
-    metrics = verdict[1].workloads.get(workload or "")
+    metrics = peaks[0].workloads.get(workload or "")
     if metrics is None:
         return {}
     return {name: estimate.value for name, estimate in metrics.latency_s.items()}

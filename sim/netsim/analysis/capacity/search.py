@@ -169,6 +169,8 @@ class LoadSearch:
 
 
 def _can_stand_in_for(known: Experiment, peak: Experiment) -> bool:
+    if known.draw:
+        return False
     if peak.is_steady:
         return True
     is_same = known.peak == peak.peak and known.event == "none" and known.changes == peak.changes

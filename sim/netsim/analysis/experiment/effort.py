@@ -26,6 +26,8 @@ class Effort:
         cheap_runs_s: The runs of an experiment with at most this work are cheap to repeat.
         matrix_s: The work for the first rows of the failure matrix. The worst is always simulated.
         minor_rows_s: Further rows are simulated as long as the matrix has taken less work.
+        rare_cases_s: The work that a verdict may add to have enough requests for its error limits,
+            and again to find a run in which callers make an unlucky choice.
         large_scenario_events: A scenario whose runs have more events in total gets fewer or
             shorter ones. Only events count here, because no shorter run saves its setup.
         lossless_events: If the runs of an update would have more events, each batch counts as one.
@@ -44,6 +46,7 @@ class Effort:
     cheap_runs_s: float = 2
     matrix_s: float = 65
     minor_rows_s: float = 20
+    rare_cases_s: float = 10
     large_scenario_events: float = 25e6
     lossless_events: float = 10e6
     max_suspects: int = 3
@@ -70,6 +73,7 @@ EFFORTS: dict[str, Effort] = {
         budget_s=1_800,
         matrix_s=900,
         minor_rows_s=900,
+        rare_cases_s=100,
         max_suspects=8,
         max_recommendations=4,
         max_rows_with_fixes=6,

@@ -66,7 +66,9 @@ class Evidence:
 
     @property
     def status(self) -> Status:
-        """The worst status of any check."""
+        """The worst status of any check. In one run of an unlucky draw, the values count."""
+        if self.experiment.draw and self.runs == 1:
+            return self.point_status
         return combine_statuses(each.status for each in self.checks)
 
     @property
@@ -154,6 +156,11 @@ def explain_check(check: ThresholdResult) -> Message | None:
 def find_worst(evidence: Iterable[Evidence]) -> Evidence:
     """Return the clearest failure, or else what came closest to one."""
     return max(evidence, key=lambda each: each.severity)
+
+
+def select_peaks(verdict: Sequence[Evidence]) -> list[Evidence]:
+    """Return the evidence of `Runner.iter_verdict` that holds the typical draw at a peak."""
+    return [each for each in verdict[1:] if not each.experiment.draw]
 
 
 def take_until_failure(evidence: Iterable[Evidence]) -> list[Evidence]:

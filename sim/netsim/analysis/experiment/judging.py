@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from statistics import fmean
 
-from netsim.analysis.experiment.evidence import Evidence, find_worst
+from netsim.analysis.experiment.evidence import Evidence, find_worst, select_peaks
 from netsim.analysis.experiment.experiment import (
     Event,
     Experiment,
@@ -162,7 +162,7 @@ def list_reported_checks(
     verdict: Sequence[Evidence], matrix: Summary, redundancy: Sequence[ThresholdResult] = ()
 ) -> list[ThresholdResult]:
     """Return the checks that a result lists, given the evidence of `Runner.iter_verdict`."""
-    original, *peaks = verdict
+    original = verdict[0]
     texts = [each.text for each in parse_thresholds(original.experiment.system)]
     checks = [*original.checks, *judge_matrix(original.experiment, matrix).checks]
     checks += _complete_redundancy_checks(original.experiment, redundancy)
@@ -170,12 +170,16 @@ def list_reported_checks(
     # The scenario's thresholds keep their order, and the default checks follow.
     checks.sort(key=lambda check: len(texts) if check.implicit else texts.index(check.text))
     reported = select_reported(checks)
-    if not peaks:
-        return reported
-    peak = find_worst(peaks)
-    is_peak_worse = combine_statuses([original.status, peak.status]) != original.status
-    if peak.worst_check and is_peak_worse:
-        reported.append(_build_peak_check(peak, peak.worst_check))
+    statuses = [original.status]
+    unlucky = [each for each in verdict if each.experiment.draw]
+    for others, build in ((select_peaks(verdict), _build_peak_check), (unlucky, _build_draw_check)):
+        worst = find_worst(others) if others else None
+        if worst is None or worst.worst_check is None:
+            continue
+        check = build(worst, worst.worst_check)
+        if combine_statuses([*statuses, check.status]) != combine_statuses(statuses):
+            reported.append(check)
+            statuses.append(check.status)
     return reported
 
 
@@ -208,6 +212,28 @@ def _build_peak_check(peak: Evidence, worst_check: ThresholdResult) -> Threshold
     return build_condition_verdict(
         "peak", "peak", condition, reason, peak.status, margin=peak.margin
     )
+
+
+def _build_draw_check(unlucky: Evidence, worst_check: ThresholdResult) -> ThresholdResult:
+    """Return the check that says what fails in an unlucky deployment, and how to repeat that."""
+    draw = unlucky.experiment.draw
+    assert draw is not None
+    status = unlucky.status
+    reason = message(
+        "draw.fails",
+        chance=draw.chance,
+        cause=draw.reason,
+        reason=unlucky.reason,
+        threshold=worst_check.text,
+        is_final=status == "fail",
+        draw=draw.draw,
+        run=None if draw.run is None else draw.run + 1,
+    )
+    condition = message("implicit.draw")
+    check = build_condition_verdict(
+        "draw", "draw", condition, reason, status, margin=unlucky.margin
+    )
+    return check.model_copy(update={"chance": draw.chance})
 
 
 def reject(

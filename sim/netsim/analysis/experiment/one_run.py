@@ -11,7 +11,6 @@ from netsim.analysis.experiment.run_length import find_feedback_period_ps
 from netsim.network.demand import compute_demand
 from netsim.network.limits import check_limits
 from netsim.network.limits.alignment import list_hot_spots
-from netsim.scenario.call_graph import iter_endpoint_calls, resolve_target_to_endpoint
 
 #: The margin of a value that is twice its limit.
 CLEAR_FAILURE_MARGIN = -0.5
@@ -39,14 +38,5 @@ def is_typical(evidence: Evidence) -> bool:
 
 
 def may_differ_in_other_runs(evidence: Evidence) -> bool:
-    """Return whether runs that agree closely still say little about the next one.
-
-    A collapse may be rare. Callers that each keep to one task may, by chance, choose the same.
-    """
-    scenario = evidence.scenario
-    tasks = evidence.metrics.model.services if evidence.metrics else {}
-    return any(find_feedback_period_ps(scenario, each) for each in evidence.records) or any(
-        (call.dns.cache or call.dns.once or call.connection.is_channel)
-        and len(tasks.get(resolve_target_to_endpoint(scenario, call.to), ())) > 1
-        for _, _, call in iter_endpoint_calls(scenario)
-    )
+    """Return whether runs that agree closely say little about the next, which may collapse."""
+    return any(find_feedback_period_ps(evidence.scenario, each) for each in evidence.records)

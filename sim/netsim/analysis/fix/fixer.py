@@ -13,7 +13,6 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from typing import Any
 
-from netsim.analysis.capacity.placement_range import find_worst_likely_placement
 from netsim.analysis.cures.change import ScenarioChange, add_change, join_changes
 from netsim.analysis.cures.goals import iter_thresholds
 from netsim.analysis.cures.harm import EventImpact
@@ -21,11 +20,10 @@ from netsim.analysis.cures.patch import Patcher
 from netsim.analysis.cures.rebalancing import list_rebalancing_notes
 from netsim.analysis.cures.search import MAX_STEPS, Changes, ChangeSearch, Goal
 from netsim.analysis.cures.violations import Violations
-from netsim.analysis.experiment.evidence import Evidence, find_worst
+from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import (
-    CHANGE,
     EVENT,
     LOAD,
     PATCH,
@@ -41,8 +39,6 @@ from netsim.analysis.fix.goals import (
 )
 from netsim.analysis.fix.result import FixChange, GoalFigures, GoalName, ManualStep
 from netsim.core.messages import Message, message
-from netsim.network.model.deployments import LIKELY_SHARE
-from netsim.results.impact.outcome import is_missed
 from netsim.scenario.goals import Goals
 from netsim.scenario.guesses import Choice
 from netsim.scenario.problems import format_key_path
@@ -201,27 +197,6 @@ class Fixer:
         patched = replace(found.experiment, scenario=self.patcher.apply(self.changes))
         rule = StoppingRule.exactly(RUNS_TO_AVERAGE)
         return self.runner.decide(patched, rule)
-
-    def check_worst_likely_placement(self) -> Message | None:
-        """Return a caveat if the thresholds fail with another placement that Swarm may choose."""
-        if self.verify(self.aims[0]).status != "pass":
-            return None
-        metrics = self.original.metrics
-        if not metrics:
-            return None
-        placement = find_worst_likely_placement(metrics.model)
-        if not placement:
-            return None
-        tasks: dict[str, tuple[str, ...]] = dict.fromkeys(metrics.model.nodes, ())
-        for name, nodes in placement.items():
-            for slot, node in enumerate(nodes, 1):
-                tasks[node] += (f"{name}.{slot}",)
-        experiment = self.original.experiment.with_values({("swarm", "tasks"): tasks})
-        evidence = self.runner.iter_verdict(experiment, CHANGE)
-        worst = find_worst(evidence).worst_check
-        if not (worst and is_missed(worst)):
-            return None
-        return message("fix.unlucky_placement", share=LIKELY_SHARE, threshold=worst.text)
 
     def describe_original(self, aim: Aim) -> GoalFigures:
         """Return the figures of a goal for the unpatched files.

@@ -96,10 +96,7 @@ def fix(
         results[0] = _add_checks(results[0], judge_matrix(base, matrix))
         results = [check_against_matrix(each, matrix.failure_matrix) for each in results]
         notes.append(_warn_of_few_runs(results, EVENT.runs))
-        notes += [
-            warn_of_unchecked_starts(results, base.scenario),
-            fixer.check_worst_likely_placement(),
-        ]
+        notes.append(warn_of_unchecked_starts(results, base.scenario))
         notes += [matrix.failure_matrix_note, _warn_of_next_limit(fixer.original)]
         manual_steps += fixer.find_manual_steps()
         is_interrupted = False

@@ -15,6 +15,7 @@ from netsim.analysis.capacity.bisection import (
     find_pass_fail_boundary,
     to_point_verdict,
 )
+from netsim.analysis.capacity.low_end import confirm_low_end
 from netsim.analysis.capacity.result import MaxLoad
 from netsim.analysis.capacity.root_cause import find_resource_behind_worst_check
 from netsim.analysis.capacity.search import LoadSearch
@@ -200,7 +201,9 @@ class CapacityPlanner:
         rule = self.runner.choose_rule(base, None, Stopping())
         verdict = list(self.runner.iter_verdict(base, rule))
         search = prepare_search(self.runner, verdict[0].experiment, verdict[0])
-        return replace(search, on_load=record).run(verdict) if search else None
+        if search is None:
+            return None
+        return confirm_low_end(self.runner, replace(search, on_load=record).run(verdict), verdict)
 
     def search_loads(
         self,

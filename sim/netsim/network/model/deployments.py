@@ -4,7 +4,7 @@
 services of a batch, tied label values and tied nodes from Go maps too. Every order is taken to be
 equally likely. "Placement" in docs/validation/orchestration.md compares that with measurements.
 
-All runs use one typical placement. A new one in each run would mix systems with different
+All runs of an experiment use one placement. A new one in each run would mix systems with different
 bottlenecks in one mean, and a fault on a named node would hit other tasks each time.
 """
 
@@ -65,7 +65,7 @@ class Deployments:
         self._results: dict[object, Deployment] = {}
         self._key = (
             *(
-                (n.name, n.index, n.role, n.hostname, n.cores, n.memory_bytes)
+                (n.name, n.index, n.role, n.availability, n.hostname, n.cores, n.memory_bytes)
                 + (tuple(n.labels.items()), tuple(n.engine_labels.items()))
                 for n in self._nodes
             ),
@@ -84,6 +84,11 @@ class Deployments:
     def __eq__(self, other: object) -> bool:
         """Return whether the scheduler's inputs are the same."""
         return isinstance(other, Deployments) and self._key == other._key
+
+    @property
+    def is_listed(self) -> bool:
+        """Whether the user has given or recorded where tasks run."""
+        return bool(self._running)
 
     def count_eligible_nodes(self, service: str) -> int:
         """Return the number of nodes that meet a service's constraints."""
@@ -149,6 +154,7 @@ class Deployments:
                 spec
                 and not spec.is_global
                 and slot <= spec.initial_task_count
+                and node.availability != "drain"
                 and meets_constraints(node, spec)
                 and not ranker.find_node_rejection_reason(node, spec, counts[name])
             ):

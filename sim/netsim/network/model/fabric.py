@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from netsim.core.grouping import group_by_key
 from netsim.network.devices.switch import DIRECTION_DOWNLINK, DIRECTION_UPLINK, fabric_port_name
@@ -21,17 +21,22 @@ def nodes_by_rack(model: Model) -> dict[str, list[SwarmNode]]:
 
 
 def group_nodes_by_zone(model: Model) -> dict[str, list[str]]:
+    """Return `list_zones` of a model."""
+    return list_zones(model.scenario, model.nodes)
+
+
+def list_zones(scenario: Scenario, nodes: Mapping[str, SwarmNode]) -> dict[str, list[str]]:
     """Return the nodes of each site, rack and label value that a service is spread over.
 
     The keys have the form `LABEL=VALUE`. A zone that has all nodes is left out.
     """
     zones = group_by_key(
         (f"{label.removeprefix('node.labels.')}={value}", name)
-        for label in model.scenario.list_zone_labels()
-        for name, node in model.nodes.items()
+        for label in scenario.list_zone_labels()
+        for name, node in nodes.items()
         if (value := get_node_label_value(node, label))
     )
-    return {zone: nodes for zone, nodes in zones.items() if len(nodes) < len(model.nodes)}
+    return {zone: names for zone, names in zones.items() if len(names) < len(nodes)}
 
 
 def find_nodes_targeted_by_fault(model: Model, target: Selector) -> list[SwarmNode]:

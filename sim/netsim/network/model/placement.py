@@ -1,16 +1,21 @@
 """Chooses a typical placement among those that Swarm may choose, whatever the order of keys.
 
-Placements are compared by the CPU utilization of their busiest node. The callers-first order is
-used if it is typical, because it stays the same when a scenario is changed a little.
+Placements are compared by the CPU utilization of their busiest node, and by the services that have
+all their tasks in one zone. The callers-first order is used if it is typical, because it stays the
+same when a scenario is changed a little.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import math
+from collections import Counter
+from collections.abc import Collection, Iterable, Mapping
+from statistics import median_low
 
-from netsim.network.model.cpu_load import CpuLoad, estimate_cpu_shares
+from netsim.network.model.cpu_load import CpuLoad, Placement, estimate_cpu_shares
 from netsim.network.model.deployments import Deployment, Deployments, get_deployments
 from netsim.network.model.entities import SwarmNode
+from netsim.network.model.fabric import list_zones
 from netsim.network.model.names import parse_task_name
 from netsim.network.model.problems import ModelProblems
 from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
@@ -34,9 +39,12 @@ def choose_placement(
     deployments = get_deployments(scenario, nodes.values())
     order = _sort_callers_first(scenario)
     chosen = deployments.deploy_in_order(order)
-    if len(nodes) > 1:
+    if scenario.draw:
+        chosen = deployments.sample(scenario.draw - 1)
+    elif len(nodes) > 1:
         load = CpuLoad(scenario, nodes, estimate_cpu_shares(scenario))
         chosen = _find_typical(deployments, chosen, load)
+        chosen = _avoid_rare_zones(deployments, chosen, load, list_zones(scenario, nodes))
     if chosen.errors:  # Few orders may leave room for the services that have the least choice.
         other = deployments.deploy_in_order(sorted(order, key=deployments.count_eligible_nodes))
         chosen = chosen if other.errors else other
@@ -75,6 +83,38 @@ def _find_typical(deployments: Deployments, preferred: Deployment, load: CpuLoad
         return preferred
     _, median_number = sorted(samples)[len(samples) // 2]
     return deployments.sample(median_number)
+
+
+def _avoid_rare_zones(
+    deployments: Deployments, chosen: Deployment, load: CpuLoad, zones: Mapping[str, list[str]]
+) -> Deployment:
+    """Return `chosen`, or a similar sample if it confines a service that usually spans zones."""
+    confined = list_confined_services(chosen.nodes, zones.values())
+    if not confined or chosen.errors:
+        return chosen
+    count = deployments.count_affordable_samples(SAMPLES_FOR_TYPICAL_PLACEMENT)
+    samples = [each for each in map(deployments.sample, range(count)) if not each.errors]
+    found = [list_confined_services(each.nodes, zones.values()) for each in samples]
+    counts = Counter(name for names in found for name in names)
+    usual = {name for name in counts if 2 * counts[name] >= len(samples)}
+    if len(confined - usual) <= median_low([len(names - usual) for names in found] or [math.inf]):
+        return chosen
+    own = load.compute_peak(chosen.nodes)
+    ranks = [
+        (len(names - usual), abs(load.compute_peak(each.nodes) - own))
+        for each, names in zip(samples, found, strict=True)
+    ]
+    return samples[ranks.index(min(ranks))]
+
+
+def list_confined_services(placement: Placement, groups: Iterable[Collection[str]]) -> set[str]:
+    """Return the services that have several tasks, all of them in one of some groups of nodes."""
+    sets = [set(each) for each in groups]
+    return {
+        name
+        for name, hosts in placement.items()
+        if len(hosts) > 1 and any(each.issuperset(hosts) for each in sets)
+    }
 
 
 def _sort_callers_first(scenario: Scenario) -> list[str]:

@@ -40,8 +40,4 @@ unchecked_start: >-
   No request failed in the updates of {{ services | listed }}, but without a health check, a new task can get
   connections before it listens. Clients that connect more often than the simulated ones can lose
   requests. Add a health check.
-unlucky_placement: >-
-  The figures are for a typical placement. At least {{ share | percent }} of the placements that Swarm may
-  choose load one node more, and a simulation of one of them missed "{{ threshold }}". Keep busy services
-  apart with constraints or CPU reservations, or add nodes.
 next_limit: At the peak, the {{ resource | resource }} is still about {{ utilization | percent(2) }} utilized (calculated).

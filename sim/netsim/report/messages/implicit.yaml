@@ -22,6 +22,7 @@ forwards: "{{ proxy }} calls its upstreams"
 policy: the result holds with any balancing policy
 # Listed only if the capacity search contradicts the runs.
 peak: the peak load can be sustained
+draw: an unlucky deployment passes too
 lossless: the swarm recovers, and no request, call or job fails
 feasible: the swarm can be deployed and has the resources for its load
 
@@ -55,9 +56,6 @@ saturated_in_some_runs: >-
   the {{ resource | resource }}{{ " or another resource" if count > 1 else "" }} is saturated in {{ count }} of {{ runs }} runs,
   depending on where the connections happen to go
 no_calls: it has no "calls" in the scenario
-may_collide: >-
-  with a chance of at least {{ chance | percent(2) }}, {{ count }} of the {{ connections | number }} long-lived connections
-  from {{ caller }} go to the same task of {{ service }}, and saturate it
 depends_on_policy: >-
   the {{ policy }} setting of {{ caller }} is not modeled, and the result depends on which backend gets a request;
   to accept the call's algorithm instead, set "approximates: null"

@@ -6,9 +6,6 @@ advice_interrupted: >-
 followed_up: >-
   The runs ended too soon for a verdict, so the default checks are based on runs of
   {{ duration_s | duration }}. All figures refer to the original duration.
-placement_overloaded: >-
-  About {{ share | percent }} of the placements that Swarm may choose cannot handle this load. The worst
-  handles about {{ low_rps | number(2) }} req/s. Keep busy services apart with constraints or CPU reservations.
 few_sizes: >-
   The {{ sent | plural("request") }} of {{ workload }} include too few of its rare large messages, so latency, link
   usage and their intervals are probably too low. Pass `--set duration={{ suggested_s }}s`.

@@ -8,9 +8,12 @@ from netsim.core.formatting import (
 from netsim.results.schema.failure_matrix import (
     LEADER_TARGET,
     FailureCase,
+    UnluckyPlacement,
 )
 
 MAX_NODES_NAMED = 3
+#: From this chance on, it would be rounded to 1 of 1.
+MOST_CHANCE = 2 / 3
 _NOUN_BY_KIND = {
     "node": "crash",
     "zone": "loss",
@@ -31,6 +34,28 @@ def format_failure_condition(case: FailureCase, *, in_past: bool = False) -> str
 
     With `in_past`, the clause is like `when worker-1 crashed`.
     """
+    condition = _format_condition(case, in_past=in_past)
+    if case.unlucky is None:
+        return condition
+    chance = f"as in {format_odds(case.unlucky.chance)} deployments"
+    return (
+        f"{condition} while it {'had' if in_past else 'has'} {_name_tasks(case.unlucky)} ({chance})"
+    )
+
+
+def _name_tasks(found: UnluckyPlacement) -> str:
+    count = f"{found.lost} of the {found.tasks}"
+    if found.lost == found.tasks:
+        count = "both" if found.tasks == 2 else f"all {found.tasks}"
+    return f"{count} tasks of {found.service}"
+
+
+def format_odds(chance: float) -> str:
+    """Return a chance as `about 1 of 4`, or as `most`."""
+    return f"about 1 of {round(1 / chance)}" if chance < MOST_CHANCE else "most"
+
+
+def _format_condition(case: FailureCase, *, in_past: bool) -> str:
     if case.kind == "update":
         return (
             f"when {case.target} was updated"
@@ -68,6 +93,8 @@ def _name_by_services(case: FailureCase) -> str:
 
 def label_class(case: FailureCase) -> str:
     """Name a class of events, such as `web is updated` or `one of 57 nodes like app-1 crashes`."""
+    if case.unlucky:
+        return f"a {case.kind} with {_name_tasks(case.unlucky)} is lost"
     if case.kind == "update":
         return f"{case.target} is updated"
     if case.kind == "external":

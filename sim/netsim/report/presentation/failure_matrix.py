@@ -388,7 +388,8 @@ def _label_row(result: ResultData, row: FailureImpact, leaders: Container[str]) 
     """
     if row.kind == "external":
         return f"{label_class(row)} for {row.duration_s} s"
-    if row.kind != "node" or row.is_node_assumed or len(row.equivalent) >= MIN_NODES_COUNTED:
+    is_class = row.is_node_assumed or len(row.equivalent) >= MIN_NODES_COUNTED
+    if row.kind != "node" or is_class or row.unlucky:
         return label_class(row)
     node = row.equivalent[0] if row.target == LEADER_TARGET else row.target
     verb = "crashes"

@@ -17,6 +17,7 @@ from netsim.core.formatting import (
 )
 from netsim.core.harm_levels import HarmLevel
 from netsim.report.messages import render
+from netsim.report.presentation.case_names import format_odds
 from netsim.report.presentation.events import (
     describe_job_and_session_effects,
     name_all_events,
@@ -88,6 +89,7 @@ def format_measured_threshold_value(threshold: ThresholdResult) -> str:
     has_interval = threshold.low is not None and threshold.high is not None
     details = [
         threshold.worst_match,
+        f"in {format_odds(threshold.chance)} deployments" if threshold.chance else None,
         f"{'range' if threshold.needs_matrix else interval} {join_range(low, high)}"
         if has_interval and low != high
         else None,
@@ -97,7 +99,8 @@ def format_measured_threshold_value(threshold: ThresholdResult) -> str:
     elif threshold.run_quantile:
         value = _describe_time_across_runs(threshold.metric, value, threshold.run_quantile)
     text = f"{value} ({'; '.join(filter(None, details))})" if any(details) else value
-    if threshold.status != "inconclusive":
+    is_bound = threshold.reason and threshold.reason.code == "threshold_reason.few_requests"
+    if threshold.status != "inconclusive" and not is_bound:
         return text
     if threshold.more_runs:
         runs = format_count(threshold.more_runs, "more run")
@@ -238,7 +241,8 @@ def _describe_checks(result: ResultData) -> Verdict:
     warning = problem or describe_worst_case(result)
     capacity = result.summary.capacity
     if list_failed_without_events(result) and not problem:  # The worst case is not the reason.
-        has_room = capacity and (capacity.factor.value or 0) > 1
+        is_unlucky = any(each.kind == "draw" for each in shown)  # The low end accounts for that.
+        has_room = capacity and (capacity.factor.value or 0) > 1 and not is_unlucky
         warning = "The max load does not account for that." if has_room else None
     deciding = _name_deciding_threshold(result)
     if result.status == "fail":

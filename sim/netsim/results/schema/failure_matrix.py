@@ -37,6 +37,21 @@ _LASTING_OUTCOMES = (
 )
 
 
+class UnluckyPlacement(ResultModel):
+    """A placement that Swarm may choose, in which a node or zone has much of a service."""
+
+    draw: int
+    """The value of the scenario's key `draw` that repeats it."""
+    chance: RoundedFloat
+    """The share of the deployments in which a node or zone has as many of the service's tasks."""
+    service: str
+    """The service that is most affected."""
+    lost: int
+    """Its tasks on the nodes that are lost."""
+    tasks: int
+    """All its tasks."""
+
+
 class FailureCase(ResultModel):
     """A class of events, such as the crash of one of several similar nodes."""
 
@@ -57,6 +72,8 @@ class FailureCase(ResultModel):
     is_node_assumed: bool = False
     """Whether netsim made the node up. `services` then names the row, and `target` means nothing
     to the user."""
+    unlucky: UnluckyPlacement | None = None
+    """The placement at the 95th percentile, if the row is for that and not for the typical one."""
 
 
 class Screening(ResultModel):

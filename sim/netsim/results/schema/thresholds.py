@@ -37,6 +37,7 @@ CheckKind = Literal[
     "stack",
     "rollout",
     "peak",
+    "draw",
     "lossless",
     "feasibility",
 ]
@@ -75,6 +76,8 @@ class ThresholdResult(ResultModel):
     """Whether the numbers are changes from a baseline result: 0.05 means 5% higher."""
     worst_match: str | None = None
     """If the threshold covers several workloads, nodes or resources: the one that is reported."""
+    chance: RoundedFloat | None = None
+    """If an unlucky deployment decides it: the share of the deployments that are as unlucky."""
     run_quantile: float | None = None
     """The quantile across runs that was used for an outage or failover time. Null for a mean."""
     more_runs: int | None = None

@@ -76,9 +76,7 @@ def evaluate_failure_matrix_threshold(threshold: Threshold, summary: Summary) ->
             threshold, [_judge_availability(threshold, x, summary) for x in names]
         )
     verdicts = [
-        _judge_failure_matrix_row(threshold, row)
-        if row.method == "simulated"
-        else _judge_without_plain_runs(threshold, row)
+        _judge_row(threshold, row)
         for row in summary.failure_matrix
         if does_threshold_cover_case(threshold, row)
         and (row.is_tested or row.target not in summary.unreached_services)
@@ -88,6 +86,11 @@ def evaluate_failure_matrix_threshold(threshold: Threshold, summary: Summary) ->
         return build_verdict(threshold, "inconclusive", summary.failure_matrix_note or reason)
     # Of equal verdicts, one with a reason is preferred.
     return select_worst_verdict(threshold, sorted(verdicts, key=lambda each: not each.reason))
+
+
+def _judge_row(threshold: Threshold, row: FailureImpact) -> ThresholdResult:
+    judge = _judge_failure_matrix_row if row.method == "simulated" else _judge_without_plain_runs
+    return judge(threshold, row).model_copy(update={"chance": row.unlucky and row.unlucky.chance})
 
 
 def _judge_availability(threshold: Threshold, name: str, summary: Summary) -> ThresholdResult:

@@ -18,7 +18,6 @@ from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS, Fullest
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.place import Place
 from netsim.results.schema.thresholds import ThresholdResult
-from netsim.results.thresholds.collisions import judge_collisions
 from netsim.results.thresholds.verdict import (
     build_condition_verdict,
     compute_margin,
@@ -38,9 +37,7 @@ def judge_capacity(metrics: RunMetrics) -> list[ThresholdResult]:
     A run cannot tell a utilization just below 100% from a slight overload, so saturation is
     inconclusive. The check fails if the utilization law proves the overload.
     """
-    return keep_worst(
-        [*_judge_demand(metrics), *_judge_utilization(metrics), *judge_collisions(metrics)]
-    )
+    return keep_worst([*_judge_demand(metrics), *_judge_utilization(metrics)])
 
 
 def _judge_demand(metrics: RunMetrics) -> Iterator[ThresholdResult]:

@@ -158,6 +158,14 @@ class Scenario(SchemaModel):
         description="Services whose rolling update has just ended in a `steady` start. Every "
         "node's round robin has sent the pools of their callers to nearly the same tasks.",
     )
+    draw: Annotated[int, make_integer_range_parser(0, 1_000_000)] = declare_key(
+        Effect.STEADY,
+        flow_engine=True,
+        default=0,
+        description="Number of one of the placements that Swarm may choose, to repeat one that a "
+        "report names. With 0, figures are for a typical placement, and a pass also has to hold "
+        "for an unlucky one.",
+    )
     runs: Annotated[int, make_integer_range_parser(1, 10_000)] = declare_key(
         Effect.NONE,
         default=5,

@@ -118,7 +118,7 @@ def propose_spread(cause: Diagnosis) -> Iterator[ScenarioChange]:
     tasks = cause.model.tasks_of(cause.service)
     if (
         spec
-        and cause.scenario.faults
+        and (cause.scenario.faults or cause.scenario.draw)
         and tasks[1:]
         and not (spec.placement.preferences or spec.is_global)
     ):

@@ -1,0 +1,10 @@
+# What is unlucky about a deployment, and what follows from it.
+busy_node: busy tasks meet on a node, which then needs {{ utilization | percent(2) }} of its CPUs
+on_crashed_nodes: '{{ "both" if tasks == 2 else "all" }} tasks of {{ service }} are on the nodes that crash'
+shared_task: >-
+  {{ "all" if count == choices else count ~ " of" }} {{ choices | number }} {{ "tasks" if is_per_task else "connections" }} of {{ caller }} keep to the same task of {{ service }}
+saturated: that task needs {{ utilization | percent(2) }} of its capacity (calculated)
+fails: >-
+  in about 1 of {{ (1 / chance) | round | int }} deployments, {{ cause }}, and
+  {% if reason %}{{ reason }}{% else %}{{ threshold }} {{ "fails" if is_final else "cannot be decided" }}{% endif %}
+  {%- if run %} (repeat it with `--first-run={{ run }} --runs=1`){% elif draw %} (repeat it with `--set=draw={{ draw }}`){% endif %}
