@@ -8,14 +8,17 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping, Sequence
+from functools import partial
 
 from netsim.core.errors import DerivedScenarioError
 from netsim.network.drivers.validation import NetworkDriverValidator
 from netsim.scenario.file_scope import FileScope
 from netsim.scenario.loader import IncludedStack, parse_scenario
+from netsim.scenario.named_files import split_stack_name
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.service_loads import resolve_service_loads
 from netsim.scenario.validation.file_kind import (
     detect_file_kind,
     read_scenario_or_stack_file,
@@ -42,7 +45,7 @@ def load(path: InputFiles, overrides: Mapping[str, object] | Overrides | None = 
 
     Args:
         path: The file to read, or a list of stack files. These are merged in order, as by
-            `docker stack deploy -c A -c B`.
+            `docker stack deploy -c A -c B`. For several stacks, write each as `NAME=FILE`.
         overrides: New values by key path, as with `--set`. A value is a number, a boolean, a list,
             a mapping or a string of YAML such as `"200/s"`; None removes the key. Pass `Overrides`
             to also add new entries, to change the load, or to give a stack file its nodes.
@@ -60,8 +63,9 @@ def load(path: InputFiles, overrides: Mapping[str, object] | Overrides | None = 
         >>> scenario.services["web"].replicas
         8
     """
-    files = list_input_files(path)
-    if len(files) != 1:
+    arguments = list_input_files(path)
+    files = [split_stack_name(each)[1] for each in arguments]
+    if len(files) != 1 or files != arguments:
         _require_stack_files(files)
     file = name = files[0]
     text = read_scenario_or_stack_file(file)
@@ -71,7 +75,7 @@ def load(path: InputFiles, overrides: Mapping[str, object] | Overrides | None = 
             # Imported here because plain scenarios should not pay for importing it.
             from netsim.importers.stack.importer import generate_scenario_yaml
 
-            text = generate_scenario_yaml(files, nodes)
+            text = generate_scenario_yaml(arguments, nodes)
             name = f"scenario generated from {file}"
         else:
             reject_non_scenario_file(text, file)
@@ -87,7 +91,7 @@ def load(path: InputFiles, overrides: Mapping[str, object] | Overrides | None = 
         if name != file and all(are_derived):
             raise DerivedScenarioError(str(error)) from error
         raise
-    scenario._merged_files = tuple(files[1:])
+    scenario._input_files = tuple(arguments)
     return scenario
 
 
@@ -145,15 +149,19 @@ def loads(
     Raises:
         ScenarioError: The scenario is invalid.
     """
-    return parse_scenario(
+    parse = partial(
+        parse_scenario,
         text,
         file,
-        overrides,
         source=source,
         given_files=given_files,
         driver_checks=NetworkDriverValidator,
         include=_merge_stack_files,
     )
+    changes = Overrides.coerce(overrides)
+    if changes.service_rps:
+        changes = resolve_service_loads(parse, changes)
+    return parse(changes)
 
 
 def _merge_stack_files(

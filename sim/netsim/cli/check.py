@@ -17,6 +17,7 @@ def check_scenario(
     add_values: options.AddOverrideOption = None,
     loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
+    managers: options.ManagersOption = None,
     cpu_times: options.CpuOption = None,
     out: options.OutFileOption = None,
     output_format: options.FormatOption = OutputFormat.TEXT,
@@ -38,7 +39,9 @@ def check_scenario(
     from netsim.report.text.check import render_check, render_check_errors
     from netsim.scenario.problems import ScenarioError
 
-    report = check(files, options.parse_overrides(set_values, add_values, loads, nodes, cpu_times))
+    report = check(
+        files, options.parse_overrides(set_values, add_values, loads, nodes, cpu_times, managers)
+    )
     is_text = output_format is OutputFormat.TEXT
     if report.problems and is_text:
         raise ScenarioError(report.problems)

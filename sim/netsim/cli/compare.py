@@ -61,6 +61,7 @@ def compare_scenarios(
     add_values: options.AddOverrideOption = None,
     loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
+    managers: options.ManagersOption = None,
     cpu_times: options.CpuOption = None,
     runs: options.RunsOption = None,
     seed: options.SeedOption = None,
@@ -96,7 +97,7 @@ def compare_scenarios(
     )
 
     overrides = options.parse_overrides(set_values, add_values)
-    shared = options.parse_overrides(None, None, loads, nodes, cpu_times)
+    shared = options.parse_overrides(None, None, loads, nodes, cpu_times, managers)
     create_output_directory(out)
     with show_progress(quiet=quiet) as progress:
         comparison = compare(

@@ -34,6 +34,7 @@ def fix_scenario(
     add_values: options.AddOverrideOption = None,
     loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
+    managers: options.ManagersOption = None,
     cpu_times: options.CpuOption = None,
     seed: options.SeedOption = None,
     jobs: options.JobsOption = 0,
@@ -69,7 +70,7 @@ def fix_scenario(
     is_writable = patch_file and any(os.access(x, os.W_OK) for x in (patch_file, patch_file.parent))
     if patch_file and (patch_file.is_dir() or not is_writable):
         raise UsageError(f"cannot write {patch_file}: name a file in a writable directory")
-    overrides = options.parse_overrides(set_values, add_values, loads, nodes, cpu_times)
+    overrides = options.parse_overrides(set_values, add_values, loads, nodes, cpu_times, managers)
     with show_steps(quiet=quiet) as show_step:
         result = fix(
             files,

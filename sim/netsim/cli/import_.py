@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import json
 import os
+from collections.abc import Mapping
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, cast
 
 import typer
 
@@ -31,6 +32,7 @@ def import_scenario(
     ] = None,
     *,
     nodes: options.NodesOption = None,
+    managers: options.ManagersOption = None,
     load: Annotated[
         str | None,
         declare_option(
@@ -40,6 +42,7 @@ def import_scenario(
             SCENARIO_HELP_HEADING,
         ),
     ] = None,
+    cpu_times: options.CpuOption = None,
     env_files: Annotated[
         list[Path] | None,
         declare_option(
@@ -109,7 +112,10 @@ def import_scenario(
     )
     if swarm_count and nodes is not None:
         raise UsageError("--nodes cannot be used with --live or a recording, which list the nodes")
-    options.check_nodes(nodes)
+    if managers and not files:
+        raise UsageError("--managers needs stack files")
+    given = options.parse_overrides(None, nodes=nodes, cpu_times=cpu_times, managers=managers)
+    nodes = given.nodes
     load_factor, load_rps = options.parse_load(load)
 
     source = live.TrafficSource(requests, log_format, prometheus_url)
@@ -143,6 +149,7 @@ def import_scenario(
             _print_trace_notes(imported)
     assert imported is not None
 
+    _set_cpu_times(imported, given.set)
     if load_factor != 1:
         imported.draft.scale_load(load_factor)
     edited = [] if out is None else _write_scenario(imported, out)
@@ -156,6 +163,21 @@ def import_scenario(
         output_format,
         quiet=quiet and out is not None,
     )
+
+
+def _set_cpu_times(imported: ImportedStack, values: Mapping[str, object]) -> None:
+    """Replace estimates by the values of `--cpu`, given as the paths and values for `--set`."""
+    import yaml
+
+    from netsim.analysis.result_base import require_known_name
+
+    draft = imported.draft
+    for path, value in values.items():
+        name = path.removeprefix("services.").removesuffix(".work.cpu")
+        require_known_name("service", name, draft.services)
+        work = cast("dict[str, object]", draft.services[name].get("work", {}))
+        draft.services[name]["work"] = work | {"cpu": yaml.safe_load(str(value))}
+        draft.remove_comments(path)
 
 
 def _check_sources(*, has_swarm: bool, files: list[Path], inspected: list[Path]) -> None:

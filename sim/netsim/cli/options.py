@@ -71,7 +71,8 @@ ScenarioArgument = Annotated[
     list[Path],
     typer.Argument(
         metavar="FILE...",
-        help="A scenario file, or Docker stack files to merge as docker stack deploy does.",
+        help="A scenario file, or Docker stack files to merge as docker stack deploy does. For "
+        "several stacks on one swarm, write each as NAME=FILE.",
     ),
 ]
 SetOverrideOption = Annotated[
@@ -95,7 +96,8 @@ LoadOption = Annotated[
     declare_option(
         "--load LOAD",
         "Total request rate, such as 120/s, or a factor for all workloads, such as 3x. "
-        "Pass both for a multiple of a rate.",
+        "Pass both for a multiple of a rate. SERVICE=RATE, such as api=30/s, states the load of "
+        "one service, and is repeatable.",
         SCENARIO_HELP_HEADING,
     ),
 ]
@@ -106,6 +108,17 @@ NodesOption = Annotated[
         "Number of nodes and CPUs per node for a stack file, such as 3x4. Default: a small "
         "cluster that fits the stack.",
         SCENARIO_HELP_HEADING,
+    ),
+]
+ManagersOption = Annotated[
+    int | None,
+    declare_option(
+        "--managers N",
+        "How many of the --nodes are managers. Default: all, up to 7, unless the stack needs "
+        "workers.",
+        SCENARIO_HELP_HEADING,
+        min=1,
+        max=99,
     ),
 ]
 CpuOption = Annotated[
@@ -246,8 +259,9 @@ def parse_overrides(
     loads: Sequence[str] | None = None,
     nodes: str | None = None,
     cpu_times: Sequence[str] | None = None,
+    managers: int | None = None,
 ) -> Overrides:
-    """Parse `--set`, `--add`, `--load`, `--nodes` and `--cpu` into changes to a scenario.
+    """Parse `--set`, `--add`, `--load`, `--nodes`, `--cpu` and `--managers` into changes.
 
     Raises:
         UsageError: A value is malformed.
@@ -262,9 +276,31 @@ def parse_overrides(
     return Overrides(
         values,
         _parse_assignments("--add", add_values),
-        *_combine_loads(loads or ()),
-        check_nodes(nodes),
+        *_combine_loads([text for text in loads or () if "=" not in text]),
+        _add_managers(check_nodes(nodes), managers),
+        service_rps=_parse_service_loads([text for text in loads or () if "=" in text]),
     )
+
+
+def _parse_service_loads(texts: Sequence[str]) -> dict[str, float]:
+    rates = {}
+    for service, text in _parse_assignments("--load", texts, "SERVICE=RATE", "api=30/s").items():
+        _, rps = parse_load(text)
+        if rps is None:
+            raise UsageError(f"invalid --load {service}={text}: expected a rate, such as 30/s")
+        rates[service] = rps
+    return rates
+
+
+def _add_managers(nodes: str | None, managers: int | None) -> str | None:
+    if managers is None:
+        return nodes
+    from netsim.importers.stack.nodes import parse_cluster_size
+
+    size = parse_cluster_size(nodes or "")
+    if size is None or managers > size[0]:
+        raise UsageError(f"--managers {managers} needs --nodes with at least as many, such as 5x4")
+    return f"{size[0]}x{size[1]}:{managers}"
 
 
 def override_thresholds(

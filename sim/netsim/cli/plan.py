@@ -104,6 +104,7 @@ def plan_capacity(
     add_values: options.AddOverrideOption = None,
     loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
+    managers: options.ManagersOption = None,
     cpu_times: options.CpuOption = None,
     tolerance: Annotated[
         str | None,
@@ -182,7 +183,9 @@ def plan_capacity(
             months=months,
             start=None if start is None else _parse_date(start),
             zero_downtime=zero_downtime,
-            overrides=options.parse_overrides(set_values, add_values, loads, nodes, cpu_times),
+            overrides=options.parse_overrides(
+                set_values, add_values, loads, nodes, cpu_times, managers
+            ),
             search=SearchOptions(
                 tolerance=precision, max_runs=max_runs, seed=seed, engine=engine, on_point=on_point
             ),

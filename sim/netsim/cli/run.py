@@ -45,6 +45,7 @@ def run_scenario(
     add_values: options.AddOverrideOption = None,
     loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
+    managers: options.ManagersOption = None,
     cpu_times: options.CpuOption = None,
     ignore_limits: Annotated[
         bool,
@@ -175,7 +176,7 @@ def run_scenario(
         require_extra("openmetrics", "--export openmetrics")
     if accept and not (zero_downtime or n_plus):
         raise UsageError("--accept requires --zero-downtime or --n-plus N")
-    overrides = options.parse_overrides(set_values, add_values, loads, nodes, cpu_times)
+    overrides = options.parse_overrides(set_values, add_values, loads, nodes, cpu_times, managers)
     goals = Goals(zero_downtime, n_plus, accept or (), spine_down)
     scenario = load(files, options.override_thresholds(files, overrides, thresholds, goals))
     stopping = _parse_stopping_rule(scenario, precision, max_runs, max_time)

@@ -58,6 +58,7 @@ def run_sweep(
     add_values: options.AddOverrideOption = None,
     loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
+    managers: options.ManagersOption = None,
     cpu_times: options.CpuOption = None,
     runs: options.RunsOption = None,
     seed: options.SeedOption = None,
@@ -146,7 +147,9 @@ def run_sweep(
     with show_progress(quiet=quiet) as progress:
         result = sweep(
             file,
-            overrides=options.parse_overrides(set_values, add_values, loads, nodes, cpu_times),
+            overrides=options.parse_overrides(
+                set_values, add_values, loads, nodes, cpu_times, managers
+            ),
             seed=seed,
             runs=runs,
             engine=engine,

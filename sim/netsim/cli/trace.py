@@ -29,6 +29,7 @@ def trace_request(
     add_values: options.AddOverrideOption = None,
     loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
+    managers: options.ManagersOption = None,
     cpu_times: options.CpuOption = None,
     out: options.OutFileOption = None,
     output_format: options.FormatOption = OutputFormat.TEXT,
@@ -46,7 +47,7 @@ def trace_request(
     from netsim.api.trace import trace
     from netsim.report.text.trace import render_trace
 
-    overrides = options.parse_overrides(set_values, add_values, loads, nodes, cpu_times)
+    overrides = options.parse_overrides(set_values, add_values, loads, nodes, cpu_times, managers)
     result = trace(files, source, target, overrides=overrides)
     print_result(
         result.to_json,

@@ -39,6 +39,7 @@ def verify_scenario(
     add_values: options.AddOverrideOption = None,
     loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
+    managers: options.ManagersOption = None,
     cpu_times: options.CpuOption = None,
     runs: options.RunsOption = None,
     seed: options.SeedOption = None,
@@ -72,7 +73,9 @@ def verify_scenario(
     max_error = options.parse_quantity("--tolerance", tolerance, parse_fraction)
     create_output_directory(out)
     recording = read_recording(against)
-    scenario = load(files, options.parse_overrides(set_values, add_values, loads, nodes, cpu_times))
+    scenario = load(
+        files, options.parse_overrides(set_values, add_values, loads, nodes, cpu_times, managers)
+    )
     execution = options.choose_execution(jobs, None, no_cache=no_cache, quiet=quiet)
     simulate = partial(
         run, seed=seed, runs=runs, engine=engine, effort="verdict", execution=execution

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from netsim.scenario.file_scope import OUTSIDE_REPOSITORY_HELP, FileScope
 from netsim.scenario.problems import PathTuple, Problem, format_yaml_value
+from netsim.scenario.schema.types import NAME_REGEX
 from netsim.scenario.yaml_tree import YamlNode
 
 
@@ -31,3 +32,10 @@ def check_named_files(
         if not scope.contains(path):
             text = f"{format_yaml_value(node.value)} is outside the repository"
             yield tree.create_problem(keys, "OUTSIDE_REPOSITORY", text, OUTSIDE_REPOSITORY_HELP)
+
+
+def split_stack_name(argument: str) -> tuple[str, str]:
+    """Return the stack name and the path of `NAME=FILE`. The name of a plain path is empty."""
+    name, _, path = argument.partition("=")
+    is_named = path and NAME_REGEX.fullmatch(name) and not os.path.exists(argument)
+    return (name, path) if is_named else ("", argument)

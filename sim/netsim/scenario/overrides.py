@@ -26,9 +26,11 @@ class Overrides:
         add: New entries by key path, as with `--add`. The path must not exist yet.
         load: The factor by which all workloads are multiplied, as with `--load 2x`.
         load_rps: The total request rate to scale the workloads to, as with `--load 120/s`.
-        nodes: The cluster on which to run a stack file, as with `--nodes 3x4`.
+        nodes: The cluster on which to run a stack file, as with `--nodes 3x4`. "3x4:1" adds
+            `--managers 1`.
         from_file: The paths that come from a sweep file. Like a scenario, their values
             can name only files in the repository.
+        service_rps: The request rate of single services, as with `--load api=30/s`.
 
     Example:
         >>> Overrides(set={"services.web.replicas": 4}, load=2).describe()
@@ -41,6 +43,7 @@ class Overrides:
     load_rps: float | None = None
     nodes: str | None = None
     from_file: tuple[str, ...] = ()
+    service_rps: Mapping[str, float] = field(default_factory=dict)
 
     @classmethod
     def coerce(cls, overrides: Overrides | Mapping[str, object] | None) -> Overrides:
@@ -63,6 +66,7 @@ class Overrides:
             load_rps=other.load_rps or self.load_rps,
             nodes=other.nodes or self.nodes,
             from_file=(*self.from_file, *other.from_file),
+            service_rps={**self.service_rps, **other.service_rps},
         )
 
     def filter_by_top_key(self, keys: Collection[str], *, invert: bool = False) -> Overrides:

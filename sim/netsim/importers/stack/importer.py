@@ -17,7 +17,7 @@ from netsim.importers.stack.finding_log import FindingLog
 from netsim.importers.stack.include import read_stack_with_env_files
 from netsim.importers.stack.lint import collect_findings
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.nodes import parse_cluster_size
+from netsim.importers.stack.nodes import parse_cluster_size, parse_manager_count
 from netsim.importers.stack.translate import StackTranslator
 from netsim.importers.stack.writer import (
     format_draft_as_yaml_blocks,
@@ -27,6 +27,7 @@ from netsim.importers.stack.writer import (
 from netsim.scenario.assumptions import Assumption
 from netsim.scenario.file_scope import FileScope
 from netsim.scenario.findings import Finding
+from netsim.scenario.named_files import split_stack_name
 from netsim.scenario.problems import Problem, ScenarioError, format_key_path
 from netsim.scenario.schema.client import ClientSpec
 
@@ -179,8 +180,8 @@ def import_stack(
     Args:
         *sources: The stack files, merged as by `docker stack deploy -c A -c B`. For several stacks
             on one swarm, write each file as `NAME=FILE`.
-        nodes: The cluster size, such as "3x4" for three nodes with four CPUs each. Defaults to an
-            assumption.
+        nodes: The cluster size, such as "3x4" for three nodes with four CPUs each, or "3x4:1" if
+            one of them is a manager. Defaults to an assumption.
         load: The total load in req/s. Defaults to an assumption.
         env_files: Files with values for the variables in the stack files.
 
@@ -197,9 +198,8 @@ def import_stack(
             [Problem("--nodes", 0, 0, "WRONG_TYPE", "", f"expected {expected}, got {nodes}")]
         )
     files = [os.fspath(path) for path in env_files]
-    return import_parsed_stack(
-        read_stack_with_env_files([os.fspath(path) for path in sources], files), size, load, files
-    )
+    stack = read_stack_with_env_files([os.fspath(path) for path in sources], files)
+    return import_parsed_stack(stack, size, load, files, parse_manager_count(nodes or ""))
 
 
 def import_parsed_stack(
@@ -207,11 +207,12 @@ def import_parsed_stack(
     size: tuple[int, int] | None = None,
     load: float | None = None,
     env_files: Sequence[str] = (),
+    managers: int | None = None,
 ) -> ImportedStack:
     """Check a parsed stack for problems, and build a draft scenario from it.
 
     `size` is the number of nodes and the CPUs per node, and `load` is the total request rate in
-    req/s. Each is estimated if it is None.
+    req/s. Each is estimated if it is None, as is the number of `managers`.
     """
     graph = infer_calls(stack)
     findings = FindingLog(stack.findings)
@@ -220,7 +221,7 @@ def import_parsed_stack(
         {name: entry.value.to_python() for name, entry in part.items()}
         for part in (translator.translate_services(), translator.translate_networks())
     )
-    draft = build_scenario_draft(stack, translator, graph, size, load)
+    draft = build_scenario_draft(stack, translator, graph, size, load, managers)
     findings += [each for proxy in list_proxies(stack).values() for each in proxy.findings]
     all_findings = collect_findings(stack, graph, findings)
     return ImportedStack(
@@ -229,9 +230,10 @@ def import_parsed_stack(
 
 
 def generate_scenario_yaml(paths: Sequence[str], nodes: str | None = None) -> str:
-    """Import the files of one stack, and return the YAML text of a scenario for it.
+    """Import stack files, and return the YAML text of a scenario for them.
 
     The load and CPU times are estimated. `nodes` is the cluster size, such as "3x4" for three nodes
     with four CPUs each. If it is None, the size is estimated too.
     """
-    return import_stack(*paths, nodes=nodes).to_yaml(os.path.dirname(paths[0]))[0]
+    folder = os.path.dirname(split_stack_name(paths[0])[1])
+    return import_stack(*paths, nodes=nodes).to_yaml(folder)[0]

@@ -25,6 +25,7 @@ from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME, Assumption,
 from netsim.scenario.file_scope import COMMAND_LINE, FileScope
 from netsim.scenario.findings import Finding
 from netsim.scenario.ignore_rules import IgnoreRule, read_ignore_rules
+from netsim.scenario.named_files import split_stack_name
 from netsim.scenario.problems import (
     Problem,
     ScenarioError,
@@ -33,7 +34,6 @@ from netsim.scenario.problems import (
     format_yaml_value,
 )
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.types import NAME_REGEX
 from netsim.scenario.substituted import SubstitutedValues
 from netsim.scenario.text_files import read_text
 from netsim.scenario.upstreams import ConfiguredUpstream
@@ -218,9 +218,8 @@ def read_stack_with_env_files(files: list[str], env_files: list[str]) -> Stack:
     """
     files_by_stack: dict[str, list[str]] = {}
     for file in files:
-        name, _, path = file.partition("=")
-        is_named = path and NAME_REGEX.fullmatch(name) and not os.path.exists(file)
-        files_by_stack.setdefault(name if is_named else "", []).append(path if is_named else file)
+        name, path = split_stack_name(file)
+        files_by_stack.setdefault(name, []).append(path)
     if "" in files_by_stack and len(files_by_stack) > 1:
         file = files_by_stack[""][0]
         text = f"other files have a stack name, so this one needs one too, as in NAME={file}"

@@ -26,7 +26,7 @@ MAX_ASSUMED_NODES, MAX_MANAGERS = 200, 7
 MIN_NODES_WITH_WORKERS = 5
 #: The CPUs of the cluster as a multiple of those that its tasks reserve.
 CPUS_PER_RESERVED_CPU = 1.25
-_CLUSTER_SIZE_PATTERN = re.compile(r"(\d{1,4})\s*x\s*(\d{1,4})")
+_CLUSTER_SIZE_PATTERN = re.compile(r"(\d{1,4})\s*x\s*(\d{1,4})(?::([1-9]\d?))?")
 _ROLE, _HOSTNAME = "node.role", "node.hostname"
 _NODE_LABEL_PREFIX, _ENGINE_LABEL_PREFIX = "node.labels.", "engine.labels."
 
@@ -124,11 +124,19 @@ def parse_cluster_size(text: str) -> tuple[int, int] | None:
     )
 
 
-def estimate_cluster_nodes(stack: Stack, size: tuple[int, int] | None) -> AssumedNodes:
+def parse_manager_count(text: str) -> int | None:
+    """Return the managers of `3x4:1`, which stands for `--nodes 3x4 --managers 1`, if any."""
+    match = _CLUSTER_SIZE_PATTERN.fullmatch(text.strip().lower())
+    return int(match[3]) if match and match[3] else None
+
+
+def estimate_cluster_nodes(
+    stack: Stack, size: tuple[int, int] | None, managers: int | None = None
+) -> AssumedNodes:
     """Choose the cluster nodes on which to simulate a stack.
 
     `size` is the node count and the CPUs per node. If it is None, the cluster gets as many of both
-    as the stack needs.
+    as the stack needs. Without `managers`, the constraints decide the roles.
     """
     read = {
         name: _read_placement_requirements(each)
@@ -152,9 +160,9 @@ def estimate_cluster_nodes(stack: Stack, size: tuple[int, int] | None) -> Assume
             if minimum > count:
                 count = min(minimum, MAX_ASSUMED_NODES)
                 reasons = [reason]
-    managers = MAX_MANAGERS
-    if has_workers:
+    if managers is None and has_workers:
         managers = 1 if count < MIN_NODES_WITH_WORKERS else 3
+    managers = managers or MAX_MANAGERS
     nodes = [_AssumedNode({_ROLE: "manager" if k < managers else "worker"}) for k in range(count)]
     _label_nodes_to_fit_constraints(nodes, demands, count if size else MAX_ASSUMED_NODES, managers)
     # The label of a data store marks the node with its data, whichever services share it.

@@ -62,8 +62,10 @@ class RunCommand(ResultModel):
         for flag, overrides in (("--add", self.add), ("--set", self.set)):
             for path, value in overrides.items():
                 args += [flag, f"{path}={value}"]
-        for option, setting in (("--nodes", self.nodes), ("--load", self._format_load())):
-            if setting is not None:
+        nodes, _, managers = (self.nodes or "").partition(":")
+        options = {"--nodes": nodes, "--managers": managers, "--load": self._format_load()}
+        for option, setting in options.items():
+            if setting:
                 args += [option, setting]
         return args
 

@@ -296,7 +296,7 @@ class Scenario(SchemaModel):
 
     _file_scope: FileScope = PrivateAttr(default=COMMAND_LINE)
     _source: str | None = PrivateAttr(default=None)
-    _merged_files: tuple[str, ...] = PrivateAttr(default=())
+    _input_files: tuple[str, ...] = PrivateAttr(default=())
     _sha256: str = PrivateAttr(default="")
     _tree: YamlNode | None = PrivateAttr(default=None)
     _overrides: Overrides = PrivateAttr(default=Overrides())
@@ -328,7 +328,8 @@ class Scenario(SchemaModel):
     @property
     def is_generated(self) -> bool:
         """Whether stack files were given without a scenario."""
-        return os.path.basename(self._source or "") in self.stack
+        is_named = bool(self._input_files) and self._input_files[0] != self._source
+        return is_named or os.path.basename(self._source or "") in self.stack
 
     @property
     def file_scope(self) -> FileScope:
@@ -336,9 +337,9 @@ class Scenario(SchemaModel):
         return self._file_scope
 
     @property
-    def merged_files(self) -> tuple[str, ...]:
-        """If several stack files were loaded without a scenario, the paths after `source`."""
-        return self._merged_files
+    def input_files(self) -> tuple[str, ...]:
+        """The files that it was loaded from, as they were given: `FILE` or `NAME=FILE`."""
+        return self._input_files or ((self._source,) if self._source else ())
 
     @property
     def sessions(self) -> dict[str, WorkloadSpec]:
