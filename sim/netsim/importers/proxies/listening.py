@@ -35,9 +35,8 @@ def _has_unread_configuration(source: ProxySource) -> bool:
     if not all(map(files.glob, re.findall(table["file_argument"], command))):
         return True
     for layer in files.layers:
-        is_known = files.repository.is_file(layer.source) or files.repository.is_folder(
-            layer.source
-        )
+        # A file that cannot be read as text, such as an encrypted one, proves nothing.
+        is_known = files.repository.is_folder(layer.source) or files.repository.read(layer.source)
         has_main_file = layer.locate(table["files"][0]) is not None
         if not is_known and (has_main_file or re.search(table["mounts"], layer.target)):
             return True

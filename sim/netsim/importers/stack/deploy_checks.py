@@ -95,6 +95,7 @@ def separate_unchecked(stack: Stack, findings: Sequence[Finding]) -> list[Findin
     variables = list(dict.fromkeys((*stack.missing_required_variables, *stack.unset_variables)))
     missing = [each for each in curable if each.detail.code == "stack.missing_file"]
     files = list(dict.fromkeys(each.detail.params["path"] for each in missing))
+    files = [path for path in files if path]  # An unset variable can be the whole path.
     places = [(each.file, each.line) for each in missing] + list(stack.incomplete_lines)
     places += [(node.file, node.line) for node in stack.defaulted_variables.values()]
     if not places:

@@ -27,7 +27,7 @@ def iter_template_variables(
 
     These are the variables of its missing env files, and those that the stack file refers to but
     that are not set. If the stack file names none of the service's callees (`is_unconfigured`),
-    its image is taken to contain the project's `.env`.
+    an image that the repository builds is taken to contain the project's `.env`.
     """
     stack = stack.origins.get(service.name, stack)
     repository = stack.repository
@@ -51,7 +51,7 @@ def iter_template_variables(
             for name in shared
             for path in stack.unset_variable_paths.get(name, ())
         )
-        is_apart = is_for_stack or _copies_only_subfolders(repository, service)
+        is_apart = is_for_stack or not service.build or _copies_only_subfolders(repository, service)
         variables |= _read_template(repository, path) or ({} if is_apart else fallback)
     variables = {key: node for key, node in variables.items() if key not in environment}
     for key, node in shared.items():

@@ -8,7 +8,6 @@ from functools import partial
 
 from netsim.core.messages import message
 from netsim.core.units import parse_duration
-from netsim.importers.repository.builds import Build
 from netsim.importers.repository.links import is_official_image
 from netsim.importers.stack.conventions import (
     is_singleton,
@@ -36,8 +35,6 @@ from netsim.scenario.schema.lifecycle import RestartPolicy
 _SLOW_STARTUP_COMMAND_PATTERN = re.compile(
     r"[\w:]{0,30}(migrate|precompile)\b|(npm|yarn|pip|bundle) (ci|install|build)|npm run build"
 )
-#: A push of an image. A workflow's trigger is no evidence.
-_PUSH_PATTERN = re.compile(r"(?i)\w push\b|--push|push: *\S|-push|docker\W+save")
 
 
 def _is_updated_at_once(service: StackService) -> bool:
@@ -206,18 +203,11 @@ def find_local_images(stack: Stack) -> Iterator[Finding]:
         service
         for service in stack.list_services_to_check("local-image")
         if service.build and not _is_pinned(service) and not is_official_image(service.image)
-        if _is_bare_image_name(service) or _is_deployed_without_push(stack, service.build)
+        if _is_bare_image_name(service)
     ]
     if services:
         detail = message("stack.local_image", services=[each.name for each in services])
         yield make_finding("local-image", services[0].location, detail)
-
-
-def _is_deployed_without_push(stack: Stack, build: Build) -> bool:
-    """Return whether the script that builds an image also deploys it, and pushes nothing."""
-    file = stack.repository.read(build.location[0])
-    text = file.text if file and build.evidence in ("script", "workflow") else ""
-    return "stack deploy" in text and not _PUSH_PATTERN.search(text)
 
 
 def _is_bare_image_name(service: StackService) -> bool:
