@@ -71,6 +71,7 @@ remedies:
   unhealthy: [start_period, tolerant_check]
   exit_code: [restart_policy, rollback, enable_healthcheck, healthcheck]
   restart_policy: [restart_policy]
+  two_copies: [stop_first]
   # A threshold on the time to recover is missed, or the recovery outlasts the run.
   slow_recovery: [usual_heartbeat, usual_restart_delay, usual_grace_period, update_delay, start_interval,
     faster_balancer_check, faster_vrrp, heartbeat]

@@ -78,6 +78,15 @@ def has_no_volume(scenario: Scenario, name: str) -> bool:
     return any(("no-data-volume", name) in each.keys for each in scenario.findings)
 
 
+def has_two_writers(scenario: Scenario, name: str) -> bool:
+    """Return whether an update starts a data store's new task while the old one has its data."""
+    spec = scenario.services[name]
+    overlaps = spec.update_config.order == "start-first" and not has_no_volume(scenario, name)
+    is_alone = find_replica_set_of(scenario, name) is None and spec.storage != "replicated"
+    is_known = name in list_stores_with_local_data(scenario) or spec.storage == "shared"
+    return overlaps and is_alone and is_known and has_data(scenario, name)
+
+
 def can_leave_data_behind(scenario: Scenario) -> bool:
     """Return whether Swarm may move a data store away from its data if it takes a node for Down."""
     for name, spec in scenario.services.items():

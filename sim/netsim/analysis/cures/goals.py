@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Container, Iterable, Iterator
+from dataclasses import replace
 from typing import NamedTuple
 
 from netsim.analysis.experiment.case import Case, list_managers
@@ -19,12 +20,15 @@ from netsim.analysis.failures.cases import (
     list_spine_failures,
 )
 from netsim.analysis.failures.matrix import FailureMatrix
+from netsim.analysis.failures.screening import Screener
 from netsim.analysis.failures.thresholds import decide_thresholds, has_matrix_thresholds
 from netsim.core.cause import Cause
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
+from netsim.network.demand.compute import compute_demand
 from netsim.network.model.entities import Model
 from netsim.network.model.ranking import can_host
+from netsim.network.model.rescheduling import list_movable_stores
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failure_matrix import LEADER_TARGET, FailureCase
 from netsim.results.schema.summary import Summary
@@ -68,6 +72,10 @@ class NPlus(NamedTuple):
         if self.spine_down:
             return [*list_spine_failures(model), *cases]
         return cases
+
+    def accepts(self, check: ThresholdResult) -> bool:
+        """Return whether a check is about the data of a service whose outage is accepted."""
+        return check.kind == "data" and bool(check.place and check.place.name in self.accepted)
 
     def list_accepted_on(self, case: Case) -> set[str]:
         """Return the accepted services that lose all their tasks in a case."""
@@ -141,8 +149,14 @@ def iter_crashes(
     if reason := explain_unsupported(model.scenario):
         yield reject(peak, reason, status="inconclusive")
         return
+    screener = Screener(model, compute_demand(model)) if list_movable_stores(model) else None
     for case in goal.list_cases(model, peak.pilot):
         if case.subject in skip:
+            continue
+        stores = screener.predict(case, is_exact=False).lost_data if screener else ()
+        if store := next((name for name in stores if name not in goal.accepted), None):
+            reason = message("implicit.loses_data", service=store, overlaps=False)
+            yield reject(peak.during(case), reason, [("data_lost", store)])
             continue
         # Swarm can choose other nodes for the tasks in each run.
         runs = rule.runs if case.description.services else 1
@@ -157,7 +171,8 @@ def iter_crashes(
             continue
         if during.runs:
             after = peak.after(find_worst_run(during.case_runs))
-            yield runner.decide(after, rule if during.status == "pass" else None)
+            found = runner.decide(after, rule if during.status == "pass" else None)
+            yield replace(found, checks=[x for x in found.checks if not goal.accepts(x)])
         if during.status != "pass":
             yield during
 

@@ -19,6 +19,7 @@ from netsim.core.file_patch import FilePatch
 from netsim.core.yaml_edit import YamlEditError, parse_spans, set_value
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER
 from netsim.scenario.key_paths import parse_key_path
+from netsim.scenario.named_files import split_stack_name
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import PathTuple, ScenarioError, format_key_path
 from netsim.scenario.replace import iter_values_along_key_path
@@ -94,6 +95,15 @@ class Patcher:
         """Return the edits of the files for those of the changes that are not manual."""
         return FilePatch(self.texts, self.edit(changes).texts)
 
+    def list_raised_versions(self, changes: Sequence[ScenarioChange]) -> list[tuple[str, str]]:
+        """Return the old and the new `version` of the stack files in which the edits raise it."""
+        pairs = []
+        for path, text in self.edit(changes).texts.items():
+            old, new = (parse_spans(each).find(("version",)) for each in (self.texts[path], text))
+            if old and new and old.target.value != new.target.value:
+                pairs.append((str(old.target.value), str(new.target.value)))
+        return list(dict.fromkeys(pairs))
+
     def _add_edit(self, earlier: EditedFiles, change: ScenarioChange) -> EditedFiles:
         texts = dict(earlier.texts)
         editor = self._create_stack_editor(texts)
@@ -157,7 +167,7 @@ class Patcher:
         for change in manual:
             overrides = overrides.with_values(change.cli_overrides)
             overrides = replace(overrides, add={**overrides.add, **change.cli_additions})
-        files = (self._source, *self._original.merged_files)
+        files = [split_stack_name(each)[1] for each in self._original.input_files]
         with substitute_files(texts):
             text = texts[self._scenario_file] if self._scenario_file else self._generate_scenario()
             return loads(text, self._source, overrides, source=self._source, given_files=files)
@@ -180,8 +190,7 @@ class Patcher:
     def _import_stack(self) -> str:
         from netsim.importers.stack.importer import generate_scenario_yaml
 
-        files = [self._source, *self._original.merged_files]
-        return generate_scenario_yaml(files, self._overrides.nodes)
+        return generate_scenario_yaml(self._original.input_files, self._overrides.nodes)
 
 
 def describe_edits(scenario: Scenario, change: ScenarioChange) -> dict[str, Any]:

@@ -25,7 +25,9 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.network.build import build_model
+from netsim.network.model.rescheduling import list_movable_stores
 from netsim.scenario.problems import ScenarioError
+from netsim.scenario.safety import list_stores_with_local_data
 from netsim.scenario.schema.root import Scenario
 
 Changes = tuple[ScenarioChange, ...]
@@ -354,7 +356,7 @@ class ChangeSearch:
         return with_others is None or with_changes.is_met or with_changes.improves_on(with_others)
 
     def _can_add(self, changes: Changes, change: ScenarioChange) -> bool:
-        """Return whether a change is new, permitted and valid, and leaves enough memory."""
+        """Return whether a change is new, permitted and valid, and risks no memory or data."""
         known = {item for each in changes for item in each.cli_overrides.items()}
         if known.issuperset(change.cli_overrides.items()):
             return False
@@ -364,7 +366,18 @@ class ChangeSearch:
             and self.admits(changes, change)
             and change.is_valid(system)
             and not self._adds_memory_shortage(changes, add_change(changes, change))
+            and not self._exposes_data(system, add_change(changes, change))
         )
+
+    def _exposes_data(self, before: Scenario, changes: Changes) -> bool:
+        """Return whether Swarm could then move a data store that has only one node so far."""
+        if not list_stores_with_local_data(before):
+            return False
+        try:
+            after = list_movable_stores(build_model(self.apply(changes).system, audit=True))
+            return not after <= list_movable_stores(build_model(before, audit=True))
+        except ScenarioError:
+            return False
 
     def _adds_memory_shortage(self, before: Changes, after: Changes) -> bool:
         def measure(changes: Changes) -> float:

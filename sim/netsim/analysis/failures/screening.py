@@ -48,7 +48,7 @@ from netsim.results.schema.outcome import MATRIX_OUTCOMES_WORST_FIRST, Outcome
 from netsim.scenario.fan_out import find_required_endpoints, list_unreached_services
 from netsim.scenario.open_load import list_awaited_endpoints
 from netsim.scenario.replica_sets import find_replica_set_of
-from netsim.scenario.safety import has_no_volume, list_stores_with_local_data
+from netsim.scenario.safety import has_no_volume, has_two_writers, list_stores_with_local_data
 from netsim.scenario.schema.services import estimate_startup_ps
 
 #: Above this expected utilization, queueing and uneven balancing can decide the outcome.
@@ -68,7 +68,7 @@ class Prediction(NamedTuple):
         is_ongoing: Whether requests fail for good.
         imbalance: The placement after a drain.
         overload: Why the demand exceeds a capacity afterward, if it does.
-        lost_data: The data stores that restart without their data.
+        lost_data: The data stores that restart without their data, or get a second writer.
     """
 
     screening: Screening
@@ -128,6 +128,8 @@ class Screener:
         as that for the tasks of its most affected service. That can only overestimate it.
         """
         prediction = self._predict_service(case, is_exact=is_exact)
+        if case.description.kind == "update" and has_two_writers(self._scenario, case.subject):
+            return prediction._replace(lost_data=(case.subject,))
         return (
             prediction._replace(lost_data=self._list_lost_data(case))
             if self._stores

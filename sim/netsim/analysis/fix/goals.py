@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -28,19 +28,36 @@ from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import PROBE, StoppingRule
 from netsim.analysis.failures.series import CaseSeries, screen_cases
 from netsim.analysis.failures.zero_failure import count_lossless_runs
-from netsim.analysis.fix.result import GoalFigures, GoalName
+from netsim.analysis.fix.result import GoalFigures, GoalKind, GoalName
 from netsim.core.messages import Message, message
 from netsim.network.limits.restart_policies import (
     can_drains_use_up_restarts,
-    check_restart_attempts,
+    is_unhealthy_task_abandoned,
 )
 from netsim.scenario.assumptions import Guess
 from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.goals import Goals, read_goals
 from netsim.scenario.guesses import REPLACEMENT_KINDS, Choice, list_choices
+from netsim.scenario.safety import has_two_writers, is_singleton
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import parse_thresholds
-from netsim.simulation.runner.models import ModelCache
+
+
+def _may_stay_down(scenario: Scenario, name: str) -> bool:
+    spec = scenario.services[name]
+    return can_drains_use_up_restarts(spec) or is_unhealthy_task_abandoned(spec)
+
+
+def _runs_twice(scenario: Scenario, name: str) -> bool:
+    is_start_first = scenario.services[name].update_config.order == "start-first"
+    return has_two_writers(scenario, name) or (is_start_first and is_singleton(scenario, name))
+
+
+#: The goals that need no simulation, each with its test and its cause in `changes.yaml`.
+_SETTING_CHECKS: dict[GoalKind, tuple[Callable[[Scenario, str], bool], str]] = {
+    "one_copy": (_runs_twice, "two_copies"),
+    "restarts": (_may_stay_down, "restart_policy"),
+}
 
 
 def iter_event_goals(
@@ -51,10 +68,12 @@ def iter_event_goals(
     A goal is None if no event can be simulated, as when the swarm fails even without one.
     """
     base = original.experiment
-    for name, spec in base.system.services.items():
-        if can_drains_use_up_restarts(spec) and name not in options.accept:
-            check = Goal(partial(_check_restarts, runner.models, name), Violations, PROBE)
-            yield GoalName(kind="restarts", target=name), check, False
+    for name in base.system.services:
+        for kind in _SETTING_CHECKS:
+            is_accepted = name in options.accept and kind == "restarts"
+            if _check_setting(kind, name, base) and not is_accepted:
+                check = Goal(partial(_check_setting, kind, name), Violations, PROBE)
+                yield GoalName(kind=kind, target=name), check, False
     cases = screen_cases(runner, base, original)
     is_testable = not isinstance(cases, Message)  # A message says why no event can be simulated.
     spine_down = must_survive_spine(base.system, is_requested=options.spine_down)
@@ -118,11 +137,14 @@ def iter_alternatives(goal: Goal[Any], scenario: Scenario) -> Iterator[tuple[Cho
         yield choice, replace(goal, premises=(premise,))
 
 
-def _check_restarts(
-    models: ModelCache, name: str, base: Experiment, _: StoppingRule
+def _check_setting(
+    kind: GoalKind, name: str, base: Experiment, _: StoppingRule = PROBE
 ) -> list[Evidence]:
-    limits = check_restart_attempts(models.get(base.loaded))
-    return [reject(base, x.detail, [("restart_policy", name)]) for x in limits if x.where == name]
+    """Return failing evidence if a service has a setting that is unsafe at any load."""
+    is_unsafe, cause = _SETTING_CHECKS[kind]
+    if not is_unsafe(base.system, name):
+        return []
+    return [reject(base, message("fix.unsafe_setting", service=name), [(cause, name)])]
 
 
 def _create_lossless_goal(runner: Runner, peak: Experiment, case: Case) -> Goal[EventImpact]:
@@ -177,7 +199,7 @@ def describe_assessment(assessment: Assessment | None) -> GoalFigures:
         where
         for each in unmet
         for code, where in list_causes_to_fix(each)
-        if code == "no_suitable_node" or not each.experiment.case
+        if code in ("no_suitable_node", "data_lost") or not each.experiment.case
     )
     return GoalFigures(
         status=worst.point_status,

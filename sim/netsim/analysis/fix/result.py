@@ -12,8 +12,9 @@ from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.results.schema.summary import GuessedFact
 from netsim.results.schema.thresholds import Status, ThresholdResult
+from netsim.scenario.findings import Finding
 
-GoalKind = Literal["thresholds", "update", "n_plus", "spine", "node", "restarts"]
+GoalKind = Literal["thresholds", "update", "n_plus", "spine", "node", "restarts", "one_copy"]
 
 
 class GoalName(AnalysisModel):
@@ -22,8 +23,9 @@ class GoalName(AnalysisModel):
     Attributes:
         kind: "thresholds", "update" (a rolling update without failed requests), "n_plus" (the
             thresholds after crashes), "spine" (the thresholds with a spine down),
-            "node" (a crash without failed requests) or "restarts" (a
-            restart policy that drains cannot use up, which is checked without simulating).
+            "node" (a crash without failed requests), "restarts" (a restart policy that always
+            replaces a task) or "one_copy" (no start-first for a data store or a scheduler). The
+            last two are checked without simulating.
         target: The service, the number of crashes, or the crashed node.
     """
 
@@ -156,6 +158,7 @@ class FixData(AnalysisModel):
         accepted: The services whose outages were set aside.
         price_per_h: The price of nodes and traffic before and after the patch, if it is known.
         failure_matrix: The failure matrix of the patched files, worst first.
+        risks: The findings of the patched files that can harm users, worst first.
         guesses: The discrete facts that no input states.
         notes: Caveats.
         hostnames: The user's hostnames by node name.
@@ -176,6 +179,7 @@ class FixData(AnalysisModel):
     price_per_h: tuple[float | None, float | None] = (None, None)
     currency: str | None = None
     failure_matrix: tuple[FailureImpact, ...] = ()
+    risks: tuple[Finding, ...] = ()
     guesses: tuple[GuessedFact, ...] = ()
     notes: tuple[Message, ...] = ()
     hostnames: dict[str, str] = Field(default_factory=dict)

@@ -36,18 +36,23 @@ from netsim.core.errors import EngineError, Interrupted
 from netsim.core.file_patch import FilePatch
 from netsim.core.messages import Message, message
 from netsim.core.portability import make_relative_path
+from netsim.network.build import build_model
 from netsim.network.limits.base import NEAR_LIMIT_USAGE_FRACTION
 from netsim.results.cost import estimate_price
 from netsim.results.docker_releases import list_newer_release_notes
+from netsim.results.findings import collect_findings
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import combine_statuses
 from netsim.scenario.fan_out import list_unreached_services
+from netsim.scenario.findings import Finding
 from netsim.scenario.goals import Goals
 from netsim.scenario.load_factor import list_counted_workloads
+from netsim.scenario.named_files import split_stack_name
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.peaks import get_peak_rates
+from netsim.scenario.problems import ScenarioError
 from netsim.scenario.safety import is_data_store, suggest_fix_for_stored_data
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import estimate_startup_ps
@@ -67,7 +72,7 @@ def fix(
 ) -> tuple[FixData, FilePatch]:
     """Find and verify a patch, and return it with its evidence. `netsim.fix` has the details."""
     scenario = load(files, overrides)
-    _validate(scenario, list_input_files(files), goals)
+    _validate(scenario, [split_stack_name(x)[1] for x in list_input_files(files)], goals)
     goals = goals.include(parse_thresholds(scenario))
     patcher = Patcher(scenario, Overrides.coerce(overrides))
     precompile_engine(progress.on_compile, scenario)
@@ -121,6 +126,7 @@ def fix(
         price_per_h=(_estimate_price_per_h(scenario), _estimate_price_per_h(patched)),
         currency=scenario.price.currency if scenario.price else None,
         failure_matrix=matrix.failure_matrix,
+        risks=_list_risks(patched),
         guesses=describe_guesses(scenario),
         notes=(*_list_caveats(fixer, patched), *filter(None, notes)),
         hostnames=get_hostnames(patched),
@@ -133,6 +139,13 @@ def fix(
         ),
     )
     return data, patch
+
+
+def _list_risks(scenario: Scenario) -> tuple[Finding, ...]:
+    with suppress(ScenarioError):  # The goal on the thresholds says that tasks do not fit.
+        findings = collect_findings(build_model(scenario, audit=True))
+        return tuple(each for each in findings if each.is_risk)
+    return ()
 
 
 def _validate(scenario: Scenario, files: list[str], goals: Goals) -> None:
@@ -249,6 +262,8 @@ def _list_caveats(fixer: Fixer, scenario: Scenario) -> Iterator[Message]:
         yield message("fix.load_assumed")
     if relative := [each.text for each in parse_thresholds(scenario) if each.relative]:
         yield message("fix.needs_baseline", thresholds=relative)
+    for old, new in fixer.patcher.list_raised_versions(fixer.changes):
+        yield message("fix.raised_version", old=old, new=new)
     if fixer.options.zero_downtime:
         unreached = list_unreached_services(scenario)
         if unreached:

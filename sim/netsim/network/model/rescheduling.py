@@ -8,7 +8,8 @@ from typing import NamedTuple
 
 from netsim.network.model.batches import place_batch
 from netsim.network.model.entities import Model
-from netsim.network.model.ranking import TaskPlacementRanker
+from netsim.network.model.ranking import TaskPlacementRanker, can_host
+from netsim.scenario.safety import list_stores_with_local_data
 
 
 class Move(NamedTuple):
@@ -122,3 +123,16 @@ class Rescheduler:
                 )
             moves.append(Move(name, count, targets, error))
         return moves
+
+
+def can_change_node(model: Model, service: str) -> bool:
+    """Return whether more than one node may run a service's tasks."""
+    spec = model.scenario.services[service]
+    return sum(can_host(node, spec) for node in model.nodes.values()) > 1
+
+
+def list_movable_stores(model: Model) -> set[str]:
+    """Return the data stores whose task Swarm may start on a node that lacks their data."""
+    stores = list_stores_with_local_data(model.scenario)
+    specs = model.scenario.services
+    return {name for name in stores if can_change_node(model, name) and not specs[name].is_global}

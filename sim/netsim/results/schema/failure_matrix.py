@@ -155,7 +155,10 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     too few requests reach the affected services, so the figures say nothing about their clients.
     Only a simulated row can be `unaffected`."""
     lost_data: tuple[str, ...] = ()
-    """The data stores that restart without their data. `result` is then `data_lost`."""
+    """The data stores that restart without their data, or whose data is at risk from a second
+    copy. `result` is then `data_lost`."""
+    has_two_writers: bool = False
+    """Whether it is the latter: a start-first update of a data store."""
     errors_for_s: SampledEstimate
     """How long more than 1% of the requests, asynchronous calls or jobs of a place failed."""
     failed: SampledEstimate

@@ -38,6 +38,7 @@ CheckKind = Literal[
     "rollout",
     "peak",
     "draw",
+    "data",
     "lossless",
     "feasibility",
 ]

@@ -79,7 +79,7 @@ def evaluate_failure_matrix_threshold(threshold: Threshold, summary: Summary) ->
         _judge_row(threshold, row)
         for row in summary.failure_matrix
         if does_threshold_cover_case(threshold, row)
-        and (row.is_tested or row.target not in summary.unreached_services)
+        and (row.is_tested or row.lost_data or row.target not in summary.unreached_services)
     ]
     if not verdicts:
         reason = message("matrix.not_simulated", has_rows=bool(summary.failure_matrix))
@@ -90,7 +90,17 @@ def evaluate_failure_matrix_threshold(threshold: Threshold, summary: Summary) ->
 
 def _judge_row(threshold: Threshold, row: FailureImpact) -> ThresholdResult:
     judge = _judge_failure_matrix_row if row.method == "simulated" else _judge_without_plain_runs
-    return judge(threshold, row).model_copy(update={"chance": row.unlucky and row.unlucky.chance})
+    verdict = _judge_data(threshold, row) or judge(threshold, row)
+    return verdict.model_copy(update={"chance": row.unlucky and row.unlucky.chance})
+
+
+def _judge_data(threshold: Threshold, row: FailureImpact) -> ThresholdResult | None:
+    """Fail a threshold on a row that loses data, however soon requests succeed again."""
+    stores = [name for name in row.lost_data if name not in threshold.accepted]
+    if not stores:
+        return None
+    reason = message("implicit.loses_data", service=stores[0], overlaps=row.has_two_writers)
+    return build_verdict(threshold, "fail", reason, match=row.target)
 
 
 def _judge_availability(threshold: Threshold, name: str, summary: Summary) -> ThresholdResult:
@@ -98,6 +108,9 @@ def _judge_availability(threshold: Threshold, name: str, summary: Summary) -> Th
     if (found := summary.availability.get(name)) is None:
         reason = message("matrix.not_simulated", has_rows=bool(summary.failure_matrix))
         return build_verdict(threshold, "inconclusive", summary.failure_matrix_note or reason)
+    counted = (row for row in summary.failure_matrix if row.kind not in found.kinds_without_rate)
+    if lost := next(filter(None, (_judge_data(threshold, row) for row in counted)), None):
+        return lost
     match = name if name != threshold.name else None
     decide = partial(build_verdict, threshold, estimate=found.estimate, match=match)
     if not meets_limit(found.high, threshold.op, threshold.limit):

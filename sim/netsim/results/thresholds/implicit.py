@@ -31,6 +31,7 @@ from netsim.results.schema.place import Place
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds import work_kinds
 from netsim.results.thresholds.accounts import judge_backlog
+from netsim.results.thresholds.lost_data import judge_data
 from netsim.results.thresholds.saturation import judge_capacity, judge_cpu_credits
 from netsim.results.thresholds.verdict import (
     build_condition_verdict,
@@ -63,6 +64,8 @@ def evaluate_implicit_thresholds(metrics: RunMetrics) -> list[ThresholdResult]:
     verdicts += _judge_stack(scenario, findings)
     verdicts += [_fail_limit(each) for each in findings if each.code == _FINDING_REJECTED_TASK]
     verdicts += _judge_rollouts(scenario, metrics.records)
+    if not scenario.are_nodes_assumed:
+        verdicts += judge_data(metrics)
     return verdicts
 
 

@@ -12,6 +12,7 @@ from netsim.analysis.cures.remedies.discovery import find_services_discovered_by
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.problems import PathTuple, format_key_path
+from netsim.scenario.safety import has_two_writers, is_singleton
 from netsim.scenario.schema.events import parse_service_update
 from netsim.scenario.schema.lifecycle import Healthcheck
 from netsim.scenario.schema.root import Scenario
@@ -29,10 +30,12 @@ MAX_UPDATE_BATCHES = 20
 
 
 def propose_stop_first(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose `stop-first` updates, which need no room for a further task of `where`."""
-    if where in _list_updated_services(scenario, where) and (
-        scenario.services[where].update_config.order == "start-first"
-    ):
+    """Propose `stop-first` updates, which need no room for a further task, and never run two."""
+    spec = scenario.services.get(where)
+    if spec is None or spec.update_config.order != "start-first":
+        return
+    must_be_alone = has_two_writers(scenario, where) or is_singleton(scenario, where)
+    if must_be_alone or where in _list_updated_services(scenario, where):
         path = ("services", where, "update_config", "order")
         step = message("change.stop_first", service=where)
         yield ScenarioChange.from_keys_and_value([path], "stop-first", step)

@@ -1,0 +1,44 @@
+"""The default check that the events of a run leave each data store with its data.
+
+Requests succeed again once an empty database has started, so no other check would notice.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from netsim.core.messages import message
+from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.schema.place import Place
+from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.thresholds.verdict import build_condition_verdict
+from netsim.scenario.safety import has_no_volume, has_two_writers, list_stores_with_local_data
+
+
+def judge_data(metrics: RunMetrics) -> Iterator[ThresholdResult]:
+    """Yield a failure for each data store that starts without its data, or has two writers."""
+    scenario = metrics.model.scenario
+    if not scenario.has_task_changes:
+        return
+    stores = list_stores_with_local_data(scenario)
+    updated = {name for step in scenario.operations for name in step.update or ()}
+    for name in scenario.services:
+        overlaps = name in updated and has_two_writers(scenario, name)
+        is_emptied = name in updated and has_no_volume(scenario, name)
+        if overlaps or (name in stores and (is_emptied or _has_moved(metrics, name))):
+            yield build_condition_verdict(
+                "data",
+                f"services.{name}.data",
+                message("implicit.keeps_data", service=name),
+                message("implicit.loses_data", service=name, overlaps=overlaps),
+                place=Place("service", name),
+            )
+
+
+def _has_moved(metrics: RunMetrics, service: str) -> bool:
+    """Return whether a run has replaced a task on a node that had none."""
+    before = metrics.model.placement[service]
+    finals = (record.final_services.get(service) for record in metrics.records)
+    return any(
+        set(each.nodes) - set(before) and set(before) - set(each.nodes) for each in finals if each
+    )
