@@ -3,6 +3,8 @@
 #
 # The top-level keys are `defaults` and the groups of `netsim.scenario.findings.FindingGroup`. Each code has:
 #   title     A short name.
+#   short     The harm and its condition, for a full screen. {} stands for the subjects. Default: the title.
+#   needs_other_node  It is left out if the given nodes leave its services only one.
 #   severity  error, warning (the default) or note. An exceeded hard limit is always an error.
 #   harm      Its place in the order of harm; see `netsim.core.harm_levels`. Default: none.
 #   rests_on  Any of nodes, load and cpu. It is left out while one of them is only assumed.
@@ -123,21 +125,27 @@ stack:
     fix: Attach both services to the same overlay network.
   local-data:
     title: Data stays behind if the task moves
+    short: "If Swarm moves {} to another node, its data stays behind: pin it"
+    needs_other_node: true
     harm: data_loss
     why: Local volumes do not follow a task. If Swarm reschedules the task of a data store on another node, it starts there with an empty volume.
     fix: Use shared storage or replication, so that the service can survive the loss of its node. Until then, pin it to one node.
   local-volume:
     title: Local volume stays behind if the task moves
+    short: "If Swarm moves {} to another node, its local files stay behind"
+    needs_other_node: true
     harm: data_loss
     why: Local volumes do not follow a task. netsim does not know what the service keeps there. If it is only a cache, nothing is lost.
     fix: If the files matter, pin the service to the node that has them. Shared storage suits plain files, but not SQLite.
   no-data-volume:
     title: Data store has no volume
+    short: "Every restart of {} loses its data: add a volume"
     harm: data_loss
     why: Swarm gives each new task a new container and new anonymous volumes. The data is gone after every update, crash or restart.
     fix: Export the data first. Then mount a named volume at the data directory, pin the service to one node, and restore the data.
   wrong-data-mount:
     title: Volume is not where the data is
+    short: "A restart of {} can lose data that is outside its volume"
     harm: data_loss
     why: The official image of a database declares a volume for its data directory. Unless a mount has that path, each task gets a new anonymous volume. PostgreSQL's directory has changed with release 18, whose image can refuse a mount at the old path.
     fix: Export any data first. Then mount the volume at the data directory of the image, and restore the data.
@@ -148,22 +156,26 @@ stack:
     fix: Add image with the name under which you build and push it.
   local-image:
     title: Image is in no registry
+    short: "{} cannot start on a node that has not built the image"
     harm: lasting_outage
     why: The repository builds the image, and its name has neither a registry nor an owner. Swarm does not copy images between nodes, so a node that lacks it rejects the task.
     fix: If the swarm has several nodes, push the image to a registry, and use that name.
   update-overlap:
     title: Update runs two copies at once
+    short: "An update runs {} twice at once, which can corrupt data or repeat work: use stop-first"
     harm: data_loss
     why: A start-first update starts the new task while the old one runs. Two data stores then share one volume or diverge, and two schedulers start each job twice.
     fix: Set update_config.order to stop-first.
   update-needs-node:
     title: Start-first update can hang
+    short: "An update of {} hangs unless another node has room"
     harm: lasting_outage
     stands_in_for: update-stuck
     why: A start-first update starts the new task while the old one keeps its host-mode ports and its place under max_replicas_per_node. If the nodes are known, `update-stuck` says whether one is free.
     fix: Set update_config.order to stop-first, unless a node without a task of the service can run it.
   restart-window:
     title: Stays down after repeated crashes
+    short: "Repeated crashes leave {} down: remove max_attempts"
     harm: lasting_outage
     why: Swarm stops restarting a task that has failed `max_attempts` times within `window`, and does not try again when the window has passed.
     fix: Remove restart_policy.max_attempts.
@@ -179,51 +191,63 @@ stack:
     fix: On a swarm with several nodes, keep the labels under deploy.labels, run Traefik on a manager, and then switch to its swarm provider.
   pinned-data:
     title: Data store is pinned by a hostname or label
+    short: "If its node fails, {} is down until that is back"
     harm: lasting_outage
     why: The constraint keeps the service with its data, so Swarm cannot move it when that node fails.
     fix: Replicate the data to a second node, or use shared storage.
   pinned-service:
     title: Service is pinned by a hostname or label
+    short: "If its node fails, {} is down until that is back"
     harm: lasting_outage
     why: A constraint on a hostname, or on a label that only one node has, leaves Swarm no other node for the task.
     fix: If the service can run elsewhere, let its constraints match a second node.
   unreplicated-data:
     title: Replicas can have different data
+    short: "If the replicas of {} write local data, they disagree"
     harm: data_loss
     why: Swarm starts copies of a container but does not replicate their data. The replicas either diverge or write to the same directory.
     fix: Run one replica, use the software's own replication, or use shared storage.
   shared-local-volume:
     title: A local volume is shared only on one node
+    short: "On different nodes, {} do not see each other's files"
+    needs_other_node: true
     harm: lasting_outage
     why: Each node has its own copy of a local volume, so services on different nodes do not see each other's files.
     fix: Pin the services to the same node, or use shared storage.
   relative-bind-mount:
     title: Bind mount must exist where the task runs
+    short: "{} cannot start on a node that lacks the mounted path"
+    needs_other_node: true
     harm: lasting_outage
     why: The path is resolved on the machine that deploys the stack and is not copied to the nodes. A task fails on every node that lacks it.
     fix: Use configs, or pin the service to one node.
   single-replica:
     title: Service has one replica
+    short: "If its only task fails, {} is down until it is replaced"
     harm: brief_outage
     why: If the task or its node fails, the service is down until Swarm has noticed the failure and started a replacement.
     fix: Run at least two replicas of a stateless service. Use the software's own replication for a data store.
   update-downtime:
     title: Update causes downtime
+    short: "Each update takes {} down"
     harm: brief_outage
     why: With the default order, stop-first, Swarm stops the only replica before it starts the new one. The same holds for several replicas if update_config.parallelism covers them all.
     fix: For a stateless service, set update_config.order to start-first and add a health check, or run more replicas.
   missing-healthcheck:
     title: No health check in the file
+    short: "Without a health check in its image, {} gets requests before it is ready"
     harm: brief_outage
     why: Without a health check, a task receives traffic as soon as its process starts, and Swarm stops the old task before the new one can serve. netsim cannot see a health check that is part of the image.
     fix: Add a healthcheck, unless the image has one.
   missing-start-period:
     title: Slow startup without start_period
+    short: "If it starts slowly, {} is killed as unhealthy: set start_period"
     harm: lasting_outage
     why: The command runs a migration, build or installation. Failed health checks count from the start, so Swarm can kill the task before it is ready.
     fix: Add start_period to the healthcheck.
   traefik-network:
     title: Traefik can pick the wrong network
+    short: "Traefik may call {} on a network that it cannot reach"
     harm: lasting_outage
     why: If a service is on several networks, Traefik can use an address that it cannot reach and return 504 Gateway Timeout.
     fix: Name the network in the label traefik.swarm.network, or in Traefik's provider settings.
@@ -245,6 +269,7 @@ stack:
     fix: "Add `x-netsim: {role: app}` to a service that users call, or `role: tool` to one that they do not."
   exposed-port:
     title: Internal port is published
+    short: "Unless a firewall blocks it, anyone can reach the published port of {}"
     harm: lasting_outage
     why: A published port is open on every node, and Docker's rules bypass host firewalls such as ufw.
     fix: Remove the published port. Services on the same network do not need it.
@@ -255,6 +280,7 @@ stack:
     fix: Attach the service to a network that is not internal, or remove the port.
   swarm-api-on-worker:
     title: Swarm API client can run on a worker
+    short: "On a worker, {} cannot use the Swarm API"
     harm: lasting_outage
     why: The service reads the swarm's state through the Docker socket, which works only on managers.
     fix: Add the placement constraint node.role == manager.
@@ -304,6 +330,7 @@ scenario:
     fix: Replace the values that are marked as assumed.
   job-loss:
     title: A dead worker can lose or delay jobs
+    short: "If a worker of {} dies, jobs can be lost or delayed"
     harm: data_loss
     why: A worker that acknowledges a job before running it loses the job if it dies. Its other jobs return only after a timeout. netsim reads these settings from commands and variables, but not from application code.
     fix: Acknowledge jobs after they have run, make them idempotent, and shorten the timeout. If your code already does, add the settings to `software_options`.
@@ -517,12 +544,14 @@ risk:
     fix: Raise start_period, or the CPU limit.
   restart-attempts:
     title: Stays down after max_attempts restarts
+    short: "{} can stay down after max_attempts restarts: remove that limit"
     rests_on: []
     harm: lasting_outage
     why: Swarm counts each drain and each lost node toward max_attempts. A replica without attempts left stays down until the service is updated.
     fix: Remove restart_policy.max_attempts, or allow several attempts within a window.
   unhealthy-not-replaced:
     title: Unhealthy task may not be replaced
+    short: "If unhealthy, {} may stay down: use condition any"
     rests_on: []
     harm: lasting_outage
     why: >-
@@ -532,6 +561,7 @@ risk:
     fix: Use the restart condition any, which is the default.
   update-ignores-failures:
     title: A broken release can stop all tasks
+    short: "A broken release can stop all tasks of {}"
     rests_on: []
     harm: lasting_outage
     why: >-

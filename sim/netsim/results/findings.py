@@ -9,6 +9,7 @@ from netsim.core.messages import Message, message
 from netsim.network.limits import Limit, check_limits
 from netsim.network.model.entities import Model
 from netsim.network.model.required_ports import list_required_ports
+from netsim.network.model.rescheduling import can_change_node
 from netsim.results.docker_releases import list_docker_bug_findings
 from netsim.results.merged_findings import merge_findings
 from netsim.scenario.call_graph import iter_clients
@@ -48,6 +49,8 @@ def collect_findings(model: Model, warnings: Iterable[Message] = ()) -> list[Fin
     scenario = model.scenario
     unknowns = list_unknowns(scenario)
     findings = [each for each in scenario.findings if each.kind.applies(unknowns)]
+    if "nodes" not in unknowns:
+        findings = [each for each in findings if not _is_ruled_out_by_nodes(model, each)]
     others = []
     for limit in check_limits(model):
         if limit.blocks_simulation:
@@ -63,6 +66,15 @@ def collect_findings(model: Model, warnings: Iterable[Message] = ()) -> list[Fin
     known = [each for each in others if each.kind.applies(unknowns)]
     findings += drop_ignored_findings(known, scenario.ignore_rules)
     return merge_findings(sorted(findings, key=lambda finding: finding.rank), scenario.endpoints)
+
+
+def _is_ruled_out_by_nodes(model: Model, finding: Finding) -> bool:
+    """Return whether a finding needs a task on another node, and all of them have the same one."""
+    names = finding.subjects
+    if not (finding.kind.needs_other_node and names and model.services.keys() >= set(names)):
+        return False
+    hosts = {node for name in names for node in model.placement[name]}
+    return len(hosts) == 1 and not any(can_change_node(model, name) for name in names)
 
 
 def _list_firewall_findings(model: Model) -> list[Finding]:

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 from pydantic import TypeAdapter, ValidationError
 
-from netsim.core.units import UnitError, parse_duration
+from netsim.core.units import UnitError, parse_duration, parse_fraction
 from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME, Assumption, Guess, GuessKind
 from netsim.scenario.problems import PathTuple, Problem, format_key_path, suggest_closest_name
 from netsim.scenario.replace import replace_values
@@ -174,12 +174,23 @@ def _build_field_parser(model: type[SchemaModel], key: str) -> TypeAdapter[Any]:
 
 def _is_in_use(tree: YamlNode, path: PathTuple, spec: AssumedSpec) -> bool:
     node = tree.find(path)
+    if node is None and path[-1] == "share":
+        return _has_default_share(tree, path)
     if node is None or node.file.startswith("--"):
         return False
     actual = node.to_python()
     if numbers := parse_alike_quantities([actual, spec.value]):
         return numbers[0] == numbers[1]
     return bool(spec.value == (tuple(actual) if isinstance(actual, list) else actual))
+
+
+def _has_default_share(tree: YamlNode, path: PathTuple) -> bool:
+    """Return whether nothing states a share. A last route without one gets a known remainder."""
+    owner = tree.find(path[:-1])
+    if owner is None or owner.file.startswith("--"):
+        return False
+    siblings = tree.find_all(*map(str, path[:-2]), "*") if path[-3] == "routes" else ()
+    return sum(node.get_child("share") is None for _, node in siblings) != 1
 
 
 def _rank_in_scenario(tree: YamlNode, path: PathTuple) -> tuple[int, int, str]:
@@ -211,13 +222,16 @@ def replace_assumed_values(scenario: Scenario, values: Mapping[Assumption, str])
 
     Args:
         scenario: The scenario to copy.
-        values: The new value of each assumption: an integer or a duration, as written in YAML.
+        values: The new value of each assumption in YAML: an integer, a duration or a share.
 
     Returns:
         The changed scenario, or None if one of the assumptions cannot be varied.
     """
-    by_path: dict[PathTuple, Any] = {}
+    shares = {each.path: parse_fraction(text) for each, text in values.items() if each.is_share}
+    by_path: dict[PathTuple, Any] = dict(_fit_shares(scenario, shares))
     for assumption, text in values.items():
+        if assumption.is_share:
+            continue
         path = _get_path_in_model(assumption.path)
         try:
             by_path[path] = int(text) if text.isdigit() else parse_duration(text)
@@ -235,3 +249,20 @@ def replace_assumed_values(scenario: Scenario, values: Mapping[Assumption, str])
         return replace_values(scenario, by_path)
     except (KeyError, AttributeError, TypeError):
         return None
+
+
+def _fit_shares(
+    scenario: Scenario, shares: Mapping[PathTuple, float]
+) -> Iterator[tuple[PathTuple, float]]:
+    """Yield new shares. Those of routes are fractions of what the stated routes leave."""
+    for path, share in shares.items():
+        if path[-3] != "routes":
+            yield path, share
+            continue
+        routes = scenario.services[str(path[1])].routes.values()
+        left = 1 - sum(each.share or 0 for each in routes)
+        varied = [shares[each] for each in shares if each[:-2] == path[:-2]]
+        has_remainder = len(varied) < sum(each.share is None for each in routes)
+        total = max(1.0, sum(varied)) if has_remainder else sum(varied)
+        if total:
+            yield path, left * share / total

@@ -47,6 +47,11 @@ class Assumption(NamedTuple):
         return self.path[0] == "services" and self.path[2:4] == ("work", "cpu")
 
     @property
+    def is_share(self) -> bool:
+        """Whether the value is the share of the requests that take a route or make a call."""
+        return self.path[-1] == "share"
+
+    @property
     def is_release(self) -> bool:
         """Whether the value is the release of the program in an image."""
         return self.path[2:] == ("image",)

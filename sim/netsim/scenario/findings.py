@@ -64,6 +64,8 @@ class FindingKind(NamedTuple):
         quotes_repeats: Whether merged findings keep their own texts, because each has other facts.
         harm: What it does to the users.
         rests_on: The inputs without which netsim cannot know of it.
+        needs_other_node: Whether it can happen only if a task can run on more than one node.
+        short: The harm and its condition in a few words. `{}` stands for the subjects.
         stands_in_for: A code that says it better, once the inputs on which that rests are known.
         qualifies_verdict: Whether the verdict names such a setting if it is on the request path.
     """
@@ -77,6 +79,8 @@ class FindingKind(NamedTuple):
     quotes_repeats: bool = False
     harm: HarmLevel = HarmLevel.NONE
     rests_on: Sequence[Unknown] = ()
+    needs_other_node: bool = False
+    short: str = ""
     stands_in_for: str | None = None
     qualifies_verdict: bool = False
 

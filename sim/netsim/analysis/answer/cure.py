@@ -42,7 +42,7 @@ def _rests_on_assumed_cpu_times(answer: Answer) -> bool:
 def _is_needed(answer: Answer) -> bool:
     # The finding that fails the verdict of such a stack has its own fix.
     cannot_serve = any(check.kind == "stack" for check in answer.original.checks)
-    if cannot_serve or _rests_on_assumed_cpu_times(answer):
+    if cannot_serve or answer.summary.fails_by_guess or _rests_on_assumed_cpu_times(answer):
         return False
     checks = (check for evidence in answer.verdict for check in evidence.checks)
     return _find_exceeded_limit(answer) is not None or any(map(is_missed, checks))

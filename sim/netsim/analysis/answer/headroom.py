@@ -10,16 +10,19 @@ from netsim.analysis.answer.step import Step
 from netsim.analysis.cures.catalog import explain_lack_of_remedy
 from netsim.analysis.cures.change import ScenarioChange
 from netsim.analysis.cures.recommendations import CapacityLimit, iter_headroom_fixes
+from netsim.core.criteria import BUSY_UTILIZATION
 from netsim.results.schema.summary import OpenProblem
 
 
 def _is_needed(answer: Answer) -> bool:
+    if answer.summary.fails_by_guess:
+        return False
     effort = answer.effort
     has_failure_fix = any(fix.goal == "failure_matrix" for fix in answer.summary.recommendations)
-    is_cheap = answer.max_load_work_s <= effort.cheap_step_s
-    if has_failure_fix and not (is_cheap or effort.is_thorough):
-        return False
-    return bool(_list_tight_limits(answer))
+    limits = _list_tight_limits(answer)
+    if has_failure_fix and not effort.is_thorough:  # A second change needs more urgency.
+        return any(each.found.sustained * BUSY_UTILIZATION < 1 for each in limits)
+    return bool(limits)
 
 
 def _estimate_work_s(answer: Answer) -> float:

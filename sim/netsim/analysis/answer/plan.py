@@ -12,6 +12,7 @@ from netsim.analysis.answer.event_fixes import EVENT_FIXES
 from netsim.analysis.answer.failure_fix import FAILURE_FIX
 from netsim.analysis.answer.figures import FIGURES
 from netsim.analysis.answer.final_state import FINAL_STATE
+from netsim.analysis.answer.guesses import GUESSES
 from netsim.analysis.answer.headroom import HEADROOM
 from netsim.analysis.answer.max_load import MAX_LOAD
 from netsim.analysis.answer.node_loss import NODE_LOSS
@@ -32,6 +33,7 @@ from netsim.simulation.runner.work import RunSize
 #: nothing to follow the max load, which finds the workloads that the matrix must leave out.
 STEPS = (
     THRESHOLDS,
+    GUESSES,
     MAX_LOAD,
     CAPACITY_RANGE,
     FINAL_STATE,
@@ -68,7 +70,7 @@ def select_steps(
     """
     wanted = set(STEPS)
     if effort.level == "verdict":
-        wanted = {THRESHOLDS, MATRIX_THRESHOLDS, REDUNDANCY}
+        wanted = {THRESHOLDS, GUESSES, MATRIX_THRESHOLDS, REDUNDANCY}
     if not tries_changes:
         wanted -= {CURE, EVENT_FIXES, OTHER_VALUES, FAILURE_FIX, HEADROOM}
     if failure_matrix is True:

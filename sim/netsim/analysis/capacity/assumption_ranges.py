@@ -12,7 +12,6 @@ import math
 from collections.abc import Iterable
 from dataclasses import replace
 from functools import partial
-from typing import Literal
 
 from netsim.analysis.capacity.bound import MAX_LOAD_FACTOR
 from netsim.analysis.capacity.explain import predict_capacity
@@ -24,10 +23,21 @@ from netsim.analysis.experiment.runner import Runner
 from netsim.network.build import build_model
 from netsim.network.demand import compute_demand
 from netsim.network.limits.connections import check_ephemeral_port_exhaustion
-from netsim.results.schema.summary import AssumedInput, CapacityRange, FactValue, GuessedFact
+from netsim.results.schema.summary import (
+    AssumedInput,
+    AssumptionKind,
+    CapacityRange,
+    FactValue,
+    GuessedFact,
+)
 from netsim.scenario.assumed_values import replace_assumed_values
 from netsim.scenario.assumptions import Assumption, Guess
-from netsim.scenario.call_graph import iter_endpoint_calls, transform_calls, transform_endpoints
+from netsim.scenario.call_graph import (
+    iter_endpoint_calls,
+    resolve_target_to_endpoint,
+    transform_calls,
+    transform_endpoints,
+)
 from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.releases import list_assumed_releases
@@ -120,6 +130,8 @@ def estimate_capacity_range(
             if is_confirmed and _is_covered_by_utilization_law(assumption):
                 # One input alone moves the max load no further than all of them together.
                 predicted = predict(alone)
+                if assumption.is_share:  # Two routes that both get more cancel each other out.
+                    return predicted
                 return min(predicted, together) if end else max(predicted, together)
             return refine(alone, predict(alone))
 
@@ -152,18 +164,19 @@ def list_assumed_inputs(scenario: Scenario, effects: MaxRpsRangeByAssumption) ->
     """
     from_presets = (*_list_startups(scenario), *list_assumed_releases(scenario))
     assumptions = dict.fromkeys((*effects, *scenario.assumptions, *from_presets))
-    return [_describe_assumption(each, effects.get(each)) for each in assumptions]
+    return [_describe_assumption(scenario, each, effects.get(each)) for each in assumptions]
 
 
 def _describe_assumption(
-    assumption: Assumption, effect: tuple[float, float] | None
+    scenario: Scenario, assumption: Assumption, effect: tuple[float, float] | None
 ) -> AssumedInput:
     path = assumption.path
+    is_role = _classify(assumption) == "roles"
     return AssumedInput(
         path=format_key_path(path),
         kind=_classify(assumption),
-        name=assumption.subject,
-        value=assumption.value,
+        name=name_subject(scenario, assumption),
+        value=str(scenario.nodes[assumption.subject].count) if is_role else assumption.value,
         low=assumption.low,
         high=assumption.high,
         at_low_per_s=effect[0] if effect else None,
@@ -171,9 +184,23 @@ def _describe_assumption(
     )
 
 
+def name_subject(scenario: Scenario, assumption: Assumption) -> str:
+    """Return what an assumption is about. For a share, that is the service which gets it."""
+    if not assumption.is_share:
+        return assumption.subject
+    spec = scenario.services[assumption.subject]
+    key = assumption.path[3]
+    calls = [spec.calls[key]] if isinstance(key, int) else spec.routes[key].calls
+    return resolve_target_to_endpoint(scenario, calls[0].to) if calls else assumption.subject
+
+
 def _classify(
     assumption: Assumption,
-) -> Literal["cpu_time", "cores", "node_count", "load", "release", "other"]:
+) -> AssumptionKind:
+    if assumption.is_share:
+        return "share"
+    if assumption.path[2:] == ("role",):
+        return "roles"
     if assumption.is_load:
         return "load"
     if assumption.is_release:
@@ -226,7 +253,7 @@ def _list_startups(scenario: Scenario) -> list[Assumption]:
 
 
 def _is_covered_by_utilization_law(assumption: Assumption) -> bool:
-    return bool({"cpu", "cores"} & {*assumption.path})
+    return bool({"cpu", "cores", "share"} & {*assumption.path})
 
 
 def _get_worst_and_best_values(assumption: Assumption) -> tuple[str, str]:

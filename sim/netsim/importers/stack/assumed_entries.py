@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterator, Mapping
+from typing import Any
 
 from netsim.importers.stack.draft import ScenarioDraft
 from netsim.scenario.assumed_values import shorten_to_distribution
@@ -24,6 +25,7 @@ def list_assumed_entries(draft: ScenarioDraft) -> AssumedEntries:
         if is_fitted:
             entry["fitted"] = True
         entries[shorten_to_distribution(path)] = entry | {"reason": reason}
+    entries |= _iter_guessed_shares(draft)
     choices = dict(draft.choices)
     for name, workload in draft.load.items():
         policy = workload.get("connection")
@@ -33,6 +35,22 @@ def list_assumed_entries(draft: ScenarioDraft) -> AssumedEntries:
         if others:
             entries[path] = {"value": chosen, "alternatives": others}
     return {_join_path(path): entry for path, entry in entries.items()}
+
+
+def _iter_guessed_shares(draft: ScenarioDraft) -> Iterator[tuple[PathTuple, object]]:
+    """Yield the shares of routes and calls that no measurement has replaced."""
+    for name, settings in draft.services.items():
+        routes: Any = settings.get("routes") or {}
+        if routes and not any("share" in each for each in routes.values()):
+            percent = 100 / len(routes)
+            entry = {"value": f"{percent:.3g}%", "range": [f"{percent / 10:.3g}%", "100%"]}
+            for route in routes if len(routes) > 1 else ():
+                path = ("services", name, "routes", route, "share")
+                yield path, entry | {"reason": "an equal split"}
+        for index, call in enumerate(draft.calls.get(name, ())):
+            if call in draft.guessed_calls and not routes:
+                entry = {"value": "100%", "range": ["1%", "100%"], "reason": "one call per request"}
+                yield ("services", name, "calls", index, "share"), entry
 
 
 def find_block_name(key: str, names: Collection[str]) -> str:

@@ -44,6 +44,7 @@ class ScenarioDraft:
         capacities: The CPUs and workers that each service of the stack has in total.
         duration_s: The duration of a run.
         choices: The guessed value of some keys, followed by its alternatives.
+        guessed_calls: The calls between applications that every request is assumed to make.
     """
 
     nodes: dict[str, dict[str, object]]
@@ -64,6 +65,7 @@ class ScenarioDraft:
     capacities: dict[str, ServiceCapacity] = field(default_factory=dict)
     duration_s: int = 20
     choices: dict[PathTuple, list[object]] = field(default_factory=dict)
+    guessed_calls: list[StackCall] = field(default_factory=list)
 
     @property
     def external_rps(self) -> float:

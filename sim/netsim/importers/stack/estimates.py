@@ -70,6 +70,7 @@ def build_scenario_draft(
     graph: Sequence[StackCall],
     size: tuple[int, int] | None = None,
     load: float | None = None,
+    managers: int | None = None,
 ) -> ScenarioDraft:
     """Estimate everything that a scenario needs in addition to the stack file.
 
@@ -79,11 +80,15 @@ def build_scenario_draft(
         graph: The calls between the services.
         size: The number of nodes and the CPUs per node, or None to assume them.
         load: The total load in req/s, or None to assume it.
+        managers: How many of the nodes are managers, or None to assume that.
     """
-    machines = estimate_cluster_nodes(stack, size)
+    machines = estimate_cluster_nodes(stack, size, managers)
     draft = ScenarioDraft(machines.groups, replica_sets=translator.translate_replica_sets())
     if size is None:
         _record_node_assumptions(draft, machines)
+    elif managers is None and size[0] > 1:
+        group = next(name for name, each in draft.nodes.items() if each.get("role") == "manager")
+        draft.record_assumption(f"nodes.{group}.role", "manager", "roles are not in the stack file")
     draft.choices |= machines.label_choices
     tree = build_call_tree(stack, graph, machines.unschedulable_services)
     _add_services(draft, stack, translator, tree)
@@ -166,6 +171,9 @@ def _add_services(
             ]
             if len(calls) < 2 or name not in routes:
                 draft.calls[translator.names[name]] = calls
+                if infer_service_role(service) != "proxy":
+                    apps = {translator.names[x] for x in callees if _is_application(stack, x)}
+                    draft.guessed_calls += (call for call in calls if call.to in apps)
             else:
                 settings["routes"] = _build_equal_share_proxy_routes(
                     draft, name, [call.to for call in calls]
@@ -175,6 +183,10 @@ def _add_services(
             settings["image"] = {"job_duration": "30s"}
             path = f"services.{translator.names[name]}.image.job_duration"
             draft.record_assumption(path, "30s", "run time of one task of this job", ("1s", "1h"))
+
+
+def _is_application(stack: Stack, name: str) -> bool:
+    return not identify_service(stack.services[name]).is_stateful
 
 
 def _add_external_services(draft: ScenarioDraft, stack: Stack, translator: StackTranslator) -> None:
@@ -356,8 +368,10 @@ def _add_workloads(
     if not tree.entry_points:
         return
     outer = [entry_point for entry_point in tree.entry_points if entry_point.port is None]
-    entry_points = [each for each in tree.entry_points if each.port is not None]
-    rate = (load or default_rps) / len(tree.entry_points)
+    entry_points = [
+        each for each in tree.entry_points if each.port and _keeps_its_port(stack, translator, each)
+    ]
+    rate = (load or default_rps) / (len(entry_points) + len(outer) or 1)
     reason = "" if load else "the load is not in the stack file"
     if outer:
         used = {port.published for each in stack.services.values() for port in each.ports}
@@ -377,6 +391,15 @@ def _add_workloads(
             rate * (1 if entry_point.service in stack.services else len(outer)),
             reason and f"{reason}; {entry_point.evidence}",
         )
+
+
+def _keeps_its_port(stack: Stack, translator: StackTranslator, entry: StackEntryPoint) -> bool:
+    """Return False if Docker refuses the port of an entry point, because another service has it."""
+    for port in stack.services[entry.service].ports:
+        if port.published and port.published == entry.port and port.mode != "host":
+            owner = translator.publishing_service_by_port.get((port.published, port.protocol))
+            return owner in (entry.service, None)
+    return True
 
 
 def _build_equal_share_proxy_routes(

@@ -1,7 +1,7 @@
 # Progress of netsim fix.
 simulating: >-
   Simulating {{ {"thresholds": "the load", "update": "an update of " ~ target, "node": "a crash of " ~ target,
-  "n_plus": "node failures", "spine": "the loss of a spine", "restarts": "the load"}[kind] }}
+  "n_plus": "node failures", "spine": "the loss of a spine", "restarts": "the load", "one_copy": "the load"}[kind] }}
 trying: "Trying to {{ change }}"
 alternatives: Simulating the alternatives of the guesses
 verifying: >-
@@ -41,3 +41,7 @@ unchecked_start: >-
   connections before it listens. Clients that connect more often than the simulated ones can lose
   requests. Add a health check.
 next_limit: At the peak, the {{ resource | resource }} is still about {{ utilization | percent(2) }} utilized (calculated).
+unsafe_setting: a setting of {{ service }} is unsafe at any load
+raised_version: >-
+  The patch raises `version` from {{ old }} to {{ new }}, for a key that it adds. Raise it in every other file that you deploy
+  together with this one, or Docker refuses them with "version mismatched".

@@ -23,11 +23,17 @@ policy: the result holds with any balancing policy
 # Listed only if the capacity search contradicts the runs.
 peak: the peak load can be sustained
 draw: an unlucky deployment passes too
+keeps_data: '{{ service }} keeps its data'
 lossless: the swarm recovers, and no request, call or job fails
 feasible: the swarm can be deployed and has the resources for its load
 
 # Why they are not met.
 loses_work: '{{ "requests, calls or jobs fail" if count else "the swarm does not recover" }}'
+loses_data: >-
+  {% if overlaps %}with start-first, two copies of {{ service }} run at once, which can corrupt or split its data
+  {%- else %}{{ service }} restarts without its data{% endif %}
+rests_on_guess: >-
+  that rests on the guess that {{ conditions | listed }}; state yours with {{ options | listed(limit=2) }}
 fails_if_lasting: >-
   if the peak{% if rps %} of {{ rps | rps }}{% endif %} lasts,
   {% if reason %}{{ reason }}{% else %}{{ threshold }} {{ "fails" if is_final else "cannot be decided" }}{% endif %}

@@ -27,7 +27,9 @@ none_helped: >-
 finding: '{{ fix }} That is the fix for "{{ finding | finding_title }}". No simulation has confirmed it.'
 exits: No setting of Docker keeps the process of {{ where }} from exiting. Fix its image or its configuration.
 undetected: Requests that are sent to a lost node before that is noticed fail, unless their clients retry them.
-only_node: There is no other node that could take over.
+only_node: >-
+  There is no other node that could take over.{% if stores %} Before you add one, pin {{ stores | listed(limit=3) }} to this node
+  by its hostname: on another node, a data store starts empty.{% endif %}
 clients: >-
   No change to the swarm alone helps enough. If your real clients allow it, {{ change }}. That helped in a simulation.
 one_entry: >-

@@ -16,7 +16,7 @@ rescheduled: >-
   {{- ", and it can start without its local files" if has_local_files and (needs or host != "node") and not has_bind_mounts }}
   {{- "; its host port moves with it" if has_host_port }}
 has_copies: >-
-  some requests can fail; it keeps serving if it runs on other {{ host }}s{{ ", but with their data" if is_split }}
+  some requests can fail; it keeps serving if it runs on other {{ host }}s{{ ", without what it wrote on the lost one" if is_split }}
 has_peers: another member can take over, if enough of them run on other nodes
 no_figure: the nodes are unknown, so this was not simulated
 only_range: it depends on when the node fails, and on whether it is the swarm leader

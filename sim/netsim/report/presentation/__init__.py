@@ -77,6 +77,7 @@ def build_run_view(result: ResultData) -> RunView:
         max_load=capacity.describe_max_load(result),
         bottleneck=capacity.describe_bottleneck(result),
         network_range_notes=list(capacity.list_network_uncertainty_notes(result)),
+        service_limits=capacity.list_service_limits(summary),
         capacity_notes=list(capacity.list_capacity_notes(result)),
         slowdowns=list(capacity.list_slowdowns(result)),
         events=describe_events(result),

@@ -43,6 +43,7 @@ MIN_HIGH_TO_LOW_RATIO_TO_SHOW_RANGE = 1.25
 MIN_PLACEMENT_RATIO_TO_SHOW_RANGE = 1.1
 MAX_NETWORK_RANGES_SHOWN = 8
 MAX_SLOWDOWNS_PER_KIND = 2
+MAX_SERVICE_LIMITS = 3
 MAX_UTILIZATION_FAR_FROM_LIMIT = 0.3
 MEASURED_OVERLOAD_MESSAGE_CODES = ("overload.threshold", "overload.errors")
 _SATURATED_TEXT = "the bottleneck is saturated, so requests queue up"
@@ -138,6 +139,18 @@ def is_load_within_max_load_range(result: ResultData) -> bool:
     load_rps = summary.load_rps or 0.0
     ranges = (summary.range_per_s, summary.capacity and summary.capacity.rps)
     return any(each and (each.low or 0) <= load_rps < (each.high or 0) for each in ranges)
+
+
+def list_service_limits(summary: Summary) -> list[KeyFigure]:
+    """Describe what each service with a given CPU time can serve. No guess changes that."""
+    figures = []
+    for each in summary.service_limits[:MAX_SERVICE_LIMITS]:
+        gets = "is guessed to get" if each.is_rps_guessed else "gets"
+        detail = "of its own requests (calculated)"
+        if not summary.is_load_assumed:
+            detail = f"{detail}; it {gets} {format_rps(each.rps)}"
+        figures.append(KeyFigure(f"Limit of {each.service}", format_rps(each.max_rps), detail))
+    return figures
 
 
 def describe_bottleneck(result: ResultData) -> KeyFigure | None:
@@ -419,16 +432,21 @@ def describe_assumption(assumed: AssumedInput) -> AssumptionRow:
     if assumed.kind == "release":
         flag = "a full version in the image's tag"
         return AssumptionRow(f"Release ({name})", assumed.value, "", flag, is_prominent=False)
+    if assumed.kind == "roles":
+        return AssumptionRow("Managers", assumed.value, "", "--managers N", is_prominent=True)
     key = re.sub(r"\.(exponential|lognormal)\.mean$", "", assumed.path)
     label = {
         "cpu_time": f"CPU/request ({name})",
         "node_count": f"Number of {format_group_node(name)}s",
         "cores": f"CPUs per {format_group_node(name)}",
+        "share": f"Share of requests ({name})",
         "load": "Load" if name == "users" else f"Load ({name})",
     }.get(assumed.kind, key)
     flag = {f"services.{name}.work.cpu": f"--cpu {name}=TIME", "load.users.rate": "--load N/s"}.get(
         key, f"--set {key}={'N' if assumed.kind in ('cores', 'node_count') else 'VALUE'}"
     )
+    if assumed.kind == "share":
+        flag = f"--load {name}=N/s"
     value, low, high = map(_format_scenario_value, (assumed.value, assumed.low, assumed.high))
     if assumed.at_low_per_s is None or assumed.at_high_per_s is None:
         return AssumptionRow(label, value, "", flag, assumed.kind in ("cores", "load"))
@@ -454,6 +472,8 @@ def describe_next_step(summary: Summary) -> str:
     for assumed in summary.estimates[:1]:
         if assumed.at_low_per_s and assumed.at_high_per_s:
             lead = "The assumption that matters most is the"
+            if assumed.kind == "share":
+                return f'{lead} load of "{assumed.name}". State it with `--load`.'
             if assumed.kind != "cpu_time":
                 return f"{lead} number of CPUs per node. Set the real one."
             is_extrapolated = any(note.code == "summary.extrapolated" for note in summary.notes)

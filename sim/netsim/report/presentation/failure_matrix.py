@@ -193,6 +193,8 @@ def describe_lost_data(row: FailureImpact) -> str:
     """Return a clause such as `if worker-1 crashes, db restarts without its data`."""
     names = join_with_conjunction(row.lost_data, limit=MAX_NODES_NAMED)
     effect = "restart without their data" if row.lost_data[1:] else "restarts without its data"
+    if row.has_two_writers:
+        effect = "runs twice at once (start-first), which can corrupt or split its data"
     condition = format_failure_condition(row)
     return (
         f"{condition} and there is another, {names} {effect}"
@@ -410,6 +412,8 @@ def _label_row(result: ResultData, row: FailureImpact, leaders: Container[str]) 
 def describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
     """Return how a failure or update ends, and the color for that text."""
     text, tone = _TEXT_AND_TONE_BY_OUTCOME[row.result]
+    if row.has_two_writers:
+        return "risks its data", tone
     missed = [check for check in row.thresholds if is_missed(check)]
     if not missed or row.result not in (Outcome.MISSES_THRESHOLDS, Outcome.OVERLOADED):
         return text, tone

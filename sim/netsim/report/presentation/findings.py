@@ -44,6 +44,7 @@ def list_findings(findings: Iterable[Finding]) -> list[FindingRow]:
             _is_prominent(finding),
             finding.harm,
             _write_headline(finding),
+            finding.is_risk and finding.kind.group == "stack",
         )
         for finding in findings
         # The section on assumptions shows these.
@@ -52,7 +53,11 @@ def list_findings(findings: Iterable[Finding]) -> list[FindingRow]:
 
 
 def _write_headline(finding: Finding) -> str:
-    names = join_with_conjunction(finding.subjects, limit=MAX_SUBJECTS_IN_HEADLINE)
+    # The short forms are in the singular, except one about several services together.
+    conjunction = "or" if finding.kind.short and finding.code != "shared-local-volume" else "and"
+    names = join_with_conjunction(finding.subjects, conjunction, limit=MAX_SUBJECTS_IN_HEADLINE)
+    if names and finding.kind.short:
+        return finding.kind.short.format(names)
     return f"{finding.kind.title}: {names}" if names else finding.kind.title
 
 

@@ -55,14 +55,18 @@ def list_recommendations(result: ResultData) -> list[RecommendationView]:
 
 def describe_data_advice(result: ResultData) -> str:
     """Return what to do first if a failure loses data, or "". No simulated change can cure that."""
-    stores = dict.fromkeys(name for row in result.summary.failure_matrix for name in row.lost_data)
-    if not stores:
-        return ""
-    names = join_with_conjunction(stores, limit=3)
-    return (
-        f"First, keep the data of {names}: use a named volume on a pinned node, shared storage or "
-        "replication."
-    )
+    rows = result.summary.failure_matrix
+    stores = dict.fromkeys(x for row in rows if not row.has_two_writers for x in row.lost_data)
+    overlapping = [row.target for row in rows if row.has_two_writers]
+    steps = []
+    if overlapping:
+        names = join_with_conjunction(overlapping, limit=3)
+        steps.append(f"set update_config.order of {names} to stop-first")
+    if stores:
+        names = join_with_conjunction(stores, limit=3)
+        ways = "use a named volume on a pinned node, shared storage or replication"
+        steps.append(f"keep the data of {names}: {ways}")
+    return f"First, {', and '.join(steps)}." if steps else ""
 
 
 def list_advice_notes(result: ResultData) -> list[str]:
@@ -85,7 +89,7 @@ def list_advice_notes(result: ResultData) -> list[str]:
         texts.append(describe_missing_parts(summary.missing_parts))
     if texts or summary.recommendations or not summary.capacity or result.interrupted:
         return texts
-    if summary.is_load_assumed:
+    if summary.is_load_assumed or summary.fails_by_guess:
         return []
     if summary.load_status != "ok" and summary.result != "pass":
         return [render(message("no_change.none_helped", tried=()))]

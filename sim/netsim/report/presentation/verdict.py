@@ -50,6 +50,9 @@ _MEANING_BY_FAILOVER_METRIC = {
 }
 
 
+MAX_CONDITIONS_NAMED = 3
+
+
 def _describe_time_across_runs(metric: str, time: str, quantile: float) -> str:
     """Return a clause such as `the node is marked Down within 15 s in 95% of runs`."""
     meaning = _MEANING_BY_FAILOVER_METRIC.get([*metric.split("."), ""][1])
@@ -258,6 +261,8 @@ def _describe_checks(result: ResultData) -> Verdict:
     if result.thresholds:
         scope = describe_threshold_scope(result)
         condition = f" with {scope}" if scope == _ALL_NODES_UP else ""
+        if guesses := [render(each) for each in result.summary.conditions]:
+            condition += f", if {join_with_conjunction(guesses, limit=MAX_CONDITIONS_NAMED)}"
         sentence = f"{counts['pass']} of {total} met{condition}.{suffix}"
         return Verdict("PASS", sentence, "warning" if is_alarming else "good")
     sentence = f"No thresholds are set, so nothing was checked.{suffix}"
@@ -294,7 +299,9 @@ def _iter_load_problems(result: ResultData) -> Iterator[str]:
     summary = result.summary
     load = "assumed load" if summary.is_load_assumed else "current load"
     has_failed = any(x.status == "fail" and not x.needs_matrix for x in result.thresholds)
-    if summary.load_status == "overloaded":
+    if summary.fails_by_guess:
+        yield "It fails with the values that netsim has guessed, and passes with others."
+    elif summary.load_status == "overloaded":
         may_suffice = summary.capacity and (summary.capacity.factor.high or 0) > 1
         is_certain = has_failed or not (may_suffice or result.status == "inconclusive")
         excess = "is above the max load" if is_certain else "may be too high"

@@ -248,7 +248,8 @@ class FindingRow(NamedTuple):
         fix: An imperative sentence, or an empty string.
         is_prominent: Whether a short report should show it.
         harm: What it does to the users.
-        headline: Its title and subjects, such as "Service has one replica: api and db".
+        headline: Its short form, such as "Each update takes api or db down".
+        is_stack_risk: Whether it can harm users, and a stack file alone shows it.
     """
 
     severity: Severity
@@ -259,6 +260,7 @@ class FindingRow(NamedTuple):
     is_prominent: bool
     harm: HarmLevel = HarmLevel.NONE
     headline: str = ""
+    is_stack_risk: bool = False
 
 
 class NodeLossRow(NamedTuple):
@@ -310,6 +312,7 @@ class RunView(NamedTuple):
         max_load: The maximum load with its headroom. None if there are no requests.
         bottleneck: The resource that limits the load, with its utilization. None if it is unknown.
         slowdowns: What delays requests or wastes capacity at the current load.
+        service_limits: What each service with a given CPU time can serve by itself.
         capacity_notes: Sentences that qualify the maximum load or explain an overload.
         network_range_notes: Sentences with the ranges of results that the network dominates.
         events: Faults and operations. None if the scenario has none.
@@ -340,6 +343,7 @@ class RunView(NamedTuple):
     max_load: KeyFigure | None
     bottleneck: KeyFigure | None
     slowdowns: list[str]
+    service_limits: list[KeyFigure]
     capacity_notes: list[str]
     network_range_notes: list[str]
     events: EventsView | None

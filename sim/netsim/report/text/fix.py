@@ -26,6 +26,7 @@ from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
 from netsim.report.presentation.case_names import format_failure_condition
 from netsim.report.presentation.failure_matrix import describe_outcome, list_distinct_rows
+from netsim.report.presentation.findings import list_findings
 from netsim.report.presentation.guesses import describe_fact, format_confirmation, state_fact
 from netsim.report.presentation.matrix_figures import format_failures
 from netsim.report.presentation.phrases import drop_period, to_sentence
@@ -71,6 +72,10 @@ def render_fix_text(fix: FixData, next_step: str = "", *, verbose: bool = False)
             *(wrap(describe_fact(each), "  - ") for each in fix.guesses),
         ),
         _format_remaining_failures(fix, verbose=verbose),
+        format_section(
+            "REMAINING RISKS (worst first; netsim check gives their fixes)",
+            *(wrap(f"{each.headline}.", "  - ") for each in list_findings(fix.risks)),
+        ),
         format_notes(_list_notes(fix)),
         _format_thresholds(fix),
     )
@@ -123,7 +128,9 @@ def _describe_goal(goal: GoalName) -> str:
     if goal.kind == "spine":
         return "Thresholds with a spine down"
     if goal.kind == "restarts":
-        return f"Restart policy of {goal.target} outlasts drains"
+        return f"Restart policy of {goal.target} always replaces a task"
+    if goal.kind == "one_copy":
+        return f"No second copy of {goal.target} during an update"
     if goal.kind == "update":
         return f"Failed requests per update{f' of {goal.target}' if goal.target else ''}"
     return f"Failed requests if {goal.target} crashes" if goal.kind == "node" else "Thresholds"

@@ -164,7 +164,8 @@ def _list_all_sections(result: ResultData, view: RunView, *, verbose: bool) -> l
     if view.unknowns and result.summary.load_rps:
         rank = Rank.SUPPORTING if view.matrix.rows else Rank.MAIN
         sections.append(build_ceilings_section(view.unknowns, rank))
-    rank = Rank.SUPPORTING if view.unknowns else Rank.MAIN
+    has_risks = any(row.is_stack_risk for row in view.findings)
+    rank = Rank.SUPPORTING if view.unknowns or has_risks else Rank.MAIN
     sections.append(
         TextSection("Defaults", "assumed, and they may matter", [*view.default_notes], rank)
     )
@@ -198,8 +199,19 @@ def _build_findings_section(view: RunView, *, verbose: bool) -> TextSection:
         rows = [row for row in rows if verbose and row not in view.unknowns.risks]
     losses = len({row.code for row in rows if row.harm is HarmLevel.DATA_LOSS})
     is_main = losses or any(row.severity == "error" for row in rows)
-    blocks = list(_list_findings(rows, verbose=verbose))
-    return TextSection("Findings", "", blocks, Rank.MAIN if is_main else Rank.SUPPORTING, losses)
+    risks = [row for row in rows if row.is_stack_risk]
+    if verbose or not risks:
+        blocks = list(_list_findings(rows, verbose=verbose))
+        rank = Rank.MAIN if is_main else Rank.SUPPORTING
+        return TextSection("Findings", "", blocks, rank, losses)
+    # The risks that a stack file alone shows stay on the screen once its inputs are given.
+    urgent = [x for x in rows if x.harm is HarmLevel.DATA_LOSS or x.severity == "error"]
+    blocks = list(_list_findings(urgent, verbose=False, mentions_hidden=False))
+    if others := [row.headline for row in risks if row not in urgent]:
+        blocks.append(ListEntry("+ " if urgent else "", ". ".join(others) + ".", []))
+    kept = len(blocks)
+    blocks += _list_findings([x for x in rows if x not in (*urgent, *risks)], verbose=False)
+    return TextSection("Findings", "", blocks, Rank.MAIN, kept)
 
 
 def _build_thresholds_section(result: ResultData, view: RunView) -> TextSection:
@@ -271,6 +283,7 @@ def _list_capacity_section_content(
             if times_s[p] is not None
         )
         figures[0] = view.current_load._replace(detail="   ".join(latencies))
+    figures[1:1] = view.service_limits
     width = max((len(each.value) for each in figures if each), default=0)
     rows = [(each.label, f"{each.value:{width}}   {each.detail}") for each in figures if each]
     if view.bottleneck:
@@ -404,7 +417,7 @@ def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[SectionCo
 
 
 def _list_findings(
-    findings: Sequence[FindingRow], *, verbose: bool
+    findings: Sequence[FindingRow], *, verbose: bool, mentions_hidden: bool = True
 ) -> Iterator[SectionContentBlock]:
     """Yield the problems and warnings to print for a run.
 
@@ -423,7 +436,7 @@ def _list_findings(
         if similar and not verbose:
             title += f" (+{similar} similar)"
         yield ListEntry("", title, details)
-    yield from _mention_hidden(len(findings) - len(shown) if shown else 0)
+    yield from _mention_hidden(len(findings) - len(shown) if shown and mentions_hidden else 0)
 
 
 def _list_not_modeled(result: ResultData, *, verbose: bool) -> list[SectionContentBlock]:

@@ -82,5 +82,8 @@ def _iter_cuts(sections: Sequence[TextSection]) -> Iterator[tuple[TextSection, L
 
 
 def _drop_line(text: str) -> str:
+    """Drop the last lines of a section, up to the end of a sentence or a table row."""
     kept = text.splitlines()[:-2]
+    while kept[1:] and not (kept[-1].endswith((".", ")")) or "   " in kept[-1].strip()):
+        kept.pop()
     return "\n".join([*kept, _ELLIPSIS]) if kept[1:] else ""

@@ -38,7 +38,7 @@ def _build_form(risks: Sequence[FindingRow], form: _Form) -> TextSection:
         blocks.append(ListEntry(f"{index + 1}.", text, [risk.fix] if has_fix else []))
     shown = form.listed + form.packed
     if form.packed:
-        text = "; ".join(risk.headline for risk in risks[form.listed : shown])
+        text = ". ".join(risk.headline for risk in risks[form.listed : shown])
         blocks.append(ListEntry("+ ", text, []))
     scope = "worst first"
     if shown < len(risks):

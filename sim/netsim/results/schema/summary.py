@@ -32,6 +32,9 @@ StepName = Literal[
     "failure_fix",
     "headroom",
 ]
+AssumptionKind = Literal[
+    "cpu_time", "cores", "node_count", "roles", "load", "share", "release", "other", "default"
+]
 DefaultName = Literal[
     "start",
     "stop",
@@ -328,7 +331,7 @@ class AssumedInput(ResultModel):
 
     path: str
     """The scenario key, as --set takes it."""
-    kind: Literal["cpu_time", "cores", "node_count", "load", "release", "other", "default"]
+    kind: AssumptionKind
     """What the input describes."""
     name: str
     """The service, node group or workload that it belongs to."""
@@ -344,6 +347,19 @@ class AssumedInput(ResultModel):
     """Maximum load at the highest value."""
     default: DecisiveDefault | None = None
     """Null for an estimate."""
+
+
+class ServiceLimit(ResultModel):
+    """The most requests that a service with a given CPU time can serve, whatever the others do."""
+
+    service: str
+    """Its name."""
+    max_rps: RoundedFloat
+    """The requests of its own that fill its CPUs or workers, by calculation."""
+    rps: RoundedFloat
+    """Those that it gets at the current load."""
+    is_rps_guessed: bool
+    """Whether `rps` rests on a guessed share of the load."""
 
 
 class UnmodeledOption(ResultModel):
@@ -439,6 +455,12 @@ class Summary(ResultModel):
     """The arguments of `netsim run` that would state them, with example values."""
     cpu_ceilings: tuple[CpuCeiling, ...] = ()
     """If the CPU times are unknown: the limits that the input sets for its applications."""
+    service_limits: tuple[ServiceLimit, ...] = ()
+    """While other inputs are guesses: the limit of each service whose CPU time is given."""
+    conditions: tuple[Message, ...] = ()
+    """The guesses within whose ranges a pass would end, each with the point at which it does."""
+    fails_by_guess: bool = False
+    """Whether the runs fail, but pass with other values within the ranges of the guesses."""
     failing_workloads: tuple[str, ...] = ()
     """Workloads that fail at any load and are left out of the capacity."""
     capacity: Capacity | None = None

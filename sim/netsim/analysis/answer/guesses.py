@@ -1,0 +1,197 @@
+"""Step 1, continued: says how the verdict depends on the CPU times and shares that are guesses.
+
+One given value does not make the others known. A pass names the points, within the ranges of the
+guesses, at which a resource would be full. A failure that other values would remove is no verdict.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+
+from netsim.analysis.answer.state import Answer
+from netsim.analysis.answer.step import Step
+from netsim.analysis.capacity.assumption_ranges import name_subject
+from netsim.analysis.experiment.evidence import Evidence, find_worst
+from netsim.analysis.experiment.stopping import CHANGE
+from netsim.core.messages import Message, message
+from netsim.core.time_units import PS_PER_S
+from netsim.core.units import parse_duration
+from netsim.network.build import build_model
+from netsim.network.demand.compute import compute_demand
+from netsim.network.model.entities import Model
+from netsim.results.schema.summary import ServiceLimit
+from netsim.scenario.assumed_values import replace_assumed_values
+from netsim.scenario.assumptions import Assumption
+from netsim.scenario.load_factor import list_counted_workloads
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.service_loads import compute_service_rps
+
+#: A guess has a part in a failure if its best value relieves the busiest resource by this factor.
+MIN_RELIEF_RATIO = 1.1
+_TASK_RESOURCES = ("workers", "threads", "cpu_limit")
+
+
+def _list_guesses(scenario: Scenario) -> list[Assumption]:
+    ranged = (x for x in scenario.assumptions if x.low != x.high and not x.is_fitted)
+    return [each for each in ranged if each.is_cpu_time or each.is_share]
+
+
+def _vary(scenario: Scenario, values: Mapping[Assumption, str]) -> Scenario:
+    return replace_assumed_values(scenario, values) or scenario
+
+
+def _calculate(scenario: Scenario) -> dict[str, float]:
+    """Return the utilization of each resource."""
+    resources = compute_demand(build_model(scenario, audit=True)).resources
+    return {each.name: each.utilization for each in reversed(resources)}
+
+
+def _run(answer: Answer) -> None:
+    metrics = answer.original.metrics
+    assert metrics is not None
+    scenario = answer.base.system
+    guesses = _list_guesses(scenario)
+    answer.update(service_limits=_list_service_limits(metrics.model, guesses))
+    worst = find_worst(answer.verdict)
+    if scenario.is_load_assumed:
+        return
+    if worst.status == "fail":
+        _withdraw_guessed_failure(answer, worst, guesses)
+    else:
+        found = sorted(_iter_conditions(scenario, guesses), key=lambda pair: pair[0])
+        answer.update(conditions=tuple(dict.fromkeys(text for _, text in found)))
+
+
+def _list_service_limits(model: Model, guesses: Sequence[Assumption]) -> tuple[ServiceLimit, ...]:
+    """Return the limits of the services whose CPU time is given, the nearest first."""
+    scenario = model.scenario
+    demand = compute_demand(model)
+    utilizations = {each.name: each.utilization for each in reversed(demand.resources)}
+    rates = compute_service_rps(scenario, demand.rps_by_workload)
+    guessed = {each.subject for each in scenario.assumptions if each.is_cpu_time}
+    limits = []
+    for name, rps in rates.items():
+        tasks = model.services.get(name)
+        if name in guessed or not (tasks and rps and demand.cpus.get(name)):
+            continue
+        cores = sum({task.node.name: task.node.cores for task in tasks}.values())
+        own = (utilizations.get(f"{x.name}/{kind}", 0.0) for x in tasks for kind in _TASK_RESOURCES)
+        max_rps = rps / max(demand.cpus[name] / cores, *own)
+        is_guessed = _is_rps_guessed(scenario, name, guesses)
+        limits.append(
+            ServiceLimit(service=name, max_rps=max_rps, rps=rps, is_rps_guessed=is_guessed)
+        )
+    return tuple(sorted(limits, key=lambda each: each.max_rps / each.rps))
+
+
+def _is_rps_guessed(scenario: Scenario, service: str, guesses: Sequence[Assumption]) -> bool:
+    if scenario.stated_load_rps and len(list_counted_workloads(scenario)) > 1:
+        return True  # The total is split equally among the entry points.
+    usual = compute_service_rps(scenario).get(service, 0.0)
+    variants = (_vary(scenario, {each: each.low}) for each in guesses if each.is_share)
+    return any(not math.isclose(compute_service_rps(x).get(service, 0), usual) for x in variants)
+
+
+def _iter_conditions(
+    scenario: Scenario, guesses: Sequence[Assumption]
+) -> Iterator[tuple[float, Message]]:
+    """Yield each guess that can fill a resource, with the factor by which it must be too low."""
+    usual = _calculate(scenario)
+    for guess in guesses:
+        variant = _vary(scenario, {guess: guess.high})
+        # A utilization is linear in a CPU time and in a share.
+        positions = [
+            (1 - usual.get(name, 0.0)) / (utilization - usual.get(name, 0.0))
+            for name, utilization in _calculate(variant).items()
+            if utilization > 1 > usual.get(name, 0.0)
+        ]
+        if not positions:
+            continue
+        name = name_subject(scenario, guess)
+        if guess.is_share:
+            value, high = (compute_service_rps(each)[name] for each in (scenario, variant))
+        else:
+            value, high = (parse_duration(each) / PS_PER_S for each in (guess.value, guess.high))
+        limit = value + min(positions) * (high - value)
+        yield (
+            limit / value,
+            message("guess.below", service=name, limit=limit, is_rate=guess.is_share),
+        )
+    yield from _iter_entry_conditions(scenario)
+
+
+def _iter_entry_conditions(scenario: Scenario) -> Iterator[tuple[float, Message]]:
+    """Yield the entry points that could not take all of a total load, which is split by a guess."""
+    names = list_counted_workloads(scenario)
+    if not (scenario.stated_load_rps and names[1:]):
+        return
+    for name in names:
+        load = scenario.load[name]
+        alone = scenario.with_workloads({name: load})
+        max_rps = (load.rate.peak_per_s if load.rate else math.inf) / max(
+            _calculate(alone).values()
+        )
+        if load.rate and max_rps < scenario.stated_load_rps:
+            text = message("guess.below", service=load.to.name, limit=max_rps, is_rate=True)
+            yield max_rps / load.rate.peak_per_s, text
+
+
+def _withdraw_guessed_failure(
+    answer: Answer, worst: Evidence, guesses: Sequence[Assumption]
+) -> None:
+    """Make the failed checks inconclusive if a run passes with the best values of the guesses."""
+    scenario = worst.experiment.system
+    peak = max(_calculate(scenario).values(), default=0.0)
+    relieved = {
+        x: max(_calculate(_vary(scenario, {x: x.low})).values(), default=0) for x in guesses
+    }
+    deciding = [each for each in guesses if MIN_RELIEF_RATIO * relieved[each] < peak]
+    # Other routes take what one loses, so only a route that relieves the bottleneck is varied.
+    varied = [each for each in guesses if each in deciding or "routes" not in each.path]
+    variant = _vary(scenario, {each: each.low for each in varied})
+    best = answer.runner.decide(worst.experiment.with_system(variant), CHANGE)
+    if best.point_status != "pass":
+        return
+    named = sorted(deciding or varied, key=relieved.__getitem__)[:2]
+    reason = message(
+        "implicit.rests_on_guess",
+        conditions=[_describe(scenario, each) for each in named],
+        options=[_name_option(scenario, each) for each in named],
+    )
+    update = {"status": "inconclusive", "reason": reason, "margin": None, "more_runs": None}
+    for index, evidence in enumerate(answer.verdict):
+        checks = [x.model_copy(update=update) if x.status != "pass" else x for x in evidence.checks]
+        answer.verdict[index] = replace(evidence, checks=checks)
+    answer.update(fails_by_guess=True)
+
+
+def _describe(scenario: Scenario, guess: Assumption) -> Message:
+    name = name_subject(scenario, guess)
+    if guess.is_share:
+        rps = compute_service_rps(scenario)[name]
+        return message("guess.about", service=name, value=rps, is_rate=True)
+    time_s = parse_duration(guess.value) / PS_PER_S
+    return message("guess.about", service=name, value=time_s, is_rate=False)
+
+
+def _name_option(scenario: Scenario, guess: Assumption) -> str:
+    name = name_subject(scenario, guess)
+    return f"`--load {name}=N/s`" if guess.is_share else f"`--cpu {name}=TIME`"
+
+
+def _is_needed(answer: Answer) -> bool:
+    scenario = answer.base.system
+    is_split = scenario.stated_load_rps and list_counted_workloads(scenario)[1:]
+    return bool(answer.original.metrics and (_list_guesses(scenario) or is_split))
+
+
+GUESSES = Step(
+    name="thresholds",
+    is_needed=_is_needed,
+    estimate_work_s=lambda answer: 0.0,
+    run=_run,
+    always_starts=True,
+    rests_on=("cpu",),
+)

@@ -1,0 +1,7 @@
+# The guessed values on which a verdict rests.
+below: >-
+  {% if is_rate %}{{ service }} gets under {{ limit | number(2) }} req/s
+  {%- else %}{{ service }} needs under {{ limit | duration }} of CPU time per request{% endif %}
+about: >-
+  {% if is_rate %}{{ service }} gets about {{ value | number(2) }} req/s
+  {%- else %}{{ service }} needs about {{ value | duration }} of CPU time per request{% endif %}
