@@ -374,15 +374,12 @@ def test_crash_loop_uses_up_the_attempts_of_a_window(
     assert ("restart-window" in check(file)) == gives_up
 
 
-@pytest.mark.parametrize(("step", "is_local"), [("", True), ("docker push acme/shop", False)])
-def test_image_that_is_deployed_without_a_push_is_local(
-    step: str, tmp_path: Path, *, is_local: bool
-) -> None:
+def test_script_without_a_push_says_nothing_about_an_image_with_an_owner(tmp_path: Path) -> None:
     (tmp_path / "Dockerfile").write_text("FROM python:3.12\n")
-    script = f"docker build -t acme/shop .\n{step}\ndocker stack deploy -c stack.yml shop\n"
+    script = "docker build -t acme/shop .\ndocker stack deploy -c stack.yml shop\n"
     (tmp_path / "deploy.sh").write_text(script)
 
-    assert ("local-image" in check(write(tmp_path, web=WEB | {"image": "acme/shop"}))) == is_local
+    assert "local-image" not in check(write(tmp_path, web=WEB | {"image": "acme/shop"}))
 
 
 def test_stock_include_of_nginx_does_not_hide_a_wrong_port(tmp_path: Path) -> None:

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.compare.run import _align_assumed_clients
+from netsim.analysis.compare.alignment import _align_assumed_clients
 from netsim.analysis.loading import loads
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER
 from tests.importers.stack.helpers import list_entry_points, write_services
