@@ -422,6 +422,8 @@ def describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
     if row.result == Outcome.MISSES_THRESHOLDS:
         worst = max(missed, key=lambda check: check.severity)
         text = _STATE_BY_MISSED_CHECK.get(worst.kind, text)
+        if worst.status != "fail" and worst.kind == "capacity":  # A short tail can be a burst.
+            text = text.replace("stays", "may stay")
     return text, tone
 
 

@@ -36,6 +36,7 @@ from netsim.results.impact.recovery import (
     get_observation_end_ps,
     get_swarm_recovery_time_ps,
 )
+from netsim.results.records.run_record import RecordedEvent
 
 
 class Segment(NamedTuple):
@@ -124,7 +125,6 @@ def measure_work_harm(recovery: Recovery, index: int, scale: Scale) -> Harm:
     record = recovery.record
     start_ps, next_ps = get_fault_and_next_fault_times_ps(record, index)
     until_ps = get_observation_end_ps(record, next_ps)
-    settled_ps = get_swarm_recovery_time_ps(record.failovers[index])
 
     own_history = None
     losses = recovery.list_event_losses(index) if scale == UNSCALED else None
@@ -143,7 +143,11 @@ def measure_work_harm(recovery: Recovery, index: int, scale: Scale) -> Harm:
     else:
         outages_ps = own_history.list_outages_ps(start_ps, record.duration_ps)
         outage_s = sum(last_ps - first_ps for first_ps, last_ps in outages_ps) / PS_PER_S
-    problem = None if scale.is_cut_off else _find_remaining_problem(recovery, settled_ps, next_ps)
+    problem = (
+        None
+        if scale.is_cut_off
+        else _find_remaining_problem(recovery, recovery.record.failovers[index], next_ps)
+    )
     return Harm(
         failed=round(failed, 4),
         counted=round(counted, 4),
@@ -221,9 +225,10 @@ def _find_first_error_ps(history: History, since_ps: int, until_ps: int) -> int:
 
 
 def _find_remaining_problem(
-    recovery: Recovery, settled_ps: int, next_ps: int | None
+    recovery: Recovery, event: RecordedEvent, next_ps: int | None
 ) -> ClientProblem | None:
     """Return why the place is still badly served at the next event or the end of the run."""
+    settled_ps = get_swarm_recovery_time_ps(event)
     until_ps = get_observation_end_ps(recovery.record, next_ps)
     problem = recovery.find_problem(settled_ps, until_ps)
     if problem is None:
@@ -238,7 +243,9 @@ def _find_remaining_problem(
     cause = _find_cause_of_last_failures(recovery, settled_ps, next_ps)
     has_dead_connections = cause is not None and cause.code == CauseCode.DEAD_CONNECTION
     is_severe = problem.is_severe or has_dead_connections or recovery.has_stuck_users(settled_ps)
-    is_lasting = until_ps - settled_ps >= MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
+    # If the swarm never recovers, its clients have been waiting since the event.
+    since_ps = event["at_s"] * PS_PER_S if event.get("recovered_s") is None else settled_ps
+    is_lasting = until_ps - since_ps >= MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
     is_lasting |= recovery.record.cut_short_by == "collapse"
     # Swarm does not replace an entry node, so there is nothing to wait for.
     is_locked_out = cause is not None and cause.code == CauseCode.NO_ENTRY_NODE
