@@ -198,13 +198,13 @@ def read_dotenv(folder: str) -> dict[str, str]:
 
 
 def parse_env_file(text: str) -> dict[str, str]:
-    """Parse `NAME=VALUE` lines. A leading `export` and quotes around a value are removed."""
+    """Parse `NAME=VALUE` lines. A leading `export`, quotes and comments are removed."""
     variables = dict[str, str]()
     for line in text.splitlines():
         name, equals, value = line.strip().removeprefix("export ").partition("=")
         if equals and not name.startswith("#"):
-            quoted = len(value) > 1 and value[0] == value[-1] and value[0] in "'\""
-            variables[name.strip()] = value[1:-1] if quoted else value.partition(" #")[0].strip()
+            quoted = re.fullmatch(r"""(["'])(.*?)\1(?:\s+#.*)?""", value)
+            variables[name.strip()] = quoted[2] if quoted else value.partition(" #")[0].strip()
     return variables
 
 

@@ -162,6 +162,9 @@ def _check_call_cycles_terminate(
         busiest = max(requests, key=requests.__getitem__)
         path = graph[busiest][0].path if graph[busiest] else ("services", busiest[0])
         text = f'a cycle of calls through "{busiest[0]}" multiplies requests without end'
+        if sum(requests.values()) < len(graph):  # It does end, but too slowly.
+            depth = f"deeper than the limit of {MAX_CALL_DEPTH} calls"
+            text = f'a cycle of calls through "{busiest[0]}" can go {depth}'
         help = 'lower the "share" or "count" of a call in the cycle, or set "wait: false"'
         collector.report(path, "CALL_CYCLE", text, help)
 

@@ -267,11 +267,14 @@ def transmit_over_impaired_link(
         maybe_reset_on_late_duplicate_packet(run, skb_id, link.node_id)
     first_out_ps = enqueue_at_link(run, skb_id, hop_id)
     loss_probability = link.loss_probability
+    lossy_link_id = link_id
     if first_out_ps == NEVER:
         return DropCause.RESOURCE
     if is_inbound or link_id == run.outside.port_id:
         routes_id = get_skb_connection(run, skb).connection_routes_id
         if run.connection_routes_table[routes_id].external_host_id == NULL_ROW_INDEX:
+            is_on_client_link = run.outside.loss_probability > loss_probability
+            lossy_link_id = run.outside.port_id if is_on_client_link else link_id
             loss_probability = max(loss_probability, run.outside.loss_probability)
         first_out_ps = cross_client_link(run, skb, hop, first_out_ps, is_inbound=is_inbound)
         if first_out_ps == NEVER:
@@ -283,7 +286,7 @@ def transmit_over_impaired_link(
         wan = run.links[wan_id]
         passing = 1 - loss_probability / PROBABILITY_FIXED_POINT_SCALE
         delay_ps += wan.inbound_delay_ps
-        link_id = link_id if loss_probability else wan_id
+        lossy_link_id = lossy_link_id if loss_probability else wan_id
         loss_probability += int(wan.inbound_loss_probability * passing)
     first_out_ps += delay_ps
     skb.last_packet_arrival_ps += delay_ps
@@ -291,7 +294,7 @@ def transmit_over_impaired_link(
     fragments = count_fragments_per_packet(skb, hop)
     if forward_over_lossy_wire(run, skb_id, first_out_ps, fragments, loss_probability):
         return DropCause.NONE
-    note_drop(run, skb_id, Reason.PACKET_LOSS, link_id)
+    note_drop(run, skb_id, Reason.PACKET_LOSS, lossy_link_id)
     return DropCause.SILENT
 
 
