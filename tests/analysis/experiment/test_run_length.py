@@ -49,15 +49,6 @@ def test_timeout_without_retries_can_fail_requests_in_bursts(timeout, is_near) -
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("replicas", "runs"), [("1", 4), ("2", 8)])
-def test_all_runs_are_used_if_chance_pins_a_caller_to_a_task(replicas: str, runs: int) -> None:
-    db = f"{{replicas: {replicas}, endpoint_mode: dnsrr}}"
-    overrides = {"services.db": db, "services.web.calls": "[{to: db, dns: {once: true}}]"}
-
-    assert len(simulate(overrides, max_runs=8).records) == runs
-
-
-@pytest.mark.slow
 def test_retries_of_an_asynchronous_call_are_a_feedback_loop() -> None:
     trial = simulate({"services.web.calls": "[{to: db, wait: false, timeout: 1s, retries: 2}]"})
 

@@ -18,6 +18,7 @@ MESH = """netsim: 1
 duration: 1s
 warmup: 0s
 nodes: {n: {role: manager, count: 4, cores: 4}}
+outside: {load_balancer: {algorithm: round-robin}}
 services: {web: {replicas: 24, ports: ['80:80']}}
 load: {users: {from: outside, to: 'web:80', rate: {constant: 97/s}, connection: {pool: 24}}}
 """

@@ -116,7 +116,7 @@ def test_limit_per_source_matches_a_real_swarm(
 ) -> None:
     """Docker 28.5.2 and nginx 1.26 with `limit_req` at `rate=4r/s burst=2 nodelay`."""
     call = {"rate_limit": {"rate": "4/s", "burst": 3, "per": "source"}}
-    outside = {"clients": 4, "load_balancer": {"nodes": entry_nodes}}
+    outside = {"clients": 4, "load_balancer": {"algorithm": "round-robin", "nodes": entry_nodes}}
 
     log = run_log(
         call,

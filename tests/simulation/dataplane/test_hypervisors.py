@@ -27,6 +27,7 @@ nodes: {m: {role: manager, cores: 1, profile: zero.yaml}, a: {cores: %d, profile
   b: {cores: %d, profile: zero.yaml}}
 %s
 networks: {net: {driver: overlay}}
+outside: {load_balancer: {algorithm: round-robin}}
 services:
   x: {networks: [net], placement: {constraints: [node.hostname == a-1]},
     ports: [{published: 1, target: 80}], work: {cpu: 8ms, workers: 9}}

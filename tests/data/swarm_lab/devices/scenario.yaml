@@ -8,7 +8,7 @@ swarm: {engine: "28.5"}
 nodes:
   manager: {role: manager, hostnames: [node-1], cores: 1, kernel: "6.12", nic: {offloads: [gso]}}
   worker: {count: 3, hostnames: [node-2, node-3, node-4], cores: 1, kernel: "6.12", nic: {offloads: [gso]}}
-outside: {rtt: 1ms}
+outside: {rtt: 1ms, load_balancer: {algorithm: round-robin}}
 load:
   mesh: {from: outside, to: "web:8080", rate: {constant: 20/s}, connection: new}
   mesh-pool: {from: outside, to: "web:8080", rate: {constant: 20/s}, connection: {pool: 100}}

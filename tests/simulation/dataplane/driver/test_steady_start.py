@@ -156,15 +156,17 @@ LAB: Settings = {
     CONNECTION: f"{{pool: {lab.POOL}, requests: 10}}",
     "load.users.rate": "600/s",
 }
+IN_TURNS = {"outside.load_balancer.algorithm": "round-robin"}
 LAB_CASES: dict[str, Settings] = {
-    "round-robin": {},
-    "random": {"outside.load_balancer.algorithm": "random"},
+    "round-robin": IN_TURNS,
+    "random": {},
     "shared": {
+        **IN_TURNS,
         "services.db.ports": "['81:80']",
         "load": "{db: {from: outside, to: 'db:81', rate: 30/s}, "
         "users: {from: outside, to: 'web:80'}}",
     },
-    "one-address": {"outside.clients": 1},
+    "one-address": {**IN_TURNS, "outside.clients": 1},
 }
 
 
