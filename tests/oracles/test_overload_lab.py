@@ -21,7 +21,6 @@ MISSES = {
     "link-120-retry": ["mean_s"],
     "link-burst-upload": ["failed", "served", "outcome"],
     "drawn1-vip-2": ["errors_s"],
-    "drawn1-vip-3": ["failed"],
     "drawn1-vip-4": ["failed", "served"],
 }
 

@@ -54,9 +54,9 @@ def propose_queue_timeout(cause: Diagnosis) -> Iterator[ScenarioChange]:
         return
     wait_ps = _compute_wait_ps(scenario, name)
     if wait_ps and wait_ps < (spec.work.queue_timeout or math.inf):
-        values = {("services", name, "work", "queue_timeout"): format_exact_duration(wait_ps)}
+        path = ("services", name, "work", "queue_timeout")
         step = message("change.queue_timeout", service=name, timeout_s=wait_ps / PS_PER_S)
-        yield from propose_settings(scenario, values, step)
+        yield from propose_settings(scenario, {path: format_exact_duration(wait_ps)}, step)
 
 
 def propose_pool_timeout(cause: Diagnosis) -> Iterator[ScenarioChange]:
@@ -91,5 +91,6 @@ def propose_cancellation(cause: Diagnosis) -> Iterator[ScenarioChange]:
     if not spec or is_assumed_service(name) or is_data_store(scenario, name):
         return
     if spec.work.on_disconnect == "finish" and _compute_wait_ps(scenario, name):
-        values = {("services", name, "work", "on_disconnect"): "cancel"}
-        yield from propose_settings(scenario, values, message("change.cancel", service=name))
+        path = ("services", name, "work", "on_disconnect")
+        step = message("change.cancel", service=name)
+        yield from propose_settings(scenario, {path: "cancel"}, step)
