@@ -160,6 +160,24 @@ def test_cpu_usage_of_a_group_covers_the_nodes_that_one_side_lacks(baseline: Res
     assert index_changes(comparison)["nodes.worker-*.cpu"].relative.value == pytest.approx(2)
 
 
+@pytest.mark.parametrize(
+    ("settings", "is_regression"),
+    [({}, False), ({"duration": "9s"}, True), ({"profile": "host.yaml"}, True)],
+)
+def test_saved_results_that_differ_only_in_a_name_have_only_noise(
+    baseline: ResultData, settings: dict[str, str], *, is_regression: bool
+) -> None:
+    """A file that the input names may have changed too."""
+    inputs = baseline.inputs | {key: settings[key] for key in settings.keys() & {"profile"}}
+    renamed = inputs | settings | {"services": {"shop": inputs["services"]["web"]}}
+    before = baseline.model_copy(update={"inputs": inputs})
+    after = scale_samples(baseline, {P99: 1.05}).model_copy(update={"inputs": renamed})
+
+    comparison = netsim.compare(before, after)
+
+    assert (comparison.renamed, comparison.regression) == ({"web": "shop"}, is_regression)
+
+
 def test_workload_on_one_side_only_is_noted(baseline: ResultData) -> None:
     workloads = baseline.workload_metrics | {"shop": baseline.workload_metrics["users"]}
     changed = baseline.model_copy(update={"workload_metrics": workloads})

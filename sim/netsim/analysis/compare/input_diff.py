@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Any
 
 import yaml
 
 from netsim.analysis.compare.alignment import are_equivalent
-from netsim.analysis.compare.matching import Renames
+from netsim.analysis.compare.matching import NAMED_SECTIONS, Renames
 from netsim.analysis.compare.result import InputChange
 from netsim.results.result import ResultData
 from netsim.scenario.problems import PathTuple, format_key_path
 
-#: Keys that do not affect a simulation.
-_IGNORED_SCENARIO_KEYS = ("name", "description", "assumed")
+#: Keys that do not affect a simulation. What a stack file sets is among the other keys.
+_IGNORED_SCENARIO_KEYS = ("name", "description", "assumed", "stack")
+#: A file that a setting names. A result does not record its content.
+_FILE_NAME_PATTERN = re.compile(r"\.(ya?ml|csv|tsv|jsonl?|log|txt|gz)\b")
 #: The sections that are listed first.
 _SORT_RANK_BY_SCENARIO_SECTION = {"load": 0, "services": 1, "nodes": 2}
 
@@ -29,6 +32,16 @@ def list_input_changes(a: ResultData, b: ResultData, renames: Renames) -> tuple[
         InputChange(path=format_key_path(path), a=_to_yaml_line(old), b=_to_yaml_line(new))
         for path, old, new in changes
     )
+
+
+def is_only_renamed_or_reordered(a: ResultData, b: ResultData, renames: Renames) -> bool:
+    """Return whether that, and nothing else, explains why the figures of two results differ."""
+    if any(change.path != "--runs" for change in list_input_changes(a, b, renames)):
+        return False
+    if _FILE_NAME_PATTERN.search(str(_collect_scenario_settings_and_options(b))):
+        return False
+    before, after = ([list(x.inputs.get(key) or ()) for key in NAMED_SECTIONS] for x in (a, b))
+    return before != after
 
 
 def list_changed_services(a: ResultData, b: ResultData, renames: Renames) -> list[str]:

@@ -5,13 +5,13 @@ from __future__ import annotations
 import math
 import os
 from collections.abc import Mapping, Sequence
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from typing import Any
 
 from netsim.analysis.compare.alignment import align, find_renames, is_same_system
 from netsim.analysis.compare.diff import compare_results
-from netsim.analysis.compare.input_diff import list_changed_services
+from netsim.analysis.compare.input_diff import is_only_renamed_or_reordered, list_changed_services
 from netsim.analysis.compare.matching import Renames, RowPair, pair_rows
 from netsim.analysis.compare.result import ComparisonData, MetricChange
 from netsim.analysis.compare.row_diff import (
@@ -77,11 +77,30 @@ def compare(
                 options = replace(options, seed=first.seed if seed is None and not like else seed)
                 side = options.open(stack, second, template, (0, 1))
                 return _compare_with_itself(side, find_renames(first, second), (name_a, name_b))
+        if isinstance(first, ResultData) and isinstance(second, ResultData):
+            return _compare_saved(first, second, (name_a, name_b))
         sides = _open_sides(stack, (first, second), options, template)
         gate = _Gate(sides, (name_a, name_b), may_add_own_runs=runs is None)
-        with suppress(Interrupted):
+        try:
             gate.add_runs()
+        except Interrupted:
+            return _add_doubt(gate.compare(), message("analysis.side_interrupted"))
         return gate.compare()
+
+
+def _add_doubt(comparison: ComparisonData, reason: Message) -> ComparisonData:
+    undecided = dict.fromkeys([*comparison.undecided, reason])
+    return comparison.model_copy(update={"undecided": tuple(undecided)})
+
+
+def _compare_saved(a: ResultData, b: ResultData, names: tuple[str, str]) -> ComparisonData:
+    renames = Renames.find(a.inputs, b.inputs)
+    comparison = compare_results(a, b, None if names[0] == names[1] else names, renames)
+    efforts = {x.manifest.command and x.manifest.command.effort for x in (a, b)}
+    is_alike = len(efforts) == 1 and not (comparison.new_findings or comparison.missing_parts)
+    if is_alike and not a.interrupted and is_only_renamed_or_reordered(a, b, renames):
+        return _compare_with_itself(Side(b), renames, names)
+    return comparison
 
 
 @dataclass(frozen=True)
@@ -193,10 +212,9 @@ class _Gate:
         # If the budget has paid for plain runs on one side only, their figures no longer compare.
         lacking = name_rows(list(filter(lacks_figures, self._pair_rows())))
         lost = [row for row in lacking if row in self._suspects]
-        if not lost:
-            return comparison
-        undecided = (*comparison.undecided, message("analysis.rows_riskier", rows=lost))
-        return comparison.model_copy(update={"undecided": undecided})
+        if lost:
+            return _add_doubt(comparison, message("analysis.rows_riskier", rows=lost))
+        return comparison
 
     def add_runs(self) -> None:
         """Simulate what is missing. A certain regression needs no further runs to fail the gate."""

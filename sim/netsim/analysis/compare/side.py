@@ -38,10 +38,12 @@ class Side:
         return calculate_capacity_rps(metrics.model) if metrics else None
 
     def add_own_runs(self, total: int) -> None:
-        """Give the scenario itself this many runs, of the length that it has had."""
+        """Give the scenario itself this many runs, of the same length, if the budget allows."""
         if not self.run or self.result.manifest.runs >= total:
             return
         answer = self.run.answer
+        if not answer.runner.can_afford((total - answer.original.runs) * answer.run_size.work_s):
+            return
         rule = StoppingRule.exactly(total)._replace(may_extend=answer.rule.may_extend)
         self.run.replace_own_runs(answer.runner.decide(answer.original.experiment, rule))
         self.result = self.run.build()

@@ -79,7 +79,7 @@ lasting_failure: >-
 threshold_fails: "This threshold is no longer met: {{ threshold }}."
 no_common_service: The two sides have no service in common, so they may be different applications.
 same_system: >-
-  The two sides differ at most in names and in the order of entries, so only the second was simulated.
+  The two sides differ at most in names and in the order of entries, so both have the figures of the second.
 unknown_inputs: >-
   Unknown: {{ unknowns | map("replace", "cpu", "CPU times") | list | listed }}. Figures that rest on assumed values
   are left out. A change without figures is the one with those values.
