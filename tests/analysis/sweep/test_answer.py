@@ -155,6 +155,14 @@ def test_variants_are_what_they_differ_in(
     assert sort_parameters(sweep) == (choices, conditions)
 
 
+def test_answer_names_the_inputs_that_are_only_assumed() -> None:
+    points = [make_point({"a.b": name}) for name in "xy"]
+
+    sweep = answer(*(point.model_copy(update={"unknowns": ("cpu",)}) for point in points))
+
+    assert "assumed CPU times" in describe_answer(sweep)
+
+
 def test_answer_ends_the_terminal_output_and_starts_the_summary() -> None:
     sweep = make_sweep()
 

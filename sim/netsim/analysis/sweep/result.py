@@ -12,6 +12,7 @@ from netsim.core.messages import Message
 from netsim.core.missing_parts import MissingPart
 from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.schema.thresholds import Status, ThresholdResult, combine_statuses
+from netsim.scenario.assumptions import Unknown
 from netsim.scenario.findings import Finding
 
 #: The metric with the hourly cost of nodes and traffic. It exists if every node group has a price.
@@ -58,6 +59,7 @@ class SweepPoint(AnalysisModel):
             in `.low` and `.high` hold the 95% confidence interval. Those that end in `.range_low`
             and `.range_high` hold the values with a faster or slower network stack.
         samples: The value of each run, for the metrics by which points are compared.
+        unknowns: The inputs that are only assumed, as in `summary.unknowns` of a run.
         findings: The errors and warnings about the point's scenario.
         missing_parts: What internal errors have left out. If the verdict depends on it, the status
             is "error".
@@ -75,6 +77,7 @@ class SweepPoint(AnalysisModel):
     sustained: bool | None = None
     metrics: MetricValues = {}
     samples: dict[str, tuple[RoundedFloat | None, ...]] = {}
+    unknowns: tuple[Unknown, ...] = ()
     findings: tuple[Finding, ...] = ()
     missing_parts: tuple[MissingPart, ...] = ()
     cached: bool = Field(default=False, exclude=True)

@@ -289,7 +289,8 @@ def explain_changes(sweep: SweepData) -> str:
     """Return what the column of changes means, or "" if the table has none."""
     if not _format_changes(sweep.answer):
         return ""
-    return f"The change is that of the {name_metric(sweep.answer.metric or '')} from the reference."
+    name = name_metric(sweep.answer.metric or "")
+    return f"The change is that of the {name} from the reference, in the runs that both have."
 
 
 def _mark_best_points(answer: SweepAnswer) -> dict[int, str]:

@@ -27,7 +27,9 @@ from netsim.core.metrics import list_metrics
 from netsim.core.prices import format_monthly_cost
 from netsim.core.stats.intervals import Estimate
 from netsim.report.presentation.phrases import format_max_load, join_range
+from netsim.report.presentation.unknowns import name_assumed
 from netsim.report.text.sweep_labels import SweepLabels
+from netsim.results.schema.summary import Summary
 
 #: A sentence names at most this many conditions or points.
 MAX_NAMED = 5
@@ -41,7 +43,11 @@ def describe_answer(sweep: SweepData) -> str:
     """Return the sentences that answer a sweep, or "" if it has no answer."""
     if not sweep.answer.frontier:
         return ""
-    return " ".join(filter(None, _AnswerText(sweep).list_sentences()))
+    sentences = _AnswerText(sweep).list_sentences()
+    unknowns = list(dict.fromkeys(name for point in sweep.points for name in point.unknowns))
+    if unknowns:
+        sentences.append(f"This rests on {name_assumed(Summary(unknowns=tuple(unknowns)))}.")
+    return " ".join(filter(None, sentences))
 
 
 def name_metric(metric: str) -> str:
