@@ -84,6 +84,7 @@ def _build_category_axis(names: Sequence[str], width: int) -> dict[str, Any]:
         "ticktext": [_wrap_label(name, width) for name in names],
         "range": [-0.6, len(names) - 0.4],
         "zeroline": False,
+        "ticklabelstandoff": 14,  # A ring on the axis must not touch them.
     }
 
 
@@ -176,15 +177,18 @@ def build_point_chart(sweep: SweepData, metric: JudgedMetric) -> Figure:
     labels = SweepLabels(sweep)
     marks = []
     names = []
+    paths = sweep.changing_parameters or sweep.varied
     for row, point in enumerate(sweep.points):
         value = get_plotted_value(point, metric)
         marks.append(Mark(point, value, row, format_value(point, metric)))
-        names.append(labels.describe(point.values))
+        names.append(labels.name(point.values, paths, is_short=len(paths) == 1))
         if value is None:
             names[-1] += f" ({_describe_cell(point, [metric])})"
     rows = _build_category_axis(names, _ROW_LABEL_WIDTH)
+    if len(paths) == 1:
+        rows["title"] = {"text": escape_label(labels.names[paths[0]])}
     figure = charts.create_figure(
-        110 + 42 * len(names),
+        140 + 42 * len(names),
         xaxis=_build_metric_axis(metric, sweep.simulated_points),
         yaxis=rows | {"range": [len(names) - 0.5, -0.8]},
         margin_r=60,
