@@ -109,3 +109,46 @@ def test_ping_of_a_host_named_after_another_tool_is_read(tmp_path: Path) -> None
     (measurement,) = read_measurements({"host": [str(file)]})
 
     assert (measurement.tool, measurement.value) == ("ping", pytest.approx(56e-6))
+
+
+def measure_pair(host_bps: float, host_busy: float, share: float) -> list[Measurement]:
+    overlay = Measurement("iperf3", share * host_bps, 0.25, mss_bytes=1398, network="overlay")
+    return [Measurement("iperf3", host_bps, host_busy, mss_bytes=1448), overlay]
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("share", [0.1, 0.5, 0.9, 1.0])
+@pytest.mark.parametrize(("host_bps", "host_busy"), [(9.19e9, 0.4), (7e9, 0.95), (0.94e9, 0.1)])
+def test_host_and_overlay_are_both_reproduced(
+    host_bps: float, host_busy: float, share: float
+) -> None:
+    result = calibrate(measure_pair(host_bps, host_busy, share))
+
+    assert result.is_usable
+    assert [row.after for row in result.rows] == pytest.approx(
+        [host_bps, share * host_bps], rel=0.1
+    )
+
+
+@pytest.mark.slow
+def test_slow_overlay_changes_only_the_tunnel() -> None:
+    result = calibrate(measure_pair(9.19e9, 0.4, 1.49 / 9.19))
+
+    assert [row.use for row in result.rows] == ["link_limited", "fitted"]
+    assert result.factors == {}
+    # 1,398 bytes at 1.49 Gbit/s take 7.5 us, of which the other stages need less than 2 us.
+    assert 5500 < result.tunnel_ns < 7500
+
+
+@pytest.mark.full
+def test_overlay_that_is_far_faster_than_its_busy_hosts_gives_no_profile() -> None:
+    assert not calibrate(measure_pair(5e9, 0.95, 2)).is_usable
+
+
+def test_stream_of_events_may_end_with_the_whole_document(tmp_path: Path) -> None:
+    stream, whole = (FILES / f"iperf3-3.22-{name}" for name in ("stream.jsonl", "tcp.json"))
+    (tmp_path / "full.json").write_text(stream.read_text() + whole.read_text())
+
+    full, plain = read_measurements({"host": [str(tmp_path / "full.json"), str(stream)]})
+
+    assert full.value == plain.value

@@ -17,7 +17,7 @@ from statistics import median
 from tempfile import TemporaryDirectory
 
 import netsim
-from netsim.analysis.host_calibration import calibrate, format_profile
+from netsim.analysis.host_calibration import HostCosts, calibrate
 from netsim.importers.benchmarks import read_measurements
 from validation.kernel_lab.recordings import FOLDER
 from validation.kernel_lab.topology import Topology, ip, isolate, shell
@@ -108,9 +108,9 @@ def predict(name: str, profile: str) -> float:
 def compare(*, is_calibrated: bool = True) -> dict[str, float]:
     """Return predicted over measured for each figure that is not fitted."""
     files = {key: [str(RECORDING / f"{x}.txt") for x in names] for key, names in FITTED.items()}
-    factors = calibrate(read_measurements(files)).factors if is_calibrated else {}
+    costs = calibrate(read_measurements(files)) if is_calibrated else HostCosts()
     return {
-        name: predict(name, format_profile("stock", factors)) / median(values)
+        name: predict(name, costs.format_profile()) / median(values)
         for name, values in json.loads((RECORDING / "figures.json").read_text()).items()
         if name not in sum(FITTED.values(), ())
     }

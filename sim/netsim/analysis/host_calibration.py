@@ -1,14 +1,16 @@
-"""Fits up to three factors of a host profile to benchmarks between two idle machines.
+"""Fits a host profile to benchmarks between two idle machines.
 
-Throughput sets the cost of `data`, a round trip between hosts the `idle` delays, and a round trip
-over an overlay the cost of the `container` devices. See `data/host_calibration.yaml`.
+Throughput between the hosts sets the cost of `data`, their round trip the `idle` delays, and a
+round trip over an overlay the cost of the `container` devices. Throughput over an overlay sets the
+`tunnel`'s own cost for each packet. See `data/host_calibration.yaml`.
 """
 
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cache, partial
 from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory
@@ -23,144 +25,340 @@ from netsim.analysis.experiment.runner import Execution, open_runner
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.loading import loads
 from netsim.core.data_files import extract_data_table_values, load_data_table
-from netsim.core.time_units import PS_PER_S
+from netsim.core.grouping import group_by_key
+from netsim.core.time_units import PS_PER_NS, PS_PER_S
 from netsim.importers.benchmarks import Measurement
 from netsim.network.build import build_model
-from netsim.network.linux.host_profile import PS_PER_TIME_UNIT, TIME_FIELD_BY_KEY, load_profile
+from netsim.network.devices.vxlan import VxlanTunnel
+from netsim.network.linux.host_profile import TIME_FIELD_BY_KEY, load_profile
 from netsim.network.path.trace import trace
+from netsim.network.path_builder import TCP_IP_HEADER_BYTES
 
 RULES = extract_data_table_values(load_data_table("host_calibration.yaml"))
-PING_BYTES, TCP_IP_HEADER_BYTES = 64, 52
+PING_BYTES = 64
+#: The Ethernet header, checksum, preamble and gap of a frame.
+FRAME_OVERHEAD_BYTES = 38
+STANDARD_MTU_BYTES, MAX_MTU_BYTES = 1500, 9000
 #: Chance decides whether a flow's thread shares a core with its interrupts.
 BULK_RUNS = 3
-#: The link is too fast to be the limit.
+#: A transfer is simulated for this time, or for this many bits if it is slow, after half as much.
+MIN_BULK_DURATION_S, MIN_BULK_BITS = 0.04, 3e8
+#: A link that is too fast to be the limit.
+UNLIMITED_LINK_BPS = 400 * 10**9
 SCENARIO = """netsim: 1
-duration: 40ms
-warmup: 20ms
 start: cold
-nodes: {n: {count: 2, role: manager, cores: 4, nic: {rate: 400Gbit}}}
+nodes: {n: {count: 2, role: manager, cores: 4}}
 networks: {overlay: {driver: overlay, attachable: true}}
 containers: {a: {node: n-1}, b: {node: n-2}}
 load: {flow: {from: a, to: b, bulk: 1TB}}
 """
-#: Whether a measurement has set a factor, or else why not.
+#: Whether a measurement has set a cost, or else why not. `link_limited` makes it a lower bound.
 Use = Literal["fitted", "compared", "link_limited", "distant", "not_one_flow", "out_of_range"]
 
 
 @dataclass(frozen=True, slots=True)
+class HostCosts:
+    """How the costs of a machine differ from those of a built-in profile.
+
+    Attributes:
+        base: The name of that profile.
+        factors: The factors for groups of its costs.
+        tunnel_ns: The time that a tunnel takes for each packet in addition. It is negative for a
+            tunnel that is cheaper than the base's, and None if no measurement shows it.
+        tunnel_end: Where that time is spent: "encap" or "decap".
+    """
+
+    base: str = "stock"
+    factors: Mapping[str, float] = field(default_factory=dict)
+    tunnel_ns: float | None = None
+    tunnel_end: str = "decap"
+
+    def with_factor(self, name: str, factor: float) -> HostCosts:
+        """Return a copy with another factor for one group."""
+        return replace(self, factors={**self.factors, name: factor})
+
+    def format_profile(self) -> str:
+        """Return the text of a profile file with the costs that differ from the base."""
+        times_ns: dict[str, dict[str, float]] = {}
+        for name, factor in self.factors.items():
+            for stage in RULES["factors"][name]["stages"]:
+                for key in RULES["factors"][name]["keys"]:
+                    if time_ns := self.get_base_ns(stage, key):
+                        times_ns.setdefault(stage, {})[key] = factor * time_ns
+        if self.tunnel_ns is not None:
+            for tunnel in RULES["tunnels"]:
+                stage = f"{tunnel}.{self.tunnel_end if self.tunnel_ns > 0 else 'encap'}"
+                own = times_ns.setdefault(stage, {})
+                usual_ns = own.get("per_packet", self.get_base_ns(stage, "per_packet"))
+                own["per_packet"] = max(0.0, usual_ns + self.tunnel_ns)
+        stages: dict[str, dict[str, Any]] = {}
+        for stage, own in times_ns.items():
+            stages[stage] = {key: float(f"{time_ns:.4g}") for key, time_ns in own.items()}
+            stages[stage] |= {"unit": "ns", "source": "netsim calibrate"}
+        document = {"base": self.base, "stages": stages}
+        return yaml.safe_dump(document, sort_keys=False, default_flow_style=None, width=100)
+
+    def get_base_ns(self, stage: str, key: str) -> float:
+        """Return a time of the base profile, such as the "per_packet" of "nic.rx"."""
+        name, per_ps = TIME_FIELD_BY_KEY[key]
+        return float(getattr(load_profile(self.base).cost(stage), name) / per_ps / PS_PER_NS)
+
+
+@dataclass(frozen=True, slots=True)
 class CalibratedRow:
-    """A measurement, and what the base profile and the fitted one predict, in its unit."""
+    """A measurement, and what the base profile and the fitted one predict, in its unit.
+
+    `is_contradicted` says that the fitted profile does not reproduce it.
+    """
 
     measurement: Measurement
     use: Use
     before: float
     after: float
+    is_contradicted: bool = False
 
 
 @dataclass(frozen=True, slots=True)
-class HostCalibration:
-    """The factors by which a machine's costs exceed those of the built-in profile `base`."""
+class HostCalibration(HostCosts):
+    """The fitted costs, with each measurement beside its prediction.
 
-    base: str
-    factors: dict[str, float]
-    rows: list[CalibratedRow]
+    Attributes:
+        rows: The measurements.
+        link_bps: The rate of the link, if it limited the hosts. The predictions use it.
+    """
+
+    rows: Sequence[CalibratedRow] = ()
+    link_bps: int | None = None
+
+    @property
+    def is_usable(self) -> bool:
+        """Whether the measurements show a cost, and the profile contradicts none of them."""
+        has_costs = bool(self.factors) or self.tunnel_ns is not None
+        return has_costs and not any(row.is_contradicted for row in self.rows)
 
 
 def calibrate(measurements: Sequence[Measurement], base: str = "stock") -> HostCalibration:
-    """Fit each factor for which there are usable measurements to their median."""
-    uses: dict[Measurement, Use] = {each: _classify(each) for each in measurements}
-    factors: dict[str, float] = {}
-    fitted: dict[str, list[Measurement]] = {}
-    for name in RULES["factors"]:
-        evidence = _select_evidence(name, [x for x in uses if uses[x] == "compared"], factors)
-        if evidence:
-            factor = _solve(name, evidence, base, factors)
-            uses.update((each, "fitted" if factor else "out_of_range") for each in evidence)
-            if factor:
-                factors[name], fitted[name] = factor, evidence
-    for name, evidence in fitted.items():  # Each factor has a small effect on the other figures.
-        factors[name] = _solve(name, evidence, base, factors) or factors[name]
+    """Fit each cost for which there are usable measurements to their median."""
+    uses: dict[Measurement, Use] = {each: _classify(each, measurements) for each in measurements}
+    link_bps = _infer_link_bps(uses)
+    fitter = _Fitter(uses, link_bps, HostCosts(base))
+    for _ in range(2):  # Each cost has a small effect on the other figures.
+        fitter.fit_factors()
+        fitter.fit_tunnel()
+    costs = fitter.costs
+    after = {each: _predict(each, costs, link_bps) for each in uses}
+    contradicted = _find_contradicted(uses, after)
     rows = [
-        CalibratedRow(each, use, _predict(each, base, {}), _predict(each, base, factors))
+        CalibratedRow(
+            each, use, _predict(each, HostCosts(base), link_bps), after[each], each in contradicted
+        )
         for each, use in uses.items()
     ]
-    return HostCalibration(base, factors, rows)
+    return HostCalibration(base, costs.factors, costs.tunnel_ns, costs.tunnel_end, rows, link_bps)
 
 
-def format_profile(base: str, factors: Mapping[str, float]) -> str:
-    """Return the text of a profile file with the costs that the factors change."""
-    stages: dict[str, dict[str, Any]] = {}
-    for name, factor in factors.items():
-        for stage in RULES["factors"][name]["stages"]:
-            for key in RULES["factors"][name]["keys"]:
-                field, per_ps = TIME_FIELD_BY_KEY[key]
-                if cost := getattr(load_profile(base).cost(stage), field):
-                    time_ns = factor * cost / per_ps / PS_PER_TIME_UNIT["ns"]
-                    stages.setdefault(stage, {})[key] = float(f"{time_ns:.4g}")
-    stages = {name: x | {"unit": "ns", "source": "netsim calibrate"} for name, x in stages.items()}
-    document = {"base": base, "stages": stages}
-    return yaml.safe_dump(document, sort_keys=False, default_flow_style=None, width=100)
-
-
-def _classify(measurement: Measurement) -> Use:
+def _classify(measurement: Measurement, measurements: Sequence[Measurement]) -> Use:
     if measurement.busy_fraction is None:
         return "distant" if measurement.value * PS_PER_S > RULES["max_host_rtt_ps"] else "compared"
     if not measurement.is_one_free_flow:
         return "not_one_flow"
-    return "link_limited" if measurement.busy_fraction < RULES["min_busy_fraction"] else "compared"
+    if _is_cpu_bound(measurement):
+        return "compared"
+    # iperf3 counts only its own CPU time, and not that of the kernel on another CPU. So an overlay
+    # is limited by its link only if the hosts are no faster.
+    hosts = [x for x in measurements if x.tool == "iperf3" and x.network == "host"]
+    if measurement.network == "host" or not hosts:
+        return "link_limited"
+    fastest = max(hosts, key=_compute_wire_bps)
+    is_slower = _compute_wire_bps(measurement) < RULES["full_link"] * _compute_wire_bps(fastest)
+    is_free = fastest.is_one_free_flow and _is_cpu_bound(fastest)
+    return "compared" if is_slower or is_free else "link_limited"
 
 
-def _select_evidence(
-    name: str, usable: Sequence[Measurement], factors: Mapping[str, float]
-) -> list[Measurement]:
-    """Return the most direct measurements of a factor. Unlike sockperf, ping wakes no server."""
-    overlay_round_trips = [("sockperf", "overlay"), ("ping", "overlay")]
-    if name == "data":
-        kinds = [("iperf3", "host"), ("iperf3", "overlay")]
-    elif name == "idle":
-        kinds = [("sockperf", "host"), ("ping", "host"), *overlay_round_trips]
-    elif "idle" in factors:
-        kinds = overlay_round_trips
-    else:
+def _is_cpu_bound(measurement: Measurement) -> bool:
+    return bool((measurement.busy_fraction or 0) >= RULES["min_busy_fraction"])
+
+
+def _get_mtu_bytes(measurement: Measurement) -> int:
+    """Return the MTU of the link that a measurement's segments need."""
+    packet_bytes = measurement.mss_bytes + _count_header_bytes(measurement)
+    return min(MAX_MTU_BYTES, max(STANDARD_MTU_BYTES, packet_bytes))
+
+
+def _count_header_bytes(measurement: Measurement) -> int:
+    is_tunneled = measurement.network == "overlay"
+    return TCP_IP_HEADER_BYTES + (VxlanTunnel.header_bytes if is_tunneled else 0)
+
+
+def _compute_wire_bps(measurement: Measurement) -> float:
+    """Return the rate that a throughput takes on the link, with all headers."""
+    mtu_bytes = _get_mtu_bytes(measurement)
+    payload_bytes = mtu_bytes - _count_header_bytes(measurement)
+    return measurement.value * (mtu_bytes + FRAME_OVERHEAD_BYTES) / payload_bytes
+
+
+def _infer_link_bps(uses: Mapping[Measurement, Use]) -> int | None:
+    if "link_limited" not in uses.values():
+        return None
+    return round(max(_compute_wire_bps(each) for each in uses if each.tool == "iperf3"))
+
+
+def _find_contradicted(
+    uses: Mapping[Measurement, Use], predicted: Mapping[Measurement, float]
+) -> set[Measurement]:
+    """Return the measurements of each kind whose median the profile misses."""
+    contradicted = {each for each, use in uses.items() if use == "out_of_range"}
+    judged = [each for each, use in uses.items() if use in ("fitted", "link_limited")]
+    for own in group_by_key(((each.tool, each.network), each) for each in judged).values():
+        ratio = median(predicted[each] / each.value for each in own)
+        is_bound = all(uses[each] == "link_limited" for each in own)
+        if ratio < 1 - RULES["tolerance"] or (ratio > 1 + RULES["tolerance"] and not is_bound):
+            contradicted.update(own)
+    return contradicted
+
+
+@dataclass(slots=True)
+class _Fitter:
+    """Improves `costs`, and records in `uses` what became of each measurement."""
+
+    uses: dict[Measurement, Use]
+    link_bps: int | None
+    costs: HostCosts
+
+    def fit_factors(self) -> None:
+        for name in RULES["factors"]:
+            evidence = self._select_evidence(name)
+            if evidence:
+                self._fit_factor(name, evidence)
+        if not self._select_evidence("data"):
+            self._satisfy_bounds()
+
+    def _fit_factor(self, name: str, evidence: Sequence[Measurement]) -> None:
+        bound = math.log(RULES["max_factor"])
+        self._fit(evidence, partial(_scale, self.costs, name), -bound, bound)
+
+    def _satisfy_bounds(self) -> None:
+        """Lower the cost of data if the CPUs could not carry what was measured."""
+        has_host = any(each.tool == "iperf3" and each.network == "host" for each in self.uses)
+        network = "host" if has_host else "overlay"
+        uses: Sequence[Use] = (
+            ["link_limited"] if has_host else ["link_limited", "compared", "fitted"]
+        )
+        bounds = self._select("iperf3", network, uses)
+        if not bounds:
+            return
+        fastest = max(bounds, key=lambda each: each.value)
+        if _predict(fastest, self.costs, None) < RULES["full_link"] * fastest.value:
+            scale = partial(_scale, self.costs, "data")
+            bound = math.log(RULES["max_factor"])
+            self.costs = _solve([fastest], scale, (-bound, bound), None)
+
+    def fit_tunnel(self) -> None:
+        """Fit the tunnel's cost for each packet to the throughput of the overlay."""
+        evidence = self._select("iperf3", "overlay")
+        bounds = self._select("iperf3", "overlay", ["link_limited"])
+        has_host = any(each.tool == "iperf3" and each.network == "host" for each in self.uses)
+        if not (evidence or (bounds and has_host)):
+            return
+        is_sender = all(each.is_sender_busier and _is_cpu_bound(each) for each in evidence)
+        costs = replace(self.costs, tunnel_end="encap" if is_sender else "decap", tunnel_ns=0.0)
+        usual_ns = costs.get_base_ns("vxlan.encap", "per_packet") * costs.factors.get("data", 1)
+
+        def add(log_ratio: float) -> HostCosts:
+            # Starting from a tunnel that costs nothing, small and large times are equally precise.
+            return replace(costs, tunnel_ns=round(usual_ns * (math.expm1(log_ratio) - 1), 1))
+
+        if evidence:
+            highest = math.log(RULES["max_tunnel_ps"] / PS_PER_NS / usual_ns)
+            self._fit(evidence, add, 0.0, highest)
+        else:
+            fastest = max(bounds, key=lambda each: each.value)
+            is_enough = _predict(fastest, costs, None) >= fastest.value
+            self.costs = costs if is_enough else _solve([fastest], add, (0, math.log(2)), None)
+
+    def _fit(
+        self,
+        evidence: Sequence[Measurement],
+        build: Callable[[float], HostCosts],
+        low: float,
+        high: float,
+    ) -> None:
+        costs = _solve(evidence, build, (low, high), self.link_bps)
+        error = _compute_log_error(evidence, costs, self.link_bps)
+        is_close = abs(math.expm1(error)) <= RULES["tolerance"]
+        self.uses.update((each, "fitted" if is_close else "out_of_range") for each in evidence)
+        if is_close:
+            self.costs = costs
+
+    def _select(
+        self, tool: str, network: str, uses: Sequence[Use] = ("compared", "fitted", "out_of_range")
+    ) -> list[Measurement]:
+        usable = (each for each, use in self.uses.items() if use in uses)
+        return [each for each in usable if (each.tool, each.network) == (tool, network)]
+
+    def _select_evidence(self, name: str) -> list[Measurement]:
+        """Return the best measurements of a factor. Unlike sockperf, ping wakes no server."""
+        if name == "data":
+            return self._select("iperf3", "host")
+        host = self._select("sockperf", "host") or self._select("ping", "host")
+        overlay = self._select("sockperf", "overlay") or self._select("ping", "overlay")
+        if name == "idle":
+            return host or overlay
         # An overlay's own share is known only as the difference from the hosts' round trip.
-        return []
-    for kind in kinds:
-        if matching := [each for each in usable if (each.tool, each.network) == kind]:
-            return matching
-    return []
+        return overlay if host and "idle" in self.costs.factors else []
+
+
+def _scale(costs: HostCosts, name: str, log_factor: float) -> HostCosts:
+    return costs.with_factor(name, round(math.exp(log_factor), 3))
+
+
+def _compute_log_error(
+    evidence: Sequence[Measurement], costs: HostCosts, link_bps: int | None
+) -> float:
+    return median(math.log(_predict(each, costs, link_bps) / each.value) for each in evidence)
 
 
 def _solve(
-    name: str, evidence: Sequence[Measurement], base: str, factors: Mapping[str, float]
-) -> float | None:
-    """Return the factor that reproduces the measurements, or None if no plausible one does."""
+    evidence: Sequence[Measurement],
+    build: Callable[[float], HostCosts],
+    bounds: tuple[float, float],
+    link_bps: int | None,
+) -> HostCosts:
+    """Return the costs that `build` makes of a value within bounds, closest to the measurements."""
 
-    def compute_error(log_factor: float) -> float:
-        trial = {**factors, name: math.exp(log_factor)}
-        return median(math.log(_predict(each, base, trial) / each.value) for each in evidence)
+    @cache
+    def compute_error(value: float) -> float:
+        return _compute_log_error(evidence, build(value), link_bps)
 
-    bound = math.log(RULES["max_factor"])
-    if compute_error(-bound) * compute_error(bound) > 0:
-        return None
-    return round(math.exp(brentq(compute_error, -bound, bound, xtol=0.005)), 3)
+    if compute_error(bounds[0]) * compute_error(bounds[1]) > 0:
+        return build(min(bounds, key=lambda each: abs(compute_error(each))))
+    return build(brentq(compute_error, *bounds, xtol=0.005))
 
 
-def _predict(measurement: Measurement, base: str, factors: Mapping[str, float]) -> float:
+def _predict(measurement: Measurement, costs: HostCosts, link_bps: int | None) -> float:
     """Predict a measurement from the same profile file that the user would get."""
+    mtu_bytes = _get_mtu_bytes(measurement)
+    is_bulk = measurement.tool == "iperf3"
+    duration_s = max(MIN_BULK_DURATION_S, MIN_BULK_BITS / measurement.value if is_bulk else 0)
+    duration_ms = round(1000 * min(duration_s, 60))
     with TemporaryDirectory() as folder:
         profile = Path(folder, "profile.yaml")
-        profile.write_text(format_profile(base, factors), encoding="utf-8")
+        profile.write_text(costs.format_profile(), encoding="utf-8")
         overrides = {
+            "duration": f"{duration_ms}ms",
+            "warmup": f"{duration_ms // 2}ms",
             "nodes.n.profile": str(profile),
-            "nodes.n.nic.mtu": min(9000, max(1500, measurement.mss_bytes + TCP_IP_HEADER_BYTES)),
+            "nodes.n.nic": {"rate": f"{link_bps or UNLIMITED_LINK_BPS}bit", "mtu": mtu_bytes},
+            "networks.overlay.mtu": mtu_bytes - VxlanTunnel.header_bytes,
             **{f"containers.{name}.networks": [measurement.network] for name in "ab"},
         }
         scenario = loads(SCENARIO, overrides=overrides)
         model = build_model(scenario)
-    if measurement.tool != "iperf3":
+    if not is_bulk:
         return float(trace(model, "a", "b", PING_BYTES)["total_ns"]) * 1e-9
     with open_runner(Execution(jobs=1), Effort(), 1, "fast") as runner:
         runner.models.add(model)  # Its profile file is gone by now.
         evidence = runner.decide(Experiment(scenario), StoppingRule.exactly(BULK_RUNS))
     runs = (each.workloads["flow"] for each in evidence.records)
-    return median(run.goodput_bytes_in_period for run in runs) * 8 * PS_PER_S / scenario.duration
+    goodput_bytes = max(1, median(run.goodput_bytes_in_period for run in runs))
+    return goodput_bytes * 8 * PS_PER_S / scenario.duration

@@ -43,13 +43,13 @@ def calibrate_profile(
     """Fit a host profile to your own iperf3, sockperf or ping results.
 
     Without files, prints the commands to run. Exits with code 98 if no measurement can be used,
-    for example because the link limited it.
+    for example because the link limited it, or if no profile reproduces all of them.
 
     Examples:
         netsim calibrate
         netsim calibrate throughput.json latency.txt -o profile.yaml
     """
-    from netsim.analysis.host_calibration import calibrate, format_profile
+    from netsim.analysis.host_calibration import calibrate
     from netsim.importers.benchmarks import read_measurements
     from netsim.report.text.calibrate import INSTRUCTIONS, render_calibration
 
@@ -57,12 +57,12 @@ def calibrate_profile(
         typer.echo(INSTRUCTIONS)
         return
     result = calibrate(read_measurements({"host": files or (), "overlay": overlay or ()}))
-    if out and result.factors:
-        write_output(format_profile(result.base, result.factors), out)
+    if out and result.is_usable:
+        write_output(result.format_profile(), out)
     print_result(
         lambda: json.dumps(asdict(result), indent=2),
         lambda: render_calibration(result, str(out) if out else None),
         output_format,
         quiet=False,
     )
-    raise typer.Exit(ExitCode.OK if result.factors else ExitCode.INCONCLUSIVE)
+    raise typer.Exit(ExitCode.OK if result.is_usable else ExitCode.INCONCLUSIVE)

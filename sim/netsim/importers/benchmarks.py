@@ -7,6 +7,7 @@ import math
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from itertools import takewhile
 from typing import Any, Literal
 
 from netsim.scenario.file_scope import COMMAND_LINE
@@ -26,6 +27,7 @@ class Measurement:
         busy_fraction: For iperf3, the share of a CPU that its busier end used.
         is_one_free_flow: For iperf3, whether it ran one TCP flow without a rate limit.
         mss_bytes: For iperf3, the segment size, or 0 if it is unknown.
+        is_sender_busier: For iperf3, whether the busier end is the one that sent.
         file: Where it was read from.
         network: "host" or "overlay".
     """
@@ -35,6 +37,7 @@ class Measurement:
     busy_fraction: float | None = None
     is_one_free_flow: bool = True
     mss_bytes: int = 0
+    is_sender_busier: bool = False
     file: str = ""
     network: str = "host"
 
@@ -94,7 +97,9 @@ def _parse(text: str, file: str) -> Measurement:
 def _parse_iperf3(text: str, file: str) -> Measurement:
     document: dict[str, Any]
     if text.startswith('{"event"'):  # --json-stream
-        document = {line["event"]: line["data"] for line in map(json.loads, text.splitlines())}
+        # With --json-stream-full-output, the whole document follows the events.
+        lines = takewhile(lambda line: line.startswith('{"event"'), text.splitlines())
+        document = {line["event"]: line["data"] for line in map(json.loads, lines)}
     else:
         document = json.loads(text)
     if "error" in document:  # iperf3 3.12 exits with 0 all the same.
@@ -111,6 +116,7 @@ def _parse_iperf3(text: str, file: str) -> Measurement:
         max(cpu["host_total"], cpu["remote_total"]) / 100,
         test["protocol"] == "TCP" and len(start["connected"]) == 1 and not is_limited,
         int(start.get("tcp_mss", start.get("tcp_mss_default", 0))),
+        (cpu["host_total"] > cpu["remote_total"]) != bool(test.get("reverse")),
     )
 
 

@@ -6,7 +6,8 @@ says. They are derived from the latency breakdown and the utilization, without f
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import math
+from collections.abc import Mapping, Sequence
 from functools import cache
 from typing import NamedTuple
 
@@ -16,6 +17,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.cpu_speed import STAGES_WITHOUT_CPU_TIME
 from netsim.network.linux.host_profile import STAGE_DESCRIPTIONS
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
+from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.resources import ResourceMetrics
 from netsim.results.schema.workloads import ValueRange, WorkloadMetrics
 from netsim.scenario.fan_out import count_requests_by_endpoint
@@ -62,6 +64,7 @@ def add_latency_and_throughput_ranges(
     workloads: Mapping[str, WorkloadMetrics],
     resources: Mapping[str, ResourceMetrics],
     spread: NetworkStackTimeUncertainty,
+    runs: RunMetrics | None = None,
 ) -> dict[str, WorkloadMetrics]:
     """Return copies of the workloads' metrics with plausible ranges of latency and throughput.
 
@@ -73,12 +76,18 @@ def add_latency_and_throughput_ranges(
         workloads: The metrics by workload name, including the latency breakdown.
         resources: The metrics of the busiest resources by name.
         spread: The factors by which packet processing may be faster or slower.
+        runs: If given, a transfer's range comes from the time in which it runs.
     """
     cheap, expensive = _list_stage_cost_factors(model, spread)
     updated = {}
     for name, workload in workloads.items():
         load = model.scenario.load[name]
-        cpu, link = _find_max_cpu_and_link_utilization(model, load, resources)
+        groups = _list_cpus_and_links(model, load, resources)
+        if runs and workload.transfer_time_s and workload.transfer_time_s.value:
+            time_ps = workload.transfer_time_s.value * PS_PER_S
+            cpu, link = (_measure_during(runs, names, load.start, time_ps) for names in groups)
+        else:
+            cpu, link = (_find_highest_utilization(resources, names) for names in groups)
         low, high = (
             _compute_throughput_scale_factor(load, workload, factors, cpu, link)
             for factors in (expensive, cheap)
@@ -227,10 +236,10 @@ def _compute_latency_ranges(
     }
 
 
-def _find_max_cpu_and_link_utilization(
+def _list_cpus_and_links(
     model: Model, load: WorkloadSpec, resources: Mapping[str, ResourceMetrics]
-) -> tuple[float, float]:
-    """Return the utilization of the busiest CPU and link on the machines that a workload uses."""
+) -> tuple[list[str], list[str]]:
+    """Return the names of the CPUs and of the links on the machines that a workload uses."""
     endpoints = count_requests_by_endpoint(model.scenario, load.to, load.from_, load.route)
     nodes = {task.node.name for name in (load.from_, *endpoints) for task in model.tasks_of(name)}
     nodes.update(
@@ -238,11 +247,30 @@ def _find_max_cpu_and_link_utilization(
     )
     nodes |= {model.nodes[name].machine for name in nodes if name in model.nodes}
 
-    def find_highest(*kinds: str) -> float:
-        used = (each for each in resources.values() if each.kind in kinds and each.node in nodes)
-        return max((each.utilization.value or 0.0 for each in used), default=0.0)
+    kinds = {name: each.kind for name, each in resources.items() if each.node in nodes}
+    cpus = [name for name, kind in kinds.items() if kind == "cpu"]
+    return cpus, [name for name, kind in kinds.items() if kind in ("nic_tx", "switch")]
 
-    return find_highest("cpu"), find_highest("nic_tx", "switch")
+
+def _find_highest_utilization(
+    resources: Mapping[str, ResourceMetrics], names: Sequence[str]
+) -> float:
+    return max((resources[name].utilization.value or 0.0 for name in names), default=0.0)
+
+
+def _measure_during(runs: RunMetrics, names: Sequence[str], start_ps: int, time_ps: float) -> float:
+    """Return the utilization of the busiest resource during a transfer.
+
+    Utilization is recorded in time slices, and a transfer covers its first and last only in part.
+    """
+    first = runs.records[0]
+    since_ps = max(0, start_ps) // first.slice_ps * first.slice_ps
+    until_ps = math.ceil((start_ps + time_ps) / first.slice_ps) * first.slice_ps
+    until_ps = min(first.duration_ps, until_ps)
+    if until_ps <= since_ps:
+        return 0.0
+    busiest = runs.resources.measure_busiest(names, [(since_ps, until_ps)] * len(runs.records))
+    return min(1.0, busiest.mean * max(1.0, (until_ps - since_ps) / time_ps))
 
 
 def _compute_throughput_scale_factor(
