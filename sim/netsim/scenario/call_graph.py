@@ -5,6 +5,7 @@ An endpoint is a service or a standalone container. A target is the `to` of a ca
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple, TypeVar
@@ -20,12 +21,16 @@ from netsim.scenario.schema.targets import Target, list_targets
 from netsim.scenario.schema.work import LOCALHOST, CallSpec
 
 ClientSpecT = TypeVar("ClientSpecT", WorkloadSpec, CallSpec)
+#: The names and addresses under which a host reaches itself.
+_LOOPBACK_PATTERN = re.compile(r"localhost|127(\.\d+){3}|0\.0\.0\.0")
 #: The keys of a call that say what is requested and when. `client_options` acts through other keys.
 _KEYS_THAT_POOLS_IGNORE = frozenset(
     {
         "route",
         "publish",
         "rate_limit",
+        "max_request_size",
+        "max_response_size",
         "request_size",
         "response_size",
         "share",
@@ -132,6 +137,39 @@ def resolve_node_port_targets(scenario: Scenario) -> Scenario:
     return transform_clients(
         scenario, lambda path, _, client: client.replace(to=targets.get(path, client.to))
     )
+
+
+def is_in_host_namespace(scenario: Scenario, sender: str) -> bool:
+    """Return whether a sender is a node, or a service or container on the host network."""
+    spec = get_endpoint_spec(scenario, resolve_target_to_endpoint(scenario, Target(sender)))
+    return spec.networks == ("host",) if spec else sender in scenario.node_names()
+
+
+def is_loopback_target(scenario: Scenario, target: Target) -> bool:
+    """Return whether a target is a name or address under which a namespace reaches itself."""
+    return bool(_LOOPBACK_PATTERN.fullmatch(target.host)) and target.host not in scenario.endpoints
+
+
+def resolve_loopback_targets(scenario: Scenario) -> Scenario:
+    """Return a scenario in which each loopback target is what its sender's namespace reaches.
+
+    For a node, every spelling becomes `localhost:PORT`. For a task on the host network, it becomes
+    the port's owner at `localhost`. Validation reports those that are left.
+    """
+
+    def resolve(_: PathTuple, sender: str, client: ClientSpecT) -> ClientSpecT:
+        if not (is_loopback_target(scenario, client.to) and is_in_host_namespace(scenario, sender)):
+            return client
+        target = replace(client.to, name=LOCALHOST)
+        if sender not in scenario.node_names():
+            node = getattr(scenario.containers.get(sender.partition(".")[0]), "node", "")
+            owner = resolve_target_to_endpoint(scenario, target, node)
+            target = target if owner == LOCALHOST else replace(target, name=owner, node=LOCALHOST)
+        return client.replace(to=target)
+
+    if not any(is_loopback_target(scenario, client.to) for _, _, client in iter_clients(scenario)):
+        return scenario
+    return transform_clients(scenario, resolve)
 
 
 def find_port_owner(scenario: Scenario, client: ClientSpec) -> str | None:

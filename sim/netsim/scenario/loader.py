@@ -15,7 +15,7 @@ from pydantic import ValidationError
 from netsim.scenario.aliases import resolve_network_aliases
 from netsim.scenario.assumed_values import read_assumed_values
 from netsim.scenario.assumptions import Assumption, Guess
-from netsim.scenario.call_graph import resolve_node_port_targets
+from netsim.scenario.call_graph import resolve_loopback_targets, resolve_node_port_targets
 from netsim.scenario.clients import (
     find_idle_races,
     find_ineffective_schedulers,
@@ -336,7 +336,7 @@ def _build_scenario(
     scenario, alias_problems = resolve_network_aliases(
         resolve_replica_set_targets(point_publish_calls_at_brokers(scenario)), tree, driver_checks
     )
-    scenario = attach_default_network(resolve_node_selectors(scenario))
+    scenario = attach_default_network(resolve_loopback_targets(resolve_node_selectors(scenario)))
     for batch in (alias_problems, validate_scenario(scenario, tree, driver_checks)):
         # A problem at a position that an earlier step reported is usually just a consequence.
         reported = {(problem.file, problem.line, problem.col) for problem in problems}

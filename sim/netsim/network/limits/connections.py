@@ -41,7 +41,7 @@ from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.targets import Target
-from netsim.scenario.schema.work import CallSpec
+from netsim.scenario.schema.work import LOCALHOST, CallSpec
 from netsim.scenario.time_scales import estimate_handling_ps
 
 #: Ports that the kernel can choose when it translates a source port of 1024 or above
@@ -326,6 +326,8 @@ def check_masquerade_port_exhaustion(model: Model) -> Iterator[Limit]:
         if flow is None or not (
             demand.destination.node or flow.reachability.kind in ("nat", "routed")
         ):
+            continue
+        if demand.destination.node == LOCALHOST:  # The host network is never masqueraded.
             continue
         ranges = demand.client_count * len(flow.stops[1])
         target = demand.destination

@@ -62,10 +62,10 @@ class Reachability:
         kind: One of the following. "ingress": through the routing mesh of another node. "vip":
             through IPVS on the source's node. "direct": at the target's own address. "host": at a
             host-mode port of another node, or at an underlay address. "own": at a host-mode port of
-            the source's own node. "proxy": from a node to its own localhost, through docker-proxy.
-            "node": from a node to the bridge address of a local container. "nat", "routed": along
-            the default route, with or without masquerading. "loopback": within one network
-            namespace.
+            the source's own node. "proxy": from a node's namespace to localhost, through
+            docker-proxy. "node": from there to the bridge address of a local container. "nat",
+            "routed": along the default route, with or without masquerading. "loopback": within one
+            network namespace.
         balancer: "ipvs" if IPVS selects the backend, otherwise None.
         candidates: The tasks or hosts that can respond. For IPVS, the newest comes first.
         entry_nodes: The nodes through which the routing mesh can be entered.
@@ -143,6 +143,8 @@ def _resolve_reachability(
         if endpoint is None:
             raise _port_not_on_node_error(model, port, name)
         return _resolve_node_port(model, src, endpoint, port, name, requested_network)
+    if node == LOCALHOST:
+        return _resolve_node_to_localhost(model, model.tasks[src].node.name, port)
     if node:
         return _resolve_node_port(model, src, name, port, node, requested_network)
     if src == OUTSIDE_ENDPOINT:
@@ -516,6 +518,9 @@ def _resolve_through_shared_network(
         return _resolve_host_network_task(model, source, name, tasks, requested_network)
     shared = shared_networks(model, source, name)
     if not shared:
+        local = [task for task in tasks if task.node is source.node and task.service is None]
+        if HOST_NETWORK_NAME in source.networks and local:
+            return _resolve_node_to_local_tasks(model, source.node.name, local)
         if routed := _resolve_container_to_routed_bridge(model, source, tasks):
             return routed
         raise UnreachableError(

@@ -112,6 +112,9 @@ class NetworkSpec(SchemaModel):
     expected_description = "a network such as {driver: overlay}"
 
 
+ALL_ADDRESSES, LOOPBACK_ADDRESS = "0.0.0.0", "127.0.0.1"
+
+
 def _get_port_syntax_hint(text: str) -> str | None:
     """Return a hint for the Compose port notations that scenarios do not support."""
     if re.fullmatch(r"(\d+\.){3}\d+:.*", text):
@@ -184,9 +187,16 @@ class ContainerPortSpec(PublishedPortSpec):
         description="Number of consecutive ports, from `published` and `target` on.",
     )
 
+    host_ip: Annotated[str, choice(ALL_ADDRESSES, LOOPBACK_ADDRESS)] = declare_key(
+        Effect.STEADY,
+        flow_engine=True,
+        default=ALL_ADDRESSES,
+        description="With `127.0.0.1`, only the node itself and its host network reach the port.",
+    )
+
     short_form_json_schema = {
         "type": ["string", "integer"],
-        "pattern": r"^(\d+(-\d+)?:)?\d+(-\d+)?(/\w+)?$",
+        "pattern": r"^((0\.0\.0\.0|127\.0\.0\.1):)?(\d+(-\d+)?:)?\d+(-\d+)?(/\w+)?$",
     }
 
     @property
@@ -194,9 +204,17 @@ class ContainerPortSpec(PublishedPortSpec):
     def size(self) -> int:
         return self.count
 
+    @property
+    def is_local(self) -> bool:
+        """Whether it is published only on the loopback address."""
+        return self.host_ip == LOOPBACK_ADDRESS
+
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
-        """Also expand `[FIRST-LAST:]FIRST-LAST[/PROTOCOL]` to a mapping."""
+        """Also expand `[ADDRESS:][FIRST-LAST:]FIRST-LAST[/PROTOCOL]` to a mapping."""
+        address, _, rest = str(value).partition(":")
+        if address in (ALL_ADDRESSES, LOOPBACK_ADDRESS):
+            return {**cls.expand_short_form(rest), "host_ip": address}
         if not isinstance(value, str) or not _PORT_RANGES_PATTERN.fullmatch(value):
             return super().expand_short_form(value)
         ports, slash, protocol = value.partition("/")

@@ -26,7 +26,8 @@ class Target:
         port: The port number, if one is given.
         is_tasks: Whether the target is `tasks.NAME`, which bypasses the service's VIP.
         node: The node at whose address `name` is reached. The loader turns `node-2:80` into the
-            port's owner and this node.
+            port's owner and this node. It is `localhost` for a task on the host network that
+            connects to its own node's loopback address.
         group: The replica set, shared alias or list that the user named. The fields above then
             describe its first member, for code that needs only one representative.
         members: One target for each service of `group`.

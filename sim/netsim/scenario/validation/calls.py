@@ -22,7 +22,7 @@ from netsim.scenario.schema.targets import TASKS_DNS_PREFIX, list_targets
 from netsim.scenario.schema.work import CallSpec
 from netsim.scenario.validation.collector import ProblemCollector
 from netsim.scenario.validation.networks import check_shared_network
-from netsim.scenario.validation.targets import resolve_host_name
+from netsim.scenario.validation.targets import resolve_target
 
 _FRACTION_ROUNDING_TOLERANCE = 1e-9
 
@@ -78,7 +78,7 @@ def _check_call(collector: ProblemCollector, path: PathTuple, caller: str, call:
         text = f'"{name}" needs a service, but "{target}" is a container'
         collector.report(to_path, "UNKNOWN_SERVICE", text, f'use "to: {target}"')
         return
-    callee = target if target in scenario.services else resolve_host_name(collector, to_path, name)
+    callee = resolve_target(collector, to_path, caller, call.to)
     if callee is None:
         return
     if call.discovery is not None and not (call.to.is_tasks or call.to.group):
@@ -87,7 +87,7 @@ def _check_call(collector: ProblemCollector, path: PathTuple, caller: str, call:
         is_service = target in scenario.services
         collector.report(to_path, "BAD_VALUE", text, help if is_service else 'remove "discovery"')
     check_url_route_exists(collector, path, find_port_owner(scenario, call) or callee, call.route)
-    if callee in scenario.endpoints:
+    if callee in scenario.endpoints and not call.to.node:
         check_shared_network(collector, to_path, caller, callee)
 
 

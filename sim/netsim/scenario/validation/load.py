@@ -2,27 +2,21 @@
 
 from __future__ import annotations
 
-import re
-
 from netsim.core.formatting import join_with_conjunction
 from netsim.scenario.call_graph import (
     find_endpoint_publishing_port,
     format_name_with_kind,
     iter_endpoint_calls,
-    list_port_publishers,
 )
 from netsim.scenario.problems import PathTuple, join_quoted
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.targets import TASKS_DNS_PREFIX
-from netsim.scenario.schema.work import LOCALHOST
 from netsim.scenario.validation.calls import check_url_route_exists
 from netsim.scenario.validation.collector import ProblemCollector
 from netsim.scenario.validation.networks import check_shared_network
-from netsim.scenario.validation.targets import resolve_host_name
+from netsim.scenario.validation.targets import resolve_host_name, resolve_target
 
-#: The names and addresses under which a host reaches itself.
-_LOOPBACK_PATTERN = re.compile(r"localhost|127(\.\d+){3}|0\.0\.0\.0")
 #: Keys that are valid only together with at least one of some other keys.
 _PREREQUISITE_KEYS_BY_KEY = {
     "think_time": ("users",),
@@ -53,7 +47,7 @@ def check_workloads(collector: ProblemCollector) -> None:
         path = ("load", name)
         _check_key_combination(collector, path, workload)
         source = resolve_host_name(collector, (*path, "from"), workload.from_)
-        target = _resolve_workload_target(collector, (*path, "to"), workload)
+        target = resolve_target(collector, (*path, "to"), workload.from_, workload.to)
         if target:
             check_url_route_exists(collector, path, target, workload.route)
         if source and target:
@@ -111,47 +105,13 @@ def _check_key_combination(
         collector.report((*path, "rate"), "OUT_OF_RANGE", text, help)
 
 
-def _resolve_workload_target(
-    collector: ProblemCollector, path: PathTuple, workload: WorkloadSpec
-) -> str | None:
-    name = workload.to.host
-    service = workload.to.name
-    if name == LOCALHOST and workload.from_ in collector.scenario.node_names():
-        return LOCALHOST
-    if _LOOPBACK_PATTERN.fullmatch(name) and name not in collector.scenario.endpoints:
-        _report_loopback_target(collector, path, workload)
-        return None
-    if service in collector.scenario.services:
-        return service
-    return resolve_host_name(collector, path, name)
-
-
-def _report_loopback_target(
-    collector: ProblemCollector, path: PathTuple, workload: WorkloadSpec
-) -> None:
-    """Report a target such as `127.0.0.1:80`, and suggest the spelling that reaches the port."""
-    scenario = collector.scenario
-    host = workload.to.host
-    port = workload.to.port
-    if workload.from_ in scenario.node_names():
-        text = f'"{host}" is an IP address, not a name'
-        target = f"{LOCALHOST}:{port or 'PORT'}"
-    else:
-        text = f'"{host}" can be the target only if "from" is a node'
-        publishers = list_port_publishers(scenario, port)
-        target = publishers[0] if publishers else "SERVICE"
-        if workload.from_ == "outside":
-            target += f":{port if publishers else 'PUBLISHED_PORT'}"
-    collector.report(path, "UNKNOWN_TARGET", text, f'name the target instead, as in "to: {target}"')
-
-
 def _check_target_is_reachable(
     collector: ProblemCollector, path: PathTuple, workload: WorkloadSpec, source: str, target: str
 ) -> None:
     scenario = collector.scenario
     endpoints = scenario.endpoints
     if source in endpoints:
-        if target in endpoints:
+        if target in endpoints and not workload.to.node:
             check_shared_network(collector, path, source, target)
     elif workload.to.is_tasks and target in scenario.services:
         text = f'names that start with "{TASKS_DNS_PREFIX}" resolve only inside containers'

@@ -63,6 +63,9 @@ def check_shared_network(
     if source == target or any(map(collector.driver_checker.is_reachable_by_name, shared)):
         return
     container = scenario.containers.get(source)
+    server = scenario.containers.get(target)
+    if source_networks == ("host",) and container and server and container.node == server.node:
+        return  # Like its node, it reaches a local container at that one's bridge address.
     sender, receiver = (format_name_with_kind(scenario, name) for name in (source, target))
     if shared and not (container and target in container.links):
         text = (

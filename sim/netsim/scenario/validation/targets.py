@@ -3,10 +3,70 @@
 from __future__ import annotations
 
 from netsim.core.formatting import format_count
+from netsim.scenario.call_graph import (
+    find_endpoint_publishing_port,
+    is_in_host_namespace,
+    is_loopback_target,
+    list_port_publishers,
+)
 from netsim.scenario.problems import PathTuple, find_closest_name, suggest_valid_names
-from netsim.scenario.schema.targets import TASK_NAME_PATTERN, Selector
+from netsim.scenario.schema.targets import TASK_NAME_PATTERN, Selector, Target
 from netsim.scenario.schema.types import NAME_REGEX
+from netsim.scenario.schema.work import LOCALHOST
 from netsim.scenario.validation.collector import ProblemCollector
+
+
+def resolve_target(
+    collector: ProblemCollector, path: PathTuple, sender: str, target: Target
+) -> str | None:
+    """Check the `to` of a call or workload from its sender's namespace. Return what it refers to.
+
+    An unknown name is reported as a problem, and the result is None.
+    """
+    scenario = collector.scenario
+    if target.host == LOCALHOST and sender in scenario.node_names():
+        return LOCALHOST
+    if is_loopback_target(scenario, target):
+        _report_loopback_target(collector, path, sender, target)
+        return None
+    if target.node != LOCALHOST:
+        _check_port_is_not_local(collector, path, sender, target)
+    if target.name in scenario.services:
+        return target.name
+    return resolve_host_name(collector, path, target.host)
+
+
+def _report_loopback_target(
+    collector: ProblemCollector, path: PathTuple, sender: str, target: Target
+) -> None:
+    """Report a target such as `127.0.0.1:80`, and suggest the spelling that reaches the port."""
+    publishers = list_port_publishers(collector.scenario, target.port)
+    if is_in_host_namespace(collector.scenario, sender):
+        text = f'no service or container is published at "{target}"'
+        help = 'name the target instead, or add the port to its "ports"'
+    else:
+        text = f'"{target.host}" can be the target only of a node, or on the host network'
+        name = publishers[0] if publishers else "SERVICE"
+        if sender == "outside":
+            name += f":{target.port if publishers else 'PUBLISHED_PORT'}"
+        help = f'name the target instead, as in "to: {name}"'
+    collector.report(path, "UNKNOWN_TARGET", text, help)
+
+
+def _check_port_is_not_local(
+    collector: ProblemCollector, path: PathTuple, sender: str, target: Target
+) -> None:
+    """Report a connection to a node's address at a port that is published only on loopback."""
+    scenario = collector.scenario
+    owner = find_endpoint_publishing_port(scenario, target)
+    if sender == "outside" or sender in scenario.node_names():
+        owner = owner or target.name
+    container = scenario.containers.get(owner or "")
+    ports = [x for x in container.ports if target.port in x.published_ports] if container else []
+    if ports and all(each.is_local for each in ports):
+        text = f'port {target.port} of "{owner}" is published only on 127.0.0.1'
+        help = f'connect to "{LOCALHOST}:{target.port}" from its node, or remove the address'
+        collector.report(path, "NOT_PUBLISHED", text, help)
 
 
 def resolve_host_name(collector: ProblemCollector, path: PathTuple, name: str) -> str | None:

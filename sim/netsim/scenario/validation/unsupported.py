@@ -187,6 +187,8 @@ def iter_features_unsupported_with_task_changes(scenario: Scenario) -> Iterator[
         target = to.node or to.host
         port = to.port
         owner = find_endpoint_publishing_port(scenario, Target(target, port))
+        if to.node == LOCALHOST:
+            owner = to.name
         is_host_port = "host" in _get_port_publish_modes(
             scenario.services.get(owner or target), port
         )
