@@ -39,6 +39,19 @@ def inherit_proxy_sizes(scenario: Scenario) -> Scenario:
     return transform_clients(scenario, lambda path, _, each: each.model_copy(update=sizes[path]))
 
 
+def list_original_sizes(scenario: Scenario, path: PathTuple, key: str) -> list[Distribution]:
+    """Return the given sizes `key` of the call at a path, or of the clients that it passes on."""
+    sizes = []
+    for own_path, source, client in iter_clients(scenario):
+        size = getattr(client, key)
+        if size.is_forwarded or key not in client.changed_fields:
+            continue
+        forwarding = (each for each, share in _follow(scenario, source, client, key) if share)
+        if own_path == path or path in forwarding:
+            sizes.append(size)
+    return sizes
+
+
 def _compute_forwarded_sizes(scenario: Scenario, key: str) -> dict[PathTuple, int]:
     """Return the mean of the size `key`, in bytes, for each call that passes requests on."""
     weights = defaultdict[PathTuple, float](float)
@@ -69,7 +82,8 @@ def _follow(
             for index, call in enumerate(handler.calls, handler.first_call_index):
                 # An earlier call that every request makes is a side call, as for authentication.
                 is_backend = call.wait and (call is handler.calls[-1] or call.share < 1)
-                if is_backend and key not in call.model_fields_set:
+                is_inherited = key not in call.model_fields_set or getattr(call, key).is_forwarded
+                if is_backend and is_inherited:
                     share = handler.get_share(client.route) * call.share
                     yield paths[index], share
                     further = _follow(scenario, name, call, key, name, *seen)

@@ -36,9 +36,11 @@ def import_proxy(
 
 
 def get_settings(imported: ImportedStack, field: str = "value") -> dict[str, dict[str, Any]]:
-    """Return the keys of each call, by its pool."""
+    """Return the keys of each call, by its pool. `test_limits` has those that limit sizes."""
     return {
-        " ".join(call["pool"]): {key: each[field] for key, each in call["settings"].items()}
+        " ".join(call["pool"]): {
+            key: each[field] for key, each in call["settings"].items() if key != "max_request_size"
+        }
         for call in imported.to_dict()["services"]["proxy"]["calls"]
     }
 

@@ -23,6 +23,9 @@ rules:
     set: {connect_timeout: =time(value)}
   - match: '(?:response_header|read)_timeout (\S+)'
     set: {timeout: =time(value)}
+  - match: 'max_size (\S+)'
+    set: {max_request_size: =size(value)}
+  - {match: 'write_timeout (\S+)', if: 0 < seconds(value) < 1, omits: =name}
 
   - match: '(?:dynamic a\b.*|refresh \S+)'
     if: has_tasks
@@ -76,6 +79,8 @@ rules:
   - {match: 'health_interval (\S+)', if: *is_probed, set: {active_check.interval: =time(value)}}
   - {match: 'health_timeout (\S+)', if: *is_probed, set: {active_check.timeout: =time(value)}}
   - {match: 'health_fails (\d+)', if: *is_probed, set: {active_check.failures: =number(value)}}
+  # Measured on 2.11.2: a passed check does not reset the count.
+  - {match: 'health_fails (\d+)', if: number(value) > 1, omits: health_fails that are not in a row}
   - {match: 'health_passes (\d+)', if: *is_probed, set: {active_check.successes: =number(value)}}
 
   - match: 'max_conns_per_host ([1-9]\d*)'
@@ -94,4 +99,3 @@ ignored:
   # Directives that rewrite or filter requests. Their cost is part of the CPU time.
   - '@\S+|header\w*|request_(header|body)|redir|respond|rewrite|uri|method|vars|map|abort|error'
   - 'basic_?auth|encode|compression|trusted_proxies\w*|client_ip_headers|flush_interval|\w+_buffers?'
-  - 'write_timeout'

@@ -46,10 +46,20 @@ rules:
     set:
       discovery: =time(given.get('timeout resolve', '1s'))
   - match: 'server-template \S+ (\d+(?:-\d+)?) .*'
-    if: >-
-      not is_pool and addresses > number(value.split('-')[-1])
-      - (number(value.split('-')[0]) - 1 if '-' in value else 0)
-    omits: number of slots in server-template
+    if: has_tasks and not is_pool
+    set:
+      max_backends: =number(value.split('-')[-1]) - (number(value.split('-')[0]) - 1 if '-' in value else 0)
+  # A truncated answer is discarded. Measured with Docker 28.5.2: 30 tasks work, and 31 do not.
+  - match: '(?:server resolvers|accepted_payload_size) .*'
+    if: has_tasks and 'tcp' not in given.get('nameserver', '').partition('@')[0].split(' ')[-1]
+    set:
+      dns.max_answer_size: =size(given.get('accepted_payload_size', '512'))
+  # A task that has left the answer gets requests for this long.
+  - {match: 'hold obsolete (\S+)', if: has_tasks and seconds(value), omits: hold obsolete}
+  # A short timeout also cuts off ordinary clients.
+  - match: 'timeout (?:client|http-request) (\S+)'
+    if: 0 < seconds(value) < 1
+    omits: =name
 
   - match: balance leastconn
     if: &has_choice is_pool or has_tasks and 'server-template' in given
@@ -122,7 +132,7 @@ ignored:
   # Read by the rules above, or equal to what is simulated.
   - 'address|default-server|default_backend|use_backend|mode|balance|hash-type|option \S+ off'
   - 'server (init-addr|resolve-\w+|port|addr|id|cookie|disabled|enabled|check\S*|maxconn 0)'
-  - 'nameserver|parse-resolv-conf|resolve_retries|accepted_payload_size|hold|timeout retry'
+  - 'nameserver|parse-resolv-conf|resolve_retries|hold (valid|nx|other|refused|timeout)|timeout retry'
   - 'http-check|tcp-check|option (tcp-check|http-keep-alive)|http-reuse (safe|aggressive|always)'
   - 'retry-on conn-failure'
   # Processes, logs and TLS.
@@ -134,4 +144,4 @@ ignored:
   - 'http-re(quest|sponse) ((set|add|del|replace)-(?!timeout|bandwidth)\S+|redirect|auth|capture|use-service)'
   - '(http-request (allow|deny|return)|tcp-request)(?!.*(_rate|_cur|_cnt|track-))'
   # Timeouts that only slow or idle clients reach.
-  - 'timeout (client\S*|http-request|http-keep-alive|tunnel|server-fin|tarpit)'
+  - 'timeout (client-fin|http-keep-alive|tunnel|server-fin|tarpit)'

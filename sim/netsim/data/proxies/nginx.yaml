@@ -3,6 +3,7 @@ language: nginx
 source: https://nginx.org/en/docs/dirindex.html, and measurements of nginx 1.31.1
 confidence: high
 time_unit: s
+kilobyte: 1024
 depends_on_version: true
 file_argument: '(?:nginx|openresty)\b[^&|]{0,200}? -c +([\w./-]+)'
 files:
@@ -39,6 +40,16 @@ rules:
     set: {connect_timeout: =time(value)}
   - match: '[a-z]+_ignore_client_abort on'
     set: {ignore_disconnect: true}
+  # A larger request gets status 413.
+  - match: '[a-z]+_pass .*'
+    if: "'stream' not in given"
+    set: {max_request_size: 1MiB}
+  - match: 'client_max_body_size (\S+)'
+    set: {max_request_size: =size(value)}
+  # A short timeout also cuts off ordinary clients.
+  - match: '(?:client_(?:body|header)|\w*send|resolver)_timeout (\S+)'
+    if: seconds(value) < 1
+    omits: =name
 
   # Since 1.29.7, an upstream block keeps 32 connections, and HTTP/1.1 is the default.
   - match: '(?:upstream|keepalive \d+(?: local)?)'
@@ -150,5 +161,5 @@ ignored:
   - '\w+_headers?|\w+_param|\w+_redirect|\w*real_ip\w*|proxy_cookie_\w+|sub_filter\w*|merge_slashes'
   - 'fastcgi_(index|split_path_info)|\w+_intercept_errors|gzip\w*|brotli\w*|chunked_transfer_encoding'
   - 'limit_(req|conn)_status|[a-z]+_(cache_\w+|no_cache)|proxy_protocol|proxy_pass_request_body'
-  # Sizes, and timeouts that only slow clients and uploads reach.
-  - '\w*buffer\w*|\w+_size|client_\w+|\w*send_timeout|reset_timedout_connection|resolver_timeout'
+  # Buffers and pools, which change where data is kept, but reject no ordinary request.
+  - '\w*buffer\w*|\w+_(temp_file\w*|pool|chunk)_size|client_body_in_file_only|reset_timedout_connection'

@@ -89,6 +89,11 @@ rules:
     if: "'inflightreq.sourcecriterion.ip' not in given | join and 'inflightreq.sourcecriterion.requestheader' not in given | join"
     set: {limit.concurrency: =number(value)}
 
+  - match: 'buffering\.maxrequestbodybytes (\S+)'
+    set: {max_request_size: =size(value)}
+  - match: 'buffering\.maxresponsebodybytes (\S+)'
+    set: {max_response_size: =size(value)}
+
 ignored:
   # Read by the rules above or by the software preset, or equal to what is simulated.
   - 'tasks|rule\w*|service|middlewares|priority|chain|providers\.(file|(docker|swarm)(?!\.watch))|\S+\.watch (?i:true)|configfile'
@@ -100,10 +105,10 @@ ignored:
   - 'x-\S+|api|ping|global|core|log\w*|accesslog\w*|metrics|tracing|observability|pilot|tls|certificatesresolvers'
   - '(serverstransport\.)?(insecureskipverify|rootcas|servername|certificates)'
   - 'entrypoints(\.[^. ]+)?(?= )|entrypoints\.[^. ]+\.(address|asdefault|http[23]?|udp|forwardedheaders|proxyprotocol)'
-  - 'entrypoints\.[^. ]+\.(reuseport|observability|tls|redirect|transport\.respondingtimeouts\.readtimeout)'
+  - 'entrypoints\.[^. ]+\.(reuseport|observability|tls|redirect|transport\.respondingtimeouts\.readtimeout(?! [1-9]\d{0,2}ms$))'
   - 'docker|acme|web|debug|defaultentrypoints'
   # Middlewares that rewrite or filter requests. Their cost is part of the CPU time.
   - 'redirect\w+|headers|(add|strip)prefix\w*|replacepath\w*|ip(allow|white)list|(basic|digest)auth'
-  - 'compress|buffering\.(max|mem)\w+bytes|contenttype|loadbalancer\.(responseforwarding|proxyprotocol)'
+  - 'compress|buffering\.mem\w+bytes|contenttype|loadbalancer\.(responseforwarding|proxyprotocol)'
   # A middleware from elsewhere, unless its name suggests that it shapes traffic.
   - 'missing middleware(?!.*(limit|throttl|retry|breaker|inflight|buffer|cache))'

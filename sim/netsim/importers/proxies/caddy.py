@@ -120,13 +120,22 @@ def _fill_in(word: str, args: Sequence[str]) -> Sequence[str]:
     return [_ARGUMENT_PATTERN.sub(lambda m: "".join(args[int(m[1] or m[2]) :][:1]), word, 9)]
 
 
-def _visit(config: ProxyConfig, block: Sequence[Directive], condition: str) -> None:
+def _visit(
+    config: ProxyConfig,
+    block: Sequence[Directive],
+    condition: str,
+    limits: Sequence[Directive] = (),
+) -> None:
+    # A limit for only some requests is not that of the route's traffic.
+    bodies = (each for each in select(block, "request_body") if each.value in ("", "*", "/*"))
+    limits = select((inner for each in bodies for inner in each.block), "max_size") or limits
     for each in block:
         matcher = each.value if each.value.startswith(("/", "@", "*")) else ""
         if each.name in _SCOPES:
-            _visit(config, each.block, condition + matcher)
+            _visit(config, each.block, condition + matcher, limits)
         elif each.name in ("reverse_proxy", "php_fastcgi"):
             proxy = each._replace(args=each.args[bool(matcher) :])
+            proxy = proxy._replace(block=(*proxy.block, *limits))
             config.upstreams.append(_build_upstream(proxy, condition + matcher))
             config.directives += config.upstreams[-1].directives
         elif each.name == "handle_errors":  # An error page is harmless, but a fallback is not.

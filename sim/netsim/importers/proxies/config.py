@@ -76,12 +76,14 @@ class Upstream(NamedTuple):
         condition: The path or matcher that selects the route. Of several routes to one pool, the
             one with the shortest condition is taken to get the traffic.
         is_minor: Whether the route is unlikely to get the traffic, whatever its condition.
+        names: The names by which the proxy's log can refer to it.
     """
 
     servers: Sequence[Server]
     directives: Sequence[Directive]
     condition: str = ""
     is_minor: bool = False
+    names: Sequence[str] = ()
 
 
 @dataclass(slots=True)

@@ -39,7 +39,8 @@ def read_haproxy(source: ProxySource) -> ProxyConfig:
                 directives += resolvers.get(name, ())
             if servers:
                 condition = conditions.get(section.value, "")
-                config.upstreams.append(Upstream(servers, directives, condition))
+                upstream = Upstream(servers, directives, condition, names=[section.value])
+                config.upstreams.append(upstream)
     return config
 
 

@@ -173,7 +173,7 @@ class _Reader:
             elif "down" not in each.args[1:]:
                 servers.append(Server.parse(each.value, each))
                 directives += [each.derive(*arg.split("=", 1)) for arg in each.args[1:]]
-        return Upstream(servers, directives, path)
+        return Upstream(servers, directives, path, names=[server.host])
 
 
 def _get_limit(directive: Directive) -> float:

@@ -66,6 +66,7 @@ def translate_directives(
         "given": {each.name: " ".join(each.args) for each in directives},
         "number": int,
         "seconds": seconds,
+        "size": partial(_format_size, kilo=table.get("kilobyte", 1000)),
         "time": lambda text: _format_seconds(text if isinstance(text, float) else seconds(text)),
     }
     settings: dict[str, CallSetting] = {}
@@ -167,6 +168,15 @@ def parse_seconds(text: str, default_unit: str) -> float:
     if not parts or "".join(number + unit for number, unit in parts) != text:
         raise ValueError("not a duration")
     return sum(float(number) * _SECONDS_BY_UNIT[unit or default_unit] for number, unit in parts)
+
+
+def _format_size(text: str, kilo: int) -> str | None:
+    """Convert a size such as `10m` or `1MiB` for a scenario. Zero gives None, as it is no limit."""
+    match = re.fullmatch(r"(\d{1,15}(?:\.\d+)?)([kmgt]?)(i?)b?", text.lower())
+    if match is None:
+        raise ValueError("not a size")
+    size_bytes = float(match[1]) * (1024 if match[3] else kilo) ** " kmgt".index(match[2] or " ")
+    return f"{round(size_bytes)}B" if size_bytes else None
 
 
 def _format_seconds(seconds: float) -> str | None:

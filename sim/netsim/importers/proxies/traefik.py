@@ -127,10 +127,15 @@ class _Reader:
         redirects = bool(select(middlewares, "redirectscheme.scheme")) and not has_tls
         is_minor = protocol != "http" or redirects
         for service in self._list_services(protocol, router, owners):
+            keys = (each.label[1].lower() for each in (*router, *service) if each.label)
+            names = [match[3] for match in map(_OBJECT_PATTERN.search, keys) if match]
+            names += [each.value for each in _list_values(router, "service")]
+            names += re.findall(r"Host\(.([\w.-]+)", rule.value)
             servers, own = self._list_servers(service, rule, owners)
             directives = [*own, *service, *self._get_transport(protocol, service), *middlewares]
             if servers:
-                self.config.upstreams.append(Upstream(servers, directives, condition, is_minor))
+                upstream = Upstream(servers, directives, condition, is_minor, names)
+                self.config.upstreams.append(upstream)
 
     def _list_services(
         self, protocol: str, router: Sequence[Directive], owners: Sequence[str]

@@ -81,6 +81,7 @@ class StackProxy:
         ports_by_service: The ports to which any of its routes send requests. None is unknown.
         depends_on_release: Whether its calls differ between the releases that its tag allows.
         local_servers: The upstream servers at a TCP port of the loopback address.
+        service_by_alias: The service behind each name that its log can have for an upstream.
     """
 
     calls: list[ProxyCall] = field(default_factory=list)
@@ -92,6 +93,7 @@ class StackProxy:
     ports_by_service: dict[str, list[int | None]] = field(default_factory=dict)
     depends_on_release: bool = False
     local_servers: list[Server] = field(default_factory=list)
+    service_by_alias: dict[str, str] = field(default_factory=dict)
 
     def get_call(self, service: str) -> ProxyCall | None:
         """Return the call that reaches a service, if there is one."""
@@ -225,6 +227,8 @@ class _Linker:
             elif servers := self._resolve_servers(upstream):
                 used |= {(each.name, each.location, each.label) for each in upstream.directives}
                 self._add_call(self._build_call(upstream, servers))
+                for alias in upstream.names:
+                    self.proxy.service_by_alias.setdefault(alias.lower(), next(iter(servers)))
                 for name, server in servers.items():
                     self.proxy.ports_by_service.setdefault(name, []).append(server.port)
         self.omitted += [
@@ -289,7 +293,9 @@ class _Linker:
             self.proxy.calls.append(call)
             return
         known = [each[:2] for each in first.settings]
-        self.omitted += [each.directive for each in call.settings if each[:2] not in known]
+        # A route for uploads has a size limit of its own, which other requests never meet.
+        compared = (each for each in call.settings if each.key != "max_request_size")
+        self.omitted += [each.directive for each in compared if each[:2] not in known]
         self.omitted += [s.directive for n, s in call.servers.items() if not self.proxy.get_call(n)]
 
 

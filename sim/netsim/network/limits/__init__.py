@@ -30,6 +30,7 @@ from netsim.network.limits import (  # noqa: F401 (importing a module registers 
     open_files,
     placements,
     ports,
+    proxies,
     racks,
     restart_policies,
     single_points,

@@ -23,6 +23,9 @@ title: >-
     "connections": "Server connections",
     "conntrack": "Conntrack entries",
     "cpu.limit": "Task CPU limit",
+    "dns-answer": "Tasks in a DNS answer",
+    "proxy-slots": "Backend slots of a proxy",
+    "message-size": "Message size (bytes)",
     "dns-lookups": "Concurrent DNS lookups",
     "dns-rate": "DNS queries per second",
     "dynamic-ports": "Auto-assigned ports",
@@ -266,6 +269,19 @@ dns_lookups: >-
   ({{ rtt_s | duration }} each), and Docker forwards {{ max | number }} at a time.
   {%- if used > max %} The others wait for up to 4 s and are then refused.{% endif %}
 fix_dns_lookups: Use keep-alive connections, cache DNS in the container, or add replicas.
+dns_answer: >-
+  {{ service }} has up to {{ used | plural("task") }}, and the DNS answer of {{ size_bytes | number }} bytes that
+  {{ proxy }} accepts holds {{ max | number }}. With more, {{ proxy }} loses all of them.
+fix_dns_answer: In HAProxy, set `accepted_payload_size 8192` in the resolvers section.
+proxy_slots: >-
+  {{ service }} has {{ used | plural("task") }}, and {{ proxy }} sends requests to at most {{ max | number }}.
+fix_proxy_slots: Raise the number of slots in server-template.
+message_size: >-
+  The largest 1% of the {{ kind }}s through {{ proxy }} have at least {{ used | number }} bytes, and it
+  rejects those above {{ max | number }}.
+fix_message_size: >-
+  {% if kind == "request" %}Raise client_max_body_size in nginx, max_size in Caddy or maxRequestBodyBytes in Traefik.
+  {%- else %}Raise maxResponseBodyBytes in Traefik.{% endif %}
 dns_rate: >-
   {{ node }} sends {{ used | number }} DNS queries/s for external names, and its resolver accepts
   {{ max | number }}.{% if used > max %} It drops the others, and their clients wait for 5 s.{% endif %}

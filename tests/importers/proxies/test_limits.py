@@ -1,0 +1,113 @@
+"""Limits that a proxy has by default or by a directive, and that only size or scale reaches."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import netsim
+from netsim.network.build import build_model
+from netsim.network.limits import check_limits
+from netsim.scenario.overrides import Overrides
+
+HAPROXY = """resolvers docker
+  nameserver dns 127.0.0.11:53
+  {0}
+defaults
+  mode http
+frontend front
+  bind :80
+  default_backend web
+backend web
+  server-template web 50 tasks.web:3000 check resolvers docker init-addr none
+"""
+CONFIGS = {
+    "haproxy:3.2": ("/usr/local/etc/haproxy/haproxy.cfg", HAPROXY),
+    "nginx:1.31": (
+        "/etc/nginx/conf.d/default.conf",
+        "server {{ listen 80; {0} location / {{ proxy_pass http://web:3000; }} }}",
+    ),
+    "caddy:2.11": ("/etc/caddy/Caddyfile", ":80 {{\n{0}\nreverse_proxy web:3000\n}}\n"),
+}
+STACK = """services:
+  lb: {{image: "{0}", ports: ["80:80"], configs: [{{source: lb, target: {1}}}]}}
+  web: {{image: "node:22", command: node server.js, deploy: {{replicas: 2}}}}
+configs:
+  lb: {{file: ./proxy.conf}}
+"""
+
+
+def load(folder: Path, image: str, directive: str, values: dict[str, Any]) -> Any:
+    target, config = CONFIGS[image]
+    (folder / "proxy.conf").write_text(config.format(directive))
+    (folder / "stack.yml").write_text(STACK.format(image, target))
+    return netsim.load(folder / "stack.yml", Overrides(values, load_rps=20, nodes="3x4"))
+
+
+def get_status(scenario: Any, code: str) -> str | None:
+    limits = check_limits(build_model(scenario, audit=True))
+    return next((each.status for each in limits if each.id == code), None)
+
+
+@pytest.mark.parametrize(
+    ("directive", "replicas", "is_exceeded"),
+    [("", 30, False), ("", 31, True), ("accepted_payload_size 8192", 31, False)],
+)
+def test_haproxy_loses_its_backends_at_the_31st_task(
+    tmp_path: Path, directive: str, replicas: int, *, is_exceeded: bool
+) -> None:
+    """Measured with HAProxy 3.2.26 on Docker 28.5.2."""
+    scenario = load(tmp_path, "haproxy:3.2", directive, {"services.web.replicas": replicas})
+
+    assert (get_status(scenario, "dns-answer") == "exceeded") == is_exceeded
+
+
+@pytest.mark.parametrize(
+    ("image", "directive", "size", "is_exceeded"),
+    [
+        ("nginx:1.31", "", "1MiB", False),
+        ("nginx:1.31", "", "2MB", True),
+        ("nginx:1.31", "", "{exponential: {mean: 300kB}}", True),  # 3% are larger.
+        ("nginx:1.31", "client_max_body_size 2m;", "2MiB", False),
+        ("nginx:1.31", "client_max_body_size 0;", "1GB", False),
+        ("caddy:2.11", "", "2MB", False),
+        ("caddy:2.11", "request_body {\nmax_size 1MB\n}", "1MiB", True),
+    ],
+)
+def test_request_must_fit_the_body_limit(
+    tmp_path: Path, image: str, directive: str, size: str, *, is_exceeded: bool
+) -> None:
+    scenario = load(tmp_path, image, directive, {"load.users.request_size": size})
+
+    assert (get_status(scenario, "message-size") == "exceeded") == is_exceeded
+
+
+@pytest.mark.parametrize(
+    ("image", "directive", "setting"),
+    [
+        ("haproxy:3.2", "hold obsolete 30s", "hold obsolete"),
+        ("haproxy:3.2", "hold obsolete 0s", None),
+        ("haproxy:3.2", "hold valid 10s", None),
+        ("nginx:1.31", "client_body_timeout 50ms;", "client_body_timeout"),
+        ("nginx:1.31", "client_body_timeout 10s;", None),
+    ],
+)
+def test_directive_is_listed_only_if_its_value_can_matter(
+    tmp_path: Path, image: str, directive: str, setting: str | None
+) -> None:
+    findings = load(tmp_path, image, directive, {}).not_modeled
+
+    listed = [each.detail.params["setting"] for each in findings if each.code == "proxy-setting"]
+    assert listed == ([setting] if setting else [])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("cpu", "status"), [("1ms", "pass"), ("60ms", "inconclusive")])
+def test_tasks_beyond_the_slots_cannot_carry_a_pass(tmp_path: Path, cpu: str, status: str) -> None:
+    values = {"services.lb.calls[0].max_backends": 1, "services.web.work.cpu": cpu}
+
+    result = netsim.run(load(tmp_path, "haproxy:3.2", "", values), effort="verdict", runs=2)
+
+    assert result.status == status
