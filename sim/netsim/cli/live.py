@@ -49,12 +49,12 @@ PrometheusOption = Annotated[
     ),
 ]
 RequestsOption = Annotated[
-    Path | None,
+    list[Path] | None,
     declare_option(
         "--requests FILE",
         "Read request rates, sizes and latencies from a proxy access log, a k6 or Locust results "
-        "file, or a HAR file. With --prometheus, this can also be the name of a counter, "
-        "such as traefik_entrypoint_requests_total.",
+        "file, or a HAR file. Repeatable, such as for each replica of a proxy. With --prometheus, "
+        "this can also be the name of a counter, such as traefik_entrypoint_requests_total.",
         TRAFFIC_HELP_HEADING,
     ),
 ]
@@ -71,12 +71,12 @@ LogFormatOption = Annotated[
 
 @dataclass(frozen=True)
 class TrafficSource:
-    """Where to read real request data from: a log or load test file, or a Prometheus counter.
+    """Where to read real request data from: log or load test files, or a Prometheus counter.
 
     The fields are the values of `--requests`, `--log-format` and `--prometheus`.
     """
 
-    requests: Path | None
+    requests: list[Path] | None
     log_format: str | None
     prometheus_url: str | None
 
@@ -96,14 +96,15 @@ class TrafficSource:
         from netsim.importers.live.prometheus import read_request_counter
         from netsim.importers.logs.sources import read_traffic
 
-        if self.requests is None:
+        if not self.requests:
             return None
-        if self.prometheus_url is None or self.requests.exists():
+        first, *others = self.requests
+        if self.prometheus_url is None or others or first.exists():
             traffic = read_traffic(self.requests, self.log_format, period)
         else:
-            traffic = read_request_counter(self.prometheus_url, str(self.requests), window_s)
+            traffic = read_request_counter(self.prometheus_url, str(first), window_s)
         if not quiet:
-            print_stderr(f"{self.requests}: {traffic.describe()}")
+            print_stderr(f"{', '.join(map(str, self.requests))}: {traffic.describe()}")
             for hint in traffic.hints:
                 print_stderr(f"note: {hint}")
         return traffic

@@ -7,6 +7,7 @@
 # fields:    TYPE or TYPE UNIT. Types: at, total, backend, queue, read, connect (parts of total),
 #            status, size, request, method, path, flags, and nth (the number of the request on its
 #            connection, counted from 0 or 1). Of several timestamps, the most precise one is used.
+#            upstream is where the request went: the `name` of a backend, or the requested `host`.
 # left:      how an aborted request shows: status codes ("-" is 0), or a regex for the flags
 # switch_on: what to add to the configuration if the log lacks a piece of information
 nginx:
@@ -21,6 +22,9 @@ nginx:
     $time_iso8601: at iso
     $request_time: total s
     $upstream_response_time: backend list
+    $proxy_host: upstream name
+    $host: upstream host
+    $server_name: upstream host
     $request: request
     $request_method: method
     $request_uri: path
@@ -37,7 +41,9 @@ haproxy:
   stamp: start
   formats:
     httplog: '%ci:%cp [%tr] %ft %b/%s %TR/%Tw/%Tc/%Tr/%Ta %ST %B %CC %CS %tsc %ac/%fc/%bc/%sc/%rc %sq/%bq%hr "%r"'
-  fields: {'%tr': at haproxy, '%TR': read ms, '%Tw': queue ms, '%Tc': connect ms, '%Ta': total ms, '%ST': status, '%B': size, '%tsc': flags, '%ts': flags,
+    # With option logasap, a line is written after the response's headers, before its size is known.
+    logasap: '%ci:%cp [%tr] %ft %b/%s %TR/%Tw/%Tc/%Tr/+%Ta %ST +%U %CC %CS %tsc %ac/%fc/%bc/%sc/%rc %sq/%bq%hr "%r"'
+  fields: {'%tr': at haproxy, '%b': upstream name, '%TR': read ms, '%Tw': queue ms, '%Tc': connect ms, '%Ta': total ms, '%ST': status, '%B': size, '%tsc': flags, '%ts': flags,
     '%r': request, '%{+Q}r': request, '%HM': method, '%HU': path, '%HP': path}
   left: {flags: "^C"}
   switch_on: {left: option abortonclose, arrival: option httplog, total: option httplog, backend: option httplog}
@@ -85,7 +91,7 @@ traefik:
   stamp: start
   formats:
     common: '%host% - %user% [%at%] "%request%" %status% %size% "%referer%" "%agent%" %count% "%router%" "%server%" %total%ms'
-  fields: {'%at%': at clf, '%request%': request, '%status%': status, '%size%': size, '%total%': total ms}
+  fields: {'%at%': at clf, '%request%': request, '%status%': status, '%size%': size, '%router%': upstream name, '%total%': total ms}
   left: {status: [499]}
   switch_on: {arrival: "--accesslog.format=json", total: "--accesslog.format=json", backend: "--accesslog.format=json"}
 envoy:
@@ -96,7 +102,7 @@ envoy:
     default: '[%START_TIME%] "%REQ(:METHOD)% %REQ(X-ENVOY-ORIGINAL-PATH?:PATH)% %PROTOCOL%" %RESPONSE_CODE% %RESPONSE_FLAGS% %BYTES_RECEIVED% %BYTES_SENT% %DURATION%
       %RESP(X-ENVOY-UPSTREAM-SERVICE-TIME)% "%REQ(X-FORWARDED-FOR)%"'
   fields: {'%START_TIME(%s.%3f)%': at s, '%START_TIME%': at iso, '%DURATION%': total ms, '%RESP(X-ENVOY-UPSTREAM-SERVICE-TIME)%': backend ms,
-    '%RESPONSE_CODE%': status, '%RESPONSE_FLAGS%': flags, '%BYTES_SENT%': size, '%REQ(:METHOD)%': method, '%REQ(:PATH)%': path, '%REQ(X-ENVOY-ORIGINAL-PATH?:PATH)%': path}
+    '%UPSTREAM_CLUSTER%': upstream name, '%RESPONSE_CODE%': status, '%RESPONSE_FLAGS%': flags, '%BYTES_SENT%': size, '%REQ(:METHOD)%': method, '%REQ(:PATH)%': path, '%REQ(X-ENVOY-ORIGINAL-PATH?:PATH)%': path}
   left: {flags: DC}
   switch_on: {arrival: "%START_TIME%", total: "%DURATION%", backend: "%RESP(X-ENVOY-UPSTREAM-SERVICE-TIME)%"}
 gunicorn:
@@ -150,7 +156,7 @@ any:
   switch_on: {arrival: "$msec and $request_time in nginx, %{begin:sec}t.%{begin:msec_frac}t in Apache", total: "$request_time in nginx, %D in Apache",
     backend: "$upstream_response_time in nginx, the log of a proxy for others"}
 # Formats with one JSON object per request.
-# json:     the field at each path
+# json:     the field at each path. Of paths that "|" separates, the first that exists is read.
 # known_by: paths that every request has
 # only:     values that select the requests; other records do not count as unparsed lines
 # file:     the file is not a line-based log (see importers/logs/sources.py)
@@ -161,15 +167,15 @@ caddy:
   version: 2.6.2 and 2.11.2
   duration_units: [s, ms, ns]
   stamp: end
-  json: {ts: at s, duration: total s, status: status, size: size, request.method: method, request.uri: path, resp_headers.Upgrade: upgrade}
+  json: {ts: at s, duration: total s, status: status, size: size, request.method: method, request.uri: path, request.host: upstream host, resp_headers.Upgrade: upgrade}
   known_by: [ts, duration, request.uri]
   left: {status: [0]}
   switch_on: {backend: another proxy's log}
 traefik-json:
   version: 3.7.15
   stamp: start
-  json: {StartUTC: at iso, Duration: total ns, OriginDuration: backend ns, DownstreamStatus: status, DownstreamContentSize: size, RequestMethod: method, RequestPath: path}
-  known_by: [StartUTC, Duration, RequestPath]
+  json: {StartUTC|StartLocal: at iso, ServiceName|RouterName: upstream name, Duration: total ns, OriginDuration: backend ns, DownstreamStatus: status, DownstreamContentSize: size, RequestMethod: method, RequestPath: path}
+  known_by: [StartUTC|StartLocal, Duration, RequestPath]
   left: {status: [499]}
   switch_on: {}
 k6:

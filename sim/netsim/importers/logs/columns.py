@@ -27,6 +27,8 @@ _ID_PATH_SEGMENT_PATTERN = re.compile(
 )
 #: Routes beyond this number are counted as `/*`.
 MAX_DISTINCT_URL_ROUTES = 20_000
+#: The status with which a rate limit rejects a request (RFC 6585).
+TOO_MANY_REQUESTS = 429
 
 
 @dataclass(slots=True)
@@ -41,6 +43,7 @@ class RequestColumns:
         size_bytes: The size of the response.
         status: The HTTP status, or 0 if there is none.
         route: An index into the log's route names.
+        backend: An index into the log's backend names.
         is_aborted: Whether the client closed the connection before the response.
         is_websocket: Whether the request is a WebSocket.
         is_new_connection: Whether the request is the first on its connection.
@@ -53,9 +56,20 @@ class RequestColumns:
     size_bytes: Float64Array
     status: NDArray[np.int64]
     route: NDArray[np.int64]
+    backend: NDArray[np.int64]
     is_aborted: NDArray[np.bool_]
     is_websocket: NDArray[np.bool_]
     is_new_connection: NDArray[np.bool_]
+
+    @property
+    def is_served(self) -> NDArray[np.bool_]:
+        """Whether the request got a response, and not an error, a rejection or a stream."""
+        is_refused = (self.status >= 500) | (self.status == TOO_MANY_REQUESTS)
+        return ~(is_refused | self.is_aborted | self.is_websocket)
+
+    def select(self, rows: Any) -> RequestColumns:
+        """Return the requests that a mask or an array of indexes selects."""
+        return RequestColumns(*(getattr(self, name)[rows] for name in self.__slots__))
 
 
 class _ParsedTimestampCache(dict[bytes, float]):
@@ -123,6 +137,7 @@ class LogFieldParser:
         self.program_info = log_format.program_info
         self.seconds = _ParsedTimestampCache()
         self.routes = RouteNumberByUrlPath()
+        self.backends: dict[str, int] = {"": 0}
         left = self.program_info.get("left") or {}
         self.aborted_statuses = tuple(left.get("status", ()))
         self.aborted_flags = re.compile(left["flags"].encode()) if "flags" in left else None
@@ -182,18 +197,24 @@ class LogFieldParser:
             parse_numbers(fields["nth"]) <= first if "nth" in fields else np.zeros(count, np.bool_)
         )
         arrival = self._parse_arrivals(fields, total, count)
+        backends = self._number_backends(fields.get("upstream"), count)
         columns = RequestColumns(
-            arrival, total, backend, queue, size, status, routes, left, stream, opened
+            arrival, total, backend, queue, size, status, routes, backends, left, stream, opened
         )
         requested = np.fromiter(map(bool, fields["path"]), np.bool_)
         # Squid logs a connection without a request with the method "-".
         if self.log_format.program == "squid":
             requested &= np.array(fields["method"], dtype="S8") != b"-"
-        if not requested.all():
-            columns = RequestColumns(
-                *(getattr(columns, name)[requested] for name in RequestColumns.__slots__)
-            )
-        return columns
+        return columns if requested.all() else columns.select(requested)
+
+    def _number_backends(self, texts: Sequence[bytes] | None, count: int) -> NDArray[np.int64]:
+        if texts is None:
+            return np.zeros(count, np.int64)
+        numbers = {}
+        for text in dict.fromkeys(texts):
+            name = text.decode("utf-8", "replace").strip("-")
+            numbers[text] = self.backends.setdefault(name, len(self.backends))
+        return np.fromiter(map(numbers.__getitem__, texts), np.int64)
 
     def _parse_durations(
         self, fields: dict[str, Sequence[bytes]], name: str, count: int

@@ -25,6 +25,8 @@ _FIELD_PATTERNS = {
     "path": r'(?P<{0}>[^ ?"\n]*)[^ "\n]*',
     "method": r"(?P<{0}>[A-Z]+|-)",
     "flags": r"(?P<{0}>\S*)",
+    "upstream name": r'(?P<{0}>[^ /"\n]*)',
+    "upstream host": r'(?P<{0}>[^ /"\n]*)',
 }
 #: Timestamp types in order of preference.
 _TIMESTAMP_TYPES_BY_PREFERENCE = (
@@ -154,7 +156,7 @@ def _keep_most_precise_duplicate_fields(kinds: list[str]) -> list[str]:
     A format can log the same quantity twice, such as a duration in seconds and in milliseconds. The
     most precise field is kept. Among equally precise fields, the first is kept.
     """
-    order = {unit: k for k, unit in enumerate(("ns", "us", "ms", "s", "list"))}
+    order = {unit: k for k, unit in enumerate(("ns", "us", "ms", "s", "list", "name", "host"))}
     chosen: dict[str, int] = {}
     for k, kind in enumerate(kinds):
         name, _, unit = kind.partition(" ")

@@ -7,6 +7,8 @@ import io
 import json
 import re
 from collections.abc import Mapping, Sequence
+from datetime import datetime
+from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +16,8 @@ import numpy as np
 
 from netsim.importers.logs.columns import RouteNumberByUrlPath
 from netsim.importers.logs.reader import open_log
+from netsim.importers.logs.saturation import MIN_WINDOW_RESPONSES, WINDOW_COUNT, LoadLevel
+from netsim.importers.logs.table import AccessLog
 from netsim.importers.logs.traffic import MAX_REPORTED_ROUTES, Traffic, redact_rare_url_segments
 from netsim.scenario.file_scope import FileScope
 
@@ -30,12 +34,8 @@ _LOCUST_LATENCY_KEYS = {
 }
 _K6_ITERATION_COUNTERS = ("dropped_iterations", "iterations")
 _K6_ITERATION_PATTERN = re.compile(rb'(?:^|"metric": ?")((?:dropped_)?iterations)[",]')
+_K6_TIME_PATTERN = re.compile(rb'(?:^\w+,|"time": ?")([^,"]+)')
 _K6_VALUE_PATTERN = re.compile(rb'(?:^\w+,[^,]*,|"value": ?)(\d+)')
-#: A saturated test has this many users waiting, and this fraction of its peak number of users. A
-#: ramp has half of its users on average.
-MIN_WAITING_USERS, MIN_WAITING_USER_FRACTION = 4, 0.4
-#: Its median latency is this many times the minimum or, if that is unknown, this long.
-SATURATED_LATENCY_FACTOR, SATURATED_LATENCY_S = 5.0, 1.0
 #: Failed requests are timeouts if they took this many times as long as the others.
 TIMEOUT_LATENCY_FACTOR = 3.0
 #: Users who are busy for this share of a test never wait for an arrival. Below the second share,
@@ -45,6 +45,8 @@ CLOSED_LOOP_BUSY_SHARE, STEADY_BUSY_SHARE = 0.95, 0.8
 HUNG_USER_FACTOR = 3
 #: How long k6 waits for unfinished iterations: the default of `gracefulStop`.
 K6_GRACEFUL_STOP_S = 30
+#: Locust writes a row each second, but updates its totals less often.
+MIN_LOCUST_LEVEL_ROWS = 5
 
 
 def read_k6_summary(path: Path) -> Traffic:
@@ -77,10 +79,17 @@ def read_k6_summary(path: Path) -> Traffic:
     if received := known.get("data_received", {}).get("count"):
         traffic.response_bytes = _round_to_four_digits(received / responses)
     users = known.get("vus", {}).get("max") or known.get("vus_max", {}).get("max", 0)
-    _detect_saturation(traffic, users, times.get("min", 0) / 1000)
+    # An arrival-rate executor uses as many of its users as the responses keep busy.
+    is_fixed = users == known.get("vus_max", {}).get("max") and "dropped_iterations" not in known
+    is_closed_loop = (
+        is_fixed and _count_busy_users(known, seconds) >= CLOSED_LOOP_BUSY_SHARE * users
+    )
     _check_against_users(traffic, known)
-    if not traffic.is_saturated and latency:
-        traffic.span_s = _estimate_test_duration_s(traffic.step_s, max(latency.values()))
+    if latency:
+        # Users who wait for slow responses keep sending until shortly before the last one.
+        if not is_closed_loop:
+            traffic.span_s = _estimate_test_duration_s(traffic.step_s, max(latency.values()))
+        traffic.levels = [LoadLevel((count - failed) / seconds, latency, users * is_closed_loop)]
     traffic.hints += [
         "a summary has no arrival times to match with CPU usage: run k6 with --out json",
         "response sizes include headers and are not broken down by route",
@@ -92,13 +101,17 @@ def read_k6_summary(path: Path) -> Traffic:
     return traffic
 
 
-def _check_against_users(traffic: Traffic, metrics: Mapping[str, Mapping[str, Any]]) -> None:
-    """Correct or question the rate in a k6 summary, which does not show when the test was steady.
+def _count_busy_users(metrics: Mapping[str, Mapping[str, Any]], duration_s: float) -> float:
+    """Return the mean number of busy users. By Little's law, it is rate times duration."""
+    iterations = metrics.get("iterations", {}).get("count", 0)
+    mean_s = metrics.get("iteration_duration", {}).get("avg", 0) / 1000
+    return float(iterations * mean_s / duration_s)
 
-    By Little's law, the rate of iterations times their duration is the mean number of busy users.
-    """
+
+def _check_against_users(traffic: Traffic, metrics: Mapping[str, Mapping[str, Any]]) -> None:
+    """Correct or question the rate in a k6 summary, which does not show when it was steady."""
     dropped, iterations = (metrics.get(name, {}).get("count", 0) for name in _K6_ITERATION_COUNTERS)
-    busy = iterations * metrics.get("iteration_duration", {}).get("avg", 0) / 1000 / traffic.step_s
+    busy = _count_busy_users(metrics, traffic.step_s)
     fewest, most, last = (metrics.get("vus", {}).get(key, 0) for key in ("min", "max", "value"))
     allocated = metrics.get("vus_max", {}).get("max")
     if dropped and busy >= CLOSED_LOOP_BUSY_SHARE * most > 0:
@@ -106,8 +119,10 @@ def _check_against_users(traffic: Traffic, metrics: Mapping[str, Mapping[str, An
             f"k6 dropped {dropped:,} iterations, which are load only with an arrival-rate executor"
         )
         return
-    _add_dropped_requests(traffic, dropped, iterations)
-    if not (busy and most) or traffic.is_saturated:
+    if dropped:
+        traffic.dropped = _count_dropped_requests(traffic.requests, dropped, iterations)
+        traffic.hints.append(_describe_dropped_iterations(dropped))
+    if not (busy and most):
         return
     if last > HUNG_USER_FACTOR * (busy + 1) and traffic.step_s > K6_GRACEFUL_STOP_S + 1:
         traffic.requests = traffic.requests + last
@@ -125,35 +140,50 @@ def _check_against_users(traffic: Traffic, metrics: Mapping[str, Mapping[str, An
         )
 
 
-def add_dropped_k6_iterations(traffic: Traffic, path: Path) -> Traffic:
-    """Add the requests that k6 skipped for lack of virtual users to `traffic`, and return it.
+def add_dropped_k6_iterations(log: AccessLog, path: Path) -> AccessLog:
+    """Add the requests that k6 skipped for lack of virtual users to `log`, and return it.
 
     They are estimated from the dropped iterations in `path`, a file from k6's `--out json` or
     `--out csv`.
     """
-    counts = dict.fromkeys(_K6_ITERATION_COUNTERS, 0)
+    iterations = 0
+    dropped_s = []
     with open_log(path) as file:
         for line in file:
             match = _K6_ITERATION_PATTERN.search(line)
             if not match or b'"Metric"' in line:
                 continue
             # A missed arrival has its own point. Work left at `maxDuration` shares one.
-            values = _K6_VALUE_PATTERN.findall(line)
-            if values and values[0] == b"1":
-                counts[match[1].decode()] += 1
-    _add_dropped_requests(traffic, *counts.values())
-    return traffic
+            stamps = _K6_TIME_PATTERN.findall(line)
+            if _K6_VALUE_PATTERN.findall(line)[:1] != [b"1"] or not stamps:
+                continue
+            if match[1] == b"iterations":
+                iterations += 1
+            else:
+                dropped_s.append(parse_k6_time(stamps[0].decode()))
+    if dropped_s:
+        count = _count_dropped_requests(len(log.columns.status), len(dropped_s), iterations)
+        log.dropped_s = np.quantile(dropped_s, np.linspace(0, 1, count))
+        log.hints.append(_describe_dropped_iterations(len(dropped_s)))
+    return log
 
 
-def _add_dropped_requests(traffic: Traffic, dropped_iterations: int, iterations: int) -> None:
-    """Count the requests that k6's dropped iterations would have sent, and add a hint."""
-    if dropped_iterations:
-        per_iteration = traffic.requests / iterations if iterations else 1
-        traffic.dropped = round(dropped_iterations * per_iteration)
-        traffic.hints.append(
-            f"k6 dropped {dropped_iterations:,} iterations because all its users were busy: the "
-            "load includes them, but the latencies were measured without them"
-        )
+def parse_k6_time(text: str) -> float:
+    """Return the Unix time of a k6 timestamp, whose form depends on K6_CSV_TIME_FORMAT."""
+    if text.isdigit():
+        return float(int(text) / 10 ** (len(text) - 10))
+    return datetime.fromisoformat(text).timestamp()
+
+
+def _count_dropped_requests(requests: int, dropped_iterations: int, iterations: int) -> int:
+    return round(dropped_iterations * (requests / iterations if iterations else 1))
+
+
+def _describe_dropped_iterations(count: int) -> str:
+    return (
+        f"k6 dropped {count:,} iterations because all its users were busy: the "
+        "load includes them, but the latencies were measured without them"
+    )
 
 
 def _estimate_test_duration_s(total_s: float, slow_response_s: float) -> float:
@@ -165,27 +195,6 @@ def _estimate_test_duration_s(total_s: float, slow_response_s: float) -> float:
     """
     rounded = (total_s // step * step for step in (10, 5, 1))
     return next((each for each in rounded if total_s - each <= slow_response_s and each), total_s)
-
-
-def _detect_saturation(traffic: Traffic, users: int, fastest_s: float) -> None:
-    """Mark a closed-loop test as saturated if many of its users were waiting in a queue.
-
-    By Little's law, the mean number of waiting users is the request rate times the mean latency.
-    They were queueing if the median took much longer than the fastest response, `fastest_s`.
-    """
-    latency = traffic.latency_s or {}
-    waiting = traffic.requests / traffic.duration_s * latency.get("mean", 0)
-    queueing_s = SATURATED_LATENCY_FACTOR * fastest_s or SATURATED_LATENCY_S
-    if (
-        users
-        and waiting >= max(MIN_WAITING_USERS, MIN_WAITING_USER_FRACTION * users)
-        and latency.get("p50", 0) > queueing_s
-    ):
-        traffic.is_saturated = True
-        traffic.hints.append(
-            f"the test saturated the system: on average, {waiting:.0f} of {users} users were "
-            "waiting for a response, so its request rate is taken as the capacity"
-        )
 
 
 def _get_k6_metrics(data: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
@@ -238,8 +247,7 @@ def read_locust_tables(path: Path) -> Traffic:
         "Locust measures responses after decompression: if they were compressed, set response_size"
     )
     if values:
-        users = max(int(item["User Count"]) for item in values)
-        _detect_saturation(traffic, users, float(last[f"{before}Min Response Time"]) / 1000)
+        traffic.levels = _list_locust_levels(values)
         traffic.start_s, traffic.step_s, traffic.counts = _count_arrivals_per_second(values)
         if len(resets) and sum(traffic.counts):  # The first row already has some requests.
             traffic.span_s = count * len(traffic.counts) / sum(traffic.counts)
@@ -255,6 +263,29 @@ def read_locust_tables(path: Path) -> Traffic:
         [item for item in stats if item is not total], names, count
     )
     return traffic
+
+
+def _list_locust_levels(history: Sequence[Mapping[str, str]]) -> list[LoadLevel]:
+    """Return a level for each part of a Locust test, from the differences of its totals."""
+    size = max(MIN_LOCUST_LEVEL_ROWS, len(history) // WINDOW_COUNT)
+    marks = history[::size]
+    levels = []
+    for before, after in pairwise(marks):
+        seconds, count, failed = (
+            float(after[key]) - float(before[key])
+            for key in ("Timestamp", "Total Request Count", "Total Failure Count")
+        )
+        if seconds <= 0 or count - failed < MIN_WINDOW_RESPONSES:
+            continue
+        before_ms, after_ms = (
+            float(row["Total Average Response Time"]) * float(row["Total Request Count"])
+            for row in (before, after)
+        )
+        # Locust's percentiles cover the last 10 s, whatever the users, so the mean stands in.
+        mean_s = (after_ms - before_ms) / count / 1000
+        users = int(after["User Count"]) if after["User Count"] == before["User Count"] else 0
+        levels.append(LoadLevel((count - failed) / seconds, {"mean": mean_s, "p50": mean_s}, users))
+    return levels
 
 
 def _summarize_locust_routes(

@@ -12,11 +12,9 @@ from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import chain
 from typing import Any, BinaryIO
-
-import numpy as np
 
 from netsim.core.portability import normalize_newlines
 from netsim.core.process_pool import ProcessPool, count_usable_cores
@@ -31,6 +29,7 @@ from netsim.importers.logs.formats import (
     load_log_format_catalog,
 )
 from netsim.importers.logs.json_logs import extract_json_fields
+from netsim.importers.logs.table import AccessLog, concatenate_logs
 from netsim.importers.logs.units import detect_units
 from netsim.scenario.sanitize import sanitize_strings
 
@@ -52,25 +51,6 @@ _CONSOLE_LINE_PATTERN = re.compile(rb"^(\d[^\t\n]*)\t[A-Za-z]+\t[^{\n]*\t\{", re
 
 
 @dataclass(slots=True)
-class AccessLog:
-    """A parsed access log.
-
-    Attributes:
-        log_format: The format of the lines.
-        columns: The requests.
-        routes: The route names that `columns.route` indexes.
-        line_count: The number of lines.
-        unparsed_lines: The number of lines that do not match the format.
-    """
-
-    log_format: LogFormat
-    columns: RequestColumns
-    routes: list[str]
-    line_count: int
-    unparsed_lines: int
-
-
-@dataclass(slots=True)
 class _ParsedLogBlock:
     """The requests that were parsed from one chunk of an access log file.
 
@@ -79,6 +59,7 @@ class _ParsedLogBlock:
 
     columns: RequestColumns | None
     routes: list[str]
+    backends: list[str]
     line_count: int
     matched_line_count: int
 
@@ -96,7 +77,6 @@ def read_log(path: str | os.PathLike[str], log_format: str | None = None) -> Acc
     parts = []
     lines = 0
     matched = 0
-    names: dict[str, int] = {}
     try:
         with open_log(path) as file:
             blocks = _iter_blocks(file)
@@ -109,11 +89,7 @@ def read_log(path: str | os.PathLike[str], log_format: str | None = None) -> Acc
                 lines = lines + part.line_count
                 matched = matched + part.matched_line_count
                 if part.columns is not None:
-                    own = np.array(
-                        [names.setdefault(name, len(names)) for name in part.routes], np.int64
-                    )
-                    part.columns.route = own[part.columns.route]
-                    parts.append(part.columns)
+                    parts.append(AccessLog(forms, part.columns, part.routes, part.backends, 0, 0))
     except (OSError, EOFError) as error:
         raise LogReadError(
             f"cannot read {path}: {(getattr(error, 'strerror', None) or str(error)).lower()}"
@@ -123,13 +99,14 @@ def read_log(path: str | os.PathLike[str], log_format: str | None = None) -> Acc
             f"none of the {lines} lines in {path} matches the {forms.program} format {forms.name}: "
             "check --log-format"
         )
-    joined = RequestColumns(
-        *(
-            np.concatenate([getattr(item, name) for item in parts])
-            for name in RequestColumns.__slots__
-        )
+    log = concatenate_logs(parts)
+    return replace(
+        log,
+        routes=sanitize_strings(log.routes),
+        backends=sanitize_strings(log.backends),
+        line_count=lines,
+        unparsed_lines=lines - matched,
     )
-    return AccessLog(forms, joined, sanitize_strings(list(names)), lines, lines - matched)
 
 
 def _choose_log_format(option: str | None, first: bytes, name: str) -> LogFormat:
@@ -174,7 +151,9 @@ def _parse_block(block: bytes, log_format: LogFormat) -> _ParsedLogBlock:
     matched = len(next(iter(fields.values()), ()))
     reader = LogFieldParser(log_format)
     columns = reader.read(fields) if matched else None
-    return _ParsedLogBlock(columns, list(reader.routes.names), lines, matched)
+    return _ParsedLogBlock(
+        columns, list(reader.routes.names), list(reader.backends), lines, matched
+    )
 
 
 def detect_log_format(text: bytes, name: str = "the log") -> LogFormat:

@@ -1,6 +1,6 @@
 """Detects whether a file is an access log, a load test result or a HAR file, and reads it.
 
-Every kind of file becomes a `Traffic`, whose hints say what the file does not contain.
+All files together become one `Traffic`, whose hints say what they do not contain.
 """
 
 from __future__ import annotations
@@ -10,21 +10,24 @@ import io
 import json
 import os
 import re
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from datetime import datetime
+from functools import partial
 from pathlib import Path
 from typing import Any
 
+from netsim.core.formatting import join_with_conjunction
 from netsim.importers.logs.columns import LogFieldParser
 from netsim.importers.logs.formats import LogReadError, build_json_format
 from netsim.importers.logs.json_logs import extract_json_fields
 from netsim.importers.logs.load_test_summaries import (
     add_dropped_k6_iterations,
+    parse_k6_time,
     read_k6_summary,
     read_locust_tables,
 )
-from netsim.importers.logs.reader import AccessLog, open_log, read_log
+from netsim.importers.logs.reader import open_log, read_log
+from netsim.importers.logs.table import AccessLog, close_gaps, concatenate_logs
 from netsim.importers.logs.traffic import Traffic, summarize_log
 from netsim.scenario.validation.file_kind import K6_SCRIPT_HELP, K6_SCRIPT_PATTERN
 
@@ -41,27 +44,80 @@ class TrafficFileKind:
 
     name: str
     header_pattern: re.Pattern[bytes]
-    read: Callable[[Path], Traffic]
+    read: Callable[[Path], AccessLog | Traffic]
 
 
 def read_traffic(
-    path: str | os.PathLike[str],
+    paths: str | os.PathLike[str] | Sequence[str | os.PathLike[str]],
     log_format: str | None = None,
     period: tuple[float, float] | None = None,
 ) -> Traffic:
-    """Read the requests in an access log, load test result or HAR file.
+    """Read the requests in access logs, load test results or HAR files.
 
     Args:
-        path: The file.
+        paths: One file or several. Their requests add up where their times overlap. Summaries have
+            no times, so each is a test of its own, and the one with the highest rate is the load.
         log_format: The format of an access log, as for `read_log`. By default, it is detected.
         period: The Unix times to which an access log is limited, as for `summarize_log`.
 
     Raises:
-        LogReadError: The file cannot be read or has an unknown format.
+        LogReadError: Files cannot be read, have an unknown format or do not fit together. The
+            message names all of them.
     """
-    place = Path(path)
+    files = [Path(paths)] if isinstance(paths, (str, os.PathLike)) else list(map(Path, paths))
+    contents = {}
+    errors = []
+    for file in {each.resolve(): each for each in files}.values():
+        try:
+            contents[file] = _read_file(file, log_format)
+        except LogReadError as error:
+            errors.append(str(error))
+    if errors:
+        raise LogReadError("\n".join(errors))
+    _require_one_kind(contents)
+    logs = [each for each in contents.values() if isinstance(each, AccessLog)]
+    tests = [each for each in contents.values() if isinstance(each, Traffic)]
+    if logs:
+        tests.append(_summarize_logs(logs, period))
+    busiest = max(tests, key=lambda each: each.compute_rates().sustained_rps)
+    if len(tests) > 1:
+        busiest.hints.append("the summaries are taken as separate tests, not as parts of one")
+    return replace(busiest, levels=[level for each in tests for level in each.levels])
+
+
+def _summarize_logs(logs: Sequence[AccessLog], period: tuple[float, float] | None) -> Traffic:
+    if logs[0].log_format.program == "har":
+        traffic = summarize_log(concatenate_logs(logs))
+        untimed = replace(traffic, start_s=0.0, step_s=1.0, span_s=None, counts=[], levels=[])
+        return replace(untimed, low_load_latency_s=None)
+    traffic = summarize_log(concatenate_logs(logs if period else close_gaps(logs)), period)
+    if len({log.log_format.program for log in logs}) > 1:
+        traffic.hints.append(
+            "the files have different formats: a request that is in two of them counts twice"
+        )
+    return traffic
+
+
+def _require_one_kind(contents: Mapping[Path, AccessLog | Traffic]) -> None:
+    """Refuse a mix of files that would count the same requests twice, or time them differently."""
+    file_by_kind = {_describe_kind(content): file for file, content in contents.items()}
+    if len(file_by_kind) > 1:
+        kinds = join_with_conjunction([f"{file} is {kind}" for kind, file in file_by_kind.items()])
+        raise LogReadError(f"{kinds}: pass files of one kind")
+
+
+def _describe_kind(content: AccessLog | Traffic) -> str:
+    if isinstance(content, AccessLog):
+        if content.log_format.program == "har":
+            return "a HAR file"
+        if content.log_format.program_info.get("seen_by") != "clients":
+            return "an access log"
+    return "a load test"
+
+
+def _read_file(path: Path, log_format: str | None) -> AccessLog | Traffic:
     try:
-        with open_log(place) as file:
+        with open_log(path) as file:
             first = file.read(FILE_KIND_DETECTION_BYTES).removeprefix(b"\xef\xbb\xbf")
         # k6's machine-readable summary is JSON that quotes the script.
         if not first.lstrip().startswith(b"{") and re.search(K6_SCRIPT_PATTERN.encode(), first):
@@ -69,16 +125,19 @@ def read_traffic(
         if log_format is None:
             for source in TRAFFIC_FILE_KINDS:
                 if source.header_pattern.match(first):
-                    return _read_traffic_file_of_kind(source, place)
+                    return _read_traffic_file_of_kind(source, path)
     except (OSError, EOFError) as error:
         raise LogReadError(
             f"cannot read {path}: {(getattr(error, 'strerror', None) or str(error)).lower()}"
         ) from None
-    traffic = summarize_log(read_log(path, log_format), period)
-    return add_dropped_k6_iterations(traffic, place) if traffic.program == "k6" else traffic
+    log = read_log(path, log_format)
+    if log.log_format.program != "k6":
+        return log
+    points = TrafficFileKind("a k6 file", re.compile(b""), partial(add_dropped_k6_iterations, log))
+    return _read_traffic_file_of_kind(points, path)
 
 
-def _read_traffic_file_of_kind(source: TrafficFileKind, path: Path) -> Traffic:
+def _read_traffic_file_of_kind(source: TrafficFileKind, path: Path) -> AccessLog | Traffic:
     try:
         return source.read(path)
     except (ValueError, TypeError, LookupError, AttributeError, ArithmeticError):
@@ -88,8 +147,8 @@ def _read_traffic_file_of_kind(source: TrafficFileKind, path: Path) -> Traffic:
         ) from None
 
 
-def _read_har(path: Path) -> Traffic:
-    """Summarize the requests of one page load in a browser's HAR (HTTP Archive) file.
+def _read_har(path: Path) -> AccessLog:
+    """Read the requests of one page load in a browser's HAR (HTTP Archive) file.
 
     Requests to third-party hosts and responses from the browser cache are ignored.
     """
@@ -100,10 +159,10 @@ def _read_har(path: Path) -> Traffic:
         for item, host in zip(entries, hosts, strict=True)
         if host == hosts[0] and not _is_served_from_browser_cache(item)
     ]
-    log = _summarize_request_records("har", map(_fill_missing_har_body_size, own), len(own))
+    log = _tabulate_records("har", map(_fill_missing_har_body_size, own), len(own))
     if len(own) < len(entries):
         log.hints.append(f"cached and third-party requests were ignored: {len(entries) - len(own)}")
-    return replace(log, start_s=0.0, step_s=1.0, span_s=None, counts=[], low_load_latency_s=None)
+    return log
 
 
 def _get_har_request_host(entry: Any) -> str:
@@ -124,26 +183,17 @@ def _fill_missing_har_body_size(entry: Any) -> Any:
     return entry
 
 
-def _read_k6_csv(path: Path) -> Traffic:
+def _read_k6_csv(path: Path) -> AccessLog:
     def rows() -> Iterator[Any]:
         with io.TextIOWrapper(open_log(path), "utf-8", newline="") as file:
             for row in csv.DictReader(file):
-                stamp = row["timestamp"]
-                # Unix time, with a precision that depends on K6_CSV_TIME_FORMAT.
-                seconds = (
-                    int(stamp) / 10 ** (len(stamp) - 10)
-                    if stamp.isdigit()
-                    else datetime.fromisoformat(stamp).timestamp()
-                )
-                yield {**row, "timestamp": seconds}
+                yield {**row, "timestamp": parse_k6_time(row["timestamp"])}
 
-    return add_dropped_k6_iterations(_summarize_request_records("k6-csv", rows()), path)
+    return add_dropped_k6_iterations(_tabulate_records("k6-csv", rows()), path)
 
 
-def _summarize_request_records(
-    program: str, objects: Iterable[Any], count: int | None = None
-) -> Traffic:
-    """Build a `Traffic` summary from one JSON-like record per request.
+def _tabulate_records(program: str, objects: Iterable[Any], count: int | None = None) -> AccessLog:
+    """Build a table from one JSON-like record per request.
 
     `count` is the total number of requests, if it is known.
     """
@@ -154,11 +204,8 @@ def _summarize_request_records(
     reader = LogFieldParser(log_format)
     columns = reader.read(fields)
     lines = len(columns.status) if count is None else count
-    return summarize_log(
-        AccessLog(
-            log_format, columns, list(reader.routes.names), lines, lines - len(columns.status)
-        )
-    )
+    unparsed = lines - len(columns.status)
+    return AccessLog(log_format, columns, list(reader.routes.names), [""], lines, unparsed)
 
 
 TRAFFIC_FILE_KINDS = (

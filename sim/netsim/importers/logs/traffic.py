@@ -5,18 +5,28 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass, field, replace
 from itertools import accumulate
-from typing import Annotated, Any
+from typing import Annotated, Any, NamedTuple
 
 import numpy as np
 from pydantic import Field, TypeAdapter
 
-from netsim.importers.logs.columns import RequestColumns, get_timestamp_resolution_s
+from netsim.core.arrays import Float64Array
+from netsim.importers.logs.columns import (
+    TOO_MANY_REQUESTS,
+    RequestColumns,
+    get_timestamp_resolution_s,
+)
 from netsim.importers.logs.formats import LogFormat
-from netsim.importers.logs.reader import AccessLog
+from netsim.importers.logs.periods import (
+    SECONDS_PER_HOUR,
+    find_busiest_period,
+    find_peak_rps,
+)
+from netsim.importers.logs.saturation import LoadLevel, split_into_levels
+from netsim.importers.logs.table import AccessLog
 from netsim.scenario.schema.distributions import Distribution
 from netsim.scenario.writing import distribution_to_data
 
-SECONDS_PER_HOUR = 3600.0
 #: The maximum number of time steps. Longer logs get longer steps.
 MAX_REQUEST_COUNT_TIME_BUCKETS = 100_000
 #: The percentiles that describe sizes, and the relative difference in size that does not matter.
@@ -24,6 +34,7 @@ SIZE_PERCENTILES = (10, 25, 50, 75, 90, 95, 99, 99.9)
 SIZE_TOLERANCE = 0.05
 #: Only this many routes are kept, those with the most requests.
 MAX_REPORTED_ROUTES = 20
+MAX_REPORTED_BACKENDS = 200
 #: A path segment with fewer requests is replaced by `*`.
 MIN_REQUESTS_TO_KEEP_URL_SEGMENT = 5
 #: A cold start is looked for in this first part of the requests. It lasts until the last one that
@@ -32,9 +43,29 @@ COLD_START_FRACTION, COLD_START_LATENCY_FACTOR = 0.2, 3.0
 MIN_REQUESTS_TO_DETECT_COLD_START = 50
 #: After this many normal requests, a slow one is a pause, such as for garbage collection.
 MAX_REQUESTS_BEFORE_COLD_START = 10
-#: The steady part of a load test has at least this many steps and this fraction of all steps. Its
-#: requests exceed the test's average by this many standard deviations.
-MIN_PLATEAU_STEPS, MIN_PLATEAU_FRACTION, MIN_PLATEAU_Z_SCORE = 5, 0.1, 4
+
+
+class RequestGroup(NamedTuple):
+    """A number of requests, and the response times of those that were served."""
+
+    requests: int
+    times_s: Any  # An array, which Pydantic has no schema for.
+
+
+class RequestRates(NamedTuple):
+    """The rates at which requests were sent or were due, in req/s.
+
+    Attributes:
+        sustained_rps: The rate in the busiest period, which is the load to simulate.
+        period_s: The length of that period.
+        mean_rps: The rate over the whole time.
+        peak_rps: The highest rate over `PEAK_WINDOW_S`, as far as the times show it.
+    """
+
+    sustained_rps: float
+    period_s: float
+    mean_rps: float
+    peak_rps: float
 
 
 @dataclass(slots=True)
@@ -64,7 +95,11 @@ class Traffic:
         routes: The fraction of requests, size, latency and errors of each route.
         span_s: The time in which the requests arrived, if it is known more exactly than in steps.
         dropped: The requests that a load test was to send but did not, for lack of virtual users.
-        is_saturated: Whether a load test's users spent most of their time queueing.
+        dropped_counts: Their number in each step, if their times are known.
+        rejected: The requests that a rate limit answered with status 429.
+        busiest: The requests of the busiest period: all under "", and by the backend's name.
+        levels: The rate and latency of a load test at each level of load.
+        are_backends_hosts: Whether the names in `busiest` are requested hosts, not backends.
         ignored: The number of requests that the other fields leave out, by reason: `earlier` or
             `later` than the recording, or in a `cold_start`.
         hints: What the file does not contain, and how to log it.
@@ -91,7 +126,12 @@ class Traffic:
     routes: dict[str, dict[str, Any]] = field(default_factory=dict)
     span_s: Annotated[float | None, Field(alias="span")] = None
     dropped: int = 0
-    is_saturated: Annotated[bool, Field(alias="saturated")] = False
+    # A recording has its own period and levels, and keeps no names of backends.
+    dropped_counts: Annotated[list[int], Field(exclude=True)] = field(default_factory=list)
+    rejected: int = 0
+    busiest: Annotated[dict[str, RequestGroup], Field(exclude=True)] = field(default_factory=dict)
+    levels: Annotated[list[LoadLevel], Field(exclude=True)] = field(default_factory=list)
+    are_backends_hosts: Annotated[bool, Field(exclude=True)] = False
     ignored: dict[str, int] = field(default_factory=dict)
     hints: list[str] = field(default_factory=list)
     rate_caveat: str = ""
@@ -112,31 +152,35 @@ class Traffic:
         """Return a one-line summary such as "1,200 requests, 3 failed"."""
         if not self.line_count:
             return f"{self.requests:,} requests, {self.errors:,} failed"
+        rejected = f"{self.rejected:,} rejected with status 429, " if self.rejected else ""
+        failed = f"{self.errors:,} failed, " if self.errors else ""
         return (
-            f"{self.requests:,} requests, {self.aborted:,} aborted, "
+            f"{self.requests:,} requests, {rejected}{failed}{self.aborted:,} aborted, "
             f"{self.unparsed_lines:,} unparsed lines"
         )
 
-    def find_peak_request_rate(self) -> tuple[float, str]:
-        """Return the request rate of the busiest hour in req/s, and a phrase naming that hour.
+    @property
+    def offered_counts(self) -> Float64Array:
+        """The arrivals in each step, including those that a load test dropped."""
+        counts = np.array(self.counts, float)
+        if self.dropped_counts:
+            return counts + np.array(self.dropped_counts)
+        return counts * (1 + self.dropped / max(1, self.requests))
 
-        For a short log, the rate is the average over the whole log, including dropped requests.
-        The ramps and pauses at both ends of a load test are left out.
-        """
-        steady = _trim_ramps(self.counts) if self.is_client_side and not self.dropped else None
-        if steady:
-            steady_s = len(steady) * self.step_s
-            return sum(steady) / steady_s, f"its steady {steady_s:.0f} s"
-        if self.duration_s < 2 * SECONDS_PER_HOUR:
-            return (
-                (self.requests + self.dropped) / self.duration_s if self.counts else 0.0,
-                f"{self.duration_s:.0f} s",
-            )
-        steps = max(1, round(SECONDS_PER_HOUR / self.step_s))
-        total = np.concatenate([[0], np.cumsum(self.counts)])
-        return float((total[steps:] - total[:-steps]).max()) / (
-            steps * self.step_s
-        ), "the busiest hour"
+    def compute_rates(self) -> RequestRates:
+        """Return the sustained, mean and peak rate. All are 0 without arrival times."""
+        if not self.counts:
+            return RequestRates(0.0, 0.0, 0.0, 0.0)
+        counts = self.offered_counts
+        # A long log that a recording has limited to its own period keeps all its counts.
+        mean_rps = max(counts.sum(), self.requests + self.dropped) / self.duration_s
+        peak_rps = max(mean_rps, find_peak_rps(counts, self.step_s))
+        period = find_busiest_period(counts, self.step_s)
+        if period is None:
+            return RequestRates(float(mean_rps), self.duration_s, float(mean_rps), float(peak_rps))
+        steady = counts[period.first : period.end]
+        rps = float(steady.mean()) / self.step_s
+        return RequestRates(rps, len(steady) * self.step_s, float(mean_rps), max(rps, peak_rps))
 
     def count_arrivals_before(self, times: Any) -> Any:
         """Return the cumulative number of arrivals at each of the given Unix times."""
@@ -148,26 +192,10 @@ class Traffic:
         return dict(TypeAdapter(Traffic).dump_python(self, by_alias=True))
 
 
-def _trim_ramps(counts: list[int]) -> list[int] | None:
-    """Return the steps from the first to the last at the highest sustained rate.
-
-    The result is None unless their rate is clearly above that of all steps.
-    """
-    width = max(MIN_PLATEAU_STEPS, round(MIN_PLATEAU_FRACTION * len(counts)))
-    if len(counts) < 2 * width:
-        return None
-    sums = np.convolve(counts, np.ones(width), "valid")
-    # The highest of many Poisson counts lies about two standard deviations above their mean.
-    high = np.flatnonzero(sums >= sums.max() - 2 * np.sqrt(sums.max()))
-    steady = counts[high[0] : high[-1] + width]
-    expected = len(steady) * np.mean(counts)
-    return steady if sum(steady) > expected + MIN_PLATEAU_Z_SCORE * np.sqrt(expected) else None
-
-
 def summarize_log(log: AccessLog, period: tuple[float, float] | None = None) -> Traffic:
     """Compute an access log's request counts over time, response times, errors and URL routes.
 
-    WebSockets and requests that the client aborted do not count toward response times and sizes.
+    Only the requests that were served count toward response times and sizes.
 
     Args:
         log: The parsed log.
@@ -177,7 +205,7 @@ def summarize_log(log: AccessLog, period: tuple[float, float] | None = None) -> 
     """
     columns, ignored = _drop_unrepresentative_requests(log.columns, period)
     is_long = np.ptp(_drop_nan(log.columns.arrival_s)) > 2 * SECONDS_PER_HOUR if ignored else False
-    plain = ~columns.is_websocket & ~columns.is_aborted
+    plain = columns.is_served
     traffic = Traffic(
         log.log_format.program,
         len(columns.status),
@@ -192,8 +220,11 @@ def summarize_log(log: AccessLog, period: tuple[float, float] | None = None) -> 
         backend_latency_s=compute_mean_and_percentiles(columns.backend_time_s[plain]),
         connections=int(columns.is_new_connection.sum()) if "nth" in log.log_format.units else None,
         is_client_side=log.log_format.program_info.get("seen_by") == "clients",
+        dropped=len(log.dropped_s),
+        rejected=int((columns.status == TOO_MANY_REQUESTS).sum()),
+        are_backends_hosts=log.log_format.units.get("upstream") == "host",
         ignored=ignored,
-        hints=list_hints_for_missing_log_fields(log.log_format),
+        hints=list_hints_for_missing_log_fields(log.log_format) + log.hints,
     )
     known = _drop_nan((log.columns if is_long else columns).arrival_s)
     if len(known):
@@ -203,6 +234,8 @@ def summarize_log(log: AccessLog, period: tuple[float, float] | None = None) -> 
         traffic.step_s = float(max(1, np.ceil((last - first + 1) / MAX_REQUEST_COUNT_TIME_BUCKETS)))
         counts = np.bincount(((known - first) // traffic.step_s).astype(np.int64))
         traffic.counts = counts.tolist()
+        steps = np.clip((log.dropped_s - first) // traffic.step_s, 0, len(counts) - 1)
+        traffic.dropped_counts = np.bincount(steps.astype(int), minlength=len(counts)).tolist()
         if len(known) > 1 and get_timestamp_resolution_s(log.log_format) < 1:
             traffic.span_s = float(np.ptp(known)) * len(known) / (len(known) - 1) or None
         traffic.low_load_latency_s = compute_mean_and_percentiles(
@@ -211,7 +244,31 @@ def summarize_log(log: AccessLog, period: tuple[float, float] | None = None) -> 
             ]
         )
     traffic.routes = _summarize_url_routes(columns, log.routes, plain)
+    traffic.busiest = _summarize_backends(_select_busiest(columns, traffic), log.backends)
+    if traffic.is_client_side:
+        traffic.levels = split_into_levels(columns)
     return traffic
+
+
+def _select_busiest(columns: RequestColumns, traffic: Traffic) -> RequestColumns:
+    period = find_busiest_period(traffic.offered_counts, traffic.step_s) if traffic.counts else None
+    if period is None:
+        return columns
+    steps = (columns.arrival_s - traffic.start_s) // traffic.step_s
+    is_inside = (steps >= period.first) & (steps < period.end)
+    return columns.select(is_inside) if is_inside.any() else columns
+
+
+def _summarize_backends(columns: RequestColumns, names: list[str]) -> dict[str, RequestGroup]:
+    times_s = np.where(columns.is_served, columns.response_time_s, np.nan)
+    counts = np.bincount(columns.backend, minlength=len(names))
+    groups = {"": RequestGroup(len(times_s), _drop_nan(times_s))}
+    for index in np.argsort(-counts, kind="stable")[:MAX_REPORTED_BACKENDS]:
+        is_own = columns.backend == index
+        if names[index] and counts[index]:
+            own_s = _drop_nan(times_s[is_own])
+            groups[names[index]] = RequestGroup(int(counts[index]), own_s)
+    return groups
 
 
 def _drop_unrepresentative_requests(
@@ -242,8 +299,9 @@ def _drop_unrepresentative_requests(
         "later": int((arrival_s >= end).sum()),
         "cold_start": cold,
     }
-    kept = (getattr(columns, name)[inside[cold:]] for name in RequestColumns.__slots__)
-    return RequestColumns(*kept), {reason: count for reason, count in ignored.items() if count}
+    return columns.select(inside[cold:]), {
+        reason: count for reason, count in ignored.items() if count
+    }
 
 
 def _drop_nan(values: Any) -> Any:
