@@ -209,6 +209,7 @@ load:
             "LognormalGaps": "Lognormal arrivals",
             "SessionSpec": "Session",
             "MeasuredLoad": "Measured load",
+            "MeasuredLatency": "Measured response times",
         },
     ),
     ReferenceSection(

@@ -18,9 +18,9 @@ from netsim.results.docker_releases import USAGE_CHECK_BY_DOCKER_FEATURE
 from netsim.results.findings import collect_findings, convert_limit_to_finding
 from netsim.results.impact.health_checks import explain_health_check_timeouts, is_health_check_cause
 from netsim.results.measured_load import (
+    contradicts_latency,
     explain_possible_overload,
     get_client_network_time_s,
-    warn_if_latency_far_from_measured,
 )
 from netsim.results.metrics.request_path import trace_request_paths
 from netsim.results.metrics.run_metrics import RunMetrics
@@ -30,13 +30,10 @@ from netsim.results.schema.setup import ExternalSetup, Setup
 from netsim.results.schema.summary import MonthlyCost
 from tests.results.made_up import (
     S,
-    Sent,
     make_busy_run,
     make_cause,
     make_metrics,
     make_model,
-    make_requests,
-    make_run,
     near,
 )
 
@@ -426,17 +423,14 @@ def test_new_connections_add_round_trips_for_handshakes_and_slow_start() -> None
     assert [get_client_network_time_s(scenario, name) for name in scenario.load] == [0.5, 1, 1.5, 2]
 
 
-def test_latency_contradicts_a_measurement_at_the_same_load_by_a_factor_of_two() -> None:
-    def warn(latency_s: float, rps: int = 200) -> list[Any]:
-        run = make_run(make_requests(Sent(0, 1, latency_s=latency_s), duration_s=2))
-        metrics = measure_against_reality(f"rate: {rps}/s, p50: 200ms", run)
-        return [each.params for each in warn_if_latency_far_from_measured(metrics)]
+def test_latency_contradicts_a_measurement_by_a_factor_of_two() -> None:
+    def contradicts(p50_s: float, network_s: float = 0) -> bool:
+        return contradicts_latency({"p50": 0.2}, {"p50": p50_s}, network_s)
 
-    assert warn(0.099) == [
-        {"workload": "users", "rps": 200, "measured_s": 0.2, "simulated_s": 0.099}
-    ]
-    assert [len(warn(x)) for x in (0.1, 0.5, 0.501)] == [0, 0, 1]
-    assert [len(warn(1, rps)) for rps in (181, 182, 219, 221)] == [0, 1, 1, 0]
+    assert [contradicts(x) for x in (0.098, 0.1, 0.4, 0.402)] == [True, False, False, True]
+    assert not contradicts(0.05, network_s=0.05)
+    assert contradicts_latency({"p50": 0.2}, {}, 0)
+    assert not contradicts_latency({"p50": 0.2, "mean": 1}, {"p50": 0.01, "mean": 1}, 0)
 
 
 def test_estimated_cpu_time_may_hide_an_overload_beyond_the_measured_load() -> None:

@@ -3,37 +3,39 @@
 from __future__ import annotations
 
 from netsim.analysis.experiment.experiment import Experiment
-from netsim.analysis.experiment.run_length import estimate_sampling_ps
 from netsim.analysis.loading import loads
+from netsim.analysis.measured_fit import (
+    choose_duration_ps,
+    fit_to_measurements,
+    remove_client_latency,
+)
 from netsim.analysis.run import run
 from netsim.core.errors import NetsimError
-from netsim.core.time_units import PS_PER_S
 from netsim.importers.live.calibration import CalibrationRunResult
 from netsim.scenario.load_factor import compute_load_factor_for_rate
+from netsim.scenario.measurement_fit import MeasurementFit, has_measured_limits
 from netsim.scenario.peaks import get_peak_rates
-from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.root import Scenario
 
-#: Low rates get fewer requests than usual, because an import should take only seconds.
-MAX_DURATION_S = 3600
-LOCAL_CLIENT_RTT_PS = 50_000_000
 
-
-def remove_client_latency(scenario: Scenario) -> Scenario:
-    """Return a scenario whose external clients are next to the swarm.
-
-    Its latencies compare with those in a server's log, which include neither the handshake nor the
-    round trips that TCP needs to deliver a large response.
-    """
-    return replace_values(scenario, {("outside", "rtt"): LOCAL_CLIENT_RTT_PS})
-
-
-def choose_duration_ps(scenario: Scenario, rps: float) -> int:
+def choose_total_duration_ps(scenario: Scenario, rps: float) -> int:
     """Return how long to simulate a total request rate, in whole seconds."""
     rates = get_peak_rates(scenario)
-    busiest = max(rates, key=rates.__getitem__)
-    needed_s = estimate_sampling_ps(scenario, {busiest: rps}) / PS_PER_S
-    return min(MAX_DURATION_S, max(1, round(needed_s))) * PS_PER_S
+    return choose_duration_ps(scenario, {max(rates, key=rates.__getitem__): rps})
+
+
+def fit_imported_scenario(text: str) -> MeasurementFit:
+    """Fit the assumed waits in the YAML text of an imported scenario to its measurements.
+
+    The fit is empty if the scenario cannot be simulated. `netsim run` then reports the reason.
+    """
+    try:
+        scenario = loads(text)
+        if has_measured_limits(scenario):
+            return fit_to_measurements(scenario, is_import=True)
+    except NetsimError:
+        pass
+    return MeasurementFit()
 
 
 def simulate_imported_scenario(text: str, rps: float) -> CalibrationRunResult | None:
@@ -45,7 +47,7 @@ def simulate_imported_scenario(text: str, rps: float) -> CalibrationRunResult | 
         scenario = remove_client_latency(loads(text))
         experiment = Experiment(scenario, load_factor=compute_load_factor_for_rate(scenario, rps))
         result = run(
-            experiment.with_duration(choose_duration_ps(scenario, rps)).build(),
+            experiment.with_duration(choose_total_duration_ps(scenario, rps)).build(),
             runs=1,
             effort="verdict",
         )

@@ -14,6 +14,7 @@ from netsim.core.errors import DerivedScenarioError
 from netsim.network.drivers.validation import NetworkDriverValidator
 from netsim.scenario.file_scope import FileScope
 from netsim.scenario.loader import IncludedStack, parse_scenario
+from netsim.scenario.measurement_fit import has_measured_limits, select_facts
 from netsim.scenario.named_files import split_stack_name
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError
@@ -41,7 +42,8 @@ def load(path: InputFiles, overrides: Mapping[str, object] | Overrides | None = 
     """Read and validate a scenario file or a Docker stack file.
 
     A file with `services` but without `netsim: 1` is read as a stack file. Its nodes, load and
-    CPU times are then assumed.
+    CPU times are then assumed. A scenario with `measured` response times is simulated briefly, to
+    fit its assumed waits to any given CPU times and to find contradictions.
 
     Args:
         path: The file to read, or a list of stack files. These are merged in order, as by
@@ -63,6 +65,25 @@ def load(path: InputFiles, overrides: Mapping[str, object] | Overrides | None = 
         >>> scenario.services["web"].replicas
         8
     """
+    scenario = load_as_written(path, overrides)
+    if not has_measured_limits(scenario):
+        return scenario
+    # Imported here because other scenarios are loaded without simulating them.
+    from netsim.analysis.measured_fit import fit_to_measurements
+
+    options = Overrides.coerce(overrides)
+    try:
+        written = load_as_written(path, select_facts(None, options))
+        measured = load_as_written(path, select_facts(written, options))
+    except ScenarioError:  # Only the options make the file valid.
+        measured = scenario
+    return fit_to_measurements(measured).apply_to(scenario)
+
+
+def load_as_written(
+    path: InputFiles, overrides: Mapping[str, object] | Overrides | None = None
+) -> Scenario:
+    """Load a scenario as `load` does, but without simulating it against its measurements."""
     arguments = list_input_files(path)
     files = [split_stack_name(each)[1] for each in arguments]
     if len(files) != 1 or files != arguments:

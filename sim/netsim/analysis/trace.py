@@ -8,7 +8,7 @@ from typing import Any
 
 from pydantic import Field
 
-from netsim.analysis.loading import InputFiles, load
+from netsim.analysis.loading import InputFiles, load_as_written
 from netsim.analysis.result_base import AnalysisModel, get_hostnames
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
@@ -99,7 +99,7 @@ def trace(
 ) -> TraceData:
     """Trace a request between two endpoints. `netsim.trace` documents the arguments."""
     if not isinstance(scenario, Scenario):
-        scenario = load(scenario, overrides)
+        scenario = load_as_written(scenario, overrides)
     model = build_model(scenario)
     path = path_trace.trace(model, source, target, payload_bytes)
     if path["peer_entries"] and (scenario.has_task_changes or list_permanent_drop_rules(model)):

@@ -12,9 +12,10 @@ from typing import Literal
 
 from pydantic import computed_field
 
-from netsim.analysis.calibration import choose_duration_ps, remove_client_latency
+from netsim.analysis.calibration import choose_total_duration_ps
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.improvement import MIN_REMOVED_FRACTION
+from netsim.analysis.measured_fit import remove_client_latency
 from netsim.analysis.result_base import AnalysisModel
 from netsim.core.errors import ResultError
 from netsim.core.messages import Message, message
@@ -26,6 +27,7 @@ from netsim.importers.live.cost_fit import fit_cpu_cost, split_into_load_levels
 from netsim.importers.live.recording import SwarmRecording
 from netsim.importers.live.service_times import FITTED_QUANTILES
 from netsim.importers.live.usage import measure_container_usage, measure_service_usage
+from netsim.results.measured_load import LOG_RESOLUTION_S
 from netsim.results.result import ResultData
 from netsim.scenario.assumed_values import replace_assumed_values
 from netsim.scenario.fan_out import count_requests_by_endpoint
@@ -35,8 +37,6 @@ from netsim.scenario.schema.root import Scenario
 
 #: CPU usage below this number of cores is too small for its relative error to matter.
 MIN_CPU_CORES_TO_REPORT_MISMATCH = 0.02
-#: The resolution of the response times in most access logs.
-LOG_RESOLUTION_S = 0.001
 #: Each time is off by up to one tick, and a percentile of whole ticks by half a tick more.
 MAX_ROUNDING_ERROR_S = 1.5 * LOG_RESOLUTION_S
 #: The number of assumptions that are simulated at both ends of their range to explain a mismatch.
@@ -143,7 +143,7 @@ def verify(
     load_factor = recorded_rps / scenario_rps if recorded_rps and scenario_rps else None
     if load_factor is not None:
         # There are several runs, so each can be shorter than a single simulation.
-        single_ps = choose_duration_ps(scenario, scenario_rps * load_factor)
+        single_ps = choose_total_duration_ps(scenario, scenario_rps * load_factor)
         duration_ps = max(scenario.duration, single_ps // 2)
         scenario = Experiment(scenario, load_factor=load_factor).with_duration(duration_ps).build()
     if recording.traffic and not recording.traffic.is_client_side:

@@ -90,7 +90,7 @@ def import_scenario(
     """
     from netsim.importers.live.importer import import_swarm
     from netsim.importers.live.inspect_files import import_inspect_files, is_inspect_file
-    from netsim.importers.live.load import apply_traffic_to_workloads
+    from netsim.importers.live.load import apply_traffic
     from netsim.importers.live.recording import read_recording
     from netsim.importers.stack.importer import import_stack
     from netsim.importers.traces.files import is_trace_file
@@ -135,13 +135,18 @@ def import_scenario(
         traffic = source.read(quiet=quiet)
         peak_rps = load_rps
         if traffic is not None and not load_rps:
-            peak_rps = traffic.find_peak_request_rate()[0] or None
+            peak_rps = traffic.compute_rates().sustained_rps or None
         import_files = partial(import_inspect_files, inspected) if inspected else import_stack
         imported = None
         if files or inspected:
             imported = import_files(*files, nodes=nodes, load=peak_rps, env_files=env_files or ())
             if traffic is not None:
-                apply_traffic_to_workloads(imported.draft, traffic, load_rps)
+                from netsim.analysis.calibration import fit_imported_scenario
+
+                _set_cpu_times(imported, given.set)  # The waits are fitted to them.
+                apply_traffic(
+                    imported, traffic, load_rps, None if traces else fit_imported_scenario
+                )
         load_rps = peak_rps
     if traces:
         imported = import_traces(traces, imported, nodes=nodes, load_rps=load_rps, render=render)

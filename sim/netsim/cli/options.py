@@ -318,10 +318,10 @@ def override_thresholds(
     added = goals.list_thresholds() if goals else []
     if not (texts or added):
         return overrides
-    from netsim.analysis.loading import load
+    from netsim.analysis.loading import load_as_written
     from netsim.analysis.plan.thresholds import parse_threshold_option
 
-    scenario = load(files, overrides)
+    scenario = load_as_written(files, overrides)
     given = [parse_threshold_option(scenario, text).text for text in texts or ()]
     thresholds = dict.fromkeys([*(given or scenario.thresholds), *added])
     return overrides.with_values({"thresholds": list(thresholds)})

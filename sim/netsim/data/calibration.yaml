@@ -17,3 +17,4 @@ log_error_s: {value: 0.001, unit: s, source: "measured: nginx logs whole millise
 cpu_time_cv_median: {value: 0.4, unit: coefficient of variation, source: "fitted: 0.15 to 0.35 forecast Django and Roundcube best, and the synthetic shop needs 0.7 or more", confidence: low}
 cpu_time_cv_log_sd: {value: 0.8, unit: natural log, source: "assumed: wide enough for a recording to show the pauses of Node.js", confidence: low}
 wait_cv_log_sd: {value: 0.5, unit: natural log, source: "fitted: the median is 1. With a wider spread, waits explain the slowest responses, and the synthetic shop's queues come out too short", confidence: low}
+wait_range_factor: {value: 1.25, unit: factor, source: "assumed: a part of an unexplained time can pass outside the worker, and a wait for another system can grow with the load", confidence: low}

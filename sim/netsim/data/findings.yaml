@@ -437,6 +437,17 @@ limit:
     title: Upstream DNS resolver drops queries
     why: Docker does not cache external names, so a client without a cache asks the provider's resolver for every connection. AWS accepts 1,024 queries per second from a node, and most lookups are two queries.
     fix: Use keep-alive connections, cache DNS answers, or spread the callers over more nodes.
+  dns-answer:
+    title: Tasks do not fit into a proxy's DNS answer
+    rests_on: []
+    harm: cannot_serve
+    why: HAProxy discards a truncated answer, and so loses all tasks of the service. Its default of 512 bytes holds about 30 addresses.
+    fix: Set `accepted_payload_size 8192` in the `resolvers` section.
+  message-size:
+    title: Proxy rejects large messages
+    rests_on: []
+    why: nginx answers a request of more than 1 MiB with status 413, unless `client_max_body_size` allows it. Caddy and Traefik have such limits only if they are configured.
+    fix: Raise the limit in the proxy's configuration.
   dynamic-ports:
     title: Swarm runs out of automatic ports
     rests_on: []
@@ -534,6 +545,11 @@ limit:
     fix: Add entry nodes or replicas, use keep-alive connections, or upgrade to Linux 6.5 or later.
 
 risk:
+  proxy-slots:
+    title: Proxy has fewer slots than tasks
+    rests_on: []
+    why: HAProxy sends requests to only as many tasks as its `server-template` has slots. netsim simulates all tasks, so a run is inconclusive if those in the slots would be too busy.
+    fix: Raise the number in `server-template`.
   startup-unhealthy:
     title: Health check kills starting tasks
     rests_on: []
@@ -796,9 +812,9 @@ simulation:
     fix: Set a longer warmup.
   contradicts-measurement:
     title: Simulation contradicts a measurement
-    messages: [run_warning.measured_latency]
-    why: At the rate under the workload's `measured` key, the simulated median latency differs from the measured one by more than a factor of two.
-    fix: Measure the CPU times with `netsim import --live`, or correct `work`. If the scenario describes a changed system, remove `measured.p50`.
+    messages: [run_warning.measured_latency, run_warning.measured_capacity]
+    why: The median latency at the rate under the workload's `measured` key, or the capacity, is off by more than a factor of two. No run passes until they agree.
+    fix: Correct the CPU times, waits or workers under `work`, or import again. If the file describes a changed system, remove `measured`.
   ipvs-reset:
     title: IPVS reset open connections
     messages: [run_warning.ipvs_backend_removed, run_warning.ipvs_entry_expired]

@@ -12,7 +12,6 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.limits import check_limits
 from netsim.network.model.names import parse_resource_name, parse_task_name
 from netsim.results.findings import collect_findings
-from netsim.results.measured_load import warn_if_latency_far_from_measured
 from netsim.results.metrics.burst_credit import compute_nic_burst_credit_metrics
 from netsim.results.metrics.cost_range import (
     add_latency_and_throughput_ranges,
@@ -70,7 +69,6 @@ def build_result(
     samples = collect_per_run_values_by_metric(metrics, MAX_RESOURCES_IN_JSON)
     burst_credit = compute_nic_burst_credit_metrics(model, records)
     warnings = [warning for record in records for warning in record.warnings]
-    warnings += warn_if_latency_far_from_measured(metrics)
     # Latency changes when burst credit runs out, and a longer warm-up would not fix that.
     if not any(nic.exhausted_runs for nic in burst_credit):
         warnings = [*find_warmup_warnings(scenario, records), *warnings]
@@ -86,7 +84,7 @@ def build_result(
         thresholds=list(checks),
         findings=findings,
         workloads=add_latency_and_throughput_ranges(
-            model, metrics.workloads, busiest, load_network_stack_uncertainty()
+            model, metrics.workloads, busiest, load_network_stack_uncertainty(), metrics
         ),
         bottleneck=metrics.bottleneck,
         nodes=metrics.nodes,

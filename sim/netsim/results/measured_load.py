@@ -3,19 +3,22 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+from collections.abc import Mapping
 
 from netsim.core.criteria import BUSY_UTILIZATION
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
+from netsim.network.model.entities import Model
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.scenario.schema.root import Scenario
 
 #: A load within this factor of the measured one counts as the same load.
 MEASURED_RATE_TOLERANCE_FACTOR = 1.1
-#: A median latency that is off by more than this factor contradicts the measurement.
-MAX_LATENCY_ERROR_FACTOR = 2.0
+#: A latency or capacity that is off by more than this factor contradicts the measurement.
+MAX_ERROR_FACTOR = 2.0
+#: The resolution of the response times in most access logs.
+LOG_RESOLUTION_S = 0.001
 #: TCP's initial congestion window: ten segments (RFC 6928).
 TCP_INITIAL_WINDOW_BYTES = 10 * 1448
 
@@ -37,40 +40,40 @@ def get_client_network_time_s(scenario: Scenario, workload: str) -> float:
 def compute_peak_to_measured_rate_ratios(scenario: Scenario) -> dict[str, float]:
     """Return each workload's peak request rate divided by its rate on the real system.
 
-    The real rate is the workload's `measured.rate` in the scenario. Workloads without one are left
-    out.
+    The real rate is the highest under the workload's `measured` key. Workloads without one are
+    left out.
     """
     return {
-        name: load.rate.peak_per_s / load.measured.rate
+        name: load.rate.peak_per_s / (load.measured.capacity or load.measured.rate)
         for name, load in scenario.load.items()
         if load.measured and load.measured.rate and load.rate
     }
 
 
-def warn_if_latency_far_from_measured(metrics: RunMetrics) -> Iterator[Message]:
-    """Yield a warning for each workload whose simulated median latency is far from the real one.
+def contradicts_latency(
+    measured_s: Mapping[str, float], simulated_s: Mapping[str, float], network_s: float
+) -> bool:
+    """Return whether simulated response times have neither the real median nor the real mean.
 
-    The real latency and request rate come from the workload's `measured` setting. A workload is
-    compared only if it is simulated at about that rate. The real latency may not include the
-    network time to the clients, so the simulated one may be longer by that time.
+    Args:
+        measured_s: The real statistics, by names such as "p50".
+        simulated_s: Those with clients next to the swarm. Empty if no request succeeded.
+        network_s: The time for the clients' network, which the real ones may include.
     """
-    scenario = metrics.model.scenario
-    for name, ratio in compute_peak_to_measured_rate_ratios(scenario).items():
-        measured = scenario.load[name].measured
-        p50_s = metrics.workloads[name].latency_s["p50"].value
-        is_same_load = 1 / MEASURED_RATE_TOLERANCE_FACTOR < ratio < MEASURED_RATE_TOLERANCE_FACTOR
-        if not (is_same_load and measured and measured.p50 and p50_s):
-            continue
-        real_s = measured.p50 / PS_PER_S
-        highest_s = MAX_LATENCY_ERROR_FACTOR * (real_s + get_client_network_time_s(scenario, name))
-        if not real_s / MAX_LATENCY_ERROR_FACTOR <= p50_s <= highest_s:
-            yield message(
-                "run_warning.measured_latency",
-                workload=name,
-                rps=measured.rate,
-                measured_s=real_s,
-                simulated_s=p50_s,
-            )
+    for key in {"p50", "mean"} & measured_s.keys() & simulated_s.keys():
+        lowest_s = measured_s[key] / MAX_ERROR_FACTOR - network_s - LOG_RESOLUTION_S
+        highest_s = measured_s[key] * MAX_ERROR_FACTOR + LOG_RESOLUTION_S
+        if lowest_s <= simulated_s[key] <= highest_s:
+            return False
+    return True
+
+
+def count_available_cpus(model: Model, service: str) -> float:
+    """Return the CPUs that all tasks of a service can use at once."""
+    spec = model.scenario.services[service]
+    limits = (spec.resources.limits.cpus, spec.work.threads, spec.work.workers)
+    max_cpus = min(limit for limit in limits if limit)
+    return sum(min(task.node.cores, max_cpus) for task in model.services[service])
 
 
 def explain_possible_overload(metrics: RunMetrics) -> Message | None:
@@ -91,16 +94,13 @@ def explain_possible_overload(metrics: RunMetrics) -> Message | None:
         tasks = metrics.model.services.get(name)
         if assumed.path[2:4] != ("work", "cpu") or not tasks or name not in records[0].endpoints:
             continue
-        spec = scenario.services[name]
         runs = [record.endpoints[name] for record in records]
         cpu_time = assumed.high if ratio > MEASURED_RATE_TOLERANCE_FACTOR else assumed.value
         extra_ps = parse_duration(cpu_time) - parse_duration(assumed.value)
         used_ps = sum(
             run.sum_over_tasks("cpu_ps") + extra_ps * run.sum_over_tasks("requests") for run in runs
         )
-        limits = (spec.resources.limits.cpus, spec.work.threads, spec.work.workers)
-        max_cpus = min(limit for limit in limits if limit)
-        cpus = sum(min(task.node.cores, max_cpus) for task in tasks)
+        cpus = count_available_cpus(metrics.model, name)
         utilization = used_ps / (len(runs) * records[0].duration_ps * cpus)
         if utilization > BUSY_UTILIZATION:
             return message(

@@ -237,14 +237,12 @@ def replace_assumed_values(scenario: Scenario, values: Mapping[Assumption, str])
             by_path[path] = int(text) if text.isdigit() else parse_duration(text)
         except UnitError:
             return None
-        if path[2:] == ("work", "cpu", "mean") and path[1] in scenario.services:
-            # The CPU time of a service with routes is their mean, so they change with it.
+        if (assumption.is_wait or assumption.is_cpu_time) and path[4:] == ("mean",):
+            # The time of a service with routes is their mean, so they change with it.
             ratio = by_path[path] / max(1, parse_duration(assumption.value))
             for name, route in scenario.services[str(path[1])].routes.items():
-                if route.work.cpu is not None:
-                    by_path[(*path[:2], "routes", name, *path[2:])] = round(
-                        ratio * route.work.cpu.mean
-                    )
+                if own := getattr(route.work, str(path[3])):
+                    by_path[(*path[:2], "routes", name, *path[2:])] = round(ratio * own.mean)
     try:
         return replace_values(scenario, by_path)
     except (KeyError, AttributeError, TypeError):

@@ -22,6 +22,7 @@ class Assumption(NamedTuple):
         high: The upper end of the range. If it equals `low`, the value is not varied.
         reason: Where the estimate comes from.
         is_fitted: Whether it was fitted to measurements of the user's system, and not guessed.
+        is_given: Whether the user gave the value, so that only its range is an estimate.
     """
 
     path: PathTuple
@@ -30,6 +31,7 @@ class Assumption(NamedTuple):
     high: str
     reason: str
     is_fitted: bool = False
+    is_given: bool = False
 
     @property
     def subject(self) -> str:
@@ -50,6 +52,11 @@ class Assumption(NamedTuple):
     def is_share(self) -> bool:
         """Whether the value is the share of the requests that take a route or make a call."""
         return self.path[-1] == "share"
+
+    @property
+    def is_wait(self) -> bool:
+        """Whether the value is the time for which a request of a service waits without a CPU."""
+        return self.path[0] == "services" and self.path[2:4] == ("work", "io_wait")
 
     @property
     def is_release(self) -> bool:

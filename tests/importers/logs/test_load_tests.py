@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 import netsim
 from netsim.cli.main import main
+from netsim.importers.logs.saturation import LoadLevel, find_saturation
 from netsim.importers.logs.sources import read_traffic
 from netsim.importers.logs.traffic import Traffic
 from tests.helpers import REPO_ROOT
@@ -31,59 +31,91 @@ def test_rate_is_the_one_that_k6_was_asked_for(
     traffic = read_traffic(FILES / f"k6-{test}-{kind}")
 
     assert (traffic.requests, traffic.dropped) == (sent, dropped)
-    assert traffic.find_peak_request_rate()[0] == pytest.approx(20, rel=0.02)
+    assert traffic.compute_rates().sustained_rps == pytest.approx(20, rel=0.02)
     assert any("dropped" in hint for hint in traffic.hints) == bool(dropped)
-    assert not traffic.is_saturated
+    assert find_saturation(traffic.levels) is None
 
 
 def test_timeouts_do_not_count_toward_the_response_size() -> None:
     assert read_traffic(FILES / "k6-timeouts-summary.json").response_bytes == 1041
 
 
-def import_test(folder: Path, requests: Path) -> Path:
+def import_test(folder: Path, *requests: Path) -> Path:
     stack = folder / "stack.yml"
     out = folder / "api.yaml"
     stack.write_text("services: {api: {image: 'registry.example/api:1', ports: ['8000:8000']}}\n")
-    assert main(["import", str(stack), "--requests", str(requests), "-o", str(out), "--quiet"]) == 0
+    options = [f"--requests={each}" for each in requests]
+    assert main(["import", str(stack), *options, "-o", str(out), "--quiet"]) == 0
     return out
 
 
-def write_unsaturated_test(folder: Path, **latency_ms: float) -> Path:
-    summary: dict[str, Any] = json.loads(SATURATED.read_text())
-    summary["metrics"]["http_req_duration"]["values"] = latency_ms
-    (folder / "k6.json").write_text(json.dumps(summary))
-    return folder / "k6.json"
+def write_summary(folder: Path, users: int, latency_ms: float) -> Path:
+    """Write the summary of a closed loop, whose rate follows from Little's law."""
+    rps = 1000 * users / latency_ms
+    metrics = {
+        "http_reqs": {"count": round(60 * rps), "rate": rps},
+        "http_req_duration": {"avg": latency_ms, "med": latency_ms, "min": 1},
+        "iterations": {"count": round(60 * rps)},
+        "iteration_duration": {"avg": latency_ms},
+        "vus": {"min": users, "max": users, "value": users},
+        "vus_max": {"max": users},
+    }
+    file = folder / f"{users}.json"
+    file.write_text(json.dumps({"metrics": metrics}))
+    return file
 
 
-def test_users_who_wait_for_a_slow_server_without_queueing_are_not_saturation(
-    tmp_path: Path,
+@pytest.mark.parametrize("file", [SATURATED, FILES / "k6-unsaturated-summary.json"])
+def test_one_level_of_load_shows_no_capacity(file: Path) -> None:
+    assert find_saturation(read_traffic(file).levels) is None
+
+
+@pytest.mark.parametrize(
+    ("levels", "capacity_rps"),
+    [
+        ([(10, 0.2, 2), (100, 0.2, 20)], None),  # Ten times the users get ten times the rate.
+        ([(10, 0.2, 2), (20, 5, 100)], 20),
+        ([(20, 2.5, 50), (20, 5, 100)], 20),  # Both are saturated.
+        ([(20, 2.5, 50), (23, 4.3, 100)], None),
+        ([(10, 0.2, 0), (20, 0.99, 0)], None),
+        ([(10, 0.2, 0), (20, 1.01, 0)], 20),
+        ([(20, 0.2, 0), (20, 2, 0)], None),  # The same load, in a slow moment.
+        ([(5, 0.2, 0), (10, 9, 0), (40, 0.2, 0)], None),  # An outage.
+    ],
+)
+def test_saturation_needs_more_load_that_only_queues(
+    levels: list[tuple[float, float, int]], capacity_rps: float | None
 ) -> None:
-    assert not read_traffic(
-        write_unsaturated_test(tmp_path, avg=12e3, min=10e3, med=11e3)
-    ).is_saturated
+    found = find_saturation([LoadLevel(rps, {"mean": s, "p50": s}, n) for rps, s, n in levels])
+
+    assert (found and found.capacity_rps) == capacity_rps
 
 
 @pytest.mark.full
 @pytest.mark.usefixtures("only_max_load")
 def test_rate_of_a_saturated_test_is_the_capacity(tmp_path: Path) -> None:
-    result = netsim.run(import_test(tmp_path, SATURATED), effort="quick", failure_matrix=False)
+    tests = write_summary(tmp_path, 1, 700), write_summary(tmp_path, 50, 7500)
 
-    assert result.summary.capacity.rps.value == pytest.approx(6.59, rel=0.15)
-    assert 3 < result.summary.range_per_s.low < 6.59 < result.summary.range_per_s.high < 20
-    assert result.status != "pass"
+    result = netsim.run(import_test(tmp_path, *tests), effort="quick", failure_matrix=False)
+
+    assert result.summary.capacity.rps.value == pytest.approx(6.67, rel=0.15)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("median_ms", "is_reported"), [(900, True), (30, False)])
-def test_latency_that_contradicts_the_simulation_is_reported(
-    tmp_path: Path, median_ms: float, *, is_reported: bool
-) -> None:
-    """The assumed CPU time and client round trip give a median of about 30 ms."""
-    requests = write_unsaturated_test(tmp_path, avg=median_ms, min=1, med=median_ms)
+@pytest.mark.full
+def test_cpu_time_that_cannot_explain_a_measured_capacity_gets_no_pass(tmp_path: Path) -> None:
+    file = import_test(tmp_path, write_summary(tmp_path, 1, 700), write_summary(tmp_path, 50, 7500))
 
-    result = netsim.run(import_test(tmp_path, requests), runs=1, effort="verdict")
+    scenario = netsim.load(file, {"services.api.work.cpu": "1ms"})
 
-    assert any(each.code == "contradicts-measurement" for each in result.findings) == is_reported
+    (finding,) = (each for each in scenario.findings if each.code == "contradicts-measurement")
+    assert finding.detail.params["measured_rps"] == pytest.approx(6.67, rel=0.01)
+
+
+@pytest.mark.parametrize("name", ["k6-stress.csv.gz", "k6-stress-dropped.csv.gz"])
+def test_load_of_a_stress_test_is_its_plateau(name: str) -> None:
+    rates = read_traffic(FILES / name).compute_rates()
+
+    assert (rates.sustained_rps, rates.mean_rps) == pytest.approx((40, 25), rel=0.03)
 
 
 @pytest.mark.sample(every=2)
@@ -101,7 +133,7 @@ def test_latency_that_contradicts_the_simulation_is_reported(
 def test_rate_is_that_of_the_steady_part(name: str, rate_per_s: float, failed: int) -> None:
     traffic = read_traffic(FILES / name)
 
-    assert traffic.find_peak_request_rate()[0] == pytest.approx(rate_per_s, rel=0.03)
+    assert traffic.compute_rates().sustained_rps == pytest.approx(rate_per_s, rel=0.03)
     assert (traffic.errors, traffic.dropped) == (failed, 0)
     assert min(traffic.counts) >= 0
 
@@ -111,7 +143,7 @@ def test_ramps_of_a_load_test_are_left_out() -> None:
     counts = [*ramp, *[100] * 60, *ramp[::-1]]
     traffic = Traffic("k6", sum(counts), 0, 0, 0, 0, 0, counts=counts, is_client_side=True)
 
-    assert traffic.find_peak_request_rate()[0] == pytest.approx(100, rel=0.03)
+    assert traffic.compute_rates().sustained_rps == pytest.approx(100, rel=0.03)
 
 
 @pytest.mark.slow

@@ -6,6 +6,7 @@ import json
 import re
 import shutil
 from pathlib import Path
+from statistics import fmean
 from typing import Any
 
 import pytest
@@ -108,10 +109,9 @@ def test_har_file_gives_sizes_but_no_load(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     actual, text, output = import_with_requests(tmp_path, "browser.har", capsys)
-    assert (
-        actual["load"]["users"]["response_size"]["lognormal"]["mean"]
-        == f"{round(get_server_record('browser')['size'])}B"
-    )
+    entries = json.loads((FILES / "browser.har").read_text())["log"]["entries"]
+    served = [each["response"]["bodySize"] for each in entries if each["response"]["status"] < 500]
+    assert actual["load"]["users"]["response_size"]["lognormal"]["mean"] == f"{fmean(served):.0f}B"
     assert "rate: 50/s" in text
     assert "load.users.rate: {value: 50/s" in text
     assert "--load" in output
@@ -164,4 +164,4 @@ def test_either_locust_table_alone_is_enough(tmp_path: Path) -> None:
         shutil.copy(FILES / name, folder)
         actual = read_traffic(folder / name)
         assert any(missing in hint for hint in actual.hints)
-        assert actual.find_peak_request_rate()[0] > 0
+        assert actual.compute_rates().sustained_rps > 0

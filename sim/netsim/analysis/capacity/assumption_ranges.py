@@ -164,7 +164,8 @@ def list_assumed_inputs(scenario: Scenario, effects: MaxRpsRangeByAssumption) ->
     """
     from_presets = (*_list_startups(scenario), *list_assumed_releases(scenario))
     assumptions = dict.fromkeys((*effects, *scenario.assumptions, *from_presets))
-    return [_describe_assumption(scenario, each, effects.get(each)) for each in assumptions]
+    estimated = (each for each in assumptions if not each.is_given)
+    return [_describe_assumption(scenario, each, effects.get(each)) for each in estimated]
 
 
 def _describe_assumption(

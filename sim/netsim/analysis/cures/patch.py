@@ -170,7 +170,9 @@ class Patcher:
         files = [split_stack_name(each)[1] for each in self._original.input_files]
         with substitute_files(texts):
             text = texts[self._scenario_file] if self._scenario_file else self._generate_scenario()
-            return loads(text, self._source, overrides, source=self._source, given_files=files)
+            edited = loads(text, self._source, overrides, source=self._source, given_files=files)
+        fit = self._original._measurement_fit
+        return fit.apply_to(edited) if fit else edited
 
     def _generate_scenario(self) -> str:
         """Import the edited stack, but keep the load and nodes that were assumed before."""

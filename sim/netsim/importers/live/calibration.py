@@ -19,13 +19,15 @@ from netsim.importers.live.recording import SwarmRecording
 from netsim.importers.live.routes import LoggedRoute, find_distinct_routes, write_routes
 from netsim.importers.live.service_times import (
     MIN_COEFFICIENT_OF_VARIATION,
+    WAIT_REASON,
     ResponseTimeModel,
+    ServiceTimeFit,
+    run_searches,
+    search_service_times,
 )
 from netsim.importers.stack.draft import ScenarioDraft
 from netsim.scenario.schema.targets import Target
 
-#: The most fits to the response times that are simulated. Each corrects the next one.
-LATENCY_FIT_SIMULATION_COUNT = 4
 #: Above this utilization, response times are mostly queueing and say little about service times.
 MAX_UTILIZATION_TO_CORRECT_LATENCY = 0.6
 
@@ -51,10 +53,10 @@ def _is_light(level: CpuUsageAtLoad) -> bool:
     return level.cpus < MAX_UTILIZATION_TO_CORRECT_LATENCY * level.available_cpus
 
 
-def _get_server_latencies_s(recording: SwarmRecording) -> dict[str, Mapping[str, float]]:
-    """Return the response times that a server logged, by URL route and under "" for all routes."""
+def _get_latencies_s(recording: SwarmRecording) -> dict[str, Mapping[str, float]]:
+    """Return the response times of a recording, by URL route and under "" for all routes."""
     traffic = recording.traffic
-    if not (traffic and traffic.latency_s and traffic.low_load_latency_s) or traffic.is_client_side:
+    if not (traffic and traffic.latency_s and traffic.low_load_latency_s):
         return {}
     routes = {name: each["latency"] for name, each in traffic.routes.items() if each["latency"]}
     return {"": traffic.latency_s, **routes}
@@ -97,18 +99,14 @@ class Calibration:
         if simulated:
             self._subtract_simulated_overhead(simulated)
         self._write_cpu_time_and_io_wait(None)
-        traffic = self._latency_recording.traffic
-        if traffic and traffic.is_client_side:
-            self._add_header_comment(
-                "I/O wait is not simulated, because the response times were measured by clients"
-            )
-            return
         wait_s = self._fit_response_times(simulate) if self.entry_point else 0.0
         if wait_s:
             self._add_header_comment(
                 f"At low load, responses take {format_seconds(wait_s)} longer than their CPU time. "
-                f"This is simulated as I/O wait in {self.entry_point}"
+                f"This is simulated as I/O wait in {self.application}"
             )
+            path = ("services", self.application, "work", "io_wait")
+            self.draft.record_assumption(path, format_seconds(wait_s), WAIT_REASON, is_fitted=True)
 
     @property
     def _latency_recording(self) -> SwarmRecording:
@@ -116,10 +114,10 @@ class Calibration:
 
         The busiest one has the most requests, and the fitted CPU times are closest to its own. In a
         quieter one, higher CPU times would look like I/O wait. The quietest recording is used
-        instead if the busiest one has queues, a varying load or no response times from a server.
+        instead if the busiest one has queues, a varying load or no response times.
         """
         busiest = self.recordings[-1]
-        is_usable = _get_server_latencies_s(busiest)
+        is_usable = _get_latencies_s(busiest)
         is_steady = busiest.compute_peak_rps() == busiest.compute_rps()
         is_light = all(_is_light(each.heaviest) for each in self.measured.values())
         return busiest if is_usable and is_steady and is_light else self.recordings[0]
@@ -143,7 +141,7 @@ class Calibration:
         if name in self.proxies and len(callees) == 1 and callees[0] in self.measured:
             self.application = callees[0]
         if traffic.is_client_side or "routes" in self.draft.services[name]:
-            return  # With several backends, the log does not show which one serves a route.
+            return  # With several backends, a recording does not show which serves a route.
         backends = {key: each for key, each in self.measured.items() if key != name}
         self.routes = find_distinct_routes(
             traffic, sum(each.cost.cpu_s * each.calls_per_request for each in backends.values())
@@ -169,8 +167,8 @@ class Calibration:
             services = (self.entry_point, self.application)
             cost = self.measured[self.application]
             write_routes(self.draft, self.routes, services, (cost, cv), (wait_s, wait_cv))
-        elif wait_s:
-            work: Any = self.draft.services[self.entry_point]["work"]
+        if wait_s:
+            work: Any = self.draft.services[self.application]["work"]
             work["io_wait"] = build_distribution(wait_s, wait_cv)
 
     def _subtract_simulated_overhead(self, simulated: CalibrationRunResult) -> None:
@@ -217,7 +215,7 @@ class Calibration:
             return np.exp(np.average(np.log(rows).mean(axis=1), axis=0, weights=shares))
 
         measured_by_rps = self._collect_steady_latencies_s(dynamic)
-        target_s = average([_get_server_latencies_s(main) | {"": main.traffic.low_load_latency_s}])
+        target_s = average([_get_latencies_s(main) | {"": main.traffic.low_load_latency_s}])
         measured_s = average([*measured_by_rps.values()]) if measured_by_rps else target_s
         if not 1e-5 < target_s[0] < target_s[-1]:
             return 0.0
@@ -227,17 +225,16 @@ class Calibration:
         model = self._build_response_time_model(len(measured_by_rps))
         fit = model.fit_latencies(dict(zip(keys, np.minimum(target_s, measured_s), strict=True)))
         expected_s = dict(zip(keys, measured_s, strict=True))
-        error_by_fit = {}
-        for _ in range(LATENCY_FIT_SIMULATION_COUNT if can_correct else 0):
-            self._write_cpu_time_and_io_wait(*fit)
+
+        def simulate_fit(fits: Sequence[ServiceTimeFit]) -> list[Mapping[str, float]]:
+            self._write_cpu_time_and_io_wait(*fits[0])
             simulated = [each.latency_s if each else {} for each in map(simulate, measured_by_rps)]
             if not all(dynamic.keys() <= each.keys() for each in simulated):
-                break
-            error_by_fit[fit] = model.compute_misfit(fit, average(simulated), expected_s)
-            model.add_simulation(fit, dict(zip(keys, average(simulated), strict=True)))
-            if (fit := model.fit_latencies(expected_s)) in error_by_fit:
-                break
-        fit = min(error_by_fit, key=error_by_fit.__getitem__, default=fit)
+                return [{}]
+            return [dict(zip(keys, average(simulated), strict=True))]
+
+        if can_correct:
+            (fit,) = run_searches([search_service_times(model, expected_s, fit)], simulate_fit)
         self._write_cpu_time_and_io_wait(*fit)
         return fit.wait_s
 
@@ -252,7 +249,7 @@ class Calibration:
             rps = recording.compute_rps()
             if not rps or rps != recording.compute_peak_rps():
                 continue
-            latencies_s = _get_server_latencies_s(recording)
+            latencies_s = _get_latencies_s(recording)
             if routes.keys() <= latencies_s.keys():
                 latencies_by_rps[rps] = latencies_s
         return latencies_by_rps

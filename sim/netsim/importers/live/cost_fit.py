@@ -179,13 +179,9 @@ def fit_cpu_cost(
         get_calibration_constant("idle_cpus_log_sd"),
         cpus.min(),
     )
-    # Refilling the caches takes a bounded time, so long requests save a smaller part.
-    fraction = program.facts["wakeup_fraction"]
-    median_s = max(
-        fraction["value"] * min(light_cost_s, get_calibration_constant("short_request_cpu_s")),
-        get_calibration_constant("long_request_wakeup_fraction") * light_cost_s,
-    )
-    wakeup, wakeup_prior = _build_prior(median_s, fraction["log_sd"], max_wakeup_s)
+    median_s = estimate_wakeup_cpu_s(program, light_cost_s)
+    log_sd = program.facts["wakeup_fraction"]["log_sd"]
+    wakeup, wakeup_prior = _build_prior(median_s, log_sd, max_wakeup_s)
     wakeup *= calls_per_request <= 2
 
     def solve(idle_cpus: Float64Array, wakeup_s: Float64Array) -> Float64Array:
@@ -224,6 +220,16 @@ def fit_cpu_cost(
     low_s = np.clip(low_s, cpu_s / 10, cpu_s) / margin
     high_s = max(high_s, cpu_s) * margin
     return CpuCost(cpu_s, low_s, high_s, wakeup_s, idle_cpus, utilization)
+
+
+def estimate_wakeup_cpu_s(program: Program, light_cost_s: float) -> float:
+    """Return how much of a CPU time at a light load programs of this kind save at saturation."""
+    # Refilling the caches takes a bounded time, so long requests save a smaller part.
+    fraction: float = program.facts["wakeup_fraction"]["value"]
+    return max(
+        fraction * min(light_cost_s, get_calibration_constant("short_request_cpu_s")),
+        get_calibration_constant("long_request_wakeup_fraction") * light_cost_s,
+    )
 
 
 def _build_prior(median: float, log_sd: float, highest: float) -> tuple[Float64Array, Float64Array]:

@@ -2,22 +2,34 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Callable
+from typing import Any, cast
 
 from netsim.core.formatting import join_with_conjunction
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_events_per_second, parse_duration, parse_events_per_second
 from netsim.importers.live.api_models import RecordedSwarm
+from netsim.importers.live.backends import divide_requests, list_destinations
 from netsim.importers.live.costs import format_seconds
 from netsim.importers.live.recording import MAX_FRACTION_OUTSIDE_PERIOD, SwarmRecording
-from netsim.importers.logs.traffic import SECONDS_PER_HOUR, Traffic
+from netsim.importers.live.waits import ResponseTimes, add_response_times, write_fit
+from netsim.importers.logs.periods import PEAK_WINDOW_S, SECONDS_PER_HOUR
+from netsim.importers.logs.saturation import Saturation, find_saturation
+from netsim.importers.logs.traffic import RequestGroup, Traffic
 from netsim.importers.stack.assumed_load import compute_request_rate_by_service
+from netsim.importers.stack.call_graph import list_proxies
 from netsim.importers.stack.draft import ScenarioDraft
+from netsim.importers.stack.importer import ImportedStack
+from netsim.importers.stack.programs import infer_service_role
+from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME
+from netsim.scenario.measurement_fit import MeasurementFit
 
 #: A run at a measured rate lasts long enough for this many requests, up to a limit.
 MIN_REQUESTS_PER_RUN, MAX_DURATION_S = 500, 600
 #: The capacity lies within these multiples of a saturated test's rate, which includes its ramp-up.
 CAPACITY_TO_TEST_RATE_RANGE = (0.9, 2.0)
+#: The round trip of a load generator next to the swarm.
+LOAD_TEST_RTT = "100us"
 _IGNORED_REQUEST_PHRASES = {
     "earlier": "from before the recording",
     "later": "from after the recording",
@@ -30,37 +42,117 @@ def find_recorded_load(recording: SwarmRecording) -> tuple[float, str]:
 
     That is the highest load during the recording, or the busiest hour of a long log.
     """
-    if recording.traffic is None:
+    traffic = recording.traffic
+    if traffic is None:
         return 0.0, ""
     rps = recording.compute_peak_rps()
-    if (
-        rps is None
-        or recording.traffic.dropped
-        or recording.traffic.duration_s >= 2 * SECONDS_PER_HOUR
-    ):
-        return recording.traffic.find_peak_request_rate()
+    if rps is None or traffic.dropped or traffic.duration_s >= 2 * SECONDS_PER_HOUR:
+        rates = traffic.compute_rates()
+        is_part = rates.sustained_rps != rates.mean_rps
+        return rates.sustained_rps, f"{'the busiest ' if is_part else ''}{rates.period_s:,.0f} s"
     return (
         rps,
         "the recording" if rps == recording.compute_rps() else "the recording's highest load",
     )
 
 
-def apply_traffic_to_workloads(
-    draft: ScenarioDraft, traffic: Traffic, load: float | None = None
+def apply_traffic(
+    imported: ImportedStack,
+    traffic: Traffic,
+    load: float | None,
+    fit: Callable[[str], MeasurementFit] | None,
 ) -> None:
-    """Copy the observed response size, connection reuse and latency to the external workloads.
-
-    If the traffic is a load test that saturated the system, the assumed CPU times are also changed
-    so that the draft's capacity equals the test's request rate.
+    """Make an imported stack reproduce the requests of access logs or load tests.
 
     Args:
-        draft: The draft scenario, which is modified in place.
-        traffic: The summary of an access log or load test.
+        imported: The stack, whose draft is modified in place.
+        traffic: The requests.
         load: The request rate that the user gave, in req/s, or None if it was measured.
+        fit: Fits the waits in the text of a scenario to its measurements. None leaves the
+            services as they are, for traces to describe.
     """
+    draft = imported.draft
+    proxies = _list_proxy_names(imported)
+    destinations = list_destinations(draft, proxies) if fit else []
+    groups = divide_requests(draft, traffic, destinations, _collect_aliases(imported))
     apply_recorded_load(draft, SwarmRecording(RecordedSwarm(), traffic), load)
-    if traffic.is_saturated and draft.external_rps:
-        _fit_cpu_time_to_capacity(draft, traffic.requests / traffic.duration_s)
+    if not (fit and traffic.counts and destinations):
+        return
+    _report_rates(draft, traffic)
+    overall = _summarize(traffic.busiest.get("")) or ResponseTimes.of_summary(traffic.latency_s)
+    if saturation := find_saturation(traffic.levels):
+        _apply_saturation(draft, saturation)
+        overall = ResponseTimes.of_summary(saturation.lightest.latency_s)
+    elif traffic.is_client_side:
+        draft.header_comment_sentences.append(
+            "The capacity is at least the rate of the test. Showing more takes two levels of load"
+        )
+    for settings in draft.load.values():
+        cast(Any, settings.get("measured", {})).pop("p50", None)
+    for place in groups or destinations:
+        times = _summarize(groups[place]) if groups else overall
+        if times:
+            add_response_times(draft, place, times)
+    if traffic.is_client_side and overall:
+        draft.outside["rtt"] = LOAD_TEST_RTT
+        reason = "the times of the test include its network, which counts as a part of the wait"
+        draft.record_assumption("outside.rtt", LOAD_TEST_RTT, reason)
+    result = fit(imported.to_yaml()[0])
+    write_fit(draft, result)
+    imported.findings += [
+        each.model_copy(update={"file": imported.stack.files[0], "line": 0})
+        for each in result.contradictions
+    ]
+
+
+def _summarize(group: RequestGroup | None) -> ResponseTimes | None:
+    return ResponseTimes.of_requests(group.times_s) if group else None
+
+
+def _list_proxy_names(imported: ImportedStack) -> list[str]:
+    services = imported.stack.services
+    names = (name for name, each in services.items() if infer_service_role(each) == "proxy")
+    forwarding = (
+        name for name, each in list_proxies(imported.stack).items() if name and each.calls
+    )
+    return [EXTERNAL_PROXY_SERVICE_NAME, *(imported.names[name] for name in (*names, *forwarding))]
+
+
+def _collect_aliases(imported: ImportedStack) -> dict[str, str]:
+    return {
+        alias: imported.names[service]
+        for proxy in list_proxies(imported.stack).values()
+        for alias, service in proxy.service_by_alias.items()
+    }
+
+
+def _report_rates(draft: ScenarioDraft, traffic: Traffic) -> None:
+    rates = traffic.compute_rates()
+    text = f"Requests arrived at a mean of {rates.mean_rps:.4g} req/s"
+    if rates.sustained_rps != rates.mean_rps:
+        text += f", and at {rates.sustained_rps:.4g} req/s in the busiest {rates.period_s:,.0f} s"
+    if traffic.counts[1:]:
+        window_s = max(PEAK_WINDOW_S, traffic.step_s)
+        text += f". The peak over {window_s:.0f} s was {rates.peak_rps:.4g} req/s"
+    draft.header_comment_sentences.append(text)
+    if traffic.rejected:
+        draft.header_comment_sentences.append(
+            f"{traffic.rejected:,} of {traffic.requests:,} requests were rejected with status 429. "
+            "The load includes them, but the response times and sizes do not"
+        )
+
+
+def _apply_saturation(draft: ScenarioDraft, saturation: Saturation) -> None:
+    """Record the capacity, and the lightest level as the rate of the measured response times."""
+    for settings in draft.load.values():
+        if measured := cast(Any, settings.get("measured")):
+            share = parse_events_per_second(settings["rate"]) / draft.external_rps
+            measured["rate"] = format_events_per_second(share * saturation.lightest.rps)
+            measured["capacity"] = format_events_per_second(share * saturation.capacity_rps)
+    draft.header_comment_sentences.append(
+        f"The load test saturated the system at {saturation.capacity_rps:.3g} req/s"
+    )
+    _fit_cpu_time_to_capacity(draft, saturation.capacity_rps, saturation.lightest.latency_s["mean"])
 
 
 def apply_recorded_load(
@@ -79,7 +171,9 @@ def apply_recorded_load(
     workloads = {name: each for name, each in draft.load.items() if each["from"] == "outside"}
     served_rps = recording.compute_peak_rps()
     if not served_rps and traffic and rate:
-        served_rps = rate * traffic.requests / (traffic.requests + traffic.dropped)
+        served_rps = (
+            rate * (traffic.requests - traffic.rejected) / (traffic.requests + traffic.dropped)
+        )
     elif not served_rps:
         served_rps = load
     if served_rps:
@@ -150,12 +244,13 @@ def _report_ignored_requests(
         )
 
 
-def _fit_cpu_time_to_capacity(draft: ScenarioDraft, capacity_rps: float) -> None:
+def _fit_cpu_time_to_capacity(draft: ScenarioDraft, capacity_rps: float, response_s: float) -> None:
     """Change a draft's assumed CPU times so that it saturates at `capacity_rps` req/s.
 
     That rate comes from a load test, which does not show the bottleneck. The service with the
     highest utilization is assumed to be the bottleneck. The CPU times of the other services are
-    lowered as needed to keep their utilization at or below 50%.
+    lowered as needed to keep their utilization at or below 50%. Nothing changes if that
+    CPU time is clearly longer than `response_s`, the mean response time at a light load.
     """
     scale = capacity_rps / draft.external_rps
     rates = {name: rps * scale for name, rps in compute_request_rate_by_service(draft).items()}
@@ -174,6 +269,8 @@ def _fit_cpu_time_to_capacity(draft: ScenarioDraft, capacity_rps: float) -> None
     if not assumed:
         return
     busiest = max(utilization, key=utilization.__getitem__)
+    if max_cpu_s[busiest] * CAPACITY_TO_TEST_RATE_RANGE[0] > response_s:
+        return
     # Whatever else is assumed, the capacity remains the measured one.
     draft.assumptions = [
         each._replace(low=each.value, high=each.value)
@@ -194,7 +291,4 @@ def _fit_cpu_time_to_capacity(draft: ScenarioDraft, capacity_rps: float) -> None
         draft.record_assumption(
             old.path, format_seconds(cpu_s), reason, bounds, is_fitted=name == busiest
         )
-    draft.header_comment_sentences.append(
-        f"The load test saturated the system at {capacity_rps:.3g} req/s. The bottleneck is "
-        f"assumed to be the CPU of {busiest}"
-    )
+    draft.header_comment_sentences.append(f"The bottleneck is assumed to be the CPU of {busiest}")

@@ -105,29 +105,31 @@ def write_routes(
     outer: dict[str, Any] = {}
     inner: dict[str, Any] = {}
     for name, route in routes.items():
-        share = route.share / total
-        work = (
-            {"io_wait": build_distribution(wait_s * route.weight, wait_cv)}
-            if wait_s * route.weight
-            else {}
-        )
         own = {"cpu": build_distribution(cpu_s * route.weight, cv)}
-        outer[name] = {"share": f"{format_decimal(100 * share, 4)}%"}
+        if wait_s:
+            own["io_wait"] = build_distribution(wait_s * route.weight, wait_cv)
+        outer[name] = {}
         if not route.weight:
             outer[name]["calls"] = []
         elif application != entry_point:
             outer[name]["calls"] = [{"to": application, "route": name}]
-            inner[name] = {"share": f"{format_decimal(100 * share / dynamic, 4)}%", "work": own}
-        if work := work | (own if application == entry_point else {}):
-            outer[name]["work"] = work
-    for entries in (outer, inner):
-        if not entries:
-            continue
-        # The busiest route gets the remainder, so that the rounded shares add up to 100%.
-        largest = max(entries, key=lambda name: routes[name].share)
-        others = sum(float(each["share"][:-1]) for name, each in entries.items() if name != largest)
-        entries[largest]["share"] = f"{format_decimal(100 - others, 10)}%"
+            inner[name] = {"work": own}
+        if application == entry_point:
+            outer[name]["work"] = own
+    for entries in filter(None, (outer, inner)):
+        for name, text in format_shares({name: routes[name].share for name in entries}).items():
+            entries[name] = {"share": text} | entries[name]
     draft.services[entry_point]["routes"] = outer
     if inner:
         draft.services[application]["routes"] = inner
         draft.calls.pop(entry_point, None)
+
+
+def format_shares(weights: Mapping[str, float]) -> dict[str, str]:
+    """Return each weight as a percentage of all. The largest gets the remainder of the rounding."""
+    total = sum(weights.values())
+    percents = {name: format_decimal(100 * weight / total, 4) for name, weight in weights.items()}
+    largest = max(weights, key=weights.__getitem__)
+    others = sum(float(text) for name, text in percents.items() if name != largest)
+    percents[largest] = format_decimal(100 - others, 10)
+    return {name: f"{text}%" for name, text in percents.items()}

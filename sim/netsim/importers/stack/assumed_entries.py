@@ -18,7 +18,7 @@ AssumedEntries = Mapping[str, object]
 def list_assumed_entries(draft: ScenarioDraft) -> AssumedEntries:
     """Return an entry for each estimate and each guessed choice of a draft."""
     entries: dict[PathTuple, object] = {}
-    for path, value, low, high, reason, is_fitted in draft.assumptions:
+    for path, value, low, high, reason, is_fitted, _ in draft.assumptions:
         entry: dict[str, object] = {"value": _to_scalar(value)}
         if low != high:
             entry["range"] = [_to_scalar(low), _to_scalar(high)]

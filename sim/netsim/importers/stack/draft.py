@@ -35,6 +35,7 @@ class ScenarioDraft:
         header_comment_sentences: Sentences for the comment at the top of the file.
         networks: The settings of each network. Empty if the scenario refers to a stack file.
         external: The settings of each service outside the swarm.
+        outside: The settings of the clients' network, if they differ from the defaults.
         queues: The settings of each message queue.
         replica_sets: The settings of each replica set.
         swarm: The swarm's settings. Empty if the scenario refers to a stack file.
@@ -56,6 +57,7 @@ class ScenarioDraft:
     header_comment_sentences: list[str] = field(default_factory=list)
     networks: dict[str, object] = field(default_factory=dict)
     external: dict[str, dict[str, str]] = field(default_factory=dict)
+    outside: dict[str, str] = field(default_factory=dict)
     queues: dict[str, object] = field(default_factory=dict)
     replica_sets: dict[str, dict[str, Any]] = field(default_factory=dict)
     swarm: dict[str, object] = field(default_factory=dict)

@@ -402,13 +402,18 @@ def _keeps_its_port(stack: Stack, translator: StackTranslator, entry: StackEntry
     return True
 
 
+def describe_equal_split(proxy: str) -> str:
+    """Return the remark that the shares of a proxy's routes are not known."""
+    return (
+        f'{proxy} is assumed to split its requests equally. Set "share" on a route to change that'
+    )
+
+
 def _build_equal_share_proxy_routes(
     draft: ScenarioDraft, proxy: str, targets: Sequence[str]
 ) -> dict[str, object]:
     """Return routes that split a proxy's requests equally between its backends."""
-    draft.header_comment_sentences.append(
-        f'{proxy} is assumed to split its requests equally. Set "share" on a route to change that'
-    )
+    draft.header_comment_sentences.append(describe_equal_split(proxy))
     return {f"/{target}": {"calls": [{"to": draft.get_target_name(target)}]} for target in targets}
 
 

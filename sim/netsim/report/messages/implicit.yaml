@@ -18,6 +18,8 @@ serves: the stack can serve requests
 reachable: all tasks are reachable
 # Listed only if it is in doubt.
 headroom: enough CPU within the measurement's uncertainty
+reproduces: the scenario reproduces its measurements
+slots: the tasks that the proxy has slots for are enough
 forwards: "{{ proxy }} calls its upstreams"
 policy: the result holds with any balancing policy
 # Listed only if the capacity search contradicts the runs.

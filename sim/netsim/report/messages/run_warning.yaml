@@ -17,9 +17,12 @@ tables_partly_filled: >-
   The connection rate is so high that the runs start with only {{ share | percent }} of the closed
   connections that conntrack would hold. Pass `--set warmup=120s` to fill the tables.
 measured_latency: >-
-  The simulation contradicts a measurement: at {{ rps | rps }}, the p50 of "{{ workload }}" was
-  {{ measured_s | duration }} in the real system and is {{ simulated_s | duration }} here. Unless you have
-  changed the system since, a CPU time, I/O wait or limit in the scenario differs from the real one.
+  The scenario contradicts a measurement: at {{ rps | rps }}, the p50 of "{{ workload }}"
+  {%- if route %} for {{ route }}{% endif %} was {{ measured_s | duration }} in the real system, and
+  {% if simulated_s %}is {{ simulated_s | duration }}{% else %}no request succeeds{% endif %} here.
+measured_capacity: >-
+  The scenario contradicts a measurement: "{{ workload }}" saturated the real system at
+  {{ measured_rps | rps }}, and saturates this one at {{ predicted_rps | rps }}.
 ipvs_backend_removed: >-
   {{ packets | plural("packet") }} on open connections got a TCP reset because IPVS no longer had an entry
   for the connection, usually after its backend was removed. Clients that keep connections open must reconnect and retry (`retries: 1`).

@@ -17,8 +17,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from netsim.core.criteria import BUSY_UTILIZATION
 from netsim.core.messages import Message, message
 from netsim.network.limits.max_connections import enforced_connection_limits
+from netsim.network.limits.proxies import check_backend_slots
 from netsim.network.model.entities import Model
 from netsim.network.path.unreachable_tasks import FINDING_UNREACHABLE_TASKS
 from netsim.results.findings import collect_findings
@@ -38,6 +40,7 @@ from netsim.results.thresholds.verdict import (
 )
 from netsim.scenario.fan_out import list_used_endpoints
 from netsim.scenario.findings import FINDING_WILL_NOT_DEPLOY, Finding
+from netsim.scenario.measurement_fit import FINDING_CONTRADICTS_MEASUREMENT
 from netsim.scenario.open_load import split_endpoints_by_load
 from netsim.scenario.schema.root import Scenario
 
@@ -166,10 +169,26 @@ def _judge_model_validity(
             yield build_condition_verdict(
                 "upstreams", f"services.{proxy}.upstreams", condition, reason, "inconclusive"
             )
+    for limit in check_backend_slots(metrics.model):
+        if limit.usage > 1 and _get_utilization(metrics) * limit.usage > BUSY_UTILIZATION:
+            condition = message("implicit.slots")
+            yield build_condition_verdict(
+                "upstreams", f"limits.{limit.id}", condition, limit.detail, "inconclusive"
+            )
+    missed = [each for each in findings if each.code == FINDING_CONTRADICTS_MEASUREMENT]
+    if missed:
+        condition = message("implicit.reproduces")
+        yield build_condition_verdict(
+            "calibration", "measured", condition, missed[0].detail, "inconclusive"
+        )
     if risk := explain_possible_overload(metrics):
         yield build_condition_verdict(
             "calibration", "headroom", message("implicit.headroom"), risk, "inconclusive"
         )
+
+
+def _get_utilization(metrics: RunMetrics) -> float:
+    return (metrics.bottleneck.utilization.value or 0.0) if metrics.bottleneck else 0.0
 
 
 def _judge_rollouts(scenario: Scenario, records: Sequence[RunRecord]) -> Iterator[ThresholdResult]:

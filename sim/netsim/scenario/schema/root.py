@@ -305,6 +305,8 @@ class Scenario(SchemaModel):
     _ignores_limits: bool = PrivateAttr(default=False)
     _findings: tuple[Finding, ...] = PrivateAttr(default=())
     _assumptions: tuple[Assumption, ...] = PrivateAttr(default=())
+    #: The `MeasurementFit` that was applied, if the scenario was checked against measurements.
+    _measurement_fit: Any = PrivateAttr(default=None)
     _guesses: tuple[Guess, ...] = PrivateAttr(default=())
     _sessions: dict[str, WorkloadSpec] = PrivateAttr(default={})
     _proxies_of_unknown_release: tuple[str, ...] = PrivateAttr(default=())
