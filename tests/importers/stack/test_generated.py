@@ -114,7 +114,7 @@ def test_generated_stack_runs(tmp_path: Path) -> None:
 def test_campaign_fails_on_an_internal_error(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr("netsim.analysis.check.load", lambda *_: 1 / 0)
+    monkeypatch.setattr("netsim.analysis.check.load_as_written", lambda *_: 1 / 0)
 
     assert main(["--check", "1", "--first-seed", "7"]) == 1
     assert "ZeroDivisionError" in capsys.readouterr().out

@@ -118,7 +118,8 @@ def test_json_output_has_services_findings_and_assumptions(
         "calls": [{"to": "db", "why": "DB_HOST: db", "line": 5, "confidence": "explicit"}],
     }
     assert {"code", "severity", "file", "line", "text", "fix"} <= set(actual["findings"][0])
-    assert {"path", "value", "low", "high", "reason", "is_fitted"} == set(actual["assumptions"][0])
+    keys = {"path", "value", "low", "high", "reason", "is_fitted", "is_given"}
+    assert set(actual["assumptions"][0]) == keys
 
 
 @pytest.mark.slow
