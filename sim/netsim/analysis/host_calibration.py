@@ -341,18 +341,17 @@ def _predict(measurement: Measurement, costs: HostCosts, link_bps: int | None) -
     is_bulk = measurement.tool == "iperf3"
     duration_s = max(MIN_BULK_DURATION_S, MIN_BULK_BITS / measurement.value if is_bulk else 0)
     duration_ms = round(1000 * min(duration_s, 60))
+    period = f"duration: {duration_ms}ms\nwarmup: {duration_ms // 2}ms\n"
     with TemporaryDirectory() as folder:
         profile = Path(folder, "profile.yaml")
         profile.write_text(costs.format_profile(), encoding="utf-8")
         overrides = {
-            "duration": f"{duration_ms}ms",
-            "warmup": f"{duration_ms // 2}ms",
             "nodes.n.profile": str(profile),
             "nodes.n.nic": {"rate": f"{link_bps or UNLIMITED_LINK_BPS}bit", "mtu": mtu_bytes},
             "networks.overlay.mtu": mtu_bytes - VxlanTunnel.header_bytes,
             **{f"containers.{name}.networks": [measurement.network] for name in "ab"},
         }
-        scenario = loads(SCENARIO, overrides=overrides)
+        scenario = loads(SCENARIO + period, overrides=overrides)
         model = build_model(scenario)
     if not is_bulk:
         return float(trace(model, "a", "b", PING_BYTES)["total_ns"]) * 1e-9
