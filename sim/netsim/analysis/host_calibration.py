@@ -271,10 +271,25 @@ class _Fitter:
         if evidence:
             highest = math.log(RULES["max_tunnel_ps"] / PS_PER_NS / usual_ns)
             self._fit(evidence, add, 0.0, highest)
+            if self.uses[evidence[0]] == "out_of_range":
+                self._share_error(evidence, add(0.0))
         else:
             fastest = max(bounds, key=lambda each: each.value)
             is_enough = _predict(fastest, costs, None) >= fastest.value
             self.costs = costs if is_enough else _solve([fastest], add, (0, math.log(2)), None)
+
+    def _share_error(self, overlay: Sequence[Measurement], free_tunnel: HostCosts) -> None:
+        """Make data cheaper for both paths, if even a free tunnel leaves the overlay too slow."""
+        host = self._select_evidence("data")
+        if not host:
+            return
+        bound = math.log(RULES["max_factor"])
+        scale = partial(_scale, free_tunnel, "data")
+        costs = _solve([host[0], overlay[0]], scale, (-bound, bound), self.link_bps)
+        errors = (_compute_log_error(each, costs, self.link_bps) for each in (host, overlay))
+        if all(abs(math.expm1(error)) <= RULES["tolerance"] for error in errors):
+            self.costs = costs
+            self.uses.update((each, "fitted") for each in overlay)
 
     def _fit(
         self,
