@@ -10,7 +10,7 @@ from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.run_length import estimate_sampling_ps, estimate_settling_ps
 from netsim.analysis.experiment.runner import Execution, Runner, open_runner
-from netsim.core.messages import message
+from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
 from netsim.importers.live.cost_fit import estimate_wakeup_cpu_s, get_calibration_constant
@@ -300,7 +300,7 @@ class _Fitter:
     def iter_contradictions(self) -> Iterator[Finding]:
         """Yield a finding for the first measurement of each workload that the scenario misses."""
         workloads = self.simulate() if self.measurements else {}
-        details = {}
+        details: dict[str, Message] = {}
         for each in self.measurements if workloads else ():
             simulated_s = each.read(workloads)
             network_s = get_client_network_time_s(self.scenario, each.workload)

@@ -189,7 +189,7 @@ def search_service_times(
         anchor: If given, the wait of each fit is adjusted until this statistic is right.
     """
     error_by_fit: dict[ServiceTimeFit, tuple[float, float]] = {}
-    proposed = set()
+    proposed: set[ServiceTimeFit] = set()
     while fit not in proposed and len(proposed) < MAX_SIMULATED_FITS:
         proposed.add(fit)
         if anchor:

@@ -65,7 +65,7 @@ class RequestColumns:
     def is_served(self) -> NDArray[np.bool_]:
         """Whether the request got a response, and not an error, a rejection or a stream."""
         is_refused = (self.status >= 500) | (self.status == TOO_MANY_REQUESTS)
-        return ~(is_refused | self.is_aborted | self.is_websocket)
+        return np.asarray(~(is_refused | self.is_aborted | self.is_websocket))
 
     def select(self, rows: Any) -> RequestColumns:
         """Return the requests that a mask or an array of indexes selects."""

@@ -74,7 +74,7 @@ def close_gaps(logs: Sequence[AccessLog]) -> list[AccessLog]:
     """
     untimed = [log for log in logs if np.isnan(log.columns.arrival_s).all()]
     timed = [log for log in logs if not np.isnan(log.columns.arrival_s).all()]
-    moved = []
+    moved: list[AccessLog] = []
     gap_s = 0.0
     covered_s = np.inf
     for log in sorted(timed, key=lambda each: np.nanmin(each.columns.arrival_s)):

@@ -162,10 +162,10 @@ class Traffic:
     @property
     def offered_counts(self) -> Float64Array:
         """The arrivals in each step, including those that a load test dropped."""
-        counts = np.array(self.counts, float)
+        counts: Float64Array = np.array(self.counts, float)
         if self.dropped_counts:
-            return counts + np.array(self.dropped_counts)
-        return counts * (1 + self.dropped / max(1, self.requests))
+            return np.asarray(counts + self.dropped_counts)
+        return np.asarray(counts * (1 + self.dropped / max(1, self.requests)))
 
     def compute_rates(self) -> RequestRates:
         """Return the sustained, mean and peak rate. All are 0 without arrival times."""
