@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 
 from netsim.core.errors import DerivedScenarioError
@@ -25,7 +26,7 @@ from netsim.scenario.validation.file_kind import (
     read_scenario_or_stack_file,
     reject_non_scenario_file,
 )
-from netsim.scenario.yaml_tree import YamlNode
+from netsim.scenario.yaml_tree import YamlNode, parse_yaml
 
 #: The path of a scenario or stack file, or the paths of several stack files to merge.
 InputFiles = str | os.PathLike[str] | Sequence[str | os.PathLike[str]]
@@ -114,6 +115,26 @@ def load_as_written(
         raise
     scenario._input_files = tuple(arguments)
     return scenario
+
+
+def find_complete_later_file(files: InputFiles) -> str | None:
+    """Return a file that is merged into an earlier one, although it looks like a stack of its own.
+
+    An override file seldom gives every service an image. Errors are left to `load`.
+    """
+    _, *later = list_input_files(files) or [""]
+    for file in later:
+        from netsim.importers.stack.scalars import DOCKER_YAML_DIALECT
+
+        with suppress(ScenarioError):
+            text = read_scenario_or_stack_file(file)
+            services = parse_yaml(text, file, [], dialect=DOCKER_YAML_DIALECT).find_all(
+                "services", "*"
+            )
+            has_images = [node.get_child("image") is not None for _, node in services]
+            if has_images[1:] and all(has_images):
+                return file
+    return None
 
 
 def _is_derived(

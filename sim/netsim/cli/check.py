@@ -39,6 +39,7 @@ def check_scenario(
     from netsim.report.text.check import render_check, render_check_errors
     from netsim.scenario.problems import ScenarioError
 
+    options.note_merged_stacks(files)
     report = check(
         files, options.parse_overrides(set_values, add_values, loads, nodes, cpu_times, managers)
     )

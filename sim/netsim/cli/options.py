@@ -303,6 +303,17 @@ def _add_managers(nodes: str | None, managers: int | None) -> str | None:
     return f"{size[0]}x{size[1]}:{managers}"
 
 
+def note_merged_stacks(files: Sequence[Path]) -> None:
+    """Print how to pass several stacks, if files are about to be merged that look like such."""
+    from netsim.analysis.loading import find_complete_later_file
+
+    if file := find_complete_later_file(files):
+        print_stderr(
+            f"note: {file} is merged into {files[0]}, as by docker stack deploy -c. For separate "
+            "stacks, write each file as NAME=FILE."
+        )
+
+
 def override_thresholds(
     files: Sequence[Path],
     overrides: Overrides,

@@ -177,6 +177,7 @@ def run_scenario(
     if accept and not (zero_downtime or n_plus):
         raise UsageError("--accept requires --zero-downtime or --n-plus N")
     overrides = options.parse_overrides(set_values, add_values, loads, nodes, cpu_times, managers)
+    options.note_merged_stacks(files)
     goals = Goals(zero_downtime, n_plus, accept or (), spine_down)
     scenario = load(files, options.override_thresholds(files, overrides, thresholds, goals))
     stopping = _parse_stopping_rule(scenario, precision, max_runs, max_time)

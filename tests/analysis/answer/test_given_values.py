@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.loading import load
+from netsim.analysis.loading import find_complete_later_file, load
 from netsim.cli.errors import UsageError
 from netsim.cli.options import parse_overrides
 from netsim.results.result import ResultData
@@ -80,6 +80,15 @@ def test_several_stacks_keep_their_own_services() -> None:
     assert set(scenario.services) == {"a_api", "a_db", "b_api", "b_db"}
     assert scenario.input_files == tuple(files)
     assert "stack-rejected" in {each.code for each in scenario.findings}  # Both publish port 80.
+
+
+def test_only_a_file_with_all_its_images_looks_like_another_stack(tmp_path: Path) -> None:
+    override = tmp_path / "staging.yml"
+    override.write_text("services: {api: {image: example/orders:3}, db: {environment: {A: b}}}")
+    first = LADDER / "one-host.yml"
+
+    assert find_complete_later_file([first, LADDER / "movable.yml"]) == str(LADDER / "movable.yml")
+    assert find_complete_later_file([first, override]) is None
 
 
 @pytest.mark.parametrize(("nodes", "applies"), [("1x4", False), ("3x4", True)])

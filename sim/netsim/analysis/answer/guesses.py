@@ -20,6 +20,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
 from netsim.network.build import build_model
 from netsim.network.demand.compute import compute_demand
+from netsim.network.demand.ledger import REPLICA_RESOURCE_KINDS
 from netsim.network.model.entities import Model
 from netsim.results.schema.summary import ServiceLimit
 from netsim.scenario.assumed_values import replace_assumed_values
@@ -30,7 +31,6 @@ from netsim.scenario.service_loads import compute_service_rps
 
 #: A guess has a part in a failure if its best value relieves the busiest resource by this factor.
 MIN_RELIEF_RATIO = 1.1
-_TASK_RESOURCES = ("workers", "threads", "cpu_limit")
 
 
 def _list_guesses(scenario: Scenario) -> list[Assumption]:
@@ -77,7 +77,11 @@ def _list_service_limits(model: Model, guesses: Sequence[Assumption]) -> tuple[S
         if name in guessed or not (tasks and rps and demand.cpus.get(name)):
             continue
         cores = sum({task.node.name: task.node.cores for task in tasks}.values())
-        own = (utilizations.get(f"{x.name}/{kind}", 0.0) for x in tasks for kind in _TASK_RESOURCES)
+        own = (
+            utilizations.get(f"{x.name}/{kind}", 0.0)
+            for x in tasks
+            for kind in REPLICA_RESOURCE_KINDS
+        )
         max_rps = rps / max(demand.cpus[name] / cores, *own)
         is_guessed = _is_rps_guessed(scenario, name, guesses)
         limits.append(

@@ -9,6 +9,7 @@ from typing import NamedTuple
 from netsim.analysis.experiment.case import Case
 from netsim.network.build import build_surviving_model
 from netsim.network.demand import Demand, ResourceDemand, compute_demand
+from netsim.network.demand.ledger import REPLICA_RESOURCE_KINDS
 from netsim.network.demand.shift import CpuShift, PeakDemand
 from netsim.network.limits import check_limits
 from netsim.network.model.cpu_load import Placement
@@ -17,7 +18,7 @@ from netsim.network.model.names import find_owner
 from netsim.network.model.rescheduling import Move
 
 #: The resources of a task that the other replicas must make up for when it is lost.
-TASK_RESOURCE_KINDS = ("cpu_limit", "threads", "workers", "pool", "rate_limit", "concurrency_limit")
+TASK_RESOURCE_KINDS = (*REPLICA_RESOURCE_KINDS, "pool", "rate_limit", "concurrency_limit")
 
 
 class CrashLoss(NamedTuple):

@@ -15,6 +15,7 @@ from typing import NamedTuple
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.demand.compute import Demand, compute_demand
+from netsim.network.demand.ledger import REPLICA_RESOURCE_KINDS
 from netsim.network.flows import Flow, list_flows
 from netsim.network.model.cpu_load import CpuLoad, Placement
 from netsim.network.model.deployments import LIKELY_SHARE, get_deployments
@@ -270,7 +271,7 @@ def _estimate_task_utilization(model: Model, demand: Demand, service: str, share
     tasks = model.services[service]
     ratio = share * len(tasks)
     node = tasks[0].node
-    own = {f"{tasks[0].name}/{kind}" for kind in ("workers", "threads", "cpu_limit")}
+    own = {f"{tasks[0].name}/{kind}" for kind in REPLICA_RESOURCE_KINDS}
     found = [ratio * each.utilization for each in demand.resources if each.name in own]
     extra = demand.cpus.get(service, 0.0) * (share - 1 / len(tasks)) / node.cores
     found += (x.utilization + extra for x in demand.resources if x.name == node.cpu_resource_name)

@@ -7,6 +7,9 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator
 from typing import NamedTuple
 
+#: The resources that each task has for itself, and that its requests share.
+REPLICA_RESOURCE_KINDS = ("workers", "threads", "cpu_limit")
+
 
 class ResourceDemand(NamedTuple):
     """The expected use of one resource.

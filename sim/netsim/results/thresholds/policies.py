@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from netsim.core.criteria import BUSY_UTILIZATION
 from netsim.core.messages import message
+from netsim.network.demand.ledger import REPLICA_RESOURCE_KINDS
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.verdict import build_condition_verdict
@@ -30,9 +31,7 @@ def flag_approximated_policies(
         tasks = [task for name in services for task in metrics.model.tasks_of(name)]
         if len(tasks) < 2 or not scenario.has_implicit_thresholds or scenario.is_load_assumed:
             continue
-        groups = [
-            {f"{x.name}/{kind}" for x in tasks} for kind in ("workers", "threads", "cpu_limit")
-        ]
+        groups = [{f"{x.name}/{kind}" for x in tasks} for kind in REPLICA_RESOURCE_KINDS]
         total = max(
             sum(metrics.resources.get_utilization(x) for x in names if x in metrics.resources)
             for names in (*groups, {task.node.cpu_resource_name for task in tasks})

@@ -13,6 +13,7 @@ from netsim.core.data_files import load_data_table
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
+from netsim.network.demand.ledger import REPLICA_RESOURCE_KINDS
 from netsim.network.model.entities import Model
 from netsim.results.metrics.run_metrics import RunMetrics, compute_run_metrics
 from netsim.results.records.accounts import ConnectionUsage
@@ -30,7 +31,6 @@ SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK = 8
 # Changes aim for this utilization at the current load, so that queues stay short.
 TARGET_UTILIZATION = 0.7
 PACKET_COST_CAUSES = ("userland_proxy", "encryption", "virtual_network")
-_PER_REPLICA_CAUSES = ("cpu_limit", "threads", "workers")
 _CAUSES_DETECTED_BY_ERRORS = (
     "backlog",
     "buffer",
@@ -186,7 +186,7 @@ class BottleneckCandidate:
 
 def _merge_limits(parts: Sequence[BottleneckCandidate]) -> list[BottleneckCandidate]:
     groups = group_by_key(
-        (part.owner_name if part.cause_code in _PER_REPLICA_CAUSES else index, part)
+        (part.owner_name if part.cause_code in REPLICA_RESOURCE_KINDS else index, part)
         for index, part in enumerate(parts)
     )
     return [_merge_per_replica_limits(group) for group in groups.values()]
