@@ -163,7 +163,6 @@ def test_every_node_zone_and_service_has_a_row_in_a_large_matrix() -> None:
         "zone=a",
         "zone=b",  # Its capacity is in doubt.
         "app-1",
-        "ledger",
         "all",
     }
     for shown in describe_failure_matrix(result).rows:

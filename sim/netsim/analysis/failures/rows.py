@@ -25,6 +25,7 @@ from netsim.results.impact.outcome import (
     Circumstances,
     ClientImpact,
     classify,
+    is_missed,
     is_negligible,
     summarize_interruptions,
 )
@@ -62,15 +63,20 @@ def build_failure_matrix_row(
         cause = ending.outcome_cause or next(iter(event.other_causes), None)
         fields |= dict(EventCauses.without_failures(cause, None))
     fields |= ending.to_row_fields() | _describe_timeline(runs, fields["errors_by_cause"])
+    figures = {
+        "errors_for_s": _estimate_outage_s(runs),
+        "failed": estimate_failures(runs, lambda place: place.kind in WORK_KINDS),
+        "failed_requests": estimate_failures(runs, lambda place: place.kind == "workload"),
+    }
+    if known.method == "estimated" and any(map(is_missed, known.checks_after)):
+        # The first steps cannot show what fails once the swarm has become too uneven.
+        figures = {name: replace(each, high=None) for name, each in figures.items()}
     return FailureImpact(
         **dict(case.description),
-        **fields,
+        **fields | figures,
         method=known.method,
         has_hot_spot=known.has_hot_spot,
         has_few_requests=known.coverage == "none",
-        errors_for_s=_estimate_outage_s(runs),
-        failed=estimate_failures(runs, lambda place: place.kind in WORK_KINDS),
-        failed_requests=estimate_failures(runs, lambda place: place.kind == "workload"),
         failed_async_calls=event.count_failed("async_call"),
         **summarize_interruptions(impacts, scale),
         simulated_fraction=1 / scale.max_weight,

@@ -43,8 +43,9 @@ def has_client_figures(row: FailureImpact) -> bool:
 
 
 def is_lower_bound(row: FailureImpact) -> bool:
-    """Return whether the runs ended while work still failed, or before the swarm had settled."""
-    return row.is_ongoing or row.result == Outcome.UNFINISHED
+    """Return whether work would go on failing after the runs, or their steps, have ended."""
+    is_open_ended = row.method == "estimated" and row.failed.high is None
+    return row.is_ongoing or row.result == Outcome.UNFINISHED or is_open_ended
 
 
 def format_lasting_share(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]) -> str:
@@ -121,6 +122,8 @@ def _format_estimate(
     row: FailureImpact, estimate: SampledEstimate, format_value: Callable[[float], str]
 ) -> ImpactFigure:
     value, low, high = (format_value(x or 0) for x in (estimate.value, estimate.low, estimate.high))
+    if is_lower_bound(row) and row.method == "estimated" and (estimate.low or 0) < 1:
+        return _NO_FIGURE
     if is_lower_bound(row):
         return ImpactFigure(f"over {low if row.method == 'estimated' else value}", "")
     if row.method == "estimated":
