@@ -14,10 +14,9 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Any
 
-import netsim
 from netsim.analysis.loading import loads
+from netsim.analysis.run import run
 from netsim.scenario.load_factor import scale_scenario_load
-from netsim.scenario.problems import ScenarioError
 from tools.consistency.scenarios import generate_scenario
 
 OTHER_SEED = 4711
@@ -28,12 +27,13 @@ def judge(keys: dict[str, Any], load_factor: float = 1.0, seed: int | None = Non
     scenario = loads(json.dumps(keys))
     if load_factor != 1:
         scenario = scale_scenario_load(scenario, load_factor)
-    return netsim.run(scenario, seed=seed, effort="verdict").status
+    return run(scenario, seed=seed, effort="verdict").status
 
 
 def iter_outcomes(keys: dict[str, Any]) -> Iterator[str]:
     """Yield the verdict on a scenario, and each way in which it does not hold still."""
-    result = netsim.run(loads(json.dumps(keys)), effort="quick", failure_matrix=False)
+    options = {"effort": "quick", "failure_matrix": False, "tries_changes": False}
+    result = run(loads(json.dumps(keys)), **options)
     yield result.status
     renumbered = keys | {"nodes": dict(reversed(keys["nodes"].items()))}
     if {"pass", "fail"} <= {result.status, judge(keys, seed=OTHER_SEED), judge(renumbered)}:
@@ -43,9 +43,10 @@ def iter_outcomes(keys: dict[str, Any]) -> Iterator[str]:
     capacity = result.summary.capacity
     if capacity and capacity.factor.low and not result.summary.failing_workloads:
         # The max load is for all nodes up, and ignores a minimum throughput.
-        calm = {key: keys[key] for key in keys if key not in ("faults", "operations")}
+        calm = {key: keys[key] for key in keys if key not in ("faults", "operations", "thresholds")}
         limits = [each for each in keys.get("thresholds", ()) if "throughput" not in each]
-        status = judge(calm | {"thresholds": limits or None}, capacity.factor.low, OTHER_SEED)
+        calm |= {"thresholds": limits} if limits else {}
+        status = judge(calm, capacity.factor.low, OTHER_SEED)
         yield f"low end: {status}"
 
 
@@ -53,10 +54,7 @@ def main(first_seed: int, count: int) -> None:
     """Print the outcomes of each scenario, and their totals."""
     totals = Counter[str]()
     for seed in range(first_seed, first_seed + count):
-        try:
-            outcomes = list(iter_outcomes(generate_scenario(seed) | {"seed": seed}))
-        except ScenarioError:
-            outcomes = ["invalid"]
+        outcomes = list(iter_outcomes(generate_scenario(seed) | {"seed": seed}))
         print(f"{seed}: {', '.join(outcomes)}", flush=True)
         totals.update(outcomes)
     for outcome, total in sorted(totals.items()):
