@@ -705,6 +705,7 @@ risk:
     fix: Put a load balancer or a floating IP address in front of several nodes.
   single-point.managers:
     title: One manager failure loses the quorum
+    short: "If one manager fails, the swarm loses its quorum and replaces no task"
     why: Raft needs a majority of the managers. Without it, running tasks continue, but Swarm cannot replace or update any.
     fix: Run 3 or 5 managers.
   single-point.placement:

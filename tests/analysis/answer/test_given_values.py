@@ -91,6 +91,20 @@ def test_only_a_file_with_all_its_images_looks_like_another_stack(tmp_path: Path
     assert find_complete_later_file([first, override]) is None
 
 
+def test_gateway_with_a_database_does_not_split_its_requests(tmp_path: Path) -> None:
+    file = tmp_path / "stack.yml"
+    file.write_text("""services:
+  gateway: {image: example/gateway, ports: ["80:80"], environment: {DB_HOST: db, API_HOST: api}}
+  api: {image: example/orders}
+  db: {image: postgres:17}
+""")
+
+    scenario = load(file, give("1x4", "20/s"))
+
+    assert compute_service_rps(scenario) == pytest.approx({"gateway": 20, "api": 20, "db": 20})
+    assert [each.subject for each in scenario.assumptions if each.is_share] == ["gateway"]
+
+
 @pytest.mark.parametrize(("nodes", "applies"), [("1x4", False), ("3x4", True)])
 def test_one_node_rules_out_that_a_store_moves(nodes: str, *, applies: bool) -> None:
     report = netsim.check(LADDER / "titles.yml", give(nodes, "5/s"))

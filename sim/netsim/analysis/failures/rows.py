@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any
@@ -140,11 +139,10 @@ def _get_timer_interval_ps(run: CaseRun, kind: PhaseKind, setting: str | None) -
     if setting == HEARTBEAT_SETTING:
         return run.scenario.swarm.dispatcher_heartbeat + 2 * constants.heartbeat_epsilon_ps
     check = run.scenario.outside.load_balancer.healthcheck
-    interval_ps = PROBES_TO_FIND_NODE * constants.probe_interval_ps
     if check and setting == BALANCER_CHECK_SETTING:
-        interval_ps = check.interval
-    # Each lost node is found on its own, so the times of many average out.
-    return interval_ps / math.sqrt(len(run.case.nodes) or 1)
+        return check.interval
+    # The times of many lost nodes do not average out, because the last one ends the errors.
+    return PROBES_TO_FIND_NODE * constants.probe_interval_ps
 
 
 def _estimate_outage_s(runs: Sequence[CaseRun]) -> SampledEstimate:

@@ -102,7 +102,10 @@ def list_split_targets(stack: Stack, tree: CallTree) -> dict[str, tuple[str, ...
     configured = {name for name, proxy in list_proxies(stack).items() if proxy.calls}
     targets = {}
     for name, calls in tree.calls.items():
-        is_proxy = name in configured or infer_service_role(stack.services[name]) == "proxy"
+        # A gateway that has a database is an application, whatever its name suggests.
+        has_store = any(identify_service(stack.services[call.to]).is_stateful for call in calls)
+        is_named_proxy = infer_service_role(stack.services[name]) == "proxy" and not has_store
+        is_proxy = name in configured or is_named_proxy
         if is_proxy and len(calls) > 1:
             targets[name] = tuple(call.to for call in calls)
     return targets

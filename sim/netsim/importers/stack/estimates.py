@@ -171,7 +171,7 @@ def _add_services(
             ]
             if len(calls) < 2 or name not in routes:
                 draft.calls[translator.names[name]] = calls
-                if infer_service_role(service) != "proxy":
+                if infer_service_role(service) != "proxy" or calls[1:]:
                     apps = {translator.names[x] for x in callees if _is_application(stack, x)}
                     draft.guessed_calls += (call for call in calls if call.to in apps)
             else:

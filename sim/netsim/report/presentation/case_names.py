@@ -26,7 +26,8 @@ _NOUN_BY_KIND = {
 
 def format_failure_case_name(case: FailureCase) -> str:
     """Name a simulated failure or update in a list: `the crash of worker-1`."""
-    return f"the {_NOUN_BY_KIND[case.kind]} of {name_target(case)}"
+    name = f"the {_NOUN_BY_KIND[case.kind]} of {name_target(case)}"
+    return f"{name} with the leader" if case.kind == "zone" and case.has_leader else name
 
 
 def format_failure_condition(case: FailureCase, *, in_past: bool = False) -> str:
@@ -94,7 +95,8 @@ def _name_by_services(case: FailureCase) -> str:
 def label_class(case: FailureCase) -> str:
     """Name a class of events, such as `web is updated` or `one of 57 nodes like app-1 crashes`."""
     if case.unlucky:
-        return f"a {case.kind} with {_name_tasks(case.unlucky)} is lost"
+        leader = " and the leader" if case.has_leader else ""
+        return f"a {case.kind} with {_name_tasks(case.unlucky)}{leader} is lost"
     if case.kind == "update":
         return f"{case.target} is updated"
     if case.kind == "external":
