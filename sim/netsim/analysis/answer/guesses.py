@@ -19,13 +19,14 @@ from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
 from netsim.network.build import build_model
-from netsim.network.demand.compute import compute_demand
+from netsim.network.demand.compute import compute_demand, find_limiting_resources
 from netsim.network.demand.ledger import REPLICA_RESOURCE_KINDS
 from netsim.network.model.entities import Model
 from netsim.results.schema.summary import ServiceLimit
 from netsim.scenario.assumed_values import replace_assumed_values
 from netsim.scenario.assumptions import Assumption
 from netsim.scenario.load_factor import list_counted_workloads
+from netsim.scenario.peaks import get_peak_rates
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.service_loads import compute_service_rps
 
@@ -131,15 +132,16 @@ def _iter_entry_conditions(scenario: Scenario) -> Iterator[tuple[float, Message]
     names = list_counted_workloads(scenario)
     if not (scenario.stated_load_rps and names[1:]):
         return
+    model = build_model(scenario, audit=True)
+    rates = get_peak_rates(scenario)
     for name in names:
-        load = scenario.load[name]
-        alone = scenario.with_workloads({name: load})
-        max_rps = (load.rate.peak_per_s if load.rate else math.inf) / max(
-            _calculate(alone).values()
-        )
-        if load.rate and max_rps < scenario.stated_load_rps:
-            text = message("guess.below", service=load.to.name, limit=max_rps, is_rate=True)
-            yield max_rps / load.rate.peak_per_s, text
+        alone = dict.fromkeys(rates, 0.0) | {name: scenario.stated_load_rps}
+        limiting = find_limiting_resources(model, alone)
+        if limiting and limiting[0].utilization > 1:
+            max_rps = scenario.stated_load_rps / limiting[0].utilization
+            service = scenario.load[name].to.name
+            text = message("guess.below", service=service, limit=max_rps, is_rate=True)
+            yield max_rps / rates[name], text
 
 
 def _withdraw_guessed_failure(

@@ -70,9 +70,10 @@ def build_failure_matrix_row(
     if known.method == "estimated" and any(map(is_missed, known.checks_after)):
         # The first steps cannot show what fails once the swarm has become too uneven.
         figures = {name: replace(each, high=None) for name, each in figures.items()}
+    fields |= figures
     return FailureImpact(
         **dict(case.description),
-        **fields | figures,
+        **fields,
         method=known.method,
         has_hot_spot=known.has_hot_spot,
         has_few_requests=known.coverage == "none",
