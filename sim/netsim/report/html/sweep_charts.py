@@ -137,7 +137,7 @@ def build_frontier_map(sweep: SweepData, metrics: Sequence[JudgedMetric]) -> Fig
             marks[number] = Mark(point, column, row, _describe_cell(point, metrics))
     y_title = labels.names[answer.choices[0]] if is_short else ""
     figure = charts.create_figure(
-        90 + 38 * len(rows),
+        90 + 52 * len(rows),
         xaxis=_build_category_axis(columns, _COLUMN_LABEL_WIDTH) | {"showgrid": False},
         yaxis=_build_category_axis(rows, _ROW_LABEL_WIDTH)
         | {"showgrid": False, "title": {"text": escape_label(y_title)}},
@@ -146,7 +146,8 @@ def build_frontier_map(sweep: SweepData, metrics: Sequence[JudgedMetric]) -> Fig
     is_frontier = answer.criterion != "metrics" and all(len(x.best) < 2 for x in answer.frontier)
     name = {"price": "Cheapest that passes", "size": "Smallest that passes"}
     _circle(figure, best, name.get(answer.criterion, "Best, or tied"), is_joined=is_frontier)
-    style = {"textposition": "middle right", "texttemplate": "\u00a0\u00a0%{text}"}
+    # On a phone, a label to the right of the last column would leave the chart.
+    style = {"textposition": "bottom center", "texttemplate": "%{text}"}
     add_marks(figure, list(marks.values()), labels, **style)
     return figure
 
