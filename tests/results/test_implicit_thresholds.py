@@ -277,7 +277,7 @@ def test_one_burst_before_an_early_event_is_no_certain_failure(tmp_path: Path) -
         (170057, 17, "30s", {"users.recovers": "inconclusive"}),
         (170057, 17, "90s", {}),
         # After a brief link failure, some runs lack a DNS record for up to a minute.
-        (193068, 12, "60s", {"users.recovers": "inconclusive"}),
+        (193068, 25, "60s", {"users.recovers": "inconclusive"}),
         (193068, 12, "240s", {}),
         # One run has a burst of errors in the 4 s before an update.
         (193147, 3, "480s", {"users.errors": "inconclusive"}),

@@ -22,7 +22,6 @@ load: {users: {from: %s, to: "%s", rate: 2/s}}
         ("outside", "localhost:8080", "web:8080"),
         ("outside", "127.0.0.1:8080", "web:8080"),
         ("outside", "0.0.0.0:8080", "web:8080"),
-        ("box-1", "127.0.0.1:8080", "localhost:8080"),
         ("client", "localhost:8080", "web"),
     ],
 )
@@ -33,3 +32,11 @@ def test_hint_names_a_target_that_loads(source: str, target: str, spelling: str)
     (problem,) = raised.value.problems
     assert problem.help.split()[-1].strip('"') == spelling
     assert str(loads(SCENARIO % (source, spelling)).load["users"].to) == spelling
+
+
+def test_node_reaches_a_published_port_at_its_loopback_address() -> None:
+    by_number, by_name = (
+        loads(SCENARIO % ("box-1", f"{x}:8080")) for x in ("127.0.0.1", "localhost")
+    )
+
+    assert by_number.load["users"].to == by_name.load["users"].to

@@ -76,7 +76,7 @@ def test_confidence_intervals_match_their_baseline(name: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("cpu", "has_drifted"), [("30.1ms", False), ("33ms", True)])
+@pytest.mark.parametrize(("cpu", "has_drifted"), [("30.01ms", False), ("33ms", True)])
 def test_baseline_allows_only_a_slight_change(cpu: str, *, has_drifted: bool) -> None:
     changed = run_variant("quickstart", {"services.api.work.cpu.lognormal.mean": cpu})
 

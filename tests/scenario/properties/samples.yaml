@@ -70,7 +70,7 @@ proxy:
       stop_grace_period: 1s
       update_config: {}
   load:
-    users: {from: outside, to: "web:80", rate: {lognormal: {rate: 2/s}}, timeout: 1s, measured: {rate: 2/s}}
+    users: {from: outside, to: "web:80", rate: {lognormal: {rate: 2/s}}, timeout: 1s, measured: {rate: 2/s, routes: {/a: {}}}}
   faults: [{at: 300ms, kill_task: db.1}]
   operations: [{at: 1s, update: {db: {force: true}}}]
 limits:
