@@ -1,20 +1,19 @@
 """A fixed sample of the consistency campaign, and tests that it notices wrong answers."""
 
-import json
 import math
 from pathlib import Path
 
 import pytest
 
-from tools.consistency.__main__ import DEFAULT_CLAIMS, main
-from tools.consistency.campaign import FINISHES, SeedReport, check_seed, run_campaign, summarize
+from tools.consistency import campaign  # noqa: F401 (registers the claims)
 from tools.consistency.case import Case
 from tools.consistency.causes import BOTH_LISTED, FIRST_IS_RIGHT
-from tools.consistency.claims import CLAIMS
+from tools.consistency.checking import check_claim
 from tools.consistency.interventions import REMOVAL_HELPS
 from tools.consistency.long_run import iter_failures_in_counts, run_plain
-from tools.consistency.queues import COVERS, QUEUES, Queue
+from tools.consistency.queues import QUEUES, Queue
 from tools.consistency.recommendations import is_higher
+from tools.consistency.summary import summarize
 from tools.consistency.verdicts import PASS_HOLDS, check_verdict
 
 
@@ -29,27 +28,6 @@ from tools.consistency.verdicts import PASS_HOLDS, check_verdict
 )
 def test_exact_max_load_equals_the_closed_form(name: str, rps: float) -> None:
     assert QUEUES[name].compute_max_rps() == pytest.approx(rps)
-
-
-@pytest.mark.parametrize(("misses", "exit_code"), [(1, 0), (2, 1)])
-def test_exit_code_follows_the_target(tmp_path: Path, misses: int, exit_code: int) -> None:
-    reports = [SeedReport(seed, [COVERS.observe(seed >= misses)], {}) for seed in range(10)]
-    (tmp_path / "out").write_text("\n".join(json.dumps(each._asdict()) for each in reports))
-
-    assert main(["--summarize", str(tmp_path / "out")]) == exit_code
-
-
-def test_exception_is_a_miss(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(CLAIMS, "broken", lambda case: 1 / case.seed)
-
-    assert not all(each.is_met for each in summarize([check_seed(0, ["broken"], tmp_path)]))
-
-
-@pytest.mark.full
-def test_campaign_goes_on_after_a_seed_exceeds_its_time() -> None:
-    reports = run_campaign([0, 1], ["queues"], processes=1, limit_s=0.05)
-
-    assert [each.observations for each in reports] == [[FINISHES.observe(value=False)]] * 2
 
 
 @pytest.mark.full
@@ -72,23 +50,29 @@ def test_false_pass_is_found_also_by_the_counts_alone(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("claims", "seeds"),
     [
-        (DEFAULT_CLAIMS, [10, 12, 18, 19, 210013]),
+        (
+            ["verdict", "max-load", "sweep", "plan", "added-threshold", "robustness"],
+            [10, 12, 18, 19, 210013],
+        ),
         (["queues"], [18]),
         (["failure-matrix"], [10]),
         (["load-interval", "answers"], [6]),
+        (["stability"], [10]),
     ],
-    ids=["default", "queues", "failure-matrix", "sizing"],
+    ids=["verdicts", "queues", "failure-matrix", "sizing", "stability"],
 )
-def test_claims_hold_on_a_fixed_sample(claims: list[str], seeds: list[int]) -> None:
-    summaries = summarize(run_campaign(seeds, claims, processes=1, limit_s=600))
+def test_claims_hold_on_a_fixed_sample(claims: list[str], seeds: list[int], tmp_path: Path) -> None:
+    summaries = summarize(
+        check_claim(name, Case(seed, tmp_path)) for seed in seeds for name in claims
+    )
 
-    assert len(summaries) > 2  # Two figures are observed even if no claim applies.
+    assert len(summaries) > 2 * len(claims)  # Two figures are observed even if no claim applies.
     assert [each for each in summaries if not each.is_met] == []
 
 
 @pytest.mark.full
 def test_planted_defects_are_named_in_a_fixed_sample(tmp_path: Path) -> None:
-    summaries = summarize(check_seed(seed, ["causes"], tmp_path) for seed in (0, 5, 16, 23))
+    summaries = summarize(check_claim("causes", Case(seed, tmp_path)) for seed in (0, 5, 16, 23))
 
     assert {FIRST_IS_RIGHT, BOTH_LISTED} <= {each.figure for each in summaries}
     assert [each for each in summaries if not each.is_met] == []
@@ -96,7 +80,7 @@ def test_planted_defects_are_named_in_a_fixed_sample(tmp_path: Path) -> None:
 
 @pytest.mark.full
 def test_removing_a_cause_helps_in_a_fixed_sample(tmp_path: Path) -> None:
-    summaries = summarize(check_seed(seed, ["interventions"], tmp_path) for seed in (1, 4, 21))
+    summaries = summarize(check_claim("interventions", Case(seed, tmp_path)) for seed in (1, 4, 21))
 
     assert REMOVAL_HELPS in {each.figure for each in summaries}
     assert [each for each in summaries if not each.is_met] == []

@@ -1,6 +1,6 @@
-"""Runs a consistency campaign, and exits with 1 if a figure misses its target.
+"""Checks every claim with new seeds for a given time, and saves each miss as a file.
 
-Standard output gets one JSON line for each seed, and standard error the summary.
+Exits with 1 if a figure misses its limit, or if the planted failure is not reported.
 """
 
 from __future__ import annotations
@@ -8,58 +8,141 @@ from __future__ import annotations
 import argparse
 import json
 import math
+import random
+import subprocess
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
+from concurrent.futures.process import BrokenProcessPool
+from contextlib import suppress
+from datetime import UTC, datetime
 from pathlib import Path
 
-from tools.consistency.campaign import FigureSummary, SeedReport, run_campaign, summarize
-from tools.consistency.claims import CLAIMS
+import netsim
+from netsim.core.process_pool import ProcessPool
+from tools.consistency.campaign import Schedule, call_with_limit, run_campaign
+from tools.consistency.canary import CANARY
+from tools.consistency.checking import SeedReport
+from tools.consistency.claims import CLAIMS, DEFAULT_CPU_LIMIT_S, Observation
+from tools.consistency.misses import Miss, is_cheap_to_shrink, shrink_miss
+from tools.consistency.summary import format_summary, summarize, write_tables
+from tools.tables import ROOT
 
-DEFAULT_CLAIMS = ("verdict", "max-load", "sweep", "plan", "added-threshold", "robustness")
+DEFAULT_MINUTES = 10
+#: Tests and debugging use lower seeds.
+NEW_SEEDS = range(10**7, 10**9)
+REPORTS_FILE = "reports.jsonl"
 
 
 def _parse_arguments(argv: Sequence[str] | None) -> argparse.Namespace:
     parser = argparse.ArgumentParser("python -m tools.consistency", description=__doc__)
     add = parser.add_argument
-    add("--claims", nargs="+", choices=CLAIMS, default=DEFAULT_CLAIMS, help="default: %(default)s")
-    add("--first-seed", type=int, default=0, help="default: 0")
-    add("--count", type=int, default=20, help="number of seeds (default: 20)")
+    add("--minutes", type=float, help=f"start no seed after this time (default: {DEFAULT_MINUTES})")
+    add("--count", type=int, help="the most seeds for each claim; lifts the default time")
+    add("--claims", nargs="+", choices=sorted(CLAIMS), metavar="NAME", help="default: all")
+    add("--first-seed", type=int, help="default: a random one")
     add("--processes", type=int, default=1, help="default: 1")
-    add("--time-limit", type=float, default=300, help="CPU seconds for each seed (default: 300)")
-    add("--summarize", nargs="+", type=Path, metavar="FILE", help="only summarize earlier output")
+    add("--time-limit", type=float, help="CPU seconds for each seed (default: the claim's own)")
+    add("--out", type=Path, default=Path("out/consistency"), help="default: %(default)s")
+    add("--write-docs", action="store_true", help="write the figures into the documentation")
+    instead = parser.add_mutually_exclusive_group().add_argument
+    instead("--summarize", type=Path, metavar="DIR", help="read the --out of an earlier campaign")
+    instead("--replay", nargs="+", type=Path, metavar="FILE", help="check miss files again")
     return parser.parse_args(argv)
 
 
-def _format_summary(summaries: Sequence[FigureSummary]) -> Iterator[str]:
-    for figure, observations in summaries:
-        for seed, each in observations:
-            if each.value is False:
-                yield f"seed {seed}: NOT {figure.name}: {each.detail}"
-    for summary in summaries:
-        figure = summary.figure
-        count = len(summary.observations)
-        target = (
-            f"<= {figure.at_most:.0%}" if figure.at_most < math.inf else f">= {figure.at_least:.0%}"
-        )
-        status = "ok" if summary.is_met else "MISS"
-        yield f"{status:4} {summary.value:6.1%} of {count:<5} target {target:7}  {figure.name}"
+def _describe_version() -> str:
+    version = f"{datetime.now(UTC):%Y-%m-%d}, netsim {netsim.__version__}"
+    command = ["git", "-C", str(ROOT), "describe", "--always", "--dirty"]
+    with suppress(OSError, subprocess.CalledProcessError):  # An archive has no commit.
+        commit = subprocess.run(command, capture_output=True, text=True, check=True).stdout
+        version += f" at {commit.strip()}"
+    return version
+
+
+def _plan_schedule(options: argparse.Namespace) -> Schedule:
+    minutes = options.minutes or (math.inf if options.count else DEFAULT_MINUTES)
+    first_seed = random.choice(NEW_SEEDS) if options.first_seed is None else options.first_seed
+    claims = list(dict.fromkeys([CANARY, *(options.claims or CLAIMS)]))
+    return Schedule(claims, first_seed, options.count or math.inf, 60 * minutes)
+
+
+def _shrink_in_worker(miss: Miss) -> Miss:
+    with ProcessPool(1) as worker, suppress(BrokenProcessPool):
+        return worker.submit(call_with_limit, DEFAULT_CPU_LIMIT_S, shrink_miss, miss).result()
+    return miss
+
+
+def _run_and_save(options: argparse.Namespace) -> None:
+    """Write each report and each miss at once, so that an unfinished campaign has results."""
+    options.out.mkdir(parents=True, exist_ok=True)
+    shrunk = set()
+    with (options.out / REPORTS_FILE).open("w", encoding="utf-8") as log:
+        print(json.dumps(_describe_version()), file=log, flush=True)
+        for report in run_campaign(_plan_schedule(options), options.processes, options.time_limit):
+            print(json.dumps(report._replace(inputs=None)._asdict()), file=log, flush=True)
+            if not report.misses:
+                continue
+            miss = Miss.of_report(report)
+            # Only the first of a kind, or a claim that often misses would take all the time.
+            kind = miss.claim, *miss.why
+            if kind not in shrunk and is_cheap_to_shrink(report):
+                shrunk.add(kind)
+                miss = _shrink_in_worker(miss)
+            _print_miss(miss.write(options.out / "misses"), miss)
+
+
+def _print_miss(file: Path, miss: Miss) -> None:
+    for figure, why in miss.why.items():
+        print(f"{file}: NOT {figure}: {why}", flush=True)
+
+
+def _read_reports(folder: Path) -> tuple[str, list[SeedReport]]:
+    """Return the date and version of a campaign, and its reports."""
+    measured, *lines = (folder / REPORTS_FILE).read_text(encoding="utf-8").splitlines()
+    reports = []
+    for keys in map(json.loads, lines):
+        keys["observations"] = [Observation(*each) for each in keys["observations"]]
+        reports.append(SeedReport(**keys))
+    return json.loads(measured), reports
+
+
+def _replay(options: argparse.Namespace) -> int:
+    try:
+        misses = [
+            (file, Miss.read(file, name))
+            for file in options.replay
+            for name in options.claims or [None]
+        ]
+    except (OSError, ValueError) as error:
+        print(error, file=sys.stderr)
+        return 2
+    reports = []
+    for file, miss in misses:
+        folder = options.out / "replays" / file.stem
+        folder.mkdir(parents=True, exist_ok=True)
+        reports.append(miss.replay(folder))
+        _print_miss(file, Miss.of_report(reports[-1]))
+    print(*format_summary(reports), sep="\n")
+    return 1 if any(each.misses for each in reports) else 0
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run or summarize a campaign, and return the exit code."""
+    """Run or summarize a campaign, or replay misses, and return the exit code."""
     options = _parse_arguments(argv)
-    lines = (line for file in options.summarize or () for line in file.read_text().splitlines())
-    reports = [SeedReport(**json.loads(line)) for line in lines]
+    if options.replay:
+        return _replay(options)
     if not options.summarize:
-        seeds = range(options.first_seed, options.first_seed + options.count)
-        for report in run_campaign(seeds, options.claims, options.processes, options.time_limit):
-            print(json.dumps(report._asdict()), flush=True)
-            reports.append(report)
-    summaries = summarize(reports)
-    cpu_s = sum(sum(each.cpu_s.values()) for each in reports)
-    total = f"{len(reports)} seeds, {cpu_s:.0f} s of CPU time"
-    print(*_format_summary(summaries), total, sep="\n", file=sys.stderr)
-    return 0 if summaries and all(each.is_met for each in summaries) else 1
+        _run_and_save(options)
+    folder = options.summarize or options.out
+    measured, reports = _read_reports(folder)
+    print(*format_summary(reports), sep="\n")
+    planted = [folder / "misses" / Miss.of_report(x).name for x in reports if x.claim == CANARY]
+    if not any(file.exists() for file in planted):
+        print("The planted failure was not reported, so other misses may be lost too.")
+        return 1
+    if options.write_docs:
+        write_tables(reports, measured, ROOT / "docs")
+    return 0 if all(each.is_met for each in summarize(reports)) else 1
 
 
 if __name__ == "__main__":

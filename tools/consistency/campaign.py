@@ -1,22 +1,24 @@
-"""Checks claims for a range of seeds in worker processes, and summarizes the observations."""
+"""Checks claims with successive seeds in worker processes, and shares the time between them."""
 
 from __future__ import annotations
 
 import faulthandler
+import math
 import os
+import shutil
 import signal
 import time
-import traceback
-from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, Future, wait
 from concurrent.futures.process import BrokenProcessPool
 from pathlib import Path
-from tempfile import TemporaryDirectory
-from typing import NamedTuple
+from tempfile import TemporaryDirectory, mkdtemp
+from typing import Any, NamedTuple, TypeVar
 
 from netsim.core.process_pool import ProcessPool
 from tools.consistency import (  # noqa: F401 (importing a module registers its claims)
+    canary,
     causes,
     cheapest,
     failure_matrix,
@@ -24,88 +26,122 @@ from tools.consistency import (  # noqa: F401 (importing a module registers its 
     gate,
     interventions,
     key_order,
+    large_failover,
     limits,
     max_load,
     queues,
     recommendations,
+    round_trip,
+    scale,
     screening,
     sizing,
+    stability,
+    stacks,
     verdicts,
 )
 from tools.consistency.case import Case
-from tools.consistency.claims import CLAIMS, FIGURES, Figure, Observation
+from tools.consistency.checking import FINISHES, SeedReport, check_claim
+from tools.consistency.claims import CLAIMS
 
-FINISHES = Figure("finishes within the time limit, without a crash")
-NO_ERROR = Figure("no internal error")
 #: A deadlock uses no CPU time, so the wall time is limited too, with room for a busy machine.
 WALL_TO_CPU_LIMIT_RATIO = 10
 
-
-class SeedReport(NamedTuple):
-    """The observations for one seed, and the CPU time of each claim."""
-
-    seed: int
-    observations: Sequence[Observation]
-    cpu_s: dict[str, float]
+T = TypeVar("T")
 
 
-class FigureSummary(NamedTuple):
-    """A figure's observations, with their seeds."""
+class Schedule:
+    """Gives the next seed to the claim that has used the least CPU time.
 
-    figure: Figure
-    observations: list[tuple[int, Observation]]
+    Args:
+        claims: The names of the claims.
+        first_seed: Each claim counts up from this seed.
+        count: The most seeds for one claim.
+        duration_s: The wall-clock time after which no further seed starts.
+    """
 
-    @property
-    def value(self) -> float:
-        """The figure's statistic."""
-        return self.figure.statistic([each.value for _, each in self.observations])
+    def __init__(
+        self,
+        claims: Sequence[str],
+        first_seed: int,
+        count: float = math.inf,
+        duration_s: float = math.inf,
+    ) -> None:
+        # A short campaign should reach the cheap claims before the time is up.
+        self._claims = sorted(claims, key=lambda name: CLAIMS[name].cpu_limit_s)
+        self._first_seed = first_seed
+        self._count = count
+        self._deadline_s = time.monotonic() + duration_s
+        self._started = Counter[str]()
+        self._running = Counter[str]()
+        self._cpu_s = dict.fromkeys(claims, 0.0)
 
-    @property
-    def is_met(self) -> bool:
-        """Whether the value meets the figure's target."""
-        return self.figure.at_least <= self.value <= self.figure.at_most
+    def start_next(self) -> tuple[str, int] | None:
+        """Return the claim and the seed to check now, or None at the end."""
+        candidates = [name for name in self._claims if self._has_seeds_left(name)]
+        if not candidates or time.monotonic() >= self._deadline_s:
+            return None
+        # The cost of a running seed is not known yet, so its claim comes last.
+        name = min(candidates, key=lambda each: (self._running[each], self._cpu_s[each]))
+        seed = self._first_seed + self._started[name]
+        self._started[name] += 1
+        self._running[name] += 1
+        return name, seed
+
+    def finish(self, report: SeedReport) -> None:
+        """Charge a seed's time to its claim."""
+        self._running[report.claim] -= 1
+        self._cpu_s[report.claim] += report.cpu_s
+
+    def _has_seeds_left(self, name: str) -> bool:
+        return self._started[name] < min(self._count, CLAIMS[name].max_seeds)
 
 
-def check_seed(seed: int, claims: Sequence[str], folder: Path) -> SeedReport:
-    """Check claims for one seed in this process. An exception becomes an observation."""
-    case = Case(seed, folder)
-    observations = [FINISHES.observe(value=True)]
-    cpu_s = {}
-    errors = []
-    for name in claims:
-        started_s = time.process_time()
-        try:
-            observations.extend(CLAIMS[name](case))
-        except Exception:
-            errors.append(f"{name}: {traceback.format_exc(limit=-3)}")
-        cpu_s[name] = round(time.process_time() - started_s, 2)
-    return SeedReport(seed, [*observations, NO_ERROR.observe(not errors, "".join(errors))], cpu_s)
+class _Job(NamedTuple):
+    claim: str
+    case: Case
+    limit_s: float
+    worker: ProcessPool
+
+    def report_crash(self) -> SeedReport:
+        """Return the report of a worker that died, which is charged its whole limit."""
+        why = f"the process crashed, or used over {self.limit_s:g} s of CPU time"
+        observations = [FINISHES.observe(value=False, detail=why)]
+        inputs = self.case.read_drawn_inputs()
+        return SeedReport(self.claim, self.case.seed, observations, self.limit_s, inputs)
 
 
-def _check_with_limit(seed: int, claims: Sequence[str], root: str, limit_s: float) -> SeedReport:
+def call_with_limit(limit_s: float, function: Callable[..., T], *arguments: Any) -> T:
+    """Call a function in a worker process, and end that process after `limit_s` of CPU time."""
     os.environ["NETSIM_JOBS"] = "1"
+    os.environ["NETSIM_NO_CACHE"] = "1"
     os.environ.pop("NETSIM_EFFORT", None)  # The claims are about the default options.
     # These signals print the stack and end the process, even while it is in compiled code.
     for number in (signal.SIGPROF, signal.SIGALRM):
         faulthandler.register(number, chain=True)
     signal.setitimer(signal.ITIMER_PROF, limit_s)
     signal.setitimer(signal.ITIMER_REAL, WALL_TO_CPU_LIMIT_RATIO * limit_s)
-    with TemporaryDirectory(dir=root) as folder:
-        return check_seed(seed, claims, Path(folder))
+    try:
+        return function(*arguments)
+    finally:
+        signal.setitimer(signal.ITIMER_PROF, 0)
+        signal.setitimer(signal.ITIMER_REAL, 0)
 
 
 def run_campaign(
-    seeds: Iterable[int], claims: Sequence[str], processes: int, limit_s: float
+    schedule: Schedule, processes: int = 1, limit_s: float | None = None
 ) -> Iterator[SeedReport]:
-    """Yield the report of each seed when it is ready. A seed may use `limit_s` of CPU time."""
-    remaining = iter(seeds)
-    running: dict[Future[SeedReport], tuple[int, ProcessPool]] = {}
+    """Yield the report of each seed when it is ready. `limit_s` replaces each claim's CPU limit."""
+    running: dict[Future[SeedReport], _Job] = {}
 
     def start_next(worker: ProcessPool) -> None:
-        if (seed := next(remaining, None)) is None:
+        upcoming = schedule.start_next()
+        if upcoming is None:
             worker.shutdown()
-        else:
-            running[worker.submit(_check_with_limit, seed, claims, root, limit_s)] = seed, worker
+            return
+        name, seed = upcoming
+        case = Case(seed, Path(mkdtemp(dir=root)))
+        job = _Job(name, case, limit_s or CLAIMS[name].cpu_limit_s, worker)
+        running[worker.submit(call_with_limit, job.limit_s, check_claim, name, case)] = job
 
     with TemporaryDirectory() as root:
         # A process that dies breaks its pool, so each has a pool of its own.
@@ -113,19 +149,14 @@ def run_campaign(
             start_next(ProcessPool(1))
         while running:
             for future in wait(running, return_when=FIRST_COMPLETED).done:
-                seed, worker = running.pop(future)
+                job = running.pop(future)
+                worker = job.worker
                 try:
-                    yield future.result()
+                    report = future.result()
                 except BrokenProcessPool:
-                    yield SeedReport(seed, [FINISHES.observe(value=False)], {})
+                    report = job.report_crash()
                     worker = ProcessPool(1)
+                shutil.rmtree(job.case.folder)
+                schedule.finish(report)
+                yield report
                 start_next(worker)
-
-
-def summarize(reports: Iterable[SeedReport]) -> list[FigureSummary]:
-    """Group the observations by figure. Figures without any are left out."""
-    by_figure = defaultdict(list)
-    for report in sorted(reports, key=lambda report: report.seed):
-        for observation in map(Observation._make, report.observations):
-            by_figure[observation.figure].append((report.seed, observation))
-    return [FigureSummary(FIGURES[name], each) for name, each in by_figure.items()]

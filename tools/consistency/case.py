@@ -1,10 +1,11 @@
-"""The scenario of one seed, and the runs of it that several claims read."""
+"""The inputs of one seed, and the runs of its scenario that several claims read."""
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable
-from dataclasses import dataclass
-from functools import cached_property
+from dataclasses import dataclass, field
+from functools import cached_property, lru_cache
 from pathlib import Path
 from typing import Any
 
@@ -12,10 +13,15 @@ import yaml
 
 import netsim
 from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.demand import Demand, compute_demand
 from netsim.results.result import ResultData
-from tools.consistency.scenarios import generate_scenario
+from tools.consistency.scenarios import Keys, generate_scenario
+
+#: The input that a miss file holds as its body.
+SCENARIO = "scenario"
+DRAWN_FILE = "drawn.json"
 
 
 class _EnoughKnown(BaseException):
@@ -25,7 +31,7 @@ class _EnoughKnown(BaseException):
         self.result = result
 
 
-def run_until_max_load(file: Path, seed: int) -> ResultData:
+def run_until_max_load(file: Path | netsim.Scenario, seed: int) -> ResultData:
     """Return the result of `netsim run` with its default options, up to the max load.
 
     The later steps take most of the time, and change neither the verdict nor the max load.
@@ -33,7 +39,9 @@ def run_until_max_load(file: Path, seed: int) -> ResultData:
     return run_until(file, seed, lambda result: result.summary.capacity is not None)
 
 
-def run_until(file: Path, seed: int, is_enough: Callable[[ResultData], bool]) -> ResultData:
+def run_until(
+    file: Path | netsim.Scenario, seed: int, is_enough: Callable[[ResultData], bool]
+) -> ResultData:
     """Return the result of `netsim run` without the matrix, after the first step that is enough."""
 
     def stop_if_enough(result: ResultData) -> None:
@@ -47,12 +55,47 @@ def run_until(file: Path, seed: int, is_enough: Callable[[ResultData], bool]) ->
         return known.result
 
 
+@lru_cache(maxsize=64)
+def _run_shared(text: str, seed: int) -> ResultData:
+    """Run a scenario once for all claims that reach its seed in this process."""
+    return run_until_max_load(loads(text), seed)
+
+
 @dataclass
 class Case:
-    """One seed of a campaign, with a folder for its files. Runs happen when they are first read."""
+    """One seed of a claim. Runs happen when they are first read.
+
+    Attributes:
+        seed: The seed of the generators and of the runs.
+        folder: A folder for its files.
+        saved: The inputs of a miss file, which replace the generators.
+        inputs: What has been drawn so far.
+    """
 
     seed: int
     folder: Path
+    saved: Keys = field(default_factory=dict)
+    inputs: Keys = field(default_factory=dict)
+
+    def draw(self, generate: Callable[[int], Keys]) -> Keys:
+        """Return the inputs that a function generates from the seed, or else the saved ones.
+
+        They are JSON values by name. A miss file keeps the last value of each name.
+        """
+        text = json.dumps(self.saved or generate(self.seed))
+        self.inputs |= json.loads(text)
+        (self.folder / DRAWN_FILE).write_text(json.dumps(self.inputs))
+        return json.loads(text)
+
+    def draw_scenario(self, generate: Callable[[int], Keys]) -> Keys:
+        """Draw the keys of a scenario file, which become `document`."""
+        self.document = self.draw(lambda seed: {SCENARIO: generate(seed)})[SCENARIO]
+        return self.document
+
+    def read_drawn_inputs(self) -> Keys:
+        """Return what another process has drawn for this case, even if it has crashed since."""
+        file = self.folder / DRAWN_FILE
+        return json.loads(file.read_text()) if file.exists() else {}
 
     def write(self, name: str, document: dict[str, Any]) -> Path:
         """Write a YAML file, and return its path."""
@@ -61,8 +104,8 @@ class Case:
 
     @cached_property
     def document(self) -> dict[str, Any]:
-        """The keys of the generated scenario."""
-        return generate_scenario(self.seed) | {"seed": self.seed}
+        """The keys of the scenario. Unless the claim draws its own, it is a general one."""
+        return self.draw_scenario(lambda seed: generate_scenario(seed) | {"seed": seed})
 
     @cached_property
     def file(self) -> Path:
@@ -92,4 +135,4 @@ class Case:
     @cached_property
     def result(self) -> ResultData:
         """The verdict and the max load of the scenario."""
-        return run_until_max_load(self.file, self.seed)
+        return _run_shared(self.file.read_text(), self.seed)

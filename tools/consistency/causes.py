@@ -9,9 +9,10 @@ from copy import deepcopy
 
 import netsim
 from netsim.core.cause import Cause
-from tools.consistency.case import Case
+from tools.consistency.case import SCENARIO, Case
 from tools.consistency.claims import Figure, Observation, claim
-from tools.consistency.defects import DEFECTS, KERNEL_BY_PROFILE, Expected, Site, generate_healthy
+from tools.consistency.defects import DEFECTS, KERNEL_BY_PROFILE, Expected, generate_healthy
+from tools.consistency.scenarios import Keys
 
 HEALTHY = Figure("no request fails without the defect")
 HARMFUL = Figure("the planted defect fails requests", at_least=0.95)
@@ -24,42 +25,56 @@ MAX_SCENARIOS_PER_SEED = 8
 ROUNDING = 1e-3
 
 
+def plant_defects(seed: int, rng: random.Random) -> Keys:
+    """Return a scenario with no, one and two defects, and the right cause for each defect."""
+    first = list(DEFECTS)[seed % len(DEFECTS)]
+    sites = generate_healthy(rng)
+    scenarios = [deepcopy(sites[0].scenario)]
+    defects = []
+    kinds = first, rng.choice([name for name in DEFECTS if name != first])
+    for kind, site in zip(kinds, sites, strict=True):
+        expected = DEFECTS[kind](site)
+        defects.append({"kind": kind, "branch": site.branch, "expected": expected})
+        scenarios.append(deepcopy(site.scenario))
+    healthy, one, two = (each | {"seed": seed, "runs": 1} for each in scenarios)
+    return {SCENARIO: one, "defects": defects, "healthy": healthy, "two": two}
+
+
 @claim("causes")
 def check_causes(case: Case) -> Iterator[Observation]:
     """Plant one defect in a healthy scenario, and then a second one in its other branch."""
     rng = random.Random(case.seed)
-    kind = list(DEFECTS)[case.seed % len(DEFECTS)]
     for file, kernel in KERNEL_BY_PROFILE.items():
         case.write(file, {"name": file.partition(".")[0], "base": "stock", "kernel": kernel})
     for _ in range(MAX_SCENARIOS_PER_SEED):
-        site, other = generate_healthy(rng)
-        healthy = deepcopy(site)
-        expected = DEFECTS[kind](site)
-        result = _simulate(case, "one", site)
-        if is_harmful := _fails_requests(result, site):
+        inputs = case.draw(lambda seed: plant_defects(seed, rng))
+        first, second = inputs["defects"]
+        result = _simulate(case, inputs, SCENARIO)
+        if is_harmful := _fails_requests(result, first):
             break
+    kind = first["kind"]
     yield HARMFUL.observe(is_harmful, kind)
     if not is_harmful:
         return
-    before = _simulate(case, "healthy", healthy)
+    before = _simulate(case, inputs, "healthy")
     is_served = all(each.completed == each.sent > 0 for each in before.workload_metrics.values())
     yield HEALTHY.observe(is_served and not _list_causes(before))
     # A planted event has its own list of causes, which must be right too.
-    has_event = "faults" in site.scenario or "operations" in site.scenario
+    has_event = "faults" in inputs[SCENARIO] or "operations" in inputs[SCENARIO]
     lists = [_list_causes(result)]
     if has_event:
         lists.append(result.failovers[0].causes)
+    expected = Expected(*first["expected"])
     is_right = all(is_listed(expected, causes[:1]) for causes in lists)
     yield FIRST_IS_RIGHT.observe(is_right, f"{kind}: {expected}, got {[*map(_describe, lists)]}")
     yield from _check_shares(result, kind)
 
-    second_kind = rng.choice([name for name in DEFECTS if name != kind])
-    second = DEFECTS[second_kind](other)
-    result = _simulate(case, "two", other)
-    if _fails_requests(result, site) and _fails_requests(result, other):
+    result = _simulate(case, inputs, "two")
+    if _fails_requests(result, first) and _fails_requests(result, second):
         causes = _list_causes(result)
-        kinds = f"{kind} and {second_kind}"
-        missing = [each for each in (expected, second) if not is_listed(each, causes)]
+        kinds = f"{kind} and {second['kind']}"
+        both = expected, Expected(*second["expected"])
+        missing = [each for each in both if not is_listed(each, causes)]
         yield BOTH_LISTED.observe(not missing, f"{kinds}: no {missing} in {_describe(causes)}")
         yield from _check_shares(result, kinds)
 
@@ -69,15 +84,14 @@ def is_listed(expected: Expected, causes: Sequence[Cause]) -> bool:
     return any(each.code == expected.code and each.where in expected.places for each in causes)
 
 
-def _simulate(case: Case, name: str, site: Site) -> netsim.Result:
-    file = case.write(f"{name}.yaml", site.scenario | {"seed": case.seed, "runs": 1})
-    scenario = netsim.load(file)
+def _simulate(case: Case, inputs: Keys, name: str) -> netsim.Result:
+    scenario = netsim.load(case.write(f"{name}.yaml", inputs[name]))
     scenario.ignore_limits()  # Otherwise a wrong MTU is rejected instead of simulated.
     return netsim.run(scenario, effort="verdict", failure_matrix=False)
 
 
-def _fails_requests(result: netsim.Result, site: Site) -> bool:
-    return result.workload_metrics[site.branch].failed > 0
+def _fails_requests(result: netsim.Result, defect: Keys) -> bool:
+    return result.workload_metrics[defect["branch"]].failed > 0
 
 
 def _list_causes(result: netsim.Result) -> list[Cause]:

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import netsim
-from tools.consistency.case import Case
+from tools.consistency.case import SCENARIO, Case
 from tools.consistency.claims import Figure, Observation, claim
 
 ANSWER_HOLDS = Figure("the cheapest machines do not fail on their own")
@@ -17,7 +17,7 @@ SIMULATED = Figure("share of the types and counts that the search simulates", 0,
 MAX_COUNT, TYPE_COUNT = 10, 8
 
 
-def generate_problem(seed: int) -> tuple[dict[str, Any], dict[str, Any], int]:
+def generate_problem(seed: int) -> dict[str, Any]:
     """Return a scenario, a catalog and the number of nodes that may be down."""
     rng = random.Random(seed)
     catalog = {}
@@ -58,13 +58,16 @@ def generate_problem(seed: int) -> tuple[dict[str, Any], dict[str, Any], int]:
         "load": {"users": users},
         "thresholds": [f"users.latency.p95 < {40 + cpu_ms * rng.choice([2, 3, 6])}ms"],
     }
-    return scenario, catalog, int(seed % 3 == 2)
+    return {SCENARIO: scenario, "catalog": catalog, "n_plus": int(seed % 3 == 2)}
 
 
 @claim("cheapest")
 def check_cheapest(case: Case) -> Iterator[Observation]:
     """Solve a generated problem, then try the answer and each cheaper candidate on its own."""
-    scenario, catalog, n_plus = generate_problem(case.seed)
+    problem = case.draw(generate_problem)
+    scenario = problem[SCENARIO]
+    catalog = problem["catalog"]
+    n_plus = problem["n_plus"]
     file = case.write("problem.yaml", scenario)
     catalog_file = case.write("catalog.yaml", catalog)
     plan = netsim.plan(file, cheapest="worker", catalog=catalog_file, n_plus=n_plus, margin=0)

@@ -6,7 +6,7 @@ import math
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from statistics import fmean
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 if TYPE_CHECKING:
     from tools.consistency.case import Case
@@ -22,7 +22,10 @@ class Observation(NamedTuple):
 
 @dataclass(frozen=True)
 class Figure:
-    """A statistic of observations and its target. By default, a condition must always hold."""
+    """A statistic of observations and its limits. By default, a condition must always hold.
+
+    An observation of False is a miss, and gets a file. A float is only a measurement.
+    """
 
     name: str
     at_least: float = 1.0
@@ -40,11 +43,35 @@ class Figure:
         )
 
 
-Claim = Callable[["Case"], Iterator[Observation]]
+Check = Callable[["Case"], Iterator[Observation]]
+DEFAULT_CPU_LIMIT_S = 300
+
+
+class Claim(NamedTuple):
+    """A check, and how a campaign runs it.
+
+    Attributes:
+        check: Yields the observations for one seed, or none if the claim does not apply.
+        cpu_limit_s: A seed that takes longer is a miss.
+        takes_any_scenario: Whether a miss is still one if keys are removed from its scenario.
+        max_seeds: The most seeds in one campaign.
+    """
+
+    check: Check
+    cpu_limit_s: float = DEFAULT_CPU_LIMIT_S
+    takes_any_scenario: bool = False
+    max_seeds: float = math.inf
+
+
 FIGURES: dict[str, Figure] = {}
 CLAIMS: dict[str, Claim] = {}
 
 
-def claim(name: str) -> Callable[[Claim], Claim]:
-    """Register a function that yields observations for one seed, or none if it does not apply."""
-    return lambda check: CLAIMS.setdefault(name, check)
+def claim(name: str, **options: Any) -> Callable[[Check], Check]:
+    """Register a check under a name. The options are the other fields of `Claim`."""
+
+    def register(check: Check) -> Check:
+        CLAIMS[name] = Claim(check, **options)
+        return check
+
+    return register

@@ -6,7 +6,7 @@ import random
 import shutil
 import subprocess
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
 
@@ -151,7 +151,7 @@ def iter_missed_goals(
 @claim("fix")
 def check_fix(case: Case) -> Iterator[Observation]:
     """Fix a generated stack, apply the patch with git, and check it with plain runs."""
-    problem = generate_problem(case.seed)
+    problem = Problem(**case.draw(lambda seed: asdict(generate_problem(seed))))
     case.write("stack.yml", problem.stack)
     file = case.write("problem.yaml", problem.scenario)
     accepted = [name for name in ("db", "traefik") if name in problem.stack["services"]]

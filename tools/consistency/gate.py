@@ -12,7 +12,7 @@ from __future__ import annotations
 import math
 import tempfile
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, replace
 from functools import cache
 from itertools import product
 from pathlib import Path
@@ -273,12 +273,18 @@ def try_mutations(deployment: Deployment, mutations: list[str]) -> Iterator[Outc
             yield Outcome(name, "missed" if is_harmful else "no harm", reasons)
 
 
-@claim("gate")
+def _choose_change(seed: int) -> dict[str, Any]:
+    pairs = list(product(DEPLOYMENTS.values(), MUTATIONS))
+    deployment, mutation = pairs[seed % len(pairs)]
+    return {"deployment": asdict(deployment), "mutation": mutation}
+
+
+@claim("gate", max_seeds=len(DEPLOYMENTS) * len(MUTATIONS))
 def check_gate(case: Case) -> Iterator[Observation]:
     """Compare one deployment with one change to it."""
-    pairs = list(product(DEPLOYMENTS, MUTATIONS))
-    name, mutation = pairs[case.seed % len(pairs)]
-    (outcome,) = try_mutations(DEPLOYMENTS[name], [mutation])
+    change = case.draw(_choose_change)
+    mutation = change["mutation"]
+    (outcome,) = try_mutations(Deployment(**change["deployment"]), [mutation])
     if outcome.category != "no harm":
         figure = CATCHES_HARM if MUTATIONS[mutation].exposure else NO_FALSE_ALARM
-        yield figure.observe(outcome.category in ("caught", "passed"), f"{name}: {outcome}")
+        yield figure.observe(outcome.category in ("caught", "passed"), outcome)

@@ -33,14 +33,19 @@ MAX_DRAWS = 10
 AMPLE = 10_000
 
 
-def find_failing_swarm(seed: int) -> tuple[Keys, netsim.Result]:
+def iter_swarms(case: Case, generate: Callable[[int], Keys]) -> Iterator[Keys]:
+    """Yield the swarm of a seed, and then others in its place."""
+    for step in range(0, MAX_DRAWS * REDRAW_STEP, REDRAW_STEP):
+        yield case.draw_scenario(lambda seed, step=step: generate(seed + step))
+
+
+def find_failing_swarm(case: Case) -> tuple[Keys, netsim.Result]:
     """Return the first swarm of a seed in which requests fail, and one run of it."""
-    for draw in range(MAX_DRAWS):
-        document = generate_troubled(seed + draw * REDRAW_STEP)
+    for document in iter_swarms(case, generate_troubled):
         result = _simulate(document)
         if count_unserved(result) >= MIN_FAILURES:
             return document, result
-    raise RuntimeError(f"no swarm of seed {seed} fails requests")
+    raise RuntimeError(f"no swarm of seed {case.seed} fails requests")
 
 
 def count_unserved(result: netsim.Result) -> int:
@@ -51,7 +56,7 @@ def count_unserved(result: netsim.Result) -> int:
 @claim("interventions")
 def check_interventions(case: Case) -> Iterator[Observation]:
     """Remove each large cause in a plain run. One without an intervention is a miss."""
-    document, result = find_failing_swarm(case.seed)
+    document, result = find_failing_swarm(case)
     before = count_unserved(result)
     for cause in result.summary.causes:
         if cause.share is None or cause.share < MIN_SHARE:

@@ -14,7 +14,7 @@ SAME_MAX_LOAD = Figure("reordering the services does not change the max load")
 RELATIVE_TOLERANCE = 1e-6
 
 
-@claim("service-order")
+@claim("service-order", takes_any_scenario=True)
 def check_service_order(case: Case) -> Iterator[Observation]:
     """Compare `run` with the same scenario whose services are in another order."""
     services = list(case.document["services"].items())

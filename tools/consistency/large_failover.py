@@ -1,9 +1,7 @@
-"""Compares the first rows of large swarms with long plain runs of the same events.
+"""The claim that the first rows of large swarms agree with long plain runs of the same events.
 
 Each swarm is generated from a seed, and has 300 to 3,000 tasks and up to 3,000 req/s. The long run
 has the same placement and another seed, and is judged from its raw counts.
-
-Usage: `python -m tools.consistency.large_failover 1 2 3`. Scenario files can be given too.
 """
 
 from __future__ import annotations
@@ -11,9 +9,7 @@ from __future__ import annotations
 import json
 import math
 import random
-import sys
-from collections.abc import Iterator, Sequence
-from pathlib import Path
+from collections.abc import Iterator
 from typing import Any, Literal, NamedTuple
 
 import numpy as np
@@ -25,7 +21,6 @@ from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import Stopping
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.loading import loads
-from netsim.core.grouping import group_by_key
 from netsim.core.metrics import LATENCY_QUANTILES
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
@@ -37,13 +32,15 @@ from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import parse_thresholds
 from netsim.simulation.run import SimulationRun, simulate
 from netsim.simulation.runner.work import RunSize
-from tools.consistency.claims import Figure, Observation
+from tools.consistency.case import Case
+from tools.consistency.claims import Figure, Observation, claim
 
 COMPARED_ROWS, MAX_RATIO, MIN_COMPARED_COUNT = 3, 1.5, 500
 #: The long run goes on for this long after the row's, and its last seconds are judged.
 EXTRA_S, JUDGED_S, OTHER_SEED = 120, 30, 4711
 #: It ends sooner once most requests have failed for this long without a pause.
 HOPELESS_S = 150
+LARGE_CPU_LIMIT_S = 1200
 
 SAME_ENDING = Figure("a first row of a large swarm ends as a long run does", at_least=33 / 36)
 NO_FALSE_RECOVERY = Figure("no collapse or lasting outage is called a recovery")
@@ -60,7 +57,7 @@ class LongRun(NamedTuple):
     failed: int
 
 
-def generate_swarm(seed: int) -> str:
+def generate_swarm(seed: int) -> dict[str, Any]:
     """Return a shop in three zones. In some, the loss of a zone leaves no spare CPU."""
     rng = random.Random(f"large failover {seed}")
     tasks = round(300 * 10 ** rng.random())
@@ -82,7 +79,7 @@ def generate_swarm(seed: int) -> str:
     connection = rng.choice(["new", {"pool": int(rps), "requests": 100}])
     users = {"from": "outside", "to": "web:443", "rate": f"{rps}/s", "timeout": "4s"}
     check = {"interval": f"{rng.choice([1, 2, 5])}s"}
-    document = {
+    return {
         "netsim": 1,
         "name": f"swarm-{seed}",
         "duration": "10s",
@@ -99,7 +96,6 @@ def generate_swarm(seed: int) -> str:
         "load": {"users": users | {"connection": connection}},
         "thresholds": [f"users.latency.p99 < {300 + 8 * round(cpu_ms)}ms", "users.errors < 0.5%"],
     }
-    return json.dumps(document)
 
 
 def _generate_service(rng: random.Random, replicas: int) -> dict[str, Any]:
@@ -214,27 +210,11 @@ def compare_row(row: FailureImpact, long: LongRun) -> Iterator[Observation]:
     low, high = sorted((figure.value, long.failed))
     if high > MIN_COMPARED_COUNT:
         yield IS_CLOSE.observe(high <= MAX_RATIO * low, detail)
-    yield RANGE_HOLDS.observe((figure.low or 0) <= long.failed <= (figure.high or 0), detail)
+    is_within = (figure.low or 0) <= long.failed <= (figure.high or 0)
+    yield RANGE_HOLDS.observe(float(is_within), detail)
 
 
-def main(arguments: Sequence[str]) -> int:
-    """Print every observation of each swarm and the totals. Return 1 if a target is missed."""
-    seen: list[Observation] = []
-    for name in arguments:
-        text = generate_swarm(int(name)) if name.isdigit() else Path(name).read_text()
-        for each in check_swarm(text):
-            print(
-                f"{'ok' if each.value else 'NOT':4}{name}: {each.figure}: {each.detail}", flush=True
-            )
-            seen.append(each)
-    values = group_by_key((each.figure, each.value) for each in seen)
-    is_met = bool(seen)
-    for figure in (SAME_ENDING, NO_FALSE_RECOVERY, IS_CLOSE, RANGE_HOLDS):
-        own = values.get(figure.name, [])
-        print(f"{sum(own)} of {len(own)}: {figure.name}")
-        is_met &= sum(own) >= figure.at_least * len(own)
-    return int(not is_met)
-
-
-if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+@claim("large-failover", cpu_limit_s=LARGE_CPU_LIMIT_S)
+def check_large_failover(case: Case) -> Iterator[Observation]:
+    """Check the first rows of a generated swarm."""
+    yield from check_swarm(json.dumps(case.draw_scenario(generate_swarm)))

@@ -17,7 +17,7 @@ from netsim.results.result import ResultData
 from netsim.results.schema.thresholds import ThresholdResult
 from tools.consistency.case import Case, run_until
 from tools.consistency.claims import Figure, Observation, claim
-from tools.consistency.interventions import INTERVENTIONS, MAX_DRAWS, REDRAW_STEP
+from tools.consistency.interventions import INTERVENTIONS, iter_swarms
 from tools.consistency.long_run import SEED_OFFSET
 from tools.consistency.scenarios import Keys
 from tools.consistency.slowed import generate_slowed
@@ -33,7 +33,7 @@ MAX_MARGIN = -0.15
 @claim("limits")
 def check_limits(case: Case) -> Iterator[Observation]:
     """Raise the named limit, and apply the first recommendation, in plain runs with a new seed."""
-    document, before = _find_failing_swarm(case.seed)
+    document, before = _find_failing_swarm(case)
     result = run_until(case.write("slowed.yaml", document), document["seed"], _has_advice)
     name = document["name"]
     limit = _find_named_limit(result)
@@ -54,14 +54,13 @@ def check_limits(case: Case) -> Iterator[Observation]:
         )
 
 
-def _find_failing_swarm(seed: int) -> tuple[Keys, float]:
+def _find_failing_swarm(case: Case) -> tuple[Keys, float]:
     """Return the first swarm of a seed that clearly misses its threshold, and by how much."""
-    for draw in range(MAX_DRAWS):
-        document = generate_slowed(seed + draw * REDRAW_STEP)
+    for document in iter_swarms(case, generate_slowed):
         check = _judge(document)
         if check.value is not None and (check.margin or 0) < MAX_MARGIN:
             return document, _measure_miss(check)
-    raise RuntimeError(f"no swarm of seed {seed} misses its threshold")
+    raise RuntimeError(f"no swarm of seed {case.seed} misses its threshold")
 
 
 def _judge(document: Keys, overrides: Mapping[str, str] | None = None) -> ThresholdResult:

@@ -21,7 +21,7 @@ LOW_END_PASSES = Figure("a long run at the low end of the max load passes", at_l
 WITHIN_BOUND = Figure("the max load is within the utilization bound")
 
 
-@claim("max-load")
+@claim("max-load", takes_any_scenario=True)
 def check_max_load(case: Case) -> Iterator[Observation]:
     """Compare the max load with the bound, and simulate the low end of its interval for long."""
     capacity = case.result.summary.capacity

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from statistics import median
 from typing import Any, Literal
 
@@ -108,7 +108,9 @@ QUEUES = {
 def check_queues(case: Case) -> Iterator[Observation]:
     """Search for the max load of every queue with the case's seed."""
     case.write("zero.yaml", {"name": "free", "base": "zero"})
-    for name, queue in QUEUES.items():
+    inputs = case.draw(lambda _: {name: asdict(queue) for name, queue in QUEUES.items()})
+    for name, keys in inputs.items():
+        queue = Queue(**keys)
         file = case.write("queue.yaml", queue.build_scenario())
         exact = queue.compute_max_rps()
         capacity = run_until_max_load(file, case.seed).summary.capacity

@@ -28,7 +28,7 @@ def check_recommendations(case: Case) -> Iterator[Observation]:
 
     That is the figure of every goal, because the only threshold of these swarms is on errors.
     """
-    document, _ = find_failing_swarm(case.seed)
+    document, _ = find_failing_swarm(case)
     file = case.write("troubled.yaml", document)
     result = netsim.run(file, failure_matrix=False)
     yield HAS_ADVICE.observe(float(bool(result.summary.recommendations)), document["name"])

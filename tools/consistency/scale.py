@@ -1,26 +1,25 @@
-"""Compares the default answers for large swarms with long plain runs.
+"""The claim that the default answer for a large swarm agrees with long plain runs.
 
-Usage: `python -m tools.consistency.scale FILE...`
-
-Such swarms get short runs and a low-precision search. The plain runs have neither. The files need
-a constant load. `tools.consistency.large_failover` checks their failure matrix.
+Such swarms get short runs and a low-precision search. The plain runs have neither.
 """
 
 from __future__ import annotations
 
-import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
+from pathlib import Path
 
 import netsim
-from tools.consistency.claims import Figure, Observation
+from tools.consistency.case import Case, run_until_max_load
+from tools.consistency.claims import Figure, Observation, claim
+from tools.consistency.large_failover import LARGE_CPU_LIMIT_S, generate_swarm
 from tools.consistency.long_run import SEED_OFFSET
 
 TOLERANCE = 0.1
-SAME_P99 = Figure("the p99 is within 10%")
-SAME_MAX_LOAD = Figure("the max load is within 10%")
+SAME_P99 = Figure("the p99 of a large swarm is within 10% of that of long runs")
+SAME_MAX_LOAD = Figure("the max load of a large swarm is within 10% of that of long runs")
 
 
-def _run_long(file: str, load: float) -> netsim.Result:
+def _run_long(file: Path, load: float) -> netsim.Result:
     scenario = netsim.load(file, netsim.Overrides({"duration": "30s"}, load=load))
     return netsim.run(scenario, runs=3, seed=SEED_OFFSET, effort="verdict")
 
@@ -30,9 +29,13 @@ def _is_sustained(result: netsim.Result) -> bool:
     return all(x.status == "pass" or (x.margin or 0) > 0 for x in result.thresholds)
 
 
-def check_file(file: str) -> Iterator[Observation]:
-    """Check the p99 of each workload, and the max load."""
-    result = netsim.run(file, effort="quick")
+@claim("large-answer", cpu_limit_s=LARGE_CPU_LIMIT_S)
+def check_large_answer(case: Case) -> Iterator[Observation]:
+    """Check the p99 of each workload and the max load, if the swarm passes."""
+    file = case.write("swarm.yaml", case.draw_scenario(generate_swarm))
+    result = run_until_max_load(file, case.seed)
+    if result.status != "pass":
+        return
     plain = _run_long(file, 1)
     for name in result.workload_metrics:
         p99, exact = (x.workload_metrics[name].latency_s["p99"].value for x in (result, plain))
@@ -40,19 +43,3 @@ def check_file(file: str) -> Iterator[Observation]:
     factor = result.summary.capacity.factor
     ends = [_is_sustained(_run_long(file, factor.value / (1 + x))) for x in (TOLERANCE, -TOLERANCE)]
     yield SAME_MAX_LOAD.observe(ends == [True, False], f"{factor} {ends}")
-
-
-def main(files: Sequence[str]) -> int:
-    """Print every observation of each scenario file, and return 1 if any fails."""
-    misses = 0
-    for file in files:
-        for each in check_file(file):
-            print(
-                f"{'ok' if each.value else 'NOT':4}{file}: {each.figure}: {each.detail}", flush=True
-            )
-            misses += not each.value
-    return int(misses > 0 or not files)
-
-
-if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))

@@ -1,13 +1,11 @@
 """The claim that screening agrees with simulating every case of the failure matrix in full.
 
 The campaign's swarms are small, so their matrix gets no budget beyond its required cases.
-`python -m tools.consistency.screening FILE...` checks scenario files with the default budget.
 """
 
 from __future__ import annotations
 
 import json
-import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from unittest.mock import patch
@@ -83,28 +81,11 @@ def _overlaps(row: FailureImpact, full: FailureImpact) -> bool:
     return (a.low or 0) <= (b.high or 0) and (b.low or 0) <= (a.high or 0)
 
 
-@claim("screening")
+@claim("screening", takes_any_scenario=True)
 def check_screening(case: Case) -> Iterator[Observation]:
     """Check the screened matrix of a scenario without its own events and thresholds."""
     omitted = ("faults", "operations", "thresholds")
     scenario = loads(json.dumps({k: v for k, v in case.document.items() if k not in omitted}))
     with patch.dict(EFFORTS, {k: replace(x, minor_rows_s=0) for k, x in EFFORTS.items()}):
-        yield from check_scenario(scenario)
-
-
-def check_scenario(scenario: Scenario) -> Iterator[Observation]:
-    """Compare a scenario's failure matrix with simulating each case in full."""
-    if rows := netsim.run(scenario, effort="quick").summary.failure_matrix:
-        yield from compare_rows(rows, simulate_every_case(scenario))
-
-
-def main(files: Sequence[str]) -> int:
-    """Print every observation of each scenario file, and return 1 if any fails."""
-    observations = [each for file in files for each in check_scenario(netsim.load(file))]
-    for each in observations:
-        print(f"{'ok' if each.value else 'NOT':4}{each.figure}: {each.detail}")
-    return 0 if observations and all(each.value for each in observations) else 1
-
-
-if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+        if rows := netsim.run(scenario, effort="quick").summary.failure_matrix:
+            yield from compare_rows(rows, simulate_every_case(scenario))

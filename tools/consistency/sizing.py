@@ -94,7 +94,7 @@ def _confirm(name: str, results: Sequence[netsim.Result]) -> Iterator[Observatio
 @claim("load-interval")
 def check_load_interval(case: Case) -> Iterator[Observation]:
     """Run the loads at both ends of the max load's interval."""
-    file = case.write("swarm.yaml", generate_swarm(case.seed))
+    file = case.write("swarm.yaml", case.draw_scenario(generate_swarm))
     factor = run_until_max_load(file, case.seed).summary.capacity.factor
     if factor.low:
         unmet = describe_unmet(_run(file, case.seed, {}, factor.low).thresholds)
@@ -107,7 +107,7 @@ def check_load_interval(case: Case) -> Iterator[Observation]:
 @claim("answers")
 def check_answers(case: Case) -> Iterator[Observation]:
     """Apply the answers of `plan --min-nodes`, `plan --cheapest` and `fix --n-plus 1`."""
-    file = case.write("swarm.yaml", generate_swarm(case.seed))
+    file = case.write("swarm.yaml", case.draw_scenario(generate_swarm))
     seed = case.seed
     plan = netsim.plan(file, min_nodes="worker")
     values = {"nodes.worker.count": round(plan.summary.value or 0)}

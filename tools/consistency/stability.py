@@ -1,65 +1,89 @@
-"""Checks that the verdict of a generated scenario holds still. This needs no judge.
-
-Each scenario is asked again with another seed, with its nodes in another order, with a warm-up of
-five minutes, and at the low end of its max load.
-
-Usage: `python -m tools.consistency.stability FIRST_SEED COUNT`.
-"""
+"""The claim that a verdict holds still when nothing that matters changes."""
 
 from __future__ import annotations
 
 import json
-import sys
-from collections import Counter
+import random
+import re
 from collections.abc import Iterator
-from typing import Any
 
+import netsim
 from netsim.analysis.loading import loads
-from netsim.analysis.run import run
-from netsim.scenario.load_factor import scale_scenario_load
-from tools.consistency.scenarios import generate_scenario
+from tools.consistency.case import Case
+from tools.consistency.claims import Figure, Observation, claim
+from tools.consistency.long_run import SEED_OFFSET
+from tools.consistency.scenarios import Keys, generate_scenario
 
-OTHER_SEED = 4711
-
-
-def judge(keys: dict[str, Any], load_factor: float = 1.0, seed: int | None = None) -> str:
-    """Return the verdict on a scenario."""
-    scenario = loads(json.dumps(keys))
-    if load_factor != 1:
-        scenario = scale_scenario_load(scenario, load_factor)
-    return run(scenario, seed=seed, effort="verdict").status
+KEEPS_WITH_SEED = Figure("another seed does not turn PASS into FAIL, or back", at_least=0.95)
+KEEPS_RENUMBERED = Figure("renumbered nodes do not turn PASS into FAIL, or back", at_least=0.95)
+SURVIVES_WARMUP = Figure("a PASS does not fail after a warm-up of five minutes", at_least=0.95)
+ZONES_EVERY = 3
+EVENT_SECTIONS = ("faults", "operations")
 
 
-def iter_outcomes(keys: dict[str, Any]) -> Iterator[str]:
-    """Yield the verdict on a scenario, and each way in which it does not hold still."""
-    options = {"effort": "quick", "failure_matrix": False, "tries_changes": False}
-    result = run(loads(json.dumps(keys)), **options)
-    yield result.status
-    renumbered = keys | {"nodes": dict(reversed(keys["nodes"].items()))}
-    if {"pass", "fail"} <= {result.status, judge(keys, seed=OTHER_SEED), judge(renumbered)}:
-        yield "goes between pass and fail"
-    if result.status == "pass" and judge(keys | {"warmup": "5m"}) == "fail":
-        yield "fails after a long warm-up"
-    capacity = result.summary.capacity
-    if capacity and capacity.factor.low and not result.summary.failing_workloads:
-        # The max load is for all nodes up, and ignores a minimum throughput.
-        calm = {key: keys[key] for key in keys if key not in ("faults", "operations", "thresholds")}
-        limits = [each for each in keys.get("thresholds", ()) if "throughput" not in each]
-        calm |= {"thresholds": limits} if limits else {}
-        status = judge(calm, capacity.factor.low, OTHER_SEED)
-        yield f"low end: {status}"
+def generate_zoned_scenario(seed: int) -> Keys:
+    """Return a generated scenario. Some have six workers in zones, and must survive losing one."""
+    scenario = generate_scenario(seed) | {"seed": seed}
+    if seed % ZONES_EVERY == 0:
+        scenario["nodes"]["worker"] |= {"count": 6, "labels": {"zone": ["a", "b", "c"]}}
+        limit = random.Random(seed).choice([100, 300])
+        scenario.setdefault("thresholds", []).append(
+            f"failure_matrix.zone.failed_requests < {limit}"
+        )
+    return scenario
 
 
-def main(first_seed: int, count: int) -> None:
-    """Print the outcomes of each scenario, and their totals."""
-    totals = Counter[str]()
-    for seed in range(first_seed, first_seed + count):
-        outcomes = list(iter_outcomes(generate_scenario(seed) | {"seed": seed}))
-        print(f"{seed}: {', '.join(outcomes)}", flush=True)
-        totals.update(outcomes)
-    for outcome, total in sorted(totals.items()):
-        print(f"{total} of {count}: {outcome}")
+def renumber_nodes(scenario: Keys, rng: random.Random) -> Keys:
+    """Return the same swarm with its nodes shuffled, and its groups split and reordered.
+
+    Each node keeps its labels and its events. A group that an event names stays whole.
+    """
+    events = json.dumps({key: scenario[key] for key in EVENT_SECTIONS if key in scenario})
+    groups = {}
+    new_names = {}
+    for name, spec in scenario["nodes"].items():
+        count = spec.get("count", 1)
+        order = rng.sample(range(count), count)
+        cut = count if f'"{name}"' in events else rng.randint(1, count)
+        for part, members in ((name, order[:cut]), (f"other-{name}", order[cut:])):
+            if members:
+                groups[part] = _select_nodes(spec, members)
+            for new, old in enumerate(members):
+                new_names[f"{name}-{old + 1}"] = f"{part}-{new + 1}"
+    events = re.sub(r"[\w-]+", lambda word: new_names.get(word[0], word[0]), events)
+    shuffled = dict(rng.sample(list(groups.items()), len(groups)))
+    return scenario | {"nodes": shuffled} | json.loads(events)
 
 
-if __name__ == "__main__":
-    main(int(sys.argv[1]), int(sys.argv[2]))
+def _select_nodes(group: Keys, members: list[int]) -> Keys:
+    """Return a group of these nodes, in this order. A list of labels goes round-robin."""
+    labels = {}
+    for key, values in group.get("labels", {}).items():
+        is_list = isinstance(values, list)
+        labels[key] = [values[each % len(values)] for each in members] if is_list else values
+    return group | {"count": len(members), "labels": labels}
+
+
+def _judge(scenario: Keys, seed: int) -> str:
+    return netsim.run(loads(json.dumps(scenario)), seed=seed, effort="verdict").status
+
+
+@claim("stability", takes_any_scenario=True)
+def check_stability(case: Case) -> Iterator[Observation]:
+    """Ask again with another seed, with renumbered nodes, and after a long warm-up."""
+    scenario = case.draw_scenario(generate_zoned_scenario)
+    status = _judge(scenario, case.seed)
+    if status == "inconclusive":
+        return
+    opposite = "fail" if status == "pass" else "pass"
+    other_seed = case.seed + SEED_OFFSET
+    other = _judge(scenario, other_seed)
+    yield KEEPS_WITH_SEED.observe(other != opposite, f"{status}, but {other} with {other_seed}")
+    renumbered = renumber_nodes(scenario, random.Random(case.seed))
+    case.write("renumbered.yaml", renumbered)
+    other = _judge(renumbered, case.seed)
+    detail = f"{status}, but {other} with {renumbered['nodes']}"
+    yield KEEPS_RENUMBERED.observe(other != opposite, detail)
+    if status == "pass":
+        other = _judge(scenario | {"warmup": "5m"}, case.seed)
+        yield SURVIVES_WARMUP.observe(other != "fail", other)

@@ -17,6 +17,7 @@ from tools.consistency.long_run import (
     run_longer,
     run_plain,
 )
+from tools.consistency.scenarios import generate_impatient_scenario
 
 DECIDED = Figure("the verdict is not inconclusive", at_least=0.9)
 PASS_HOLDS = Figure("a PASS does not clearly fail in a long run")
@@ -36,7 +37,7 @@ LOOSE_LIMITS = {
 }
 
 
-@claim("verdict")
+@claim("verdict", takes_any_scenario=True)
 def check_verdict(case: Case) -> Iterator[Observation]:
     """Check that `run` decides, and that its PASS holds with other seeds and for longer."""
     status = case.result.status
@@ -52,7 +53,7 @@ def check_verdict(case: Case) -> Iterator[Observation]:
     yield PASS_HOLDS.observe(not failures, failures)
 
 
-@claim("sweep")
+@claim("sweep", takes_any_scenario=True)
 def check_sweep(case: Case) -> Iterator[Observation]:
     """Compare `run` with a sweep whose only point is the same scenario."""
     vary = {"outside.clients": [case.scenario.outside.clients]}
@@ -62,7 +63,7 @@ def check_sweep(case: Case) -> Iterator[Observation]:
     yield SWEEP_AGREES.observe(agrees, f"{point.result or point.status}, run {case.result.status}")
 
 
-@claim("plan")
+@claim("plan", takes_any_scenario=True)
 def check_plan(case: Case) -> Iterator[Observation]:
     """Compare `run` in the steady state with the side of the max load that `plan` puts it on."""
     run = case.result if case.is_steady else netsim.run(case.steady, effort="verdict")
@@ -86,7 +87,7 @@ def check_plan(case: Case) -> Iterator[Observation]:
     yield PLAN_AGREES.observe(agrees, f"{plan.status} {plan.summary}, run {run.status} {unmet}")
 
 
-@claim("added-threshold")
+@claim("added-threshold", takes_any_scenario=True)
 def check_added_threshold(case: Case) -> Iterator[Observation]:
     """Add loose thresholds on metrics that did not fail to a scenario that fails."""
     if case.result.status == "fail":
@@ -108,7 +109,7 @@ def check_added_threshold(case: Case) -> Iterator[Observation]:
         yield FAIL_STAYS.observe(status != "pass", f"{sorted(failed)} with {added}")
 
 
-@claim("full-run")
+@claim("full-run", takes_any_scenario=True)
 def check_full_run(case: Case) -> Iterator[Observation]:
     """Run the steps that the other claims skip, and write the report."""
     result = netsim.run(case.file)
@@ -116,9 +117,17 @@ def check_full_run(case: Case) -> Iterator[Observation]:
     yield SAME_VERDICT.observe(result.status == case.result.status, result.status)
 
 
-@claim("robustness")
+@claim("robustness", takes_any_scenario=True)
 def check_robustness(case: Case) -> Iterator[Observation]:
     """Simulate, write a result and look for leaks. The campaign notices hangs and errors."""
     run_plain(case.scenario, runs=1).to_json()
+    leaks = find_leaks(case.scenario)
+    yield NO_LEAK.observe(not leaks, leaks)
+
+
+@claim("abandoned-calls", takes_any_scenario=True)
+def check_abandoned_calls(case: Case) -> Iterator[Observation]:
+    """Look for leaks in a scenario whose clients give up early, wherever their calls wait."""
+    case.draw_scenario(lambda seed: generate_impatient_scenario(seed) | {"seed": seed})
     leaks = find_leaks(case.scenario)
     yield NO_LEAK.observe(not leaks, leaks)

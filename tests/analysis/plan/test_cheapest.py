@@ -19,8 +19,10 @@ from netsim.report.text.plan import render_plan_text
 from netsim.scenario.instance_types import load_machine_catalog
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.nodes import NodeGroup
-from tools.consistency.campaign import check_seed, summarize
+from tools.consistency.case import Case
 from tools.consistency.cheapest import ANSWER_HOLDS
+from tools.consistency.checking import check_claim
+from tools.consistency.summary import summarize
 
 ONE_NODE = """netsim: 1
 duration: 5s
@@ -174,7 +176,7 @@ def test_cheapest_is_impossible_if_no_hardware_meets_the_threshold(tmp_path: Pat
 def test_cheapest_equals_exhaustive_search_with_a_fifth_of_the_candidates(
     tmp_path: Path, seed: int
 ) -> None:
-    summaries = summarize([check_seed(seed, ["cheapest"], tmp_path)])
+    summaries = summarize([check_claim("cheapest", Case(seed, tmp_path))])
 
     assert [each for each in summaries if not each.is_met] == []
     assert ANSWER_HOLDS in [each.figure for each in summaries]

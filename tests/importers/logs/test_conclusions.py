@@ -23,7 +23,7 @@ from netsim.importers.logs.periods import find_busiest_period
 from netsim.importers.logs.sources import read_traffic
 from netsim.scenario.overrides import Overrides
 from tests.helpers import REPO_ROOT
-from validation import round_trip
+from tools.consistency import round_trip
 
 FILES = REPO_ROOT / "tests" / "data" / "proxy_logs"
 WEB_CPU = {"services.web.work.cpu": "{exponential: {mean: 1ms}}"}
@@ -184,8 +184,8 @@ def test_split_is_listed_as_assumed_if_the_log_names_no_backend(tmp_path: Path) 
 
 @pytest.mark.full
 @pytest.mark.parametrize("seed", range(1, 7))
-def test_import_reproduces_the_simulation_that_wrote_its_log(seed: int) -> None:
-    score = round_trip.score_seed(seed)
+def test_import_reproduces_the_simulation_that_wrote_its_log(seed: int, tmp_path: Path) -> None:
+    score = round_trip.score_stack(round_trip.generate_logged_stack(seed), tmp_path)
 
     assert score.is_reproduced
     assert score.at_overload != "pass"

@@ -9,7 +9,8 @@ import pytest
 
 from netsim.analysis.loading import load
 from netsim.scenario.programs import identify_endpoint, identify_program, load_program_files
-from tools.stacks.__main__ import main
+from tools.consistency.case import Case
+from tools.consistency.stacks import check_stack_check
 from tools.stacks.generator import assemble_stack, choose_proxy_and_server, generate_stack
 from tools.stacks.harness import run_command
 from tools.stacks.presets import (
@@ -111,10 +112,10 @@ def test_generated_stack_runs(tmp_path: Path) -> None:
     assert outcome.is_answer, outcome.stdout + outcome.stderr
 
 
-def test_campaign_fails_on_an_internal_error(
-    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_internal_error_is_a_miss(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setattr("netsim.analysis.check.load_as_written", lambda *_: 1 / 0)
 
-    assert main(["--check", "1", "--first-seed", "7"]) == 1
-    assert "ZeroDivisionError" in capsys.readouterr().out
+    (observation,) = check_stack_check(Case(7, tmp_path))
+
+    assert observation.value is False
+    assert "ZeroDivisionError" in observation.detail

@@ -1,6 +1,4 @@
-"""Checks that an import reproduces its source: simulate a stack, log its requests, import the log.
-
-Usage: `python -m validation.round_trip [--first SEED] [--count N]`
+"""The claim that importing the log of a simulated stack reproduces that stack.
 
 Each seed gives a stack with true CPU times and waits, which the import does not see. It gets the
 log, and the true CPU times as `--cpu` gives them.
@@ -8,7 +6,6 @@ log, and the true CPU times as `--cpu` gives them.
 
 from __future__ import annotations
 
-import argparse
 import contextlib
 import io
 import json
@@ -16,7 +13,6 @@ import random
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -32,7 +28,11 @@ from netsim.scenario.load_factor import compute_load_factor_for_rate, scale_scen
 from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.run import simulate
+from tools.consistency.case import Case
+from tools.consistency.claims import Figure, Observation, claim
 
+IS_REPRODUCED = Figure("an import has the logged rates and medians, and passes", at_least=0.9)
+FAILS_AT_OVERLOAD = Figure("an import does not pass at 1.5 times the original's max load")
 RATE_TOLERANCE, LATENCY_TOLERANCE, OVERLOAD_FACTOR = 0.1, 0.15, 1.5
 LOGGED_REQUESTS = 4000
 #: The search for the original's max load lowers a calculated bound by this factor until it passes.
@@ -48,7 +48,7 @@ SERVERS = (
 HAPROXY_DEFAULTS = "defaults\n  mode http\n  timeout connect 5s\n  timeout server 30s\n"
 
 
-class Case(NamedTuple):
+class LoggedStack(NamedTuple):
     """A stack's files, and the truth about it: each service's work and each backend's share."""
 
     files: dict[str, str]
@@ -74,7 +74,7 @@ class Score(NamedTuple):
         return is_close and self.at_logged_load == "pass"
 
 
-def generate_case(seed: int) -> Case:
+def generate_logged_stack(seed: int) -> LoggedStack:
     """Return one to three applications, perhaps with a database, behind a proxy or none."""
     rng = random.Random(seed)
     proxy = rng.choice(["traefik", "haproxy", ""])
@@ -95,7 +95,7 @@ def generate_case(seed: int) -> Case:
             work[name]["io_wait"] = _draw_distribution(rng, f"{round(5 * 60 ** rng.random())}ms")
     weights = {name: rng.uniform(1, 5) for name in names}
     shares = {name: weight / sum(weights.values()) for name, weight in weights.items()}
-    return Case(
+    return LoggedStack(
         _write_stack(services, names, proxy), proxy, work, cpu, shares, rng.uniform(0.1, 0.7)
     )
 
@@ -134,23 +134,23 @@ def _write_stack(services: dict[str, Any], names: list[str], proxy: str) -> dict
     return files | {"stack.yml": json.dumps(stack, indent=1)}
 
 
-def score_case(case: Case, folder: Path) -> Score:
+def score_stack(stack: LoggedStack, folder: Path) -> Score:
     """Simulate the original, import its log, and compare the two."""
-    for name, text in case.files.items():
+    for name, text in stack.files.items():
         (folder / name).write_text(text)
-    original = _load_original(case, folder)
+    original = _load_original(stack, folder)
     max_rps = _find_max_rps(original)
-    rps = case.utilization * max_rps
-    logged_s = _write_log(case, _set_rate(original, rps), folder / "access.log")
+    rps = stack.utilization * max_rps
+    logged_s = _write_log(stack, _set_rate(original, rps), folder / "access.log")
     imported = _import_log(folder, "--requests", str(folder / "access.log"))
-    given = [f"{name}={mean}" for name, mean in case.cpu.items()]
+    given = [f"{name}={mean}" for name, mean in stack.cpu.items()]
     scenario = netsim.load(imported, parse_overrides(None, None, None, None, given))
     result = _run(remove_client_latency(scenario))
     workload = result.workload_metrics["users"]
     rate_errors = []
     latency_errors = []
     for name, times_s in logged_s.items():
-        rate_errors.append(result.services[name].rps.value / (rps * case.shares[name]) - 1)
+        rate_errors.append(result.services[name].rps.value / (rps * stack.shares[name]) - 1)
         median_s = workload.routes.get(f"/{name}", workload).latency_s["p50"].value
         latency_errors.append(median_s / np.median(times_s) - 1)
     overloaded = _run(_set_rate(scenario, OVERLOAD_FACTOR * max_rps))
@@ -168,14 +168,14 @@ def _import_log(folder: Path, *options: str) -> Path:
     return out
 
 
-def _load_original(case: Case, folder: Path) -> Scenario:
+def _load_original(stack: LoggedStack, folder: Path) -> Scenario:
     """Return the stack with its true work, and with a workload for each backend."""
     file = _import_log(folder, "--load", "10/s")
     users = netsim.load(file).to_input_data("load", "users")
-    loads = {name: users | {"rate": f"{10 * share:.6f}/s"} for name, share in case.shares.items()}
-    for name in case.shares if len(case.shares) > 1 else ():
+    loads = {name: users | {"rate": f"{10 * share:.6f}/s"} for name, share in stack.shares.items()}
+    for name in stack.shares if len(stack.shares) > 1 else ():
         loads[name]["route"] = f"/{name}"
-    values = {f"services.{name}.work": work for name, work in case.work.items()}
+    values = {f"services.{name}.work": work for name, work in stack.work.items()}
     return remove_client_latency(netsim.load(file, values | {"load": loads}))
 
 
@@ -197,7 +197,7 @@ def _find_max_rps(scenario: Scenario) -> float:
     return float(rps)
 
 
-def _write_log(case: Case, scenario: Scenario, file: Path) -> dict[str, Any]:
+def _write_log(stack: LoggedStack, scenario: Scenario, file: Path) -> dict[str, Any]:
     """Write the requests of one run as the proxy logs them. Return each backend's times."""
     record = simulate(scenario, build_model(scenario), 7, 0, keep_requests=True)
     lines = []
@@ -208,7 +208,7 @@ def _write_log(case: Case, scenario: Scenario, file: Path) -> dict[str, Any]:
         start_s = START_S + requests.start_ps[is_done] / PS_PER_S
         times_s[name] = (requests.finish_ps - requests.start_ps)[is_done] / PS_PER_S
         lines += _format_lines(
-            case.proxy, name[::-1], dict(zip(start_s, times_s[name], strict=True))
+            stack.proxy, name[::-1], dict(zip(start_s, times_s[name], strict=True))
         )
     file.write_text("".join(line for _, line in sorted(lines)))
     return times_s
@@ -231,20 +231,10 @@ def _format_lines(
         yield start_s + time_s, line + "\n"
 
 
-def score_seed(seed: int) -> Score:
-    """Return the score of a generated stack."""
-    with TemporaryDirectory() as folder:
-        return score_case(generate_case(seed), Path(folder))
-
-
-if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--first", type=int, default=1)
-    parser.add_argument("--count", type=int, default=40)
-    options = parser.parse_args()
-    scores = []
-    for number in range(options.first, options.first + options.count):
-        scores.append(score_seed(number))
-        print(number, scores[-1], flush=True)
-    print(f"{sum(each.is_reproduced for each in scores)} of {len(scores)} are reproduced")
-    print(f"{sum(each.at_overload == 'pass' for each in scores)} pass at {OVERLOAD_FACTOR}x")
+@claim("log-round-trip")
+def check_round_trip(case: Case) -> Iterator[Observation]:
+    """Import the log of a generated stack, and compare the result with that stack."""
+    stack = LoggedStack(**case.draw(lambda seed: generate_logged_stack(seed)._asdict()))
+    score = score_stack(stack, case.folder)
+    yield IS_REPRODUCED.observe(score.is_reproduced, score)
+    yield FAILS_AT_OVERLOAD.observe(score.at_overload != "pass", score)

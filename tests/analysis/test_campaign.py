@@ -1,0 +1,178 @@
+"""The consistency campaign shares its time, saves its misses and writes its figures."""
+
+from __future__ import annotations
+
+import json
+import random
+from collections import Counter
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+import netsim
+from netsim.analysis.loading import loads
+from netsim.network.build import build_model
+from tests.helpers import REPO_ROOT
+from tools.consistency import __main__ as command
+from tools.consistency.campaign import Schedule, run_campaign
+from tools.consistency.canary import CANARY, SERVES_OVERLOAD
+from tools.consistency.case import Case
+from tools.consistency.checking import FINISHES, NO_ERROR, SeedReport, check_claim
+from tools.consistency.claims import CLAIMS, Claim, Observation
+from tools.consistency.misses import Miss, shrink_miss
+from tools.consistency.queues import COVERS
+from tools.consistency.scenarios import Keys
+from tools.consistency.stability import generate_zoned_scenario, renumber_nodes
+from tools.consistency.summary import TABLE_PATTERN, write_tables
+
+CANARY_REPORT = SeedReport(CANARY, 0, [SERVES_OVERLOAD.observe(value=False)])
+
+
+def list_reports(claim: str, held: int, missed: int) -> list[SeedReport]:
+    return [SeedReport(claim, n, [COVERS.observe(n < held)]) for n in range(held + missed)]
+
+
+def run_made_up(monkeypatch: pytest.MonkeyPatch, out: Path, reports: list[SeedReport]) -> int:
+    monkeypatch.setattr(command, "run_campaign", lambda *_: reports)
+    monkeypatch.setattr(command, "is_cheap_to_shrink", lambda _: False)
+    return command.main(["--out", str(out)])
+
+
+def test_cheap_claim_gets_as_much_time_as_an_expensive_one() -> None:
+    cost_s = {"large-failover": 100, "causes": 2}
+    schedule = Schedule(list(cost_s), first_seed=500)
+    started = []
+    for _ in range(153):
+        name, seed = schedule.start_next()
+        schedule.finish(SeedReport(name, seed, [], cost_s[name]))
+        started.append((name, seed))
+
+    assert Counter(name for name, _ in started) == {"large-failover": 3, "causes": 150}
+    assert started[:3] == [("causes", 500), ("large-failover", 500), ("causes", 501)]
+
+
+def test_second_process_takes_another_claim_while_the_first_runs() -> None:
+    schedule = Schedule(["causes", "queues"], first_seed=0, count=1)
+
+    assert [schedule.start_next() for _ in range(3)] == [("causes", 0), ("queues", 0), None]
+
+
+def test_no_seed_starts_after_the_time() -> None:
+    assert Schedule(["causes"], first_seed=0, duration_s=0).start_next() is None
+
+
+@pytest.mark.parametrize(("missed", "exit_code"), [(1, 0), (2, 1)])
+def test_each_miss_is_saved_and_the_exit_code_follows_the_limit(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, missed: int, exit_code: int
+) -> None:
+    reports = [CANARY_REPORT, *list_reports("queues", 10 - missed, missed)]
+
+    assert run_made_up(monkeypatch, tmp_path, reports) == exit_code
+    assert len(list(tmp_path.glob("misses/queues-*.yaml"))) == missed
+    assert command.main(["--summarize", str(tmp_path)]) == exit_code
+
+
+def test_campaign_fails_if_the_planted_failure_gets_no_file(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    monkeypatch.setattr(Miss, "write", lambda *_: tmp_path)
+
+    assert run_made_up(monkeypatch, tmp_path, [CANARY_REPORT, *list_reports("queues", 1, 0)]) == 1
+
+
+@pytest.mark.full
+def test_planted_failure_becomes_a_small_scenario_that_misses_again(tmp_path: Path) -> None:
+    out = ["--out", str(tmp_path)]
+    file = tmp_path / "misses" / "canary-5.yaml"
+
+    assert command.main(["--claims", CANARY, "--first-seed", "5", *out]) == 0
+    assert list(Miss.read(file).why) == [SERVES_OVERLOAD.name]
+    assert netsim.run(file, effort="verdict").status == "fail"
+    assert command.main(["--replay", str(file), *out]) == 1
+    file.write_text(file.read_text().replace("2/s", "0.2/s"))
+    assert command.main(["--replay", str(file), *out]) == 0
+
+
+@pytest.mark.full
+def test_seed_that_exceeds_its_time_is_a_miss_with_its_scenario() -> None:
+    reports = list(run_campaign(Schedule(["large-failover"], first_seed=0, count=2), limit_s=0.5))
+
+    assert [list(Miss.of_report(each).why) for each in reports] == [[FINISHES.name]] * 2
+    assert [each.inputs["scenario"]["name"] for each in reports] == ["swarm-0", "swarm-1"]
+
+
+def test_replay_reads_every_input_from_the_file(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    drawn = {"scenario": {"name": "a"}, "files": {"x.conf": "# one\n\n  two: {\n"}}
+    generators = [lambda _: drawn, lambda _: pytest.fail("the generator ran again")]
+
+    def check(case: Case) -> Iterator[Observation]:
+        yield COVERS.observe(case.draw(generators.pop(0)) != drawn, "first line\nsecond line")
+
+    monkeypatch.setitem(CLAIMS, "made-up", Claim(check))
+    file = Miss.of_report(check_claim("made-up", Case(3, tmp_path))).write(tmp_path)
+
+    again = Miss.of_report(Miss.read(file).replay(tmp_path))
+
+    assert again == Miss("made-up", 3, {COVERS.name: "first line second line"}, drawn)
+
+
+def test_error_is_a_miss_and_shrinks_to_the_same_error(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    def check(case: Case) -> Iterator[Observation]:
+        scenario = case.draw_scenario(lambda _: {"idle": [1, 2], "web": {"tasks": 0, "cpu": 1}})
+        yield COVERS.observe(1 / scenario["web"]["tasks"])
+
+    monkeypatch.setitem(CLAIMS, "made-up", Claim(check))
+
+    miss = shrink_miss(Miss.of_report(check_claim("made-up", Case(0, tmp_path))))
+
+    assert list(miss.why) == [NO_ERROR.name]
+    assert miss.inputs == {"scenario": {"web": {"tasks": 0}}}
+
+
+def test_tables_keep_the_rows_of_claims_that_did_not_run(tmp_path: Path) -> None:
+    page = tmp_path / "page.md"
+    page.write_text("Before\n\n<!-- claims: queues causes fix -->\n\n\nAfter\n")
+
+    write_tables([*list_reports("queues", 1, 0), *list_reports("causes", 9, 1)], "May", tmp_path)
+    write_tables(list_reports("queues", 8, 2), "June", tmp_path)
+
+    assert page.read_text().splitlines()[6:] == [
+        "| `queues` | *10 seeds from 0, June* |  |  |",
+        f"|  | {COVERS.name} | **8 of 10** | at least 90% |",
+        "| `causes` | *10 seeds from 0, May* |  |  |",
+        f"|  | {COVERS.name} | 9 of 10 | at least 90% |",
+        "| `fix` | *Not measured* |  |  |",
+        "",
+        "After",
+    ]
+
+
+def test_pages_show_only_claims_that_exist() -> None:
+    pages = [page.read_text(encoding="utf-8") for page in REPO_ROOT.glob("docs/validation/*.md")]
+    named = {name for text in pages for x in TABLE_PATTERN.finditer(text) for name in x[1].split()}
+
+    assert set() < named <= {"all", *CLAIMS}
+
+
+def describe_nodes(scenario: Keys) -> list[tuple[str, str, bool]]:
+    """Return the role and zone of each node in order, and whether it crashes."""
+    nodes = build_model(loads(json.dumps(scenario))).nodes.values()
+    crashed = scenario["faults"][0]["crash"]
+    return [(x.role, x.labels.get("zone", ""), x.name == crashed) for x in nodes]
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_renumbered_swarm_has_the_same_nodes_in_another_order(seed: int) -> None:
+    events = {"faults": [{"at": "5s", "crash": "worker-2"}], "operations": []}
+    scenario = generate_zoned_scenario(0) | events
+
+    before = describe_nodes(scenario)
+    after = describe_nodes(renumber_nodes(scenario, random.Random(seed)))
+
+    assert sorted(after) == sorted(before)
+    assert [x for x in after if x[0] == "worker"] != [x for x in before if x[0] == "worker"]

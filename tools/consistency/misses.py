@@ -1,0 +1,132 @@
+"""Saves the inputs for which a claim does not hold, and checks them again without their generator.
+
+A miss file is a scenario file. The comment at its top is YAML too: it names the claim, says why
+each figure missed, and holds the claim's other inputs.
+"""
+
+from __future__ import annotations
+
+import itertools
+import re
+import textwrap
+from dataclasses import dataclass, replace
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+import yaml
+
+from tools.consistency.case import SCENARIO, Case
+from tools.consistency.checking import SeedReport, check_claim
+from tools.consistency.claims import CLAIMS
+from tools.consistency.scenarios import Keys
+from tools.fuzz.shrinking import TIME_LIMIT_S, shrink_input
+
+#: Shrinking is worth its time if it can try this many smaller scenarios.
+MIN_SHRINKING_STEPS = 10
+MAX_WHY_LENGTH = 300
+
+
+class _HeaderDumper(yaml.SafeDumper):
+    """Writes the text of a file line by line."""
+
+
+_HeaderDumper.add_representer(
+    str,
+    lambda dumper, text: dumper.represent_scalar(
+        "tag:yaml.org,2002:str", text, style="|" if "\n" in text else None
+    ),
+)
+
+
+@dataclass(frozen=True)
+class Miss:
+    """The inputs for which a claim did not hold.
+
+    Attributes:
+        claim: The name of the claim.
+        seed: The seed of the runs. It draws the inputs only if there are none.
+        why: One line for each figure that missed, by its name.
+        inputs: What the claim drew.
+    """
+
+    claim: str
+    seed: int
+    why: dict[str, str]
+    inputs: Keys
+
+    @classmethod
+    def of_report(cls, report: SeedReport) -> Miss:
+        """Return the miss of a report that has one."""
+        why: dict[str, str] = {}
+        for each in report.misses:
+            why.setdefault(each.figure, " ".join(each.detail.split())[:MAX_WHY_LENGTH])
+        return cls(report.claim, report.seed, why, report.inputs or {})
+
+    @classmethod
+    def read(cls, file: Path, claim: str | None = None) -> Miss:
+        """Read a miss file, or with `claim` any scenario file that names no other files."""
+        text = file.read_text(encoding="utf-8")
+        scenario = yaml.safe_load(text)
+        inputs = {SCENARIO: scenario} if scenario else {}
+        if not text.startswith("# claim:"):
+            if claim is None:
+                raise ValueError(f"{file} names no claim. Choose one with --claims.")
+            return cls(claim, scenario.get("seed", 1), {}, inputs)
+        comment = itertools.takewhile(lambda line: line.startswith("#"), text.splitlines())
+        header = yaml.safe_load("".join(f"{line[2:]}\n" for line in comment))
+        inputs |= header.get("inputs", {})
+        return cls(claim or header["claim"], header["seed"], header["why"], inputs)
+
+    @property
+    def name(self) -> str:
+        """The name of its file."""
+        return f"{self.claim}-{self.seed}.yaml"
+
+    def write(self, folder: Path) -> Path:
+        """Write the miss file, and return its path."""
+        others = dict(self.inputs)
+        scenario = others.pop(SCENARIO, None)
+        header: Keys = {"claim": self.claim, "seed": self.seed, "why": self.why}
+        if others:
+            header["inputs"] = others
+        lines = yaml.dump(header, Dumper=_HeaderDumper, sort_keys=False, width=2 * MAX_WHY_LENGTH)
+        text = textwrap.indent(lines, "# ", lambda _: True)
+        if scenario:
+            text += yaml.safe_dump(scenario, sort_keys=False, default_flow_style=None, width=100)
+        folder.mkdir(parents=True, exist_ok=True)
+        file = folder / self.name
+        file.write_text(text, encoding="utf-8")
+        return file
+
+    def replay(self, folder: Path) -> SeedReport:
+        """Check the claim again in this process. Its files go into `folder`."""
+        return check_claim(self.claim, Case(self.seed, folder, saved=self.inputs))
+
+
+def is_cheap_to_shrink(report: SeedReport) -> bool:
+    """Return whether a claim accepts any scenario, and took little time for this one."""
+    is_cheap = report.cpu_s * MIN_SHRINKING_STEPS <= TIME_LIMIT_S
+    return is_cheap and CLAIMS[report.claim].takes_any_scenario and SCENARIO in report.inputs
+
+
+def shrink_miss(miss: Miss) -> Miss:
+    """Remove keys from the scenario as long as it misses for the same reasons."""
+    smallest = miss
+
+    def still_misses(scenario: Keys) -> bool:
+        nonlocal smallest
+        with TemporaryDirectory() as folder:
+            report = replace(miss, inputs=miss.inputs | {SCENARIO: scenario}).replay(Path(folder))
+        candidate = Miss.of_report(report)
+        if _identify(candidate) != _identify(miss):
+            return False
+        smallest = candidate
+        return True
+
+    shrink_input(miss.inputs[SCENARIO], still_misses)
+    return smallest
+
+
+def _identify(miss: Miss) -> dict[str, str]:
+    """Return the reasons without their numbers. A smaller scenario can miss for another reason."""
+    return {figure: re.sub(r"\d[\d.e+-]*", "", why) for figure, why in miss.why.items()}
