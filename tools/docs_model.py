@@ -234,7 +234,9 @@ SIMPLIFICATIONS = """\
   of competing flows arrive interleaved. Each additional skb costs the fixed time of the later
   stages, an interrupt if the queue was idle, and a read unless the reader is already running. The
   extra receive time is reported under `nic.rx`.
-- A receiver's CPU is woken up for every message, even if it is already busy.
+- `core.wake` grows linearly with the time since the receiving task last ran, and is free if no CPU
+  of the node is idle. A CPU that another task has just left can count as deeply asleep.
+  `netsim trace`, DNS lookups and the `flow` engine count the whole delay.
 
 ### Overlays, MTU and netfilter
 
@@ -413,6 +415,9 @@ def _describe_extra_costs(cost: StageCost) -> str:
         (cost.cold_start_ps / 1e3, " ns on an idle CPU"),
         (cost.split_write_ps / 1e3, " ns per split write"),
     )
+    if cost.full_after_idle_ps:
+        idle_ns = cost.full_after_idle_ps / 1e3
+        return f"{cost.shallow_wakeup_ps / 1e3:g} ns at first, in full after {idle_ns:g} ns idle"
     return ", ".join(f"+{value:g}{unit}" for value, unit in extras if value)
 
 

@@ -23,9 +23,9 @@ def comparisons() -> list[PublishedComparison]:
 
 
 @pytest.mark.full
-def test_26_of_40_predictions_are_within_tolerance(comparisons: list[PublishedComparison]) -> None:
+def test_27_of_40_predictions_are_within_tolerance(comparisons: list[PublishedComparison]) -> None:
     assert len(comparisons) == 40
-    assert sum(row.is_within_tolerance for row in comparisons) >= 26
+    assert sum(row.is_within_tolerance for row in comparisons) >= 27
 
 
 def test_range_factors_are_those_that_the_figures_imply(

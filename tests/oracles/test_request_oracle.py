@@ -8,6 +8,7 @@ known, the same CPU times.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from itertools import count
 from pathlib import Path
 from random import Random
@@ -104,6 +105,10 @@ def run_engine_and_oracle(
     scenario: Scenario, model: Model, replication: int
 ) -> tuple[RunRecord, OracleSimulation]:
     """Run the engine and then the oracle, which replays the engine's open-loop arrivals."""
+    for node in model.nodes.values():  # The oracle charges every message for a whole wake-up.
+        wake = replace(node.profile.cost("core.wake"), full_after_idle_ps=0)
+        stages = {**node.profile.stages, "core.wake": wake}
+        object.__setattr__(node, "profile", replace(node.profile, stages=stages))
     record = simulate_data_plane(scenario, model, 1, replication, keep_requests=True)
     replayed = {}
     for name, load in scenario.load.items():

@@ -33,7 +33,15 @@ load:
   x: {from: client, to: server, dns: {once: true}, LOAD}
 """
 PING_PONG = "users: 1, request_size: 64B, response_size: 64B, connection: {pool: 1}"
-SCALED_FIELDS = ("fixed_ps", "per_packet_ps", "per_byte_fs", "cold_start_ps", "split_write_ps")
+SCALED_FIELDS = (
+    "fixed_ps",
+    "per_packet_ps",
+    "per_byte_fs",
+    "cold_start_ps",
+    "split_write_ps",
+    "full_after_idle_ps",
+    "shallow_wakeup_ps",
+)
 
 
 def format_scenario(load: str, nic: str = "100Gbit", cpu: str = "2us") -> str:

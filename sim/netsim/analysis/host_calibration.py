@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import asdict, dataclass, field, replace
 from functools import cache, partial
 from pathlib import Path
 from statistics import median
@@ -52,6 +52,9 @@ networks: {overlay: {driver: overlay, attachable: true}}
 containers: {a: {node: n-1}, b: {node: n-2}}
 load: {flow: {from: a, to: b, bulk: 1TB}}
 """
+PING_PONG = """
+{from: a, to: b, users: 1, request_size: 64B, response_size: 64B, connection: {pool: 1}}
+"""
 #: Whether a measurement has set a cost, or else why not. `link_limited` makes it a lower bound.
 Use = Literal["fitted", "compared", "link_limited", "distant", "not_one_flow", "out_of_range"]
 
@@ -66,12 +69,15 @@ class HostCosts:
         tunnel_ns: The time that a tunnel takes for each packet in addition. It is negative for a
             tunnel that is cheaper than the base's, and None if no measurement shows it.
         tunnel_end: Where that time is spent: "encap" or "decap".
+        has_busy_wakeup: Whether the wake-up was timed without pauses. It then takes that long
+            after any idle time, as on a virtual CPU that halts.
     """
 
     base: str = "stock"
     factors: Mapping[str, float] = field(default_factory=dict)
     tunnel_ns: float | None = None
     tunnel_end: str = "decap"
+    has_busy_wakeup: bool = False
 
     def with_factor(self, name: str, factor: float) -> HostCosts:
         """Return a copy with another factor for one group."""
@@ -85,6 +91,8 @@ class HostCosts:
                 for key in RULES["factors"][name]["keys"]:
                     if time_ns := self.get_base_ns(stage, key):
                         times_ns.setdefault(stage, {})[key] = factor * time_ns
+        if self.has_busy_wakeup and "core.wake" in times_ns:
+            times_ns["core.wake"]["shallow"] = times_ns["core.wake"]["fixed"]
         if self.tunnel_ns is not None:
             for tunnel in RULES["tunnels"]:
                 stage = f"{tunnel}.{self.tunnel_end if self.tunnel_ns > 0 else 'encap'}"
@@ -141,7 +149,8 @@ def calibrate(measurements: Sequence[Measurement], base: str = "stock") -> HostC
     """Fit each cost for which there are usable measurements to their median."""
     uses: dict[Measurement, Use] = {each: _classify(each, measurements) for each in measurements}
     link_bps = _infer_link_bps(uses)
-    fitter = _Fitter(uses, link_bps, HostCosts(base))
+    has_busy_wakeup = any(each.tool == "sockperf" and uses[each] == "compared" for each in uses)
+    fitter = _Fitter(uses, link_bps, HostCosts(base, has_busy_wakeup=has_busy_wakeup))
     for _ in range(2):  # Each cost has a small effect on the other figures.
         fitter.fit_factors()
         fitter.fit_tunnel()
@@ -154,7 +163,7 @@ def calibrate(measurements: Sequence[Measurement], base: str = "stock") -> HostC
         )
         for each, use in uses.items()
     ]
-    return HostCalibration(base, costs.factors, costs.tunnel_ns, costs.tunnel_end, rows, link_bps)
+    return HostCalibration(**asdict(costs), rows=rows, link_bps=link_bps)
 
 
 def _classify(measurement: Measurement, measurements: Sequence[Measurement]) -> Use:
@@ -366,13 +375,17 @@ def _predict(measurement: Measurement, costs: HostCosts, link_bps: int | None) -
             "networks.overlay.mtu": mtu_bytes - VxlanTunnel.header_bytes,
             **{f"containers.{name}.networks": [measurement.network] for name in "ab"},
         }
+        if not is_bulk:
+            overrides["load.flow"] = PING_PONG
         scenario = loads(SCENARIO + period, overrides=overrides)
         model = build_model(scenario)
-    if not is_bulk:
+    if measurement.tool == "ping":  # Its pauses leave the CPUs idle, unlike those of sockperf.
         return float(trace(model, "a", "b", PING_BYTES)["total_ns"]) * 1e-9
     with open_runner(Execution(jobs=1), Effort(), 1, "fast") as runner:
         runner.models.add(model)  # Its profile file is gone by now.
         evidence = runner.decide(Experiment(scenario), StoppingRule.exactly(BULK_RUNS))
+    if not is_bulk:
+        return evidence.workloads["flow"].latency_s["p50"].value or math.inf
     runs = (each.workloads["flow"] for each in evidence.records)
     goodput_bytes = max(1, median(run.goodput_bytes_in_period for run in runs))
     return goodput_bytes * 8 * PS_PER_S / scenario.duration

@@ -49,9 +49,12 @@ def scenario(tmp_path: Path) -> Scenario:
 
 
 @pytest.mark.slow
-def test_idle_latency_matches_trace(scenario: Scenario) -> None:
+def test_idle_latency_matches_trace(tmp_path: Path) -> None:
+    """The trace counts each wake-up in full, and so does this profile."""
+    (tmp_path / "asleep.yaml").write_text("base: stock\nstages: {core.wake: {idle: 0}}")
+    scenario = load_scenario_text(SCENARIO.replace("cores: 4", "profile: asleep.yaml"), tmp_path)
     model = build_model(scenario)
-    workloads = netsim.run(scenario).to_dict()["workloads"]
+    workloads = netsim.run(scenario, effort="verdict").to_dict()["workloads"]
     for name, load in scenario.load.items():
         total_ns = trace(model, load.from_, load.to, 100)["total_ns"]
         assert workloads[name]["completed"], name

@@ -6,7 +6,7 @@ description: Nodes that are network namespaces on one machine with two CPUs
 base: stock
 stages:
   irq.moderation: {fixed: 0, unit: ns, source: "a veth pair has no interrupt", confidence: high}
-  core.wake: {fixed: 26487, unit: ns, source: "measured, 2026-11-25 and 26, Linux 6.18 in network namespaces: fitted by validation/hosts/fit.py on loopback's round trip", confidence: low}
+  core.wake: {fixed: 26487, idle: 0, unit: ns, source: "measured, 2026-11-25 and 26, Linux 6.18 in network namespaces: fitted by validation/hosts/fit.py on loopback's round trip", confidence: low}
   tcp.send: {fixed: 850, per_byte: 0.1839, held: 21472, per_packet: 0, unit: ns, source: "measured, 2026-11-25 and 26, Linux 6.18 in network namespaces: fitted by validation/hosts/fit.py on loopback's throughput, with equal copy costs on both sides; held: the bridge with writes of two lengths", confidence: low}
   tcp.recv: {fixed: 350, per_byte: 0.1839, per_packet: 0, cross: 0, unit: ns, source: "measured, 2026-11-25 and 26, Linux 6.18 in network namespaces: fitted by validation/hosts/fit.py on loopback's throughput, with equal copy costs on both sides", confidence: low}
   veth: {fixed: 904, per_byte: 0.0039, poll: 0, unit: ns, source: "measured, 2026-11-25 and 26, Linux 6.18 in network namespaces: fitted by validation/hosts/fit.py on the bridge's round trip and throughput", confidence: low}

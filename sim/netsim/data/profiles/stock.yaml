@@ -7,6 +7,8 @@
 #   per_core  Relative extra cost for each other CPU that is processing received packets.
 #   chain     Extra time per entry in a bucket of the conntrack table.
 #   held      Extra time for the sender if TCP splits the end of a write.
+#   idle      For core.wake: the idle time after which `fixed` is paid in full. 0: always.
+#   shallow   For core.wake: the part of `fixed` that is paid after the shortest idle time.
 #
 # Confidence is high if the source states the value, medium if the value is calculated from the
 # source, and low if it is an estimate.
@@ -19,7 +21,7 @@ quantum: {value: 3, unit: ms, source: "Linux: sched_min_granularity (CFS) and ba
 stages:
   # Delays that an idle host adds to every message. They use no CPU time.
   irq.moderation: {fixed: 20000, unit: ns, source: "XDP bench07: a forwarding host takes 89 us idle and 20 us busy; common rx-usecs", confidence: medium}
-  core.wake: {fixed: 55000, unit: ns, source: "XDP bench07: 89 us idle, 2-3 us with polling; exit from C6 and scheduling", confidence: medium}
+  core.wake: {fixed: 55000, idle: 400000, shallow: 6000, unit: ns, source: "XDP bench07: 89 us idle, 2-3 us with polling; exit from C6 and scheduling; idle: the target residency of C6 on Broadwell (bdw_cstates in drivers/idle/intel_idle.c); shallow: measured, the two context switches of a round trip on one CPU take 12000 (docs/validation/host-costs.md)", confidence: medium}
   # Sockets
   tcp.send: {fixed: 850, per_packet: 120, per_byte: 0.08, unit: ns, source: "system call 350 and segment building 500; copy from TERA, 0.2 cycles/B at 3.4 GHz; per_packet covers allocating memory and freeing it on ACK: a single-flow sender in TERA takes 0.82 cycles/B at MTU 1500 and 0.56 at MTU 9000", confidence: medium}
   tcp.recv: {fixed: 350, per_packet: 15, per_byte: 0.125, cross: 0.545, unit: ns, source: "system call; copy from TERA, the middle of 0.35-0.53 cycles/B at 3.4 GHz; cross: a reader on another CPU is 75% busy at 26.6 Gbit/s; per_packet (freeing a page fragment) is fitted (docs/validation.md, Published ratios)", confidence: medium}

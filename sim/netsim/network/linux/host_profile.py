@@ -54,6 +54,8 @@ TIME_FIELD_BY_KEY = {
     "chain": ("conntrack_collision_cost_ps", 1),
     "poll": ("cold_start_ps", 1),
     "held": ("split_write_ps", 1),
+    "idle": ("full_after_idle_ps", 1),
+    "shallow": ("shallow_wakeup_ps", 1),
 }
 FRACTION_FIELD_BY_KEY = {
     "per_core": "per_core_slowdown_per_mille",
@@ -98,6 +100,9 @@ class StageCost:
             for cache misses.
         split_write_ps: Extra cost for the sender if TCP splits the end of a write (see
             `segmentation`).
+        full_after_idle_ps: For `core.wake`, the idle time after which the delay is paid in full.
+            With 0, every message pays it.
+        shallow_wakeup_ps: For `core.wake`, the delay after the shortest idle time.
     """
 
     fixed_ps: int = 0
@@ -110,6 +115,8 @@ class StageCost:
     cross_core_slowdown_per_mille: int = 0
     cold_start_ps: int = 0
     split_write_ps: int = 0
+    full_after_idle_ps: int = 0
+    shallow_wakeup_ps: int = 0
 
     @property
     def has_cost(self) -> bool:

@@ -52,6 +52,7 @@ def get_server_row_template(builder: TableRows, server: SimulatedServer) -> Int6
             on_disconnect=DISCONNECT_REACTIONS.index(work.on_disconnect),
             queue_timeout_ps=work.queue_timeout or tables.NEVER,
             connect_cpu_distribution=builder.add_distribution(work.connect_cpu),
+            ran_until_ps=-tables.NEVER // 2,
             wakeup_cpu_ps=work.wakeup_cpu,
             idle_time_for_full_wakeup_cost_ps=round(
                 load_data_table("calibration.yaml")["cold_after_idle_s"]["value"] * PS_PER_S

@@ -168,6 +168,9 @@ def record_cpu_usage(run: RunState, core: CpuCore, thread_id: ThreadId, cpu_ps: 
     if server_id != NULL_ROW_INDEX:
         measured_ps = min(run.now_ps, run.duration_ps) - max(run.now_ps - cpu_ps, 0)
         run.servers[server_id].cpu_ps += max(0, measured_ps)
+        run.servers[server_id].ran_until_ps = run.now_ps
+    else:
+        run.nodes[run.threads[thread_id].node_id].host_ran_until_ps = run.now_ps
     completion_opcode = run.threads[thread_id].completion_opcode
     resource = run.resources[core.resource_counters_id]
     if completion_opcode == Event.finish_background_work.opcode:

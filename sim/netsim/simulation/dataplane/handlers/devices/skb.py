@@ -14,6 +14,8 @@ from netsim.network.linux.conntrack.layout import conntrack_node_at as tracked_a
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.contention import compute_cpu_time_with_contention_ps
 from netsim.network.stage import StageExecutionContext
+from netsim.results.records.latency_components import LatencyComponent
+from netsim.simulation.dataplane.handlers.cpu.wakeup import compute_wakeup_delay_ps
 from netsim.simulation.dataplane.handlers.engine import upcalls
 from netsim.simulation.dataplane.handlers.engine.opcodes import PacketKind
 from netsim.simulation.dataplane.handlers.engine.prefetch_queue import prefetch_hop_queue
@@ -41,7 +43,15 @@ from netsim.simulation.dataplane.tables import (
     Skb,
     StageSumCacheEntry,
 )
-from netsim.simulation.dataplane.tables.ids import ConnectionId, NodeId, Ps, RouteId, SkbId, StageId
+from netsim.simulation.dataplane.tables.ids import (
+    ConnectionId,
+    NodeId,
+    Ps,
+    RouteId,
+    ServerId,
+    SkbId,
+    StageId,
+)
 
 
 def count_packets(payload_bytes: int, mss_bytes: int) -> int:
@@ -336,6 +346,11 @@ def forward_skb(run: RunState, skb_id: SkbId, first_packet_at_ps: Ps) -> None:
             return
         cost_ps = compute_hop_processing_time_ps(run, hop, payload_bytes, packets)
         extra_ps = Ps(1 if cost_ps == 0 else 0)
+        if cost_ps and run.stages[hop.first_stage_id].component == LatencyComponent.CORE_WAKE:
+            receiver_id = get_receiving_server_id(run, skb)
+            at_ps = skb.last_packet_arrival_ps
+            paid_ps = compute_wakeup_delay_ps(run, hop.link_or_node_id, receiver_id, at_ps, cost_ps)
+            extra_ps = max(1, paid_ps) - cost_ps
         if skb.accounting:
             add_hop_processing_to_skb_latency(
                 run, skb_id, hop, first_packet_at_ps, extra_ps, other_cores=0
@@ -351,6 +366,15 @@ def forward_skb(run: RunState, skb_id: SkbId, first_packet_at_ps: Ps) -> None:
         key,
         Event.deliver_skb(skb_id),
     )
+
+
+def get_receiving_server_id(run: RunState, skb: Skb) -> ServerId:
+    """Return the task that reads an skb, or `NULL_ROW_INDEX` if a process on a node does."""
+    conn = get_skb_connection(run, skb)
+    is_to_client = skb.kind == PacketKind.SYN_ACK
+    if skb.kind == PacketKind.DATA:
+        is_to_client = run.tcp_streams[skb.owner_id].is_server_to_client != 0
+    return run.reaches[conn.reach_id].server_id if is_to_client else conn.server_id
 
 
 def make_segment_id(offset: int, is_retransmission: int) -> int:
