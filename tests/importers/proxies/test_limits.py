@@ -39,6 +39,28 @@ configs:
 """
 
 
+TRAEFIK = """services:
+  lb:
+    image: traefik:v3.7
+    command: [--providers.swarm, "--entrypoints.web.address=:80"]
+    ports: ["80:80"]
+    volumes: [/var/run/docker.sock:/var/run/docker.sock]
+    deploy: {{placement: {{constraints: [node.role == manager]}}}}
+  web:
+    image: node:22
+    command: node server.js
+    deploy:
+      labels:
+        - traefik.http.services.web.loadbalancer.server.port=3000
+        - traefik.http.routers.web.rule=Host(`shop.example`)
+        - traefik.http.routers.web.middlewares={0}
+        - traefik.http.middlewares.up.buffering.maxRequestBodyBytes=1000
+        - traefik.http.middlewares.wide.buffering.maxRequestBodyBytes=9000
+        - traefik.http.middlewares.free.buffering.maxRequestBodyBytes=0
+        - traefik.http.middlewares.down.buffering.maxResponseBodyBytes=1000
+"""
+
+
 def load(folder: Path, image: str, directive: str, values: dict[str, Any]) -> Any:
     target, config = CONFIGS[image]
     (folder / "proxy.conf").write_text(config.format(directive))
@@ -80,6 +102,32 @@ def test_request_must_fit_the_body_limit(
     tmp_path: Path, image: str, directive: str, size: str, *, is_exceeded: bool
 ) -> None:
     scenario = load(tmp_path, image, directive, {"load.users.request_size": size})
+
+    assert (get_status(scenario, "message-size") == "exceeded") == is_exceeded
+
+
+@pytest.mark.parametrize(
+    ("middlewares", "key", "size", "is_exceeded"),
+    [
+        ("up", "request_size", "1000B", False),
+        ("up", "request_size", "1001B", True),
+        ("up", "response_size", "200kB", False),
+        ("free", "request_size", "3MB", False),
+        ("up,wide", "request_size", "1001B", True),
+        ("wide,up", "request_size", "1001B", True),
+        ("up,free", "request_size", "1001B", True),
+        ("down", "response_size", "1000B", False),
+        ("down", "response_size", "1001B", True),
+    ],
+)
+def test_body_must_fit_each_buffering_middleware_of_its_router(
+    tmp_path: Path, middlewares: str, key: str, size: str, *, is_exceeded: bool
+) -> None:
+    """Traefik 3.7.1 answers 413 to one byte more of a request, and 500 to that of a response."""
+    (tmp_path / "stack.yml").write_text(TRAEFIK.format(middlewares))
+    overrides = Overrides({f"load.users.{key}": size}, load_rps=20, nodes="3x4")
+
+    scenario = netsim.load(tmp_path / "stack.yml", overrides)
 
     assert (get_status(scenario, "message-size") == "exceeded") == is_exceeded
 

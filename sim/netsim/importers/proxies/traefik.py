@@ -93,6 +93,14 @@ def _get_limit(options: Sequence[Directive]) -> float:
         return math.inf
 
 
+def _get_size_bytes(option: Directive) -> float:
+    """Return the body size that an option allows. Zero is no limit."""
+    try:
+        return int(option.value) or math.inf
+    except ValueError:
+        return math.inf
+
+
 class _Reader:
     """Follows the references between Traefik's objects."""
 
@@ -208,6 +216,9 @@ class _Reader:
             if kind in _SIZE_OPTION_BY_LIMIT:
                 strictest = min(middlewares, key=_get_limit)
                 directives += strictest
+            elif kind == "buffering":
+                by_name = group_by_key((x.name, x) for options in middlewares for x in options)
+                directives += [min(own, key=_get_size_bytes) for own in by_name.values()]
             elif kind == "retry":
                 directives += middlewares[-1]
                 directives += [
