@@ -19,6 +19,7 @@ from tests.analysis.cures.remedies import propose, relieve
 from tests.helpers import REPO_ROOT
 
 REPORTS = REPO_ROOT / "validation" / "advice" / "reports"
+PUBLISHED = REPO_ROOT / "tests" / "data" / "host_reports"
 OVERLAY = """netsim: 1
 duration: 200ms
 warmup: 0s
@@ -50,6 +51,19 @@ thresholds: [copy.speed > 14Gbit]
 )
 def test_stages_must_explain_the_latency(parts: dict[str, int], code: str | None) -> None:
     found = find_costly_part(Counter(parts))
+
+    assert (found and found[0]) == code
+
+
+@pytest.mark.parametrize(
+    ("queue_s", "allowed_s", "code"), [(0, 31, "userland_proxy"), (0, 29, None), (9, 41, None)]
+)
+def test_small_part_counts_if_it_alone_misses_the_threshold(
+    queue_s: int, allowed_s: int, code: str | None
+) -> None:
+    parts_s = Counter({"proxy": 3, "app.work": 30, "queue:threads": queue_s})
+
+    found = find_costly_part(parts_s, allowed_s)
 
     assert (found and found[0]) == code
 
@@ -104,6 +118,16 @@ def test_only_clients_on_the_node_get_ports_from_the_host_network() -> None:
 @pytest.mark.slow
 def test_docker_proxy_is_named_instead_of_the_thread_that_it_fills() -> None:
     scenario = load(REPORTS / "localhost-benchmark.yaml", {"duration": "50ms"})
+
+    summary = netsim.run(scenario, effort="quick", runs=2, failure_matrix=False).summary
+
+    assert [each.code for each in summary.causes] == ["userland_proxy"]
+    assert summary.recommendations[0].set == {"nodes.host.userland_proxy": "false"}
+
+
+@pytest.mark.slow
+def test_docker_proxy_is_named_instead_of_the_chain_of_calls_through_it() -> None:
+    scenario = load(PUBLISHED / "chatty-localhost.yaml", {"duration": "2s", "warmup": "500ms"})
 
     summary = netsim.run(scenario, effort="quick", runs=2, failure_matrix=False).summary
 

@@ -5,10 +5,12 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from netsim.analysis.loading import loads
+import netsim
+from netsim.analysis.loading import load, loads
 from netsim.network.build import build_model
-from tests.helpers import simulate_data_plane
+from tests.helpers import REPO_ROOT, simulate_data_plane
 
+REPORTS = REPO_ROOT / "tests" / "data" / "host_reports"
 SCENARIO = """netsim: 1
 duration: 20ms
 warmup: 5ms
@@ -54,3 +56,23 @@ def test_cpus_that_are_all_busy_pay_nothing() -> None:
     wake_us, _ = measure_us("rate: {constant: 200/s}", cores=2, busy=4)
 
     assert wake_us == pytest.approx(0, abs=0.001)
+
+
+@pytest.mark.slow
+def test_server_without_work_is_no_slower_than_a_real_one() -> None:
+    scenario = load(REPORTS / "busy-loopback.yaml", {"duration": "5ms", "warmup": "2ms"})
+
+    bench = netsim.run(scenario, effort="verdict").workload_metrics["bench"]
+
+    assert bench.throughput_per_s.value > 413_000
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("to", "real_s"), [("localhost:5442", 0.0375), ("db", 0.0315)])
+def test_range_of_a_chain_of_calls_holds_the_published_latency(to: str, real_s: float) -> None:
+    values = {"duration": "1s", "warmup": "500ms", "containers.app.calls[0].to": to}
+
+    result = netsim.run(load(REPORTS / "chatty-localhost.yaml", values), effort="verdict", runs=1)
+
+    p50_s = result.workload_metrics["posts"].latency_range_s["p50"]
+    assert p50_s.low < real_s < p50_s.high

@@ -66,11 +66,16 @@ def list_delays(trial: TrialMeasurements) -> list[Delay]:
         total_s = sum(parts.values())
         if total_s <= allowed_s:
             continue
-        queues = [x for x in parts if x.startswith("queue:") and x not in _WINDOW_WAITS]
-        unqueued_s = total_s - sum(parts[x] for x in queues)
+        unqueued_s = sum_unqueued_s(parts)
         for component, time_s in parts.most_common():
             delays.append(Delay(name, statistic, component, time_s, total_s, allowed_s, unqueued_s))
     return [x for x in delays if x.component != "other" and x.time_s >= MIN_DELAY_SHARE * x.total_s]
+
+
+def sum_unqueued_s(parts_s: Counter[str]) -> float:
+    """Return a latency without the waits behind other requests."""
+    queues = [x for x in parts_s if x.startswith("queue:") and x not in _WINDOW_WAITS]
+    return parts_s.total() - sum(parts_s[x] for x in queues)
 
 
 def iter_workload_thresholds(trial: TrialMeasurements) -> Iterator[tuple[str, Threshold]]:

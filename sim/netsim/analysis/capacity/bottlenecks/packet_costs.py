@@ -14,6 +14,7 @@ from netsim.analysis.capacity.bottlenecks.delays import (
     MIN_DELAY_SHARE,
     iter_allowed_latencies,
     split_latency_s,
+    sum_unqueued_s,
 )
 from netsim.analysis.capacity.bottlenecks.timeouts import PLACEHOLDER_UTILIZATION_FOR_RANKING
 from netsim.analysis.capacity.bottlenecks.transfers import iter_slow_bulk_transfers
@@ -43,7 +44,7 @@ def find_packet_cost_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
     for name, statistic, allowed_s in iter_allowed_latencies(trial):
         parts_s = split_latency_s(trial, name, statistic)
         if parts_s.total() > allowed_s and not trial.scenario.load[name].bulk:
-            found[name] = found.get(name) or find_costly_part(parts_s)
+            found[name] = found.get(name) or find_costly_part(parts_s, allowed_s)
     for name, speed_bps, _ in iter_slow_bulk_transfers(trial):
         parts_s = _split_skb_cost_s(trial.model, name)
         cpus = parts_s.total() * speed_bps / 8 / load_tcp_constants().unit_bytes
@@ -55,10 +56,11 @@ def find_packet_cost_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
             yield from _build_candidate(trial.model, name, *costly)
 
 
-def find_costly_part(parts_s: Counter[str]) -> tuple[str, float] | None:
+def find_costly_part(parts_s: Counter[str], allowed_s: float = 0.0) -> tuple[str, float] | None:
     """Return the cause whose stages explain much of a latency, and their share of the work.
 
     They either take much of the time themselves, or much of the work for which requests queue.
+    A smaller part counts if it alone takes the latency over `allowed_s` at any load.
     """
     table = load_data_table("changes.yaml")["packet_costs"]
     costs_s = {code: sum(parts_s[stage] for stage in stages) for code, stages in table.items()}
@@ -67,6 +69,8 @@ def find_costly_part(parts_s: Counter[str]) -> tuple[str, float] | None:
     if not explained_s:
         return None
     share = explained_s / sum(time_s for name, time_s in parts_s.items() if name in _WORK)
+    if 0 < sum_unqueued_s(parts_s) - allowed_s < explained_s:
+        return code, share
     if share >= MIN_REMOVED_FRACTION:
         explained_s += sum(parts_s[name] for name in _CPU_WAITS)
     return (code, share) if explained_s >= MIN_DELAY_SHARE * parts_s.total() else None
