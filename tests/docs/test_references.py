@@ -13,9 +13,9 @@ import yaml
 from typer.main import get_command
 
 import netsim
-from netsim.analysis.capacity.root_cause import BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS
 from netsim.cli.errors import ExitCode
 from netsim.cli.main import app
+from netsim.core.cause import CauseCode
 from netsim.core.metrics import LATENCY_STATISTICS, METRICS
 from netsim.results.io import build_json_schema
 from netsim.results.schema.summary import LoadStatus
@@ -118,7 +118,7 @@ def test_result_reference_lists_every_section_status_and_bottleneck() -> None:
     expected = {
         *build_json_schema()["properties"],
         *get_args(LoadStatus),
-        *BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS,
+        *CauseCode,
     }
 
     assert expected <= find_inline_code("result.md") | find_inline_code("causes.md")

@@ -10,7 +10,7 @@ from jinja2 import meta
 
 import netsim
 from netsim.analysis.cures.catalog import load_change_catalog
-from netsim.core.data_files import load_data_table
+from netsim.core.cause import load_cause_kinds
 from netsim.core.messages import message
 from netsim.report.messages import create_environment, load_catalog, render
 
@@ -62,7 +62,7 @@ def test_every_template_is_used(calls, variables) -> None:
     used = {getattr(call.args[0], "value", None) for _, call in calls}
     used |= {code for kind in load_change_catalog().values() for code in kind.side_effects}
     used |= {code for code, kind in load_change_catalog().items() if kind.scope}
-    used |= set(load_data_table("changes.yaml")["reasons"].values())
+    used |= {kind.reason for kind in load_cause_kinds().values()}
 
     assert sorted(set(variables) - used) == []
 

@@ -2,11 +2,34 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from enum import StrEnum, auto
+from functools import cache
+from typing import Literal, NamedTuple
 
 from pydantic import BaseModel, ConfigDict, Field, SerializationInfo, field_serializer
 
+from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message
+
+Trait = Literal[
+    "queue",  # Requests have waited behind others for a busy resource.
+    "symptom",  # It is no queue, but can also result from an outage elsewhere.
+    "reaction",  # It only reacts to a queue.
+    "overload",  # It is no queue, but also means that there is too little capacity.
+    "uneven",  # It is no queue, but can also result from uneven balancing.
+    "hardware",  # The resource is CPU, memory or bandwidth, and not a pool or a timeout.
+    "cpu_time",  # The CPU time of the tasks or of their packets decides the limit.
+    "table",  # It fills over a time that can be longer than a run.
+    "no_utilization",  # The limit shows as failed or slow requests, and not as a busy resource.
+    "no_resource",  # No resource stands for it.
+    "at_caller",  # Its place is the caller, and not the service that it calls.
+    "traffic",  # It concerns the services with the most bytes.
+    "transfer",  # It limits the speed of a single transfer.
+    "holds_workers",  # Requests that wait for it can tie up the workers of their caller.
+    "lasting",  # Waiting does not help against it.
+    "tasks_run",  # The swarm's tasks can all serve although it persists.
+]
 
 
 class CauseCode(StrEnum):
@@ -114,6 +137,48 @@ class CauseCode(StrEnum):
     STAYS_EXITED = auto()
     STALE_ENDPOINTS = auto()
     OLD_ADDRESS = auto()
+
+
+class CauseKind(NamedTuple):
+    """A row of `data/causes.yaml`.
+
+    Attributes:
+        order: Its position. Of two limits, the earlier one can be the cause of the later one.
+        traits: What it has in common with other causes.
+        remedies: The most promising first. Each is a function in `analysis.cures.remedies`, or the
+            row change.NAME of `data/changes.yaml`.
+        reason: The message that explains why no remedy is safe and helps.
+        findings: The codes of the findings that predict it without a simulation.
+        outcome: How an event ends that leaves it behind, if that has a special name.
+        sysctl: For a kernel table, the setting for its size.
+        stages: For a cost of Docker's networking, the stages that it adds to those of the host.
+    """
+
+    order: int = -1
+    traits: Sequence[Trait] = ()
+    remedies: Sequence[str] = ()
+    reason: str = ""
+    findings: Sequence[str] = ()
+    outcome: str = ""
+    sysctl: str = ""
+    stages: Sequence[str] = ()
+
+
+@cache
+def load_cause_kinds() -> dict[str, CauseKind]:
+    """Return the row of each `CauseCode`, and of some codes that only select remedies."""
+    rows = load_data_table("causes.yaml")
+    return {code: CauseKind(order, **rows[code]) for order, code in enumerate(rows)}
+
+
+def get_cause_kind(code: str | None) -> CauseKind:
+    """Return the row of a cause, or an empty one if there is none."""
+    return load_cause_kinds().get(code or "", CauseKind())
+
+
+def has_trait(code: str | None, *traits: Trait) -> bool:
+    """Return whether a cause has at least one of some traits."""
+    return any(trait in traits for trait in get_cause_kind(code).traits)
 
 
 class Cause(BaseModel):

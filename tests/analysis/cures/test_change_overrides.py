@@ -13,7 +13,7 @@ from netsim.analysis.cures.change import propose_settings
 from netsim.analysis.cures.remedies import REMEDIES_BY_PLACE
 from netsim.analysis.cures.remedies.updates import propose_smaller_batches
 from netsim.analysis.loading import load, loads
-from netsim.core.data_files import load_data_table
+from netsim.core.cause import load_cause_kinds
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
@@ -95,7 +95,7 @@ def test_overrides_of_capacity_changes_match_the_simulated_values(name: str) -> 
 @pytest.mark.parametrize("kind", REMEDIES_BY_PLACE)
 def test_overrides_of_fault_remedies_match_the_simulated_values(kind: str) -> None:
     checked = 0
-    code = next(k for k, x in load_data_table("changes.yaml")["remedies"].items() if kind in x)
+    code = next(k for k, x in load_cause_kinds().items() if kind in x.remedies)
     incidents = sorted((HERE.parents[1] / "data" / "causes").glob("*.yaml"))
     for file in (*EXAMPLE_FILES.values(), *HERE.glob("*.yaml"), SHOP, *incidents):
         scenario = load_cached(file)

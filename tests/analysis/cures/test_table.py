@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from typing import get_args
 
 import pytest
 
@@ -10,32 +11,38 @@ from netsim.analysis.cures.catalog import load_change_catalog
 from netsim.analysis.cures.change import ScenarioChange
 from netsim.analysis.cures.remedies import REMEDIES_BY_DIAGNOSIS, REMEDIES_BY_PLACE
 from netsim.analysis.loading import load
-from netsim.core.cause import CauseCode
+from netsim.core.cause import CauseCode, Trait, load_cause_kinds
 from netsim.core.data_files import load_data_table
 from netsim.report.messages import render
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
+from netsim.scenario.findings import load_finding_kinds
 from tests.analysis.cures.remedies import propose
 
 FILE = Path(__file__).parent / "odd_settings.yaml"
-TABLE = load_data_table("changes.yaml")
+KINDS = load_cause_kinds()
+EXPLAINED = {code for code, kind in KINDS.items() if kind.remedies or kind.reason}
 ROWS = [code.removeprefix("change.") for code, kind in load_change_catalog().items() if kind.scope]
 BALANCERS = {"balancer_check": "{healthcheck: none}", "faster_vrrp": "{vrrp: {advert_int: 9s}}"}
 
 
 def test_each_cause_has_a_remedy_or_a_reason() -> None:
-    assert set(CauseCode) - {*TABLE["remedies"], *TABLE["reasons"]} == set()
+    assert set(CauseCode) - EXPLAINED == set()
 
 
 def test_each_delay_leads_to_a_remedy_or_a_reason() -> None:
-    assert set(TABLE["delays"]) <= set(LATENCY_COMPONENTS)
-    assert {x for codes in TABLE["delays"].values() for x in codes} <= {
-        *TABLE["remedies"],
-        *TABLE["reasons"],
-    }
+    delays = load_data_table("changes.yaml")["delays"]
+
+    assert set(delays) <= set(LATENCY_COMPONENTS)
+    assert {x for codes in delays.values() for x in codes} <= EXPLAINED
+
+
+def test_rows_name_only_known_traits_and_findings() -> None:
+    assert {x for kind in KINDS.values() for x in kind.traits} == set(get_args(Trait))
+    assert {x for kind in KINDS.values() for x in kind.findings} <= set(load_finding_kinds())
 
 
 def test_each_remedy_is_listed_and_has_one_definition() -> None:
-    listed = {name for names in TABLE["remedies"].values() for name in names}
+    listed = {name for kind in KINDS.values() for name in kind.remedies}
 
     assert sorted(listed) == sorted([*REMEDIES_BY_PLACE, *REMEDIES_BY_DIAGNOSIS, *ROWS])
 

@@ -7,7 +7,6 @@ from functools import partial
 
 from netsim.analysis.answer.state import Answer, add_causes
 from netsim.analysis.answer.step import Step
-from netsim.analysis.capacity.diagnosis import QUEUEING_CAUSES
 from netsim.analysis.capacity.root_cause import find_cause_of_failure
 from netsim.analysis.cures.catalog import explain_lack_of_remedy
 from netsim.analysis.cures.change import ScenarioChange
@@ -17,6 +16,7 @@ from netsim.analysis.cures.violations import (
     list_exhausted,
     list_failed_findings,
 )
+from netsim.core.cause import has_trait
 from netsim.core.messages import Message, message
 from netsim.results.impact.outcome import is_missed
 from netsim.results.schema.summary import OpenProblem
@@ -34,7 +34,7 @@ def _find_exceeded_limit(answer: Answer) -> CapacityLimit | None:
 def _rests_on_assumed_cpu_times(answer: Answer) -> bool:
     """Return whether a cure would be advice on capacity, although no CPU time is known."""
     causes = answer.summary.causes
-    has_other_cause = bool(causes) and causes[0].code not in QUEUEING_CAUSES
+    has_other_cause = bool(causes) and not has_trait(causes[0].code, "queue")
     has_limit = bool(list_exhausted(answer.original))
     return "cpu" in answer.summary.unknowns and not (has_other_cause or has_limit)
 

@@ -10,9 +10,9 @@ from netsim.analysis.answer.step import Step
 from netsim.analysis.cures.catalog import explain_lack_of_remedy
 from netsim.analysis.cures.change import ScenarioChange
 from netsim.analysis.cures.harm import (
-    OVERLOAD_CAUSES,
     find_harmful_faults_and_operations,
     find_remedy,
+    is_overload,
 )
 from netsim.analysis.cures.retry_storm import find_retry_storm, may_have_retry_storm
 from netsim.analysis.cures.worth import is_about_requests, is_worth_recommending
@@ -33,7 +33,7 @@ def _run(answer: Answer) -> None:
     cures = [fix for fix in answer.list_fixes() if fix.goal != "final_state"]
     has_storm = _fix_retry_storm(answer)
     for cause, event_index in find_harmful_faults_and_operations(answer.original).items():
-        if has_storm and cause.code in OVERLOAD_CAUSES:
+        if has_storm and is_overload(cause):
             continue
         answer.summary = add_causes(answer.summary, [cause])
         if not _is_cured(cures, cause, event_index):

@@ -20,6 +20,7 @@ from netsim.analysis.capacity.trial import get_trial
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
+from netsim.core.cause import has_trait
 from netsim.network.build import build_model
 from netsim.network.demand import compute_demand
 from netsim.network.limits.connections import check_ephemeral_port_exhaustion
@@ -318,7 +319,7 @@ def _predict_exhaustion(evidence: Evidence) -> float:
     if trial is None:
         return math.inf
     candidates = trial.bottleneck_candidates
-    usages = [x.utilization for x in candidates if x.cause_code in ("ports", "conntrack")]
+    usages = [x.utilization for x in candidates if has_trait(x.cause_code, "table")]
     # A run shows a rate limit only once it is reached.
     demands = compute_demand(trial.model).limiting
     usages += [x.utilization for x in demands if x.kind == "rate_limit"]

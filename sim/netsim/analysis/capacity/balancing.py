@@ -5,9 +5,9 @@ from __future__ import annotations
 from statistics import fmean
 
 from netsim.analysis.capacity.bottlenecks.base import BottleneckCandidate, TrialMeasurements
-from netsim.analysis.capacity.diagnosis import QUEUEING_CAUSES, Diagnosis
+from netsim.analysis.capacity.diagnosis import Diagnosis
 from netsim.analysis.capacity.trial import Trial
-from netsim.core.cause import Cause, CauseCode
+from netsim.core.cause import Cause, CauseCode, has_trait
 from netsim.core.criteria import MIN_IMBALANCE_RATIO
 from netsim.core.messages import message
 from netsim.network.demand.compute import compute_demand
@@ -134,7 +134,7 @@ def _find_uneven_service(trial: Trial, bottleneck: BottleneckCandidate) -> str |
     flow = find_aligned_entry(trial.model)
     if flow is None or len(flow.reachability.entry_nodes) < MIN_ALIGNED_NODES:
         return None
-    is_queueing = diagnosis.code in QUEUEING_CAUSES
+    is_queueing = has_trait(diagnosis.code, "queue")
     return diagnosis.service if is_queueing and diagnosis.service == flow.client.to.name else None
 
 

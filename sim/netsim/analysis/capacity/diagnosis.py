@@ -10,6 +10,7 @@ from functools import cached_property
 from netsim.analysis.capacity.bottlenecks.base import TARGET_UTILIZATION, BottleneckCandidate
 from netsim.analysis.capacity.bottlenecks.imbalance import measure_excessive_task_share
 from netsim.analysis.capacity.trial import BOTTLENECK_BY_RESOURCE_KIND, Trial
+from netsim.core.cause import has_trait
 from netsim.network.build import build_model
 from netsim.network.demand import compute_demand
 from netsim.network.model.entities import Model, SwarmNode
@@ -24,20 +25,6 @@ from netsim.scenario.schema.targets import list_targets
 MIN_CAUSE_SHARE = 0.1
 #: A resource whose demand was not measured grows by this factor.
 DEFAULT_SCALE = 2.0
-#: Requests that fail with these have waited for a busy resource, which can be just a symptom.
-QUEUEING_CAUSES = (
-    "backlog",
-    "low_throughput",
-    "high_latency",
-    "cpu",
-    "cpu_limit",
-    "threads",
-    "workers",
-    "client_pool",
-)
-#: The place of these is the caller, and not the service that it calls.
-_CAUSES_AT_CALLER = ("client_pool", "rate_limit", "concurrency_limit", "ports")
-_CAUSES_OF_TRAFFIC = ("link", "buffer", "burst_credit", "receive_queue")
 
 
 @dataclass(frozen=True)
@@ -46,7 +33,7 @@ class Diagnosis:
 
     Attributes:
         scenario: What was simulated, including any event.
-        code: A key of `remedies` in `data/changes.yaml`.
+        code: A key of `data/causes.yaml`.
         where: As in `Cause`. If it names neither a service nor a node, all services are concerned.
         trial: The measurements, unless the runs were those of an event.
         bottleneck: The limit, if the cause is one.
@@ -102,7 +89,7 @@ class Diagnosis:
         is_at_node = self.bottleneck and self.bottleneck.node and not self.bottleneck.top_service
         if self.named or (self.service in names and not is_at_node):
             return self.named or [self.service]
-        if self.trial and self.code in _CAUSES_OF_TRAFFIC:
+        if self.trial and has_trait(self.code, "traffic"):
             return _list_heavy_servers(self.trial)
         return self._list_services_on_node() if self.node else names
 
@@ -116,7 +103,7 @@ class Diagnosis:
         callers = dict[PathTuple, ClientSpec](iter_callers(self.scenario))
         if self.bottleneck and self.bottleneck.calls:
             return {path: x for path, x in callers.items() if path in self.bottleneck.calls}
-        if self.code in _CAUSES_AT_CALLER and self.where:
+        if has_trait(self.code, "at_caller") and self.where:
             return {path: x for path, x in callers.items() if path[1] == self.where}
         return {
             path: client
@@ -154,7 +141,7 @@ class Diagnosis:
         """Return the uneven balancing that may be behind this cause."""
         trial = self.trial
         names = self.services
-        if not trial or self.code not in (*QUEUEING_CAUSES, "link", "burst_credit", "connections"):
+        if not (trial and has_trait(self.code, "queue", "uneven")):
             return None
         if self.code == "client_pool":
             names = [resolve_target_to_endpoint(self.scenario, x.to) for x in self.calls.values()]

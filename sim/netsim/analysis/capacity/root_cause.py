@@ -10,14 +10,14 @@ from itertools import takewhile
 from typing import NamedTuple
 
 from netsim.analysis.capacity import balancing
-from netsim.analysis.capacity.bottlenecks.base import PACKET_COST_CAUSES, BottleneckCandidate
+from netsim.analysis.capacity.bottlenecks.base import BottleneckCandidate
 from netsim.analysis.capacity.explain import explain_failure
 from netsim.analysis.capacity.result import MaxLoad
 from netsim.analysis.capacity.trial import Trial, get_trial
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.improvement import is_larger, is_reduced
 from netsim.analysis.experiment.runner import Runner
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, get_cause_kind, has_trait
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.messages import Message
 from netsim.network.model.names import parse_resource_name
@@ -43,48 +43,6 @@ MIN_MARGIN_FOR_CLEAR_PASS = 0.1
 MIN_CANDIDATE_TO_TOP_UTILIZATION_RATIO = 0.85
 # At most this many limits are named as being reached together.
 MAX_SIMULTANEOUS_BOTTLENECKS = 4
-# Causes before symptoms: a busy CPU ties up workers, and busy workers tie up connections.
-BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS = (
-    "blocked",
-    "engine_defect",
-    "conntrack",
-    "port_reuse",
-    "gateway_ports",
-    "gateway_timeout",
-    "rate_limit",
-    *PACKET_COST_CAUSES,
-    "cpu",
-    "cpu_credits",
-    "cpu_limit",
-    "threads",
-    "memory",
-    "link",
-    "buffer",
-    "burst_credit",
-    "receive_queue",
-    "open_files",
-    "connections",
-    "backlog",
-    "workers",
-    "concurrency_limit",
-    "client_pool",
-    "health_check",
-    "mtu",
-    "ipvs_timeout",
-    "dns",
-    "tcp_buffers",
-    "flow_rate",
-    "client_link",
-    "packet_loss",
-    "wan_latency",
-    "slow_start",
-    "round_trips",
-    "external",
-    "client_rtt",
-    "service_time",
-    "retry_storm",
-    "timeout",
-)
 
 
 class RootCause(NamedTuple):
@@ -133,7 +91,7 @@ def hides_overload(current: Trial, limit: BottleneckCandidate) -> bool:
 
     Near the max load, relaxing it is enough to pass. At the current load, it cannot be.
     """
-    is_reaction = limit.cause_code in ("health_check", "timeout", "retry_storm")
+    is_reaction = has_trait(limit.cause_code, "reaction")
     return is_reaction and bool(_list_overloaded(current))
 
 
@@ -382,9 +340,7 @@ def _find_joint_bottleneck(
 
     if not passes_without(candidates):
         return None
-    needed = sorted(
-        candidates, key=lambda each: BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS.index(each.cause_code)
-    )
+    needed = sorted(candidates, key=lambda each: get_cause_kind(each.cause_code).order)
     for candidate in needed[::-1]:
         others = [each for each in needed if each is not candidate]
         if others and passes_without(others):
@@ -460,7 +416,7 @@ def rank_bottleneck_candidates(trial: Trial) -> list[BottleneckCandidate]:
         return 3 if candidate.is_throttling else 4
 
     def rank(candidate: BottleneckCandidate) -> tuple[int, int, float]:
-        causal_order = BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS.index(candidate.cause_code)
+        causal_order = get_cause_kind(candidate.cause_code).order
         return find_tier(candidate), causal_order, -candidate.utilization
 
     measured = [

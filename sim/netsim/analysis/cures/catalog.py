@@ -1,4 +1,4 @@
-"""The table in `data/changes.yaml`: the remedies for each cause, and what each change costs."""
+"""The table in `data/changes.yaml`: what each change sets and costs."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
 from typing import Any, NamedTuple
 
+from netsim.core.cause import get_cause_kind
 from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message, message
 from netsim.core.units import parse_duration
@@ -42,11 +43,6 @@ def get_proposed_max_age_ps() -> int:
     return parse_duration(load_change_catalog()["change.max_age"].at_most["connection.max_age"])
 
 
-def list_remedies(code: str) -> list[str]:
-    """Return the names of the remedies for a cause, the most promising first."""
-    return list(load_data_table("changes.yaml")["remedies"].get(code, ()))
-
-
 def explain_lack_of_remedy(
     scenario: Scenario, causes: Iterable[tuple[str, str]], tried: Iterable[Message] = ()
 ) -> Message:
@@ -55,9 +51,8 @@ def explain_lack_of_remedy(
     That is the reason for the first code and place among `causes` that has one, or else the titles
     of the changes that were `tried`.
     """
-    reasons = load_data_table("changes.yaml")["reasons"]
     for code, where in causes:
-        if code in reasons:
+        if reason := get_cause_kind(code).reason:
             storage = find_known_storage(scenario, where)
-            return Message(code=reasons[code], params={"where": where, "storage": storage})
+            return Message(code=reason, params={"where": where, "storage": storage})
     return message("no_change.none_helped", tried=list(dict.fromkeys(tried)))

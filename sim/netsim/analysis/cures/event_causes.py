@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from netsim.analysis.capacity.diagnosis import MIN_CAUSE_SHARE, QUEUEING_CAUSES
-from netsim.analysis.cures.catalog import list_remedies
-from netsim.core.cause import Cause
+from netsim.analysis.capacity.diagnosis import MIN_CAUSE_SHARE
+from netsim.core.cause import Cause, get_cause_kind, has_trait
 from netsim.results.schema.causes import ExplainedEvent
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.scenario.key_paths import parse_key_path
@@ -21,7 +20,7 @@ def choose_cause_to_fix(event: ExplainedEvent) -> Cause | None:
         return first  # Requests to an unused address pile up until they time out.
     if lasting and first and lasting.code == first.code:
         return first  # Of several services that stay down, requests fail because of this one.
-    return lasting if lasting and list_remedies(lasting.code) else first
+    return lasting if lasting and get_cause_kind(lasting.code).remedies else first
 
 
 def list_main_causes(event: FailoverMetrics) -> list[Cause]:
@@ -36,7 +35,7 @@ def list_main_causes(event: FailoverMetrics) -> list[Cause]:
 def iter_event_causes(causes: Iterable[tuple[str, str]]) -> Iterator[tuple[str, str]]:
     """Yield the codes and places of an event's causes, and what can be behind them."""
     for code, where in causes:
-        if code in QUEUEING_CAUSES:
+        if has_trait(code, "queue"):
             yield "unserved", where
         yield code, where
 

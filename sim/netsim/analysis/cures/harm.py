@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any, Literal
 
-from netsim.analysis.capacity.diagnosis import QUEUEING_CAUSES, Diagnosis
+from netsim.analysis.capacity.diagnosis import Diagnosis
 from netsim.analysis.cures.change import ScenarioChange, join_changes
 from netsim.analysis.cures.event_causes import (
     choose_cause_to_fix,
@@ -56,7 +56,7 @@ from netsim.analysis.experiment.rates import count_requests
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import RUNS_TO_AVERAGE, StoppingRule
 from netsim.analysis.failures.cases import find_same_case
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, has_trait
 from netsim.core.time_units import PS_PER_S
 from netsim.results.cost import estimate_price
 from netsim.results.records.accounts import WORK_KINDS
@@ -68,7 +68,11 @@ from netsim.simulation.runner.models import ModelCache
 
 # An event needs a remedy if more than this fraction of a run's requests fail because of it.
 MIN_FAILED_REQUEST_FRACTION_FOR_REMEDY = 0.01
-OVERLOAD_CAUSES = (*QUEUEING_CAUSES, "unserved", "overload", "link")
+
+
+def is_overload(cause: Cause) -> bool:
+    """Return whether a cause means that there is too little capacity."""
+    return has_trait(cause.code, "queue", "overload")
 
 
 def find_harmful_faults_and_operations(evidence: Evidence) -> dict[Cause, int]:
@@ -182,7 +186,7 @@ class EventImpact(Assessment):
         # Fewer failed requests are no cure while the swarm itself cannot recover.
         is_damaged = event.outcome != "recovered" and not event.rolled_back
         lasting = event.outcome_cause if is_damaged else None
-        if lasting and lasting.code == self.cause.code and lasting.code not in OVERLOAD_CAUSES:
+        if lasting and lasting.code == self.cause.code and not is_overload(lasting):
             return [cause for cause in causes if cause.code == lasting.code]
         of_same_harm = [x for x in causes if is_about_requests(x) == is_about_requests(self.cause)]
         return of_same_harm or causes
@@ -278,7 +282,7 @@ def find_remedy(
     runs = min(RUNS_TO_AVERAGE, known.runs) if cause.code == "stale_backends" else 1
     before = EventImpact(runner, repeat(runner, known, runs), event_index, cause)
     is_down = any(each.code == "single_replica" for each in before.list_causes())
-    is_overload = cause.code in OVERLOAD_CAUSES and not is_down
+    lacks_capacity = is_overload(cause) and not is_down
 
     def gather(experiment: Experiment, rule: StoppingRule) -> list[Evidence]:
         found = runner.decide(follow_tasks(runner.models, experiment, cause.where), rule)
@@ -293,7 +297,7 @@ def find_remedy(
         if not may_edit_load and edits_load_generator(known.experiment.system, new.cli_overrides):
             return False
         current = search.assess(goal, earlier) or before
-        is_wanted = _is_worth_adding(new, before, current, is_overload=is_overload)
+        is_wanted = _is_worth_adding(new, before, current, lacks_capacity=lacks_capacity)
         return is_wanted and is_viable((*earlier, new))
 
     goal = Goal(gather, read, StoppingRule.exactly(runs))
@@ -316,7 +320,7 @@ def find_remedy(
 
 
 def _is_worth_adding(
-    change: ScenarioChange, original: EventImpact, current: EventImpact, *, is_overload: bool
+    change: ScenarioChange, original: EventImpact, current: EventImpact, *, lacks_capacity: bool
 ) -> bool:
     """Return whether a change is worth its cost, after earlier ones have led to `current`."""
     if change.cli_additions:
@@ -324,7 +328,7 @@ def _is_worth_adding(
     if current.impact.outcome == "recovered":
         if original.impact.outcome not in ("recovered", None):
             return False  # The earlier changes have ended the lasting outage.
-        if change.cost == "hardware" and not is_overload:
+        if change.cost == "hardware" and not lacks_capacity:
             return False  # More hardware hardly shortens any other outage that ends by itself.
     # A costly change must be able to help by itself, measured against the original harm.
     is_little_left = current.harm < MIN_REMOVED_FRACTION * original.harm

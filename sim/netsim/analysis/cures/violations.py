@@ -9,7 +9,7 @@ from functools import cached_property
 
 from netsim.analysis.capacity.bottlenecks.base import TARGET_UTILIZATION, BottleneckCandidate
 from netsim.analysis.capacity.bottlenecks.delays import list_causes_of_delay, list_delays
-from netsim.analysis.capacity.diagnosis import MIN_CAUSE_SHARE, QUEUEING_CAUSES, Diagnosis
+from netsim.analysis.capacity.diagnosis import MIN_CAUSE_SHARE, Diagnosis
 from netsim.analysis.capacity.root_cause import list_watched_candidates, rank_bottleneck_candidates
 from netsim.analysis.capacity.trial import Trial, get_trial
 from netsim.analysis.cures.change import ScenarioChange
@@ -23,7 +23,7 @@ from netsim.analysis.cures.remedies import propose_changes, propose_together
 from netsim.analysis.cures.search import Assessment
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.improvement import is_closer, is_larger
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, has_trait
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.results.findings import collect_findings
 from netsim.results.impact.causes import measure_causes
@@ -32,8 +32,6 @@ from netsim.scenario.peaks import has_constant_load
 
 #: A miss of a limit of 0 is infinite. This factor stands for it, so that other checks still count.
 MAX_MISS_FACTOR = 1e4
-#: No resource stands for these causes.
-CAUSES_WITHOUT_RESOURCE = ("round_trips", "timeout", "connection_reset", "dns")
 
 
 @dataclass
@@ -78,7 +76,7 @@ class Violations(Assessment):
         if not old_codes or not new_codes:
             return False
         main_code = old_codes[0]
-        return main_code not in QUEUEING_CAUSES and main_code not in new_codes
+        return not has_trait(main_code, "queue") and main_code not in new_codes
 
     def propose_changes(self) -> Iterator[ScenarioChange]:
         """Yield the changes for the causes of errors, for the bottlenecks and for the delays."""
@@ -185,7 +183,7 @@ class Violations(Assessment):
         for code, where in self._list_error_and_delay_causes(evidence, trial):
             resource = _find_busiest_resource(candidates, code, where)
             if resource is None:
-                if where or code in CAUSES_WITHOUT_RESOURCE:
+                if where or has_trait(code, "no_resource"):
                     yield [Diagnosis(trial.scenario, code, where, trial)]
                 continue
             is_relevant = where or resource.is_detected_by_errors or is_open
@@ -198,7 +196,7 @@ class Violations(Assessment):
         """Return the code and place of each distinct cause, those of errors first."""
         causes = _list_error_causes(evidence)
         if self.suspects:  # They already explain the queues.
-            causes = [(code, where) for code, where in causes if code not in QUEUEING_CAUSES]
+            causes = [(code, where) for code, where in causes if not has_trait(code, "queue")]
         for delay in list_delays(trial):
             causes.extend((code, "") for code in list_causes_of_delay(delay.component))
         return list(dict.fromkeys(causes))
@@ -216,7 +214,7 @@ def _find_busiest_resource(
     candidates: Sequence[BottleneckCandidate], code: str, where: str
 ) -> BottleneckCandidate | None:
     """Return the busiest resource behind a cause, which is the one for which requests wait."""
-    if code in CAUSES_WITHOUT_RESOURCE:
+    if has_trait(code, "no_resource"):
         return None
     for candidate in candidates:
         if candidate.cause_code == code and where in ("", candidate.owner_name, candidate.node):

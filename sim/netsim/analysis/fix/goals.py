@@ -53,7 +53,7 @@ def _runs_twice(scenario: Scenario, name: str) -> bool:
     return has_two_writers(scenario, name) or (is_start_first and is_singleton(scenario, name))
 
 
-#: The goals that need no simulation, each with its test and its cause in `changes.yaml`.
+#: The goals that need no simulation, each with its test and its cause in `causes.yaml`.
 _SETTING_CHECKS: dict[GoalKind, tuple[Callable[[Scenario, str], bool], str]] = {
     "one_copy": (_runs_twice, "two_copies"),
     "restarts": (_may_stay_down, "restart_policy"),

@@ -10,12 +10,11 @@ from typing import NamedTuple
 import numpy as np
 
 from netsim.core.arrays import Float64Array
-from netsim.core.cause import Cause, CauseCode
+from netsim.core.cause import Cause, CauseCode, has_trait
 from netsim.core.grouping import group_by_key, sum_by_key
 from netsim.core.messages import Message, message
 from netsim.results.impact.history import History
 from netsim.results.records.failures import (
-    CONGESTION_CAUSES,
     FailedRequests,
     Mechanism,
     describe_lost_node,
@@ -24,7 +23,6 @@ from netsim.results.records.run_record import RunRecord
 
 #: The text of a cause mentions a second mechanism, or a queue, from this share of its requests.
 MIN_MENTIONED_SHARE = 0.25
-_QUEUEING_CAUSES = {*CONGESTION_CAUSES, CauseCode.IMBALANCE, CauseCode.LINK, CauseCode.UNEXPLAINED}
 
 
 class Loss(NamedTuple):
@@ -160,7 +158,9 @@ def find_cause_of_waiting(
     for failure in record.failures:
         if failure.workload != workload:
             continue
-        is_queued = failure.is_backlog or failure.cause.code in _QUEUEING_CAUSES
+        code = failure.cause.code
+        is_busy = has_trait(code, "queue", "symptom", "overload") or code == CauseCode.IMBALANCE
+        is_queued = failure.is_backlog or is_busy or code == CauseCode.UNEXPLAINED
         cause = None if is_queued else failure.cause
         earlier = (counts for each, counts in failure.counts.items() if each < bucket)
         stalled[cause] += sum(hung + stalls for _, hung, stalls, _ in earlier)
@@ -189,10 +189,6 @@ def _describe(losses: Sequence[Loss]) -> Message:
         return message("impact.left_backlog", cause=text)
     queued = [each for each in losses if each.failure.queue]
     # A shortage of CPU time always fills the workers, and a refined cause is long enough.
-    if _sum(queued) >= limit and losses[0].failure.cause.code in (
-        CauseCode.DEAD_CONNECTION,
-        CauseCode.TIMEOUT,
-        CauseCode.UNDETECTED_NODE,
-    ):
+    if _sum(queued) >= limit and has_trait(losses[0].failure.cause.code, "holds_workers"):
         return message("impact.tied_up", cause=text, queue=queued[0].failure.queue)
     return text

@@ -19,7 +19,7 @@ from dataclasses import replace
 from statistics import fmean
 from typing import Any, Literal, NamedTuple
 
-from netsim.core.cause import Cause, CauseCode
+from netsim.core.cause import Cause, CauseCode, get_cause_kind, has_trait
 from netsim.core.criteria import MAX_NEGLIGIBLE_FAILURES
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
@@ -43,14 +43,6 @@ from netsim.results.schema.outcome import RECOVERY_STATES_WORST_FIRST, MatrixOut
 from netsim.results.schema.place import Place
 from netsim.results.schema.resources import Bottleneck
 from netsim.results.schema.thresholds import Status, ThresholdResult, combine_statuses
-
-_OUTCOME_BY_CAUSE = {
-    CauseCode.NO_MAJORITY: Outcome.NO_QUORUM,
-    CauseCode.JOBS_LOST: Outcome.LOSES_JOBS,
-    CauseCode.THRESHOLD: Outcome.MISSES_THRESHOLDS,
-}
-#: Waiting does not help against these.
-_LASTING_FAULTS = (CauseCode.PERMANENT_FAULT, CauseCode.BLOCKED)
 
 
 class ClientImpact(NamedTuple):
@@ -207,14 +199,11 @@ def _downgrade_for_clients(
 ) -> RecoveryOutcome | None:
     """Return a worse outcome if the swarm's tasks run while its clients are still badly served."""
     code = swarm.cause.code if swarm.cause else None
-    is_serving = swarm.result is Outcome.RECOVERS or code in (
-        CauseCode.MEMBER_LOST,
-        CauseCode.BLOCKED,
-    )
+    is_serving = swarm.result is Outcome.RECOVERS or has_trait(code, "tasks_run")
     problem = _find_worst_problem(harms.values())
     if problem is None:
         return None
-    if code in _LASTING_FAULTS and swarm.result is Outcome.DEGRADED and problem.is_severe:
+    if has_trait(code, "lasting") and swarm.result is Outcome.DEGRADED and problem.is_severe:
         return _downgrade(swarm, Outcome.NO_RECOVERY, swarm.cause)
     if not (is_serving or (has_collapsed and swarm.state is None)):
         return None
@@ -438,8 +427,8 @@ def _name_damage(
         return Outcome.ROLLED_BACK
     if known.overload and not known.checks_after:
         return Outcome.MAY_BE_OVERLOADED if known.is_load_tested else Outcome.OVERLOADED
-    if cause and cause.code in _OUTCOME_BY_CAUSE:
-        return _OUTCOME_BY_CAUSE[cause.code]
+    if cause and get_cause_kind(cause.code).outcome:
+        return Outcome(get_cause_kind(cause.code).outcome)
     if any(each.status == "fail" for each in known.checks_after):
         return Outcome.MISSES_THRESHOLDS
     if is_final or (cause and cause.code == CauseCode.MEMBER_LOST):

@@ -5,24 +5,9 @@ from __future__ import annotations
 from enum import Enum, auto
 from typing import NamedTuple
 
-from netsim.core.cause import Cause, CauseCode
+from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
 from netsim.results.schema.causes import SampleRequest
-
-#: Waits behind other requests. They can be the symptom of an outage elsewhere.
-CONGESTION_CAUSES = frozenset(
-    {
-        CauseCode.CPU,
-        CauseCode.CPU_LIMIT,
-        CauseCode.THREADS,
-        CauseCode.WORKERS,
-        CauseCode.BACKLOG,
-        CauseCode.CLIENT_POOL,
-        CauseCode.CONCURRENCY_LIMIT,
-        CauseCode.TIMEOUT,
-        CauseCode.OVERLOAD,
-    }
-)
 
 
 class Mechanism(Enum):

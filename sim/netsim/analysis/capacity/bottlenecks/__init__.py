@@ -2,7 +2,7 @@
 
 `base` defines a candidate. Each other module covers one kind of resource. To add a kind, write a
 finder, list it in `BOTTLENECK_FINDERS` and add its cause code to
-`root_cause.BOTTLENECKS_CAUSES_BEFORE_SYMPTOMS`.
+`data/causes.yaml`.
 """
 
 from __future__ import annotations

@@ -8,7 +8,7 @@ from functools import cached_property
 from itertools import chain
 from typing import Any
 
-from netsim.core.cause import Cause, CauseCode
+from netsim.core.cause import Cause, CauseCode, get_cause_kind, has_trait
 from netsim.core.data_files import load_data_table
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
@@ -30,36 +30,6 @@ from netsim.scenario.schema.work import CallSpec
 SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK = 8
 # Changes aim for this utilization at the current load, so that queues stay short.
 TARGET_UTILIZATION = 0.7
-PACKET_COST_CAUSES = ("userland_proxy", "encryption", "virtual_network")
-_CAUSES_DETECTED_BY_ERRORS = (
-    "backlog",
-    "buffer",
-    "port_reuse",
-    "timeout",
-    "retry_storm",
-    "dns",
-    "mtu",
-    "ipvs_timeout",
-    "gateway_timeout",
-    "blocked",
-    "engine_defect",
-    "connections",
-    "open_files",
-    "health_check",
-    "rate_limit",
-    "concurrency_limit",
-    "tcp_buffers",
-    "flow_rate",
-    "client_link",
-    "packet_loss",
-    *PACKET_COST_CAUSES,
-    "wan_latency",
-    "slow_start",
-    "round_trips",
-    "external",
-    "client_rtt",
-    "service_time",
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,12 +95,12 @@ class BottleneckCandidate:
     @property
     def is_hardware_resource(self) -> bool:
         """Whether the resource is CPU, memory or bandwidth, as opposed to a pool or a timeout."""
-        return self.cause_code in ("cpu", "cpu_limit", "threads", "link", "memory")
+        return has_trait(self.cause_code, "hardware")
 
     @property
     def is_packet_cost(self) -> bool:
         """Whether it is work of the network, which can be what fills a CPU or a thread."""
-        return self.cause_code in PACKET_COST_CAUSES
+        return bool(get_cause_kind(self.cause_code).stages)
 
     @property
     def is_detected_by_errors(self) -> bool:
@@ -139,7 +109,7 @@ class BottleneckCandidate:
         Such a limit, for example a short timeout, has no real utilization. Its `utilization` only
         serves to rank the bottleneck candidates.
         """
-        return self.cause_code in _CAUSES_DETECTED_BY_ERRORS
+        return has_trait(self.cause_code, "no_utilization")
 
     def has_same_cause(self, other: BottleneckCandidate) -> bool:
         """Return whether both have the same kind of limit, such as "cpu", in the same place.

@@ -21,8 +21,8 @@ from netsim.analysis.capacity.bottlenecks.transfers import iter_slow_bulk_transf
 from netsim.analysis.capacity.host_network import plan_host_network
 from netsim.analysis.experiment.improvement import MIN_REMOVED_FRACTION
 from netsim.analysis.experiment.new_values import format_overrides, load_changed_values
+from netsim.core.cause import load_cause_kinds
 from netsim.core.criteria import BUSY_UTILIZATION, SATURATED_UTILIZATION
-from netsim.core.data_files import load_data_table
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_NS, PS_PER_S
 from netsim.network.linux.host_profile import STAGE_DESCRIPTIONS
@@ -62,7 +62,7 @@ def find_costly_part(parts_s: Counter[str], allowed_s: float = 0.0) -> tuple[str
     They either take much of the time themselves, or much of the work for which requests queue.
     A smaller part counts if it alone takes the latency over `allowed_s` at any load.
     """
-    table = load_data_table("changes.yaml")["packet_costs"]
+    table = {code: kind.stages for code, kind in load_cause_kinds().items() if kind.stages}
     costs_s = {code: sum(parts_s[stage] for stage in stages) for code, stages in table.items()}
     code = max(costs_s, key=costs_s.__getitem__)
     explained_s = costs_s[code]

@@ -24,7 +24,7 @@ from netsim.analysis.capacity.bottlenecks.delays import (
     list_largest_delays,
 )
 from netsim.analysis.capacity.bottlenecks.timeouts import PLACEHOLDER_UTILIZATION_FOR_RANKING
-from netsim.core.cause import Cause, CauseCode
+from netsim.core.cause import Cause, CauseCode, has_trait
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_NS, PS_PER_S
 from netsim.network.flows import OVERLAY_PAYLOAD_BYTES, find_stops, get_node_name
@@ -36,8 +36,6 @@ from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.replace import iter_values_along_key_path
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.sysctls import MAX_SYSCTL_VALUE
-
-_CAUSES = frozenset({"tcp_buffers", "flow_rate", "client_link", "packet_loss"})
 
 
 class Transfer(NamedTuple):
@@ -74,7 +72,8 @@ def find_transfer_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCa
         if transfer := find_transfer(trial.model, path):
             yield from _explain(trial.model, path, transfer, speed_bps, miss_factor)
     for delay in list_largest_delays(trial):
-        if _CAUSES.isdisjoint(list_causes_of_delay(delay.component)) or not delay.allowed_s:
+        codes = list_causes_of_delay(delay.component)
+        if not (delay.allowed_s and any(has_trait(code, "transfer") for code in codes)):
             continue
         miss_factor = delay.total_s / delay.allowed_s
         for flow in list_awaited_flows(trial, delay.workload):

@@ -1,6 +1,6 @@
 """The one path from a cause to the changes that could remove it.
 
-`data/changes.yaml` lists the remedies for each cause. A remedy is either a row of that file, which
+`data/causes.yaml` lists the remedies for each cause. Each is a row of `data/changes.yaml`, which
 `settings` applies, or a function here that calculates its values.
 """
 
@@ -10,7 +10,6 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 
 from netsim.analysis.capacity.diagnosis import Diagnosis
-from netsim.analysis.cures.catalog import list_remedies
 from netsim.analysis.cures.change import ScenarioChange, join_changes
 from netsim.analysis.cures.remedies import (
     callers,
@@ -34,6 +33,7 @@ from netsim.analysis.cures.remedies import (
     updates,
 )
 from netsim.analysis.cures.remedies.settings import propose_from_table
+from netsim.core.cause import get_cause_kind
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 
@@ -152,7 +152,7 @@ def propose_remedy(name: str, cause: Diagnosis) -> Iterator[ScenarioChange]:
 def propose_changes(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Yield the changes for a cause in the table's order, after those for what is behind it."""
     for each in filter(None, (cause.find_imbalance(), cause.find_full_resource(), cause)):
-        for name in list_remedies(each.code):
+        for name in get_cause_kind(each.code).remedies:
             yield from propose_remedy(name, each)
 
 

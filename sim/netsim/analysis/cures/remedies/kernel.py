@@ -13,7 +13,7 @@ from netsim.analysis.capacity.bottlenecks.transfers import (
 )
 from netsim.analysis.capacity.diagnosis import Diagnosis
 from netsim.analysis.cures.change import ScenarioChange, propose_settings
-from netsim.core.data_files import load_data_table
+from netsim.core.cause import get_cause_kind
 from netsim.core.messages import message
 from netsim.network.limits import check_limits
 from netsim.network.linux.sysctl import PORT_REUSE_FIX_RELEASE
@@ -58,7 +58,7 @@ def propose_larger_table(cause: Diagnosis) -> Iterator[ScenarioChange]:
     fullest = max(limits, key=lambda limit: limit.usage)
     # A burst can overflow a table that has room for the calculated mean.
     new = round_up_sysctl(max(fullest.used, fullest.max or 1) / TARGET_UTILIZATION)
-    sysctl = load_data_table("changes.yaml")["tables"][cause.code]
+    sysctl = get_cause_kind(cause.code).sysctl
     (key,) = shorten_sysctl_names({sysctl: new})
     values: dict[PathTuple, int] = {
         ("nodes", node.group, "sysctls", key): new

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, has_trait
 from netsim.core.messages import Message
-from netsim.results.records.failures import CONGESTION_CAUSES, Mechanism
+from netsim.results.records.failures import Mechanism
 
 
 class NamedFailure(NamedTuple):
@@ -38,7 +38,7 @@ class NamedFailure(NamedTuple):
     @property
     def is_congestion(self) -> bool:
         """Whether the request waited behind others at a place that had no fault."""
-        return self.cause.code in CONGESTION_CAUSES and self.mechanism is None
+        return has_trait(self.cause.code, "queue", "symptom") and self.mechanism is None
 
 
 #: The failures with one name in one second of a run.
