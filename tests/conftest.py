@@ -215,4 +215,4 @@ def only_until_matrix(monkeypatch: pytest.MonkeyPatch) -> None:
     """End each answer after the failure matrix, without the advice on it and on headroom."""
     from netsim.analysis.answer import plan
 
-    monkeypatch.setattr(plan, "STEPS", plan.STEPS[: plan.STEPS.index(plan.FAILURE_FIX)])
+    monkeypatch.setattr(plan, "STEPS", plan.STEPS[: plan.STEPS.index(plan.POSSIBLE_PROBLEMS)])

@@ -121,6 +121,8 @@ def load_result(path: str | os.PathLike[str]) -> ResultData:
     result = validate_document(ResultData, document, file)
     if problems := list(_find_broken_references(result)):
         raise _describe_damage(file, problems)
+    if not result.summary.problems:  # Earlier releases did not save them.
+        result = result.with_verdict()
     resource_parsers = (
         dict.fromkeys(RESOURCE_COLUMNS, sanitize_strings)
         | dict.fromkeys(ESTIMATE_COLUMNS, _parse_optional_number)
@@ -169,7 +171,11 @@ def _describe_damage(file: Path, problems: Sequence[str]) -> ResultError:
 
 
 def _find_broken_references(result: ResultData) -> Iterator[str]:
-    """Yield the parts of the network that refer to something that the result does not have."""
+    """Yield the parts of a result that refer to something that it does not have."""
+    summary = result.summary
+    for index, problem in enumerate(summary.problems):
+        if any(not 0 <= each < len(summary.recommendations) for each in problem.cures):
+            yield f"summary.problems.{index}.cures: no such recommendation"
     network = result.network
     groups = {each.group for each in result.setup.nodes}
     cables = {(each.kind, each.owner) for each in network.links}

@@ -180,5 +180,5 @@ def test_fix_ends_the_overlap_of_a_store_and_names_what_it_leaves(tmp_path: Path
 
     assert {"services.db.update_config.order": "stop-first"} in [x.set for x in fix.changes]
     assert fix.status == "fail"  # A single task cannot be updated without a gap.
-    codes = {each.code for each in fix.risks}
+    codes = {each.finding.code for each in fix.problems if each.finding}
     assert ("single-replica" in codes, "update-overlap" in codes) == (True, False)

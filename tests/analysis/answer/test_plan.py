@@ -39,7 +39,7 @@ def list_methods(result: netsim.Result, kind: str) -> set[str]:
         ("verdict", None, {"thresholds"}),
         ("verdict", True, {"thresholds", "figures"}),
         ("quick", None, {step.name for step in STEPS}),
-        ("full", False, {step.name for step in STEPS} - {"figures", "failure_fix"}),
+        ("full", False, {step.name for step in STEPS} - {"figures"}),
     ],
 )
 def test_options_select_the_steps(

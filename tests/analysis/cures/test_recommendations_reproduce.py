@@ -59,7 +59,7 @@ def test_passing_swarm_gets_no_advice_for_a_limit_that_it_does_not_have(name: st
     """One is overloaded only before it is scaled, and the other's limit is its load generator."""
     summary = netsim.run(EXAMPLE_FILES[name], effort="quick", failure_matrix=False).summary
 
-    assert (summary.result, summary.recommendations, summary.open_problems) == ("pass", (), ())
+    assert (summary.result, summary.recommendations, summary.open_problems) == ("pass", (), [])
 
 
 @pytest.mark.full

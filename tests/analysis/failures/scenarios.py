@@ -6,8 +6,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
-from netsim.analysis.answer.failure_fix import FAILURE_FIX
 from netsim.analysis.answer.plan import MATRIX_STEPS, run_steps
+from netsim.analysis.answer.possible_problems import POSSIBLE_PROBLEMS
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.capacity.trial import Trial
 from netsim.analysis.experiment.effort import EFFORTS
@@ -64,5 +64,5 @@ def simulate_matrix(
     answer = Answer(runner, base, size, verdict=[runner.decide(base)])
     runner.stop = stop
     with suppress(Interrupted):
-        run_steps(answer, [*MATRIX_STEPS, FAILURE_FIX])
+        run_steps(answer, [*MATRIX_STEPS, POSSIBLE_PROBLEMS])
     return answer.build_summary().model_copy(update={"trials": runner.runs})

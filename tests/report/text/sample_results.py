@@ -8,6 +8,7 @@ from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
 from netsim.core.metrics import LATENCY_STATISTICS
 from netsim.core.stats.intervals import Estimate
+from netsim.results.problems import list_problems
 from netsim.results.result import ResultData
 from netsim.scenario.findings import Finding, load_finding_kinds
 
@@ -169,7 +170,10 @@ def make_result(summary: dict[str, Any] | None = None, **sections: Any) -> Resul
             "validity": [],
         },
     }
-    return ResultData.model_validate(defaults | sections).with_tables(None, [], "shop.yaml")
+    result = ResultData.model_validate(defaults | sections)
+    problems = list_problems(result.summary, result.findings)
+    summary = result.summary.model_copy(update={"problems": problems})
+    return result.model_copy(update={"summary": summary}).with_tables(None, [], "shop.yaml")
 
 
 def make_near_capacity(**summary: Any) -> ResultData:

@@ -7,16 +7,13 @@ from contextlib import nullcontext
 from itertools import groupby
 
 from netsim.analysis.answer.capacity_range import CAPACITY_RANGE
-from netsim.analysis.answer.cure import CURE
-from netsim.analysis.answer.event_fixes import EVENT_FIXES
-from netsim.analysis.answer.failure_fix import FAILURE_FIX
 from netsim.analysis.answer.figures import FIGURES
-from netsim.analysis.answer.final_state import FINAL_STATE
 from netsim.analysis.answer.guesses import GUESSES
-from netsim.analysis.answer.headroom import HEADROOM
 from netsim.analysis.answer.max_load import MAX_LOAD
 from netsim.analysis.answer.node_loss import NODE_LOSS
 from netsim.analysis.answer.other_values import OTHER_VALUES
+from netsim.analysis.answer.possible_problems import POSSIBLE_PROBLEMS
+from netsim.analysis.answer.present_problems import FINAL_STATE, PRESENT_PROBLEMS
 from netsim.analysis.answer.redundancy import REDUNDANCY
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
@@ -37,20 +34,18 @@ STEPS = (
     MAX_LOAD,
     CAPACITY_RANGE,
     FINAL_STATE,
-    CURE,
-    EVENT_FIXES,
+    PRESENT_PROBLEMS,
     OTHER_VALUES,
     MATRIX_THRESHOLDS,
     REDUNDANCY,
     NODE_LOSS,
     FIGURES,
-    FAILURE_FIX,
-    HEADROOM,
+    POSSIBLE_PROBLEMS,
 )
 #: The steps that give the failure matrix, without a recommendation.
 MATRIX_STEPS = (MATRIX_THRESHOLDS, NODE_LOSS, FIGURES)
 #: The steps before the matrix that try changes until the budget is spent.
-_SEARCH_STEPS = (FINAL_STATE, CURE, EVENT_FIXES, OTHER_VALUES)
+_SEARCH_STEPS = (FINAL_STATE, PRESENT_PROBLEMS, OTHER_VALUES)
 
 
 def select_steps(
@@ -72,11 +67,11 @@ def select_steps(
     if effort.level == "verdict":
         wanted = {THRESHOLDS, GUESSES, MATRIX_THRESHOLDS, REDUNDANCY}
     if not tries_changes:
-        wanted -= {CURE, EVENT_FIXES, OTHER_VALUES, FAILURE_FIX, HEADROOM}
+        wanted -= {PRESENT_PROBLEMS, OTHER_VALUES, POSSIBLE_PROBLEMS}
     if failure_matrix is True:
         wanted |= set(MATRIX_STEPS)
     if failure_matrix is False:
-        wanted -= {*MATRIX_STEPS, FAILURE_FIX}
+        wanted -= set(MATRIX_STEPS)
     return [step for step in STEPS if step in wanted and set(step.rests_on).isdisjoint(unknowns)]
 
 
@@ -122,8 +117,7 @@ def _estimate_figures_s(answer: Answer) -> float:
 def _run_step(answer: Answer, step: Step) -> None:
     if not step.is_needed(answer):
         return
-    if answer.runner.can_afford(step.estimate_work_s(answer)) or step.always_starts:
+    work_s = step.estimate_work_s(answer)
+    if step.always_starts or answer.fits(step.name, work_s):
         answer.runner.page_out()
         step.run(answer)
-    else:
-        answer.skip(step.name)

@@ -6,7 +6,6 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 
 from netsim.analysis.answer.defaults.table import DefaultUse, describe_uses, find_in_matrix
-from netsim.analysis.cures.load_generator import edits_load_generator
 from netsim.analysis.cures.recommendations import CapacityLimit
 from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.evidence import Evidence
@@ -16,10 +15,9 @@ from netsim.analysis.experiment.stopping import PROBE, StoppingRule
 from netsim.analysis.failures.matrix import FailureMatrix
 from netsim.analysis.failures.thresholds import has_matrix_thresholds
 from netsim.core.cause import Cause
-from netsim.core.messages import message
 from netsim.core.missing_parts import contain_errors
 from netsim.results.schema.failure_matrix import FailureImpact
-from netsim.results.schema.summary import OpenProblem, Recommendation, StepName, Summary
+from netsim.results.schema.summary import Recommendation, StepName, Summary
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.simulation.runner.work import RunSize
 
@@ -116,30 +114,21 @@ class Answer:
         if name not in self.summary.skipped_steps:
             self.update(skipped_steps=(*self.summary.skipped_steps, name))
 
-    def recommend(self, fix: Recommendation) -> None:
-        """Add a recommendation, unless an earlier one includes all of its changes.
+    def fits(self, name: StepName, work_s: float) -> bool:
+        """Return whether a step or a part of it fits the budget, and record it if not."""
+        if self.runner.can_afford(work_s):
+            return True
+        self.skip(name)
+        return False
 
-        A load generator is no part of the swarm, so a change to it only explains an open problem.
-        """
-        if any(fix.set.items() <= other.set.items() for other in self.list_fixes()):
-            return
-        if not edits_load_generator(self.base.system, fix.set):
-            self.update(recommendations=(*self.summary.recommendations, fix))
-            return
-        reason = message("no_change.clients", change=fix.title)
-        self.add_open_problem(
-            OpenProblem(reason=reason, failover_index=fix.failover_index, client_change=fix)
-        )
-
-    def list_fixes(self) -> list[Recommendation]:
-        """Return the changes that have helped so far, including those to load generators."""
-        problems = self.summary.open_problems
-        on_clients = [each.client_change for each in problems if each.client_change]
-        return [*self.summary.recommendations, *on_clients]
-
-    def add_open_problem(self, problem: OpenProblem) -> None:
-        """Record why a problem has no recommendation."""
-        self.update(open_problems=(*self.summary.open_problems, problem))
+    def recommend(self, fix: Recommendation) -> int:
+        """Add a recommendation unless an earlier one includes its changes, and return its index."""
+        fixes = self.summary.recommendations
+        for index, other in enumerate(fixes):
+            if fix.set.items() <= other.set.items():
+                return index
+        self.update(recommendations=(*fixes, fix))
+        return len(fixes)
 
 
 def add_causes(summary: Summary, others: Iterable[Cause]) -> Summary:

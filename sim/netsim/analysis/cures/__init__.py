@@ -5,8 +5,8 @@
 - `search` tries changes until a goal is met. It reads evidence as `violations` of the checks, or as
   the `harm` of an event. `goals` lists the experiments that an answer must pass.
 - `performance` and `gain` measure the effect of a change, and `worth` whether to recommend it.
-- `recommendations`, `threshold_fixes`, `retry_storm`, `matrix_fixes` and `final_state` use these
-  for the advice of `netsim run`.
+- `cure` uses these for one problem of `netsim run`. `recommendations`, `retry_storm`,
+  `matrix_fixes` and `final_state` give it the goals of each kind of problem.
 - `memory_budget` keeps changes within the nodes' memory, `load_generator` marks what no advice may
   edit, and `rebalancing` says where the tasks go if a change adds nodes.
 - `patch` writes changes into the user's files.

@@ -7,20 +7,20 @@ is the same and the harm is clearly smaller.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import Any, Literal
+from typing import Any
 
 from netsim.analysis.capacity.diagnosis import Diagnosis
-from netsim.analysis.cures.change import ScenarioChange, join_changes
+from netsim.analysis.cures.change import ScenarioChange
+from netsim.analysis.cures.cure import Cure, iter_cures
 from netsim.analysis.cures.event_causes import (
     choose_cause_to_fix,
     iter_event_causes,
     iter_phase_settings,
     list_main_causes,
 )
-from netsim.analysis.cures.load_generator import edits_load_generator
 from netsim.analysis.cures.patch import describe_edits
 from netsim.analysis.cures.performance import (
     compare_performance,
@@ -32,12 +32,9 @@ from netsim.analysis.cures.performance import (
 from netsim.analysis.cures.rebalancing import list_rebalancing_notes
 from netsim.analysis.cures.remedies import propose_changes
 from netsim.analysis.cures.search import (
-    MAX_FURTHER_STEPS,
     Assessment,
-    Changes,
-    ChangeSearch,
+    Attempt,
     Goal,
-    OnTry,
 )
 from netsim.analysis.cures.worth import (
     is_about_requests,
@@ -61,7 +58,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.results.cost import estimate_price
 from netsim.results.records.accounts import WORK_KINDS
 from netsim.results.schema.failovers import FailoverMetrics
-from netsim.results.schema.summary import Performance, Recommendation
+from netsim.results.schema.summary import Performance, Recommendation, RecommendationGoal
 from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.models import ModelCache
@@ -121,14 +118,14 @@ class EventImpact(Assessment):
         evidence: The runs with the event.
         event_index: Its position among the faults and operations, in time order.
         cause: Decides which harm is measured. By default, that is the failed requests.
-        original_harm: The harm without any change, nearly all of which should go. With 0, all.
+        original: The impact without any change, nearly all of which should go. With None, all.
     """
 
     runner: Runner
     evidence: Evidence
     event_index: int = 0
     cause: Cause | None = None
-    original_harm: float = 0.0
+    original: EventImpact | None = None
 
     @cached_property
     def impact(self) -> Performance:
@@ -145,8 +142,26 @@ class EventImpact(Assessment):
         """Whether clients recovered with no more than the acceptable harm."""
         if self._must_be_lossless:
             return self.evidence.status == "pass"
-        outcomes = ("recovered", "degraded") if self.original_harm else ("recovered",)
-        return self.impact.outcome in outcomes and is_removed(self.original_harm, self.harm)
+        original_harm = self.original.harm if self.original else 0.0
+        outcomes = ("recovered", "degraded") if original_harm else ("recovered",)
+        return self.impact.outcome in outcomes and is_removed(original_harm, self.harm)
+
+    def justifies(self, change: ScenarioChange) -> bool:
+        """Return whether a change is worth its cost, after earlier ones have led to this impact."""
+        original = self.original or self
+        is_down = any(each.code == "single_replica" for each in original.list_causes())
+        lacks_capacity = self.cause and is_overload(self.cause) and not is_down
+        if self.impact.outcome == "recovered":
+            if original.impact.outcome not in ("recovered", None):
+                return False  # The earlier changes have ended the lasting outage.
+            if change.cost == "hardware" and not lacks_capacity:
+                return False  # More hardware hardly shortens any other outage that ends by itself.
+        # A costly change must be able to help by itself, measured against the original harm.
+        is_little_left = self.harm < MIN_REMOVED_FRACTION * original.harm
+        is_costly = change.cost == "hardware" or any(
+            kind.manual == "clients" or kind.is_workaround for kind in change.kinds
+        )
+        return not (is_little_left and is_costly)
 
     def improves_on(self, before: EventImpact) -> bool:
         """Return whether the outcome is better, or the harm is clearly smaller."""
@@ -251,91 +266,46 @@ def follow_recovery(runner: Runner, evidence: Evidence, event_index: int) -> Evi
     return runner.decide(evidence.experiment.await_recovery(), StoppingRule.exactly(evidence.runs))
 
 
-def find_remedy(
+def iter_event_fixes(
     runner: Runner,
     known: Evidence,
     cause: Cause,
     event_index: int,
-    stop: Callable[[], bool],
+    attempt: Attempt,
     workload: str | None = None,
-    *,
     guards: Sequence[Goal[Any]] = (),
-    may_edit_load: bool = False,
-    is_viable: Callable[[Changes], bool] = lambda changes: True,
-    on_try: OnTry = lambda change: None,
-) -> Recommendation | None:
-    """Search for changes that remove most of the harm of an event.
+) -> Iterator[Recommendation]:
+    """Yield alternative changes that remove most of the harm of an event.
 
     Args:
         runner: Decides the experiments.
         known: The runs with the event. Each change gets the same kind of run.
         cause: Decides which harm is measured.
         event_index: The position of the event in time order.
-        stop: Returns True if no further change should be tried.
+        attempt: The bounds of the search.
         workload: The one whose latency and errors are reported.
         guards: What a change must not make worse.
-        may_edit_load: Whether the settings of load generators are tried too.
-        is_viable: Returns False for changes that a calculation rules out.
-        on_try: Receives each change before it is simulated.
     """
     # The age of a polled task list at the time of the event is random, so one run is too few.
     runs = min(RUNS_TO_AVERAGE, known.runs) if cause.code == "stale_backends" else 1
     before = EventImpact(runner, repeat(runner, known, runs), event_index, cause)
-    is_down = any(each.code == "single_replica" for each in before.list_causes())
-    lacks_capacity = is_overload(cause) and not is_down
 
     def gather(experiment: Experiment, rule: StoppingRule) -> list[Evidence]:
         found = runner.decide(follow_tasks(runner.models, experiment, cause.where), rule)
         return [follow_recovery(runner, found, event_index)]
 
     def read(found: Sequence[Evidence]) -> EventImpact | None:
-        if not found[0].runs:
-            return None
-        return EventImpact(runner, found[0], event_index, cause, before.harm)
+        return replace(before, evidence=found[0], original=before) if found[0].runs else None
 
-    def admits(earlier: Changes, new: ScenarioChange) -> bool:
-        if not may_edit_load and edits_load_generator(known.experiment.system, new.cli_overrides):
-            return False
-        current = search.assess(goal, earlier) or before
-        is_wanted = _is_worth_adding(new, before, current, lacks_capacity=lacks_capacity)
-        return is_wanted and is_viable((*earlier, new))
+    def describe(cure: Cure[EventImpact]) -> Recommendation | None:
+        fix = recommend(runner, known, cure.change, cure.result.evidence, workload, event_index)
+        return fix if is_worth_recommending(fix.before, fix.after, cause) else None
 
-    goal = Goal(gather, read, StoppingRule.exactly(runs))
+    goals = {Goal(gather, read, StoppingRule.exactly(runs)): before}
     # Changes are tried side by side, unless a trial is so long that none may be wasted.
     is_cheap = not known.case_runs or runner.measure_work_s(known, 1) <= runner.effort.cheap_step_s
-    search = ChangeSearch(
-        known.experiment.with_changes, stop, admits, on_try, runner=runner if is_cheap else None
-    )
-    search.remember(goal, (), before)
-    for first_step in search.iter_steps(goal, (), guards):
-        changes = search.improve(goal, first_step, MAX_FURTHER_STEPS - 1, guards)
-        search_without_budget = replace(search, stop=lambda: False)
-        changes = search_without_budget.prune([], changes) or changes
-        found = search.assess(goal, changes)
-        assert found is not None
-        fix = recommend(runner, known, join_changes(changes), found.evidence, workload, event_index)
-        if is_worth_recommending(fix.before, fix.after, cause):
-            return fix
-    return None
-
-
-def _is_worth_adding(
-    change: ScenarioChange, original: EventImpact, current: EventImpact, *, lacks_capacity: bool
-) -> bool:
-    """Return whether a change is worth its cost, after earlier ones have led to `current`."""
-    if change.cli_additions:
-        return False
-    if current.impact.outcome == "recovered":
-        if original.impact.outcome not in ("recovered", None):
-            return False  # The earlier changes have ended the lasting outage.
-        if change.cost == "hardware" and not lacks_capacity:
-            return False  # More hardware hardly shortens any other outage that ends by itself.
-    # A costly change must be able to help by itself, measured against the original harm.
-    is_little_left = current.harm < MIN_REMOVED_FRACTION * original.harm
-    is_costly = change.cost == "hardware" or any(
-        kind.manual == "clients" or kind.is_workaround for kind in change.kinds
-    )
-    return not (is_little_left and is_costly)
+    batches = runner if is_cheap else None
+    return iter_cures(known.experiment, goals, attempt, describe, batches, guards=guards)
 
 
 def _is_estimate(evidence: Evidence) -> bool:
@@ -375,7 +345,7 @@ def recommend(
 
 
 def build_recommendation(
-    goal: Literal["thresholds", "capacity", "fault", "final_state"],
+    goal: RecommendationGoal,
     scenario: Scenario,
     change: ScenarioChange,
     before: Performance,

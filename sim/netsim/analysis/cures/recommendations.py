@@ -9,6 +9,7 @@ from typing import NamedTuple
 from netsim.analysis.capacity.bottlenecks.base import BottleneckCandidate
 from netsim.analysis.capacity.result import MaxLoad
 from netsim.analysis.cures.change import ScenarioChange, list_scaled_counts
+from netsim.analysis.cures.cure import Cure, iter_cures
 from netsim.analysis.cures.gain import choose_higher_load, find_higher_max_load
 from netsim.analysis.cures.harm import (
     build_recommendation,
@@ -18,8 +19,8 @@ from netsim.analysis.cures.harm import (
     repeat,
 )
 from netsim.analysis.cures.performance import compare_performance
-from netsim.analysis.cures.search import Goal, OnTry
-from netsim.analysis.cures.threshold_fixes import Cure, Misses, create_goal, iter_cures
+from netsim.analysis.cures.search import Attempt, Goal
+from netsim.analysis.cures.violations import Misses, create_goal
 from netsim.analysis.cures.worth import is_worth_recommending
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.improvement import MIN_CHANGE_FACTOR
@@ -57,25 +58,22 @@ def iter_verdict_fixes(
     verdict: Sequence[Evidence],
     workload: str | None,
     limit: CapacityLimit | None,
-    *,
-    may_edit_load: bool = False,
-    on_try: OnTry = lambda change: None,
+    attempt: Attempt,
 ) -> Iterator[Recommendation]:
     """Yield alternative ways to pass at the current load: the plain cure, then the cheapest.
 
     Args:
-        runner: Decides the experiments. The search may spend all of its budget.
+        runner: Decides the experiments.
         verdict: The evidence of `Runner.iter_verdict`.
         workload: The one whose latency and errors are reported.
         limit: The max load, if the current load exceeds it.
-        may_edit_load: Whether the settings of load generators are tried too.
-        on_try: Receives each change before it is simulated.
+        attempt: The bounds of the search.
     """
     original = verdict[0]
     goals = _list_verdict_goals(runner, verdict, limit)
     event_index = None if limit else _find_worst_event(original)
 
-    def describe(cure: Cure) -> Recommendation | None:
+    def describe(cure: Cure[Misses]) -> Recommendation | None:
         fix = _describe_cure(runner, original, cure, workload, event_index)
         if cure.is_first_step:
             fix = fix.model_copy(update={"is_first_step": True})
@@ -85,28 +83,18 @@ def iter_verdict_fixes(
         passes = cure.result.is_met and not Misses(verdict).is_met
         return fix if is_worth_recommending(fix.before, fix.after, passes=passes) else None
 
-    stop = runner.is_over_budget
-    return iter_cures(
-        runner,
-        original.experiment,
-        goals,
-        stop,
-        describe,
-        may_edit_load=may_edit_load,
-        starts_plain=True,
-        on_try=on_try,
-    )
+    return iter_cures(original.experiment, goals, attempt, describe, runner, starts_plain=True)
 
 
 def iter_headroom_fixes(
-    runner: Runner, verdict: Sequence[Evidence], limit: CapacityLimit, on_try: OnTry
+    runner: Runner, verdict: Sequence[Evidence], limit: CapacityLimit, attempt: Attempt
 ) -> Iterator[Recommendation]:
     """Yield alternative ways to relieve the confirmed bottlenecks, the cheapest first."""
     original = verdict[0]
     # A higher load is only a direction, and no promise.
     goals = _aim_at(runner, limit, choose_higher_load(limit.found), CHANGE.at_most(1))
 
-    def describe(cure: Cure) -> Recommendation | None:
+    def describe(cure: Cure[Misses]) -> Recommendation | None:
         change = _mention_full_client_pool(cure)
         figures = [Performance(), Performance()]
         if first_run := _repeat_with(runner, original, change):
@@ -118,12 +106,10 @@ def iter_headroom_fixes(
             return with_gain
         return None
 
-    return iter_cures(
-        runner, original.experiment, goals, runner.share_budget(), describe, on_try=on_try
-    )
+    return iter_cures(original.experiment, goals, attempt, describe, runner)
 
 
-def _mention_full_client_pool(cure: Cure) -> ScenarioChange:
+def _mention_full_client_pool(cure: Cure[Misses]) -> ScenarioChange:
     """Return the change of a cure, with a note if a load generator limits its effect."""
     change = cure.change
     pool = cure.result.find_full_client_pool()
@@ -164,7 +150,11 @@ def _aim_at(runner: Runner, limit: CapacityLimit, load: float, rule: StoppingRul
 
 
 def _describe_cure(
-    runner: Runner, original: Evidence, cure: Cure, workload: str | None, event_index: int | None
+    runner: Runner,
+    original: Evidence,
+    cure: Cure[Misses],
+    workload: str | None,
+    event_index: int | None,
 ) -> Recommendation:
     change = _mention_full_client_pool(cure)
     if not cure.result.is_met:

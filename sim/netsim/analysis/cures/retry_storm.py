@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from netsim.analysis.cures.harm import recommend
 from netsim.analysis.cures.remedies.callers import propose_no_retries
+from netsim.analysis.cures.remedies.shedding import has_passing_trigger
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.improvement import is_removed
 from netsim.analysis.experiment.runner import Runner
@@ -16,7 +17,6 @@ from netsim.core.messages import message
 from netsim.results.records.columns import OutcomeColumn
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.summary import Recommendation
-from netsim.scenario.schema.root import Scenario
 
 #: The part of a run, at its end, in which requests must still fail.
 RETRY_STORM_CHECK_FRACTION_OF_RUN = 0.1
@@ -29,7 +29,7 @@ def may_have_retry_storm(known: Evidence) -> bool:
     if _measure_final_error_rate(known.records[0]) < MIN_RETRY_STORM_ERROR_RATE:
         return False
     has_retries = next(propose_no_retries(scenario), None) is not None
-    return has_retries and _has_retry_storm_trigger(scenario)
+    return has_retries and has_passing_trigger(scenario)
 
 
 def find_retry_storm(
@@ -50,13 +50,6 @@ def find_retry_storm(
         cause = Cause(code=CauseCode.RETRY_STORM, where=clients[0], message=text)
         return cause, recommend(runner, known, change, after, workload)
     return None
-
-
-def _has_retry_storm_trigger(scenario: Scenario) -> bool:
-    """Return whether something could start a retry storm: a task change or a peak in the load."""
-    rates = (load.rate for load in scenario.load.values() if load.rate)
-    has_peak = any(rate.points[-1][1] < rate.peak_per_s for rate in rates)
-    return has_peak or scenario.has_task_changes
 
 
 def _measure_final_error_rate(record: RunRecord) -> float:

@@ -15,10 +15,11 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cmp_to_key, partial
 from itertools import chain, groupby, islice
-from typing import Any, Generic, Self, TypeVar
+from typing import Any, Generic, NamedTuple, Self, TypeVar
 
 from netsim.analysis.cures.catalog import COSTS
 from netsim.analysis.cures.change import ScenarioChange, adapt_to_autoscalers, add_change
+from netsim.analysis.cures.load_generator import edits_load_generator
 from netsim.analysis.cures.memory_budget import compute_memory_shortages
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
@@ -66,6 +67,10 @@ class Assessment(ABC):
         """Return whether this is known to be the same problem as `other`, and no larger."""
         return False
 
+    def justifies(self, change: ScenarioChange) -> bool:
+        """Return whether what is left of the problem is worth the cost of a further change."""
+        return True
+
     @abstractmethod
     def propose_changes(self) -> Iterable[ScenarioChange]:
         """Yield changes that address what the simulation recorded, the most promising first."""
@@ -109,6 +114,26 @@ class Goal(Generic[AssessmentT]):
             if not is_update_setting or self.stopped is None or str(path[1]) in self.stopped:
                 return True
         return False
+
+
+class Attempt(NamedTuple):
+    """The bounds of one search for a cure.
+
+    Attributes:
+        stop: Returns True if no further change should be tried.
+        on_try: Receives each change before it is simulated.
+        may_edit_load: Whether the settings of load generators are tried too.
+    """
+
+    stop: Callable[[], bool]
+    on_try: OnTry
+    may_edit_load: bool = False
+
+    def admits(self, system: Scenario, change: ScenarioChange) -> bool:
+        """Return whether a change can become a recommendation."""
+        if change.cli_additions:
+            return False
+        return self.may_edit_load or not edits_load_generator(system, change.cli_overrides)
 
 
 def _is_first_or_in_swarm(earlier: Changes, new: ScenarioChange) -> bool:

@@ -20,13 +20,18 @@ from netsim.analysis.cures.event_causes import (
 )
 from netsim.analysis.cures.goals import find_damage
 from netsim.analysis.cures.remedies import propose_changes, propose_together
-from netsim.analysis.cures.search import Assessment
+from netsim.analysis.cures.search import Assessment, Goal
 from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.improvement import is_closer, is_larger
+from netsim.analysis.experiment.judging import check_deployment
+from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.experiment.stopping import CLEAR_MARGIN, StoppingRule
 from netsim.core.cause import Cause, has_trait
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.results.findings import collect_findings
 from netsim.results.impact.causes import measure_causes
+from netsim.results.impact.outcome import is_missed
 from netsim.scenario.findings import Finding
 from netsim.scenario.peaks import has_constant_load
 
@@ -312,3 +317,40 @@ def _measure_overload(evidence: Evidence) -> float:
     if trial is None:
         return 1.0
     return math.prod(max(1.0, demand) for demand in trial.demands.values())
+
+
+class Misses(Violations):
+    """Violations for which a wide interval alone is no reason for a further change."""
+
+    @cached_property
+    def unmet(self) -> list[Evidence]:
+        """The evidence with a check that is missed, or undecided and near its limit."""
+        # A confirmed bottleneck is one even if a single run happens to pass.
+        unmet = (x for x in self.evidence if self.suspects or _is_unmet(x))
+        return sorted(unmet, key=lambda each: each.severity, reverse=True)
+
+
+def _is_unmet(evidence: Evidence) -> bool:
+    checks = [each for each in evidence.checks if not (each.relative or each.is_model_caveat)]
+    margins = (x.margin for x in checks if x.status == "inconclusive" and x.margin is not None)
+    is_close = evidence.runs > 1 and any(each < CLEAR_MARGIN for each in margins)
+    return (
+        not evidence.runs
+        or is_close
+        or any(map(is_missed, checks))
+        or any(list_exhausted(evidence))
+    )
+
+
+def create_goal(
+    runner: Runner, experiments: Sequence[Experiment], rule: StoppingRule
+) -> Goal[Misses]:
+    """Return the goal that some experiments pass on a changed scenario."""
+
+    def gather(base: Experiment, rule: StoppingRule) -> list[Evidence]:
+        blocked = check_deployment(experiments[0].on(base)) if base.changes else None
+        if blocked:
+            return [blocked]
+        return [runner.decide(each.on(base), rule) for each in experiments]
+
+    return Goal(gather, Misses, rule)

@@ -115,14 +115,6 @@ class RunStore:
         """The work for a step that could use up the budget: half of what is left."""
         return self.left_s / 2
 
-    def share_budget(self) -> Callable[[], bool]:
-        """Return a test of whether the current `share_s` is spent.
-
-        It ends a search that may find nothing while the later steps still have room.
-        """
-        limit_s = self.work_s + self.share_s
-        return lambda: self.work_s >= limit_s
-
     @contextmanager
     def outside_budget(self) -> Iterator[None]:
         """Do work that the user has asked for. Only the largest budget limits it."""

@@ -10,9 +10,8 @@ from netsim.analysis.result_base import AnalysisModel
 from netsim.core.messages import Message
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.manifest import ScenarioIdentity
-from netsim.results.schema.summary import GuessedFact
+from netsim.results.schema.summary import GuessedFact, Problem
 from netsim.results.schema.thresholds import Status, ThresholdResult
-from netsim.scenario.findings import Finding
 
 GoalKind = Literal["thresholds", "update", "n_plus", "spine", "node", "restarts", "one_copy"]
 
@@ -158,7 +157,7 @@ class FixData(AnalysisModel):
         accepted: The services whose outages were set aside.
         price_per_h: The price of nodes and traffic before and after the patch, if it is known.
         failure_matrix: The failure matrix of the patched files, worst first.
-        risks: The findings of the patched files that can harm users, worst first.
+        problems: What is left in the patched files, worst first, as in the result of a run.
         guesses: The discrete facts that no input states.
         notes: Caveats.
         hostnames: The user's hostnames by node name.
@@ -179,7 +178,7 @@ class FixData(AnalysisModel):
     price_per_h: tuple[float | None, float | None] = (None, None)
     currency: str | None = None
     failure_matrix: tuple[FailureImpact, ...] = ()
-    risks: tuple[Finding, ...] = ()
+    problems: tuple[Problem, ...] = ()
     guesses: tuple[GuessedFact, ...] = ()
     notes: tuple[Message, ...] = ()
     hostnames: dict[str, str] = Field(default_factory=dict)

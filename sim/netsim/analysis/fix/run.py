@@ -41,6 +41,7 @@ from netsim.network.limits.base import NEAR_LIMIT_USAGE_FRACTION
 from netsim.results.cost import estimate_price
 from netsim.results.docker_releases import list_newer_release_notes
 from netsim.results.findings import collect_findings
+from netsim.results.problems import list_problems
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.results.schema.summary import Summary
@@ -126,7 +127,7 @@ def fix(
         price_per_h=(_estimate_price_per_h(scenario), _estimate_price_per_h(patched)),
         currency=scenario.price.currency if scenario.price else None,
         failure_matrix=matrix.failure_matrix,
-        risks=_list_risks(patched),
+        problems=list_problems(matrix, _collect_findings(patched)),
         guesses=describe_guesses(scenario),
         notes=(*_list_caveats(fixer, patched), *filter(None, notes)),
         hostnames=get_hostnames(patched),
@@ -141,11 +142,10 @@ def fix(
     return data, patch
 
 
-def _list_risks(scenario: Scenario) -> tuple[Finding, ...]:
+def _collect_findings(scenario: Scenario) -> list[Finding]:
     with suppress(ScenarioError):  # The goal on the thresholds says that tasks do not fit.
-        findings = collect_findings(build_model(scenario, audit=True))
-        return tuple(each for each in findings if each.is_risk)
-    return ()
+        return collect_findings(build_model(scenario, audit=True))
+    return []
 
 
 def _validate(scenario: Scenario, files: list[str], goals: Goals) -> None:

@@ -74,14 +74,15 @@ def list_known_tiles(result: ResultData, view: RunView) -> list[StatTile]:
     """Return the tiles of a report, without those whose figure would be a guess."""
     known = view.unknowns
     summary = result.summary
+    limits = [StatTile(*each) for each in view.service_limits[:1]]
     if known is None:
-        return list(list_run_tiles(result, view))
-    worst = known.risks[0].harm if known.risks else HarmLevel.NONE
+        return [*limits, *list_run_tiles(result, view)]
+    worst = view.risks[0].harm if view.risks else HarmLevel.NONE
     tiles = [
         StatTile(
             "Risks",
-            str(len(known.risks)),
-            f"the worst: {_NAME_BY_HARM[worst]}" if known.risks else "",
+            str(len(view.risks)),
+            f"the worst: {_NAME_BY_HARM[worst]}" if view.risks else "",
             choose_tone(worst),
         )
     ]
@@ -91,6 +92,7 @@ def list_known_tiles(result: ResultData, view: RunView) -> list[StatTile]:
         tiles.append(StatTile("If a node fails", _NAME_BY_HARM[row.harm], detail, row.tone))
     elif summary.failure_matrix:
         tiles.append(_build_node_failure_tile(result))
+    tiles += limits
     if summary.capacity and view.max_load:
         tiles.append(StatTile(*view.max_load))
     for ceiling in summary.cpu_ceilings[:1]:

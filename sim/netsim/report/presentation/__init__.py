@@ -15,7 +15,7 @@ from netsim.report.presentation.cost import COST_NOTE, list_cost_rows
 from netsim.report.presentation.defaults import list_default_notes
 from netsim.report.presentation.events import describe_events
 from netsim.report.presentation.failure_matrix import describe_failure_matrix
-from netsim.report.presentation.findings import describe_request_path, list_findings
+from netsim.report.presentation.findings import describe_request_path, list_findings, list_risks
 from netsim.report.presentation.recommendations import (
     describe_data_advice,
     list_advice_notes,
@@ -95,6 +95,7 @@ def build_run_view(result: ResultData) -> RunView:
         ],
         default_notes=list_default_notes(summary),
         next_step=capacity.describe_next_step(summary),
+        risks=list_risks(result),
         findings=list_findings(result.findings),
         not_modeled=list_findings(result.summary.not_modeled),
         data_advice=describe_data_advice(result),

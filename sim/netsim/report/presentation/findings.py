@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterable
 
 from netsim.core.formatting import join_with_conjunction
 from netsim.core.grouping import group_by_key
 from netsim.report.messages import render
 from netsim.report.presentation.view import FindingRow
+from netsim.results.result import ResultData
 from netsim.scenario.findings import (
     FINDING_NEWER_ENGINE,
     FINDING_REFUSED_BY_DOCKER,
@@ -44,12 +46,23 @@ def list_findings(findings: Iterable[Finding]) -> list[FindingRow]:
             _is_prominent(finding),
             finding.harm,
             _write_headline(finding),
-            finding.is_risk and finding.kind.group == "stack",
         )
         for finding in findings
         # The section on assumptions shows these.
         if finding.code not in ("assumed-input", FINDING_REQUEST_PATH)
     ]
+
+
+def list_risks(result: ResultData) -> list[FindingRow]:
+    """Return the problems that the input alone shows, the worst first.
+
+    Once all inputs are given, only those of stack files count. The runs show the others.
+    """
+    findings = [each.finding for each in result.summary.problems if each.finding]
+    rows = list_findings(x for x in findings if result.summary.unknowns or x.kind.group == "stack")
+    if len({each.file for each in result.findings if each.line}) > 1:
+        return list(dict.fromkeys(rows))
+    return [x._replace(location=re.sub(r".*:", "line ", x.location)) for x in dict.fromkeys(rows)]
 
 
 def _write_headline(finding: Finding) -> str:

@@ -49,15 +49,19 @@ _JOB_AND_SESSION_EFFECT_FORMATS: tuple[tuple[str, str, str, Callable[[float], st
 
 
 def list_recommendations(result: ResultData) -> list[RecommendationView]:
-    """Describe the recommended changes in their order."""
-    return [describe_recommendation(result, each) for each in result.summary.recommendations]
+    """Describe the recommended changes, those for the worst problems first."""
+    fixes = result.summary.recommendations
+    order = dict.fromkeys(
+        [*(i for x in result.summary.problems for i in x.cures), *range(len(fixes))]
+    )
+    return [describe_recommendation(result, fixes[index]) for index in order]
 
 
 def describe_data_advice(result: ResultData) -> str:
     """Return what to do first if a failure loses data, or "". No simulated change can cure that."""
-    rows = result.summary.failure_matrix
-    stores = dict.fromkeys(x for row in rows if not row.has_two_writers for x in row.lost_data)
-    overlapping = [row.target for row in rows if row.has_two_writers]
+    problems = result.summary.problems
+    stores = [each.subjects[0] for each in problems if each.cause == "data_lost"]
+    overlapping = [each.subjects[0] for each in problems if each.cause == "two_copies"]
     steps = []
     if overlapping:
         names = join_with_conjunction(overlapping, limit=3)
@@ -72,7 +76,10 @@ def describe_data_advice(result: ResultData) -> str:
 def list_advice_notes(result: ResultData) -> list[str]:
     """Say why the verdict or the worst failure has no recommendation, or that none is needed."""
     texts = []
-    for each in result.summary.open_problems:
+    first_by_reason = {each.reason: each for each in reversed(result.summary.problems)}
+    for each in result.summary.problems:
+        if each.reason is None or first_by_reason[each.reason] is not each:
+            continue
         reason = render(each.reason)
         if (index := each.failure_matrix_index) is not None:
             condition = format_failure_condition(result.summary.failure_matrix[index])

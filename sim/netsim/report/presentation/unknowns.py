@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 
 from netsim.core.formatting import format_count, format_number, format_rps, join_with_conjunction
@@ -11,14 +10,13 @@ from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import Message
 from netsim.core.portability import quote_arguments
 from netsim.report.messages import render
-from netsim.report.presentation.findings import list_findings, summarize_not_modeled
-from netsim.report.presentation.view import FindingRow, NodeLossRow, Tone, UnknownsView
+from netsim.report.presentation.findings import summarize_not_modeled
+from netsim.report.presentation.view import NodeLossRow, Tone, UnknownsView
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import CpuCeiling, Summary
 from netsim.scenario.assumptions import Unknown
 from netsim.scenario.findings import (
     FINDING_NOT_CHECKED,
-    FINDING_REFUSED_BY_DOCKER,
     FINDING_REQUEST_PATH,
 )
 
@@ -52,7 +50,6 @@ def describe_unknowns(result: ResultData) -> UnknownsView | None:
     return UnknownsView(
         scope=f"Unknown: {_name(summary.unknowns)}. {_describe_scope(summary)}",
         request_path=_describe_path(path.detail) if path else "",
-        risks=list_risks(result),
         node_losses=list(_list_node_losses(summary)),
         ceilings=_describe_ceilings(summary) if "cpu" in summary.unknowns else [],
         not_checked=render(unchecked.detail) if unchecked else "",
@@ -79,15 +76,6 @@ def _describe_scope(summary: Summary) -> str:
 def name_assumed(summary: Summary) -> str:
     """Return the condition of a simulated figure, such as `the assumed nodes`, or ""."""
     return f"the assumed {_name(summary.unknowns)}" if summary.unknowns else ""
-
-
-def list_risks(result: ResultData) -> list[FindingRow]:
-    """Return the findings that can harm users, the worst first. One stands for Docker's errors."""
-    risks = (x for x in result.findings if x.is_risk and x.code != FINDING_REFUSED_BY_DOCKER)
-    rows = list_findings(risks)
-    if len({each.file for each in result.findings if each.line}) > 1:
-        return rows
-    return [row._replace(location=re.sub(r".*:", "line ", row.location)) for row in rows]
 
 
 def choose_tone(harm: HarmLevel) -> Tone:

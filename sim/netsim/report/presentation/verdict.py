@@ -24,9 +24,10 @@ from netsim.report.presentation.events import (
     refer_to_event,
 )
 from netsim.report.presentation.failure_matrix import describe_worst_case
+from netsim.report.presentation.findings import list_risks
 from netsim.report.presentation.parts import INCOMPLETE, describe_missing_parts
 from netsim.report.presentation.phrases import join_range, to_sentence
-from netsim.report.presentation.unknowns import list_risks, name_assumed
+from netsim.report.presentation.unknowns import name_assumed
 from netsim.report.presentation.view import Tone, Verdict
 from netsim.results.result import ResultData
 from netsim.results.schema.thresholds import ThresholdResult

@@ -249,7 +249,6 @@ class FindingRow(NamedTuple):
         is_prominent: Whether a short report should show it.
         harm: What it does to the users.
         headline: Its short form, such as "Each update takes api or db down".
-        is_stack_risk: Whether it can harm users, and a stack file alone shows it.
     """
 
     severity: Severity
@@ -260,7 +259,6 @@ class FindingRow(NamedTuple):
     is_prominent: bool
     harm: HarmLevel = HarmLevel.NONE
     headline: str = ""
-    is_stack_risk: bool = False
 
 
 class NodeLossRow(NamedTuple):
@@ -278,7 +276,6 @@ class UnknownsView(NamedTuple):
     Attributes:
         scope: What is unknown, and what the report therefore shows.
         request_path: Where the requests are taken to go, or an empty string.
-        risks: The findings that can harm users, the worst first.
         node_losses: The worst first. Empty if crashes were simulated.
         ceilings: Sentences on the CPUs that the services can use. Empty if a CPU time is known.
         not_checked: The variables and files that are missing, or an empty string.
@@ -289,7 +286,6 @@ class UnknownsView(NamedTuple):
 
     scope: str
     request_path: str
-    risks: list[FindingRow]
     node_losses: list[NodeLossRow]
     ceilings: list[str]
     not_checked: str
@@ -327,6 +323,7 @@ class RunView(NamedTuple):
         assumption_notes: Sentences on assumptions that are not values, such as an added proxy.
         default_notes: A paragraph on each default that decides a part of the result.
         next_step: How to replace the most influential assumption, or an empty string.
+        risks: The problems that the input alone shows, the worst first.
         findings: The findings by decreasing severity.
         not_modeled: The settings that the simulation leaves out.
         data_advice: How to keep the data that a failure would lose, or an empty string.
@@ -358,6 +355,7 @@ class RunView(NamedTuple):
     assumption_notes: list[str]
     default_notes: list[str]
     next_step: str
+    risks: list[FindingRow]
     findings: list[FindingRow]
     not_modeled: list[FindingRow]
     data_advice: str = ""

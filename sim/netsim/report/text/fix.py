@@ -56,6 +56,7 @@ def render_fix_text(fix: FixData, next_step: str = "", *, verbose: bool = False)
     old_price, new_price = (format_monthly_cost(each, fix.currency) for each in fix.price_per_h)
     if old_price != new_price:
         rows.append(("", "Cost per month", old_price, new_price))
+    risks = list_findings(each.finding for each in fix.problems if each.finding)
     title = "VERIFIED" if fix.status == "pass" else "GOALS"
     sections = (
         format_section(
@@ -74,7 +75,7 @@ def render_fix_text(fix: FixData, next_step: str = "", *, verbose: bool = False)
         _format_remaining_failures(fix, verbose=verbose),
         format_section(
             "REMAINING RISKS (worst first; netsim check gives their fixes)",
-            *(wrap(f"{each.headline}.", "  - ") for each in list_findings(fix.risks)),
+            *dict.fromkeys(wrap(f"{each.headline}.", "  - ") for each in risks),
         ),
         format_notes(_list_notes(fix)),
         _format_thresholds(fix),

@@ -92,8 +92,11 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
     """
     unknowns = set(result.summary.unknowns)
     sections = _list_all_sections(result, view, verbose=verbose)
-    if view.unknowns:
-        sections.insert(0, build_risks_section(view.unknowns.risks))
+    # Without all inputs, they are the main result. With them, they follow the recommendations.
+    titles = [each.title for each in sections]
+    sections.insert(
+        0 if view.unknowns else titles.index("Findings"), build_risks_section(view.risks)
+    )
     return [
         each
         for each in sections
@@ -164,8 +167,7 @@ def _list_all_sections(result: ResultData, view: RunView, *, verbose: bool) -> l
     if view.unknowns and result.summary.load_rps:
         rank = Rank.SUPPORTING if view.matrix.rows else Rank.MAIN
         sections.append(build_ceilings_section(view.unknowns, rank))
-    has_risks = any(row.is_stack_risk for row in view.findings)
-    rank = Rank.SUPPORTING if view.unknowns or has_risks else Rank.MAIN
+    rank = Rank.SUPPORTING if view.unknowns or view.risks else Rank.MAIN
     sections.append(
         TextSection("Defaults", "assumed, and they may matter", [*view.default_notes], rank)
     )
@@ -194,24 +196,12 @@ def _build_recommendations_section(view: RunView, *, verbose: bool) -> TextSecti
 
 def _build_findings_section(view: RunView, *, verbose: bool) -> TextSection:
     """Return the findings that are not listed as risks. Those on lost data are never cut."""
-    rows = view.findings
-    if view.unknowns:
-        rows = [row for row in rows if verbose and row not in view.unknowns.risks]
+    risks = {row.problem for row in view.risks}
+    rows = [x for x in view.findings if x.problem not in risks and (verbose or not view.unknowns)]
     losses = len({row.code for row in rows if row.harm is HarmLevel.DATA_LOSS})
     is_main = losses or any(row.severity == "error" for row in rows)
-    risks = [row for row in rows if row.is_stack_risk]
-    if verbose or not risks:
-        blocks = list(_list_findings(rows, verbose=verbose))
-        rank = Rank.MAIN if is_main else Rank.SUPPORTING
-        return TextSection("Findings", "", blocks, rank, losses)
-    # The risks that a stack file alone shows stay on the screen once its inputs are given.
-    urgent = [x for x in rows if x.harm is HarmLevel.DATA_LOSS or x.severity == "error"]
-    blocks = list(_list_findings(urgent, verbose=False, mentions_hidden=False))
-    if others := [row.headline for row in risks if row not in urgent]:
-        blocks.append(ListEntry("+ " if urgent else "", ". ".join(others) + ".", []))
-    kept = len(blocks)
-    blocks += _list_findings([x for x in rows if x not in (*urgent, *risks)], verbose=False)
-    return TextSection("Findings", "", blocks, Rank.MAIN, kept)
+    blocks = list(_list_findings(rows, verbose=verbose))
+    return TextSection("Findings", "", blocks, Rank.MAIN if is_main else Rank.SUPPORTING, losses)
 
 
 def _build_thresholds_section(result: ResultData, view: RunView) -> TextSection:
@@ -417,7 +407,7 @@ def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[SectionCo
 
 
 def _list_findings(
-    findings: Sequence[FindingRow], *, verbose: bool, mentions_hidden: bool = True
+    findings: Sequence[FindingRow], *, verbose: bool
 ) -> Iterator[SectionContentBlock]:
     """Yield the problems and warnings to print for a run.
 
@@ -436,7 +426,7 @@ def _list_findings(
         if similar and not verbose:
             title += f" (+{similar} similar)"
         yield ListEntry("", title, details)
-    yield from _mention_hidden(len(findings) - len(shown) if shown and mentions_hidden else 0)
+    yield from _mention_hidden(len(findings) - len(shown) if shown else 0)
 
 
 def _list_not_modeled(result: ResultData, *, verbose: bool) -> list[SectionContentBlock]:

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import re
 import textwrap
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
 from itertools import takewhile
 from typing import get_args
 
 from netsim.core.portability import IS_WINDOWS
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.presentation import build_run_view
-from netsim.report.presentation.view import UnknownsView, Verdict
+from netsim.report.presentation.view import FindingRow, UnknownsView, Verdict
 from netsim.report.text.layout import (
     INDENT_COLUMNS,
     break_long_lines,
@@ -133,11 +134,11 @@ def _render_parts(result: ResultData, report_path: str | None, *, verbose: bool)
             set(result.summary.unknowns) == set(get_args(Unknown)) or not result.workload_metrics
         )
         height = MAX_LINES_WITHOUT_INPUTS if knows_nothing else MAX_LINES
-        parts = _fit_with_risks(header, sections, view.unknowns, height - closing_lines)
+        fit = partial(_fit_at_once, break_long_lines(header))
+        parts = _fit_with_risks(fit, sections, view.risks, height - closing_lines)
     else:
-        has_search = result.summary.capacity is not None
-        max_lines = MAX_LINES - closing_lines
-        parts = _fit(break_long_lines(header), sections, max_lines, has_search=has_search)
+        fit = partial(_fit, break_long_lines(header), has_search=bool(result.summary.capacity))
+        parts = _fit_with_risks(fit, sections, view.risks, MAX_LINES - closing_lines)
     report = report_path and f"Report: {report_path}"
     closing = (name_omitted_sections(parts), next_step, report, verdict)
     return parts | {"Verdict": "\n".join(filter(None, closing))}
@@ -156,20 +157,26 @@ def _format_next_step(unknowns: UnknownsView | None) -> str:
 
 
 def _fit_with_risks(
-    header: str, sections: Sequence[TextSection], unknowns: UnknownsView, max_lines: int
+    fit: Callable[[Sequence[TextSection], int], dict[str, str]],
+    sections: Sequence[TextSection],
+    risks: Sequence[FindingRow],
+    max_lines: int,
 ) -> dict[str, str]:
     """Fit the other sections first, and give the risks all lines that are left."""
-    parts = {"Header": break_long_lines(header)}
+    if not risks:
+        return fit(sections, max_lines)
+    usual = fit_risks(risks, _format_narrow_section, MIN_RISK_LINES)
     others = [each for each in sections if each.title != RISKS_TITLE]
-    reserved = 0
-    if unknowns.risks:
-        usual = fit_risks(unknowns.risks, _format_narrow_section, MIN_RISK_LINES)
-        reserved = count_lines({RISKS_TITLE: usual})
-    parts |= fit_sections(others, _format_narrow_section, max_lines - count_lines(parts) - reserved)
-    if unknowns.risks:
-        room = max_lines - count_lines(parts) - 1
-        parts[RISKS_TITLE] = fit_risks(unknowns.risks, _format_narrow_section, room)
+    parts = fit(others, max_lines - count_lines({RISKS_TITLE: usual}))
+    parts[RISKS_TITLE] = fit_risks(
+        risks, _format_narrow_section, max_lines - count_lines(parts) - 1
+    )
     return {title: parts[title] for title in ("Header", *(each.title for each in sections))}
+
+
+def _fit_at_once(header: str, sections: Sequence[TextSection], max_lines: int) -> dict[str, str]:
+    parts = {"Header": header}
+    return parts | fit_sections(sections, _format_narrow_section, max_lines - count_lines(parts))
 
 
 def _fit(

@@ -7,6 +7,7 @@ from typing import Literal
 from pydantic import Field
 
 from netsim.core.cause import Cause
+from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import Message, message
 from netsim.core.missing_parts import MissingPart
 from netsim.core.stats.intervals import Estimate, RoundedFloat
@@ -32,6 +33,7 @@ StepName = Literal[
     "failure_fix",
     "headroom",
 ]
+RecommendationGoal = Literal["thresholds", "capacity", "fault", "final_state", "failure_matrix"]
 AssumptionKind = Literal[
     "cpu_time", "cores", "node_count", "roles", "load", "share", "release", "other", "default"
 ]
@@ -244,7 +246,7 @@ class Performance(OtherWork):
 class Recommendation(ResultModel):
     """A change to the scenario that helped when it was simulated."""
 
-    goal: Literal["thresholds", "capacity", "fault", "final_state", "failure_matrix"]
+    goal: RecommendationGoal
     """What it improves: the thresholds at the current load, the maximum load, the impact of one of
     the scenario's faults or operations, the thresholds once those are over, or a row
     of the failure matrix."""
@@ -282,17 +284,41 @@ class Recommendation(ResultModel):
     that does not end was extrapolated to it."""
 
 
-class OpenProblem(ResultModel):
-    """A failing verdict, a lack of headroom or the worst failure, without a recommendation."""
+class Problem(ResultModel):
+    """Something that harms users, or would under a condition."""
 
-    reason: Message
-    """Why it has none."""
+    source: Literal["finding", RecommendationGoal]
+    """What showed it: a finding alone, or the part of the result that `Recommendation.goal` names.
+    That is also its condition. For `capacity`, the load must grow."""
+    harm: HarmLevel
+    """What it does to the users."""
+    cause: str = ""
+    """The code of its cause or finding. Empty if none was found."""
+    subjects: tuple[str, ...] = ()
+    """The services, nodes or workloads that it is about."""
+    is_present: bool = False
+    """Whether it shows in the scenario's own runs, or misses one of its thresholds."""
+    finding: Finding | None = None
+    """The finding that predicts it without a simulation, with its place and its fix."""
     failure_matrix_index: int | None = None
-    """For a failure: the index of its row in summary.failure_matrix."""
+    """The index of the row in summary.failure_matrix that has its event and its figures."""
     failover_index: int | None = None
     """For one of the scenario's own events: its index in failovers."""
+    cures: tuple[int, ...] = ()
+    """The indexes of the changes in summary.recommendations that help."""
+    reason: Message | None = None
+    """Why a search found none."""
     client_change: Recommendation | None = None
     """A change that helped, but is not recommended because it edits a load generator."""
+
+    @property
+    def rank(self) -> tuple[int, bool, int]:
+        """A sort key for the order of harm. Of the outages, those that are present come first."""
+        return (
+            min(self.harm.rank, HarmLevel.LASTING_OUTAGE.rank),
+            not self.is_present,
+            self.harm.rank,
+        )
 
 
 class OtherValueResult(ResultModel):
@@ -480,8 +506,8 @@ class Summary(ResultModel):
     """The thresholds that this placement misses. It is simulated only if they are in doubt."""
     recommendations: tuple[Recommendation, ...] = ()
     """Changes that helped: first for the verdict, then against failures, then for headroom."""
-    open_problems: tuple[OpenProblem, ...] = ()
-    """What no recommendation addresses."""
+    problems: tuple[Problem, ...] = ()
+    """What the findings, the thresholds, the max load and the matrix have shown, worst first."""
     skipped_steps: tuple[StepName, ...] = ()
     """The steps of the analysis that did not fit its budget, in whole or in part."""
     missing_parts: tuple[MissingPart, ...] = ()
@@ -518,6 +544,11 @@ class Summary(ResultModel):
     NUMBER."""
     trials: int = 0
     """Number of additional simulations behind this summary."""
+
+    @property
+    def open_problems(self) -> list[Problem]:
+        """The `problems` for which a search found no recommendation."""
+        return [each for each in self.problems if each.reason]
 
     @property
     def estimates(self) -> list[AssumedInput]:

@@ -21,11 +21,11 @@ from netsim.scenario.schema.work import UNLIMITED_WORKERS, CallSpec
 WAIT_FRACTION_OF_TIMEOUT = 0.5
 
 
-def _has_passing_trigger(scenario: Scenario) -> bool:
+def has_passing_trigger(scenario: Scenario) -> bool:
     """Return whether an event or a peak in the load can leave a backlog behind."""
     rates = [load.rate for load in scenario.load.values() if load.rate]
     has_peak = any(rate.points[-1][1] < rate.peak_per_s for rate in rates)
-    return has_peak or bool(scenario.faults or scenario.operations)
+    return has_peak or scenario.has_task_changes or scenario.has_planned_events
 
 
 def _compute_wait_ps(scenario: Scenario, service: str) -> int | None:
@@ -38,7 +38,7 @@ def _compute_wait_ps(scenario: Scenario, service: str) -> int | None:
                 timeouts_ps.append(client.timeout)
             if isinstance(client, CallSpec) and path[1] not in names:
                 names.append(str(path[1]))
-    if not timeouts_ps or not _has_passing_trigger(scenario):
+    if not timeouts_ps or not has_passing_trigger(scenario):
         return None
     return round(WAIT_FRACTION_OF_TIMEOUT * min(timeouts_ps))
 

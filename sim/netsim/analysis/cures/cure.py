@@ -1,112 +1,68 @@
-"""The search for the changes with which failing experiments pass."""
+"""The search for the changes that cure one problem, whatever its goals are."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import cached_property
 from itertools import chain
-from typing import NamedTuple
+from typing import Any, Generic, NamedTuple
 
 from netsim.analysis.cures.change import ScenarioChange, join_changes
-from netsim.analysis.cures.load_generator import edits_load_generator
 from netsim.analysis.cures.remedies import propose_changes
 from netsim.analysis.cures.search import (
     MAX_FURTHER_STEPS,
+    AssessmentT,
+    Attempt,
     Changes,
     ChangeSearch,
     Goal,
-    OnTry,
     rank_by_cost,
 )
-from netsim.analysis.cures.violations import Violations, list_exhausted
-from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
-from netsim.analysis.experiment.judging import check_deployment
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.experiment.stopping import CLEAR_MARGIN, StoppingRule
-from netsim.results.impact.outcome import is_missed
 from netsim.results.schema.summary import Recommendation
 
 
-class Misses(Violations):
-    """Violations for which a wide interval alone is no reason for a further change."""
-
-    @cached_property
-    def unmet(self) -> list[Evidence]:
-        """The evidence with a check that is missed, or undecided and near its limit."""
-        # A confirmed bottleneck is one even if a single run happens to pass.
-        unmet = (x for x in self.evidence if self.suspects or _is_unmet(x))
-        return sorted(unmet, key=lambda each: each.severity, reverse=True)
-
-
-def _is_unmet(evidence: Evidence) -> bool:
-    checks = [each for each in evidence.checks if not (each.relative or each.is_model_caveat)]
-    margins = (x.margin for x in checks if x.status == "inconclusive" and x.margin is not None)
-    is_close = evidence.runs > 1 and any(each < CLEAR_MARGIN for each in margins)
-    return (
-        not evidence.runs
-        or is_close
-        or any(map(is_missed, checks))
-        or any(list_exhausted(evidence))
-    )
-
-
-class Cure(NamedTuple):
+class Cure(NamedTuple, Generic[AssessmentT]):
     """A change, and what the last goal of its search showed with it."""
 
     change: ScenarioChange
-    result: Misses
+    result: AssessmentT
     #: Whether it removes only the main cause, and a change that goes further follows.
     is_first_step: bool = False
 
 
-def create_goal(
-    runner: Runner, experiments: Sequence[Experiment], rule: StoppingRule
-) -> Goal[Misses]:
-    """Return the goal that some experiments pass on a changed scenario."""
-
-    def gather(base: Experiment, rule: StoppingRule) -> list[Evidence]:
-        blocked = check_deployment(experiments[0].on(base)) if base.changes else None
-        if blocked:
-            return [blocked]
-        return [runner.decide(each.on(base), rule) for each in experiments]
-
-    return Goal(gather, Misses, rule)
-
-
 def iter_cures(
-    runner: Runner,
     base: Experiment,
-    goals: Mapping[Goal[Misses], Misses | None],
-    stop: Callable[[], bool],
-    recommend: Callable[[Cure], Recommendation | None],
+    goals: Mapping[Goal[AssessmentT], AssessmentT | None],
+    attempt: Attempt,
+    recommend: Callable[[Cure[AssessmentT]], Recommendation | None],
+    runner: Runner | None,
     *,
-    may_edit_load: bool = False,
+    guards: Sequence[Goal[Any]] = (),
     starts_plain: bool = False,
-    on_try: OnTry = lambda change: None,
 ) -> Iterator[Recommendation]:
     """Yield alternative changes that meet some goals, or else one that comes closer.
 
     Args:
-        runner: Decides the experiments.
         base: The scenario.
         goals: Each with its assessment, if that is known. Cheap ones come first and choose the
             changes. The later ones confirm them, and go on with whatever is left.
-        stop: Returns True if no further change should be tried.
+        attempt: The bounds of the search.
         recommend: Describes a change, or returns None if it is not worth recommending. The other
             changes then get their turn.
-        may_edit_load: Whether the settings of load generators are tried too.
+        runner: If given, equally cheap changes are simulated at the same time.
+        guards: What a change must not make worse.
         starts_plain: Whether the single change that removes the main cause comes first, even if it
             does not meet the goals.
-        on_try: Receives each change before it is simulated.
     """
     found = list[ScenarioChange]()
 
-    def admits(_: Changes, new: ScenarioChange) -> bool:
-        if new.cli_additions:
-            return False
-        if not may_edit_load and edits_load_generator(base.system, new.cli_overrides):
+    ordered_goals = list(goals)
+
+    def admits(earlier: Changes, new: ScenarioChange) -> bool:
+        current = search.recall(ordered_goals[0], earlier)
+        if not attempt.admits(base.system, new) or (current and not current.justifies(new)):
             return False
         if not found:
             return True
@@ -116,32 +72,32 @@ def iter_cures(
         is_worse = any(kind.is_workaround or kind.manual == "clients" for kind in new.kinds)
         return not (is_known or adds_hardware or is_worse)
 
-    search = ChangeSearch(base.with_changes, stop, admits, on_try, runner)
+    search = ChangeSearch(base.with_changes, attempt.stop, admits, attempt.on_try, runner)
     for goal, known in goals.items():
         if known:
             search.remember(goal, (), known)
-    ordered_goals = list(goals)
-    changes = _pursue(search, ordered_goals, 1 + MAX_FURTHER_STEPS)
+    changes = _pursue(search, ordered_goals, guards)
     after = _assess_if_helpful(search, ordered_goals[-1], changes)
     if after is None:
         return
     first = Cure(join_changes(changes), after)
     plain = _find_plain_cure(search, ordered_goals, first.change) if starts_plain else None
     seen = []
-    for cure in chain(filter(None, (plain, first)), _iter_alternatives(search, ordered_goals)):
+    alternatives = _iter_alternatives(search, ordered_goals, guards)
+    for cure in chain(filter(None, (plain, first)), alternatives):
         if cure.change.cli_overrides in seen:
             continue
         seen.append(cure.change.cli_overrides)
         if fix := recommend(cure):
             found.append(cure.change)
             yield fix
-            if cure is plain and stop():  # Describing a further change takes runs too.
+            if cure is plain and attempt.stop():  # Describing a further change takes runs too.
                 return
 
 
 def _find_plain_cure(
-    search: ChangeSearch, goals: Sequence[Goal[Misses]], found: ScenarioChange
-) -> Cure | None:
+    search: ChangeSearch, goals: Sequence[Goal[Any]], found: ScenarioChange
+) -> Cure[Any] | None:
     """Return the single change that removes the main cause, unless the search has `found` one.
 
     The search aims at the thresholds, so its result can have several parts, or merely avoid the
@@ -186,7 +142,9 @@ def _is_other_purchase(
     return any(each.cli_overrides.keys() <= chosen.keys() for each in remedies)
 
 
-def _assess_if_helpful(search: ChangeSearch, goal: Goal[Misses], changes: Changes) -> Misses | None:
+def _assess_if_helpful(
+    search: ChangeSearch, goal: Goal[AssessmentT], changes: Changes
+) -> AssessmentT | None:
     """Return the assessment with some changes, if they meet a goal or come closer to it."""
     if not changes:
         return None
@@ -197,12 +155,14 @@ def _assess_if_helpful(search: ChangeSearch, goal: Goal[Misses], changes: Change
     return after if before and after.improves_on(before) else None
 
 
-def _iter_alternatives(search: ChangeSearch, goals: Sequence[Goal[Misses]]) -> Iterator[Cure]:
+def _iter_alternatives(
+    search: ChangeSearch, goals: Sequence[Goal[Any]], guards: Sequence[Goal[Any]]
+) -> Iterator[Cure[Any]]:
     """Yield the single steps that meet all goals. No other alternative is worth showing."""
     start = search.assess(goals[0])
     if start is None or start.is_met:
         return
-    for changes in search.iter_steps(goals[0]):
+    for changes in search.iter_steps(goals[0], (), guards):
         change = join_changes(changes)
         if not search.admits((), change):
             continue
@@ -213,12 +173,14 @@ def _iter_alternatives(search: ChangeSearch, goals: Sequence[Goal[Misses]]) -> I
             yield Cure(change, after)
 
 
-def _pursue(search: ChangeSearch, goals: Sequence[Goal[Misses]], max_steps: int) -> Changes:
+def _pursue(
+    search: ChangeSearch, goals: Sequence[Goal[Any]], guards: Sequence[Goal[Any]]
+) -> Changes:
     """Add changes for each goal in turn, and drop those that turn out to be needless."""
     changes: Changes = ()
     for goal in goals:
         earlier = changes
-        changes = search.improve(goal, earlier, max_steps)
+        changes = search.improve(goal, earlier, 1 + MAX_FURTHER_STEPS, guards)
         if len(changes) > 1 and changes != earlier:
             search_without_budget = replace(search, stop=lambda: False)
             changes = search_without_budget.prune([goal], changes) or changes

@@ -1,0 +1,147 @@
+"""Step 6: lists the problems that a failure or more load would cause, and seeks their cures."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Sequence
+from functools import partial
+
+from netsim.analysis.answer.cures import Search, seek_cures
+from netsim.analysis.answer.max_load import MAX_LOAD, estimate_trial_work_s
+from netsim.analysis.answer.state import Answer
+from netsim.analysis.answer.step import Step
+from netsim.analysis.cures.catalog import explain_lack_of_remedy
+from netsim.analysis.cures.matrix_fixes import (
+    RowProblem,
+    estimate_fix_work_s,
+    explain_lack_of_fix,
+    iter_row_fixes,
+    list_row_problems,
+)
+from netsim.analysis.cures.recommendations import CapacityLimit, iter_headroom_fixes
+from netsim.core.criteria import BUSY_UTILIZATION, MIN_FAR_WORSE_RATIO
+from netsim.core.harm_levels import HarmLevel
+from netsim.core.messages import Message
+from netsim.results.schema.summary import Problem
+
+#: Before the rows are known, a search is expected to cost as much as this many trials.
+USUAL_TRIALS = 4
+
+
+def _list_rows(answer: Answer) -> list[RowProblem]:
+    if answer.matrix is None or not answer.matrix.series:
+        return []
+    # While users suffer with all nodes up, that comes first, and its cure changes every row.
+    _, worst = answer.matrix.list_rows()[0]
+    return [] if worst.calm.for_users.status == "fail" else list_row_problems(answer.matrix)
+
+
+def _is_wanted(row: RowProblem, tried: Sequence[RowProblem], max_outages: int) -> bool:
+    """Return whether a row has a new cause, and is among those that matter most."""
+    if any(row.key == other.key for other in tried):
+        return False
+    outages = [other for other in tried if other.is_outage]
+    # The worst update comes in addition, because updates happen far more often than crashes.
+    is_first_update = row.is_update and not any(other.is_update for other in outages)
+    has_room = len(outages) < max_outages or is_first_update
+    return not row.is_outage or (has_room and not row.is_minor(is_first_update=is_first_update))
+
+
+def _iter_rows(answer: Answer) -> Iterator[Search]:
+    """Yield a search for each cause. Once one has a cure, only far worse rows get long ones."""
+    runner = answer.runner
+    effort = answer.effort
+    tried = list[RowProblem]()
+    max_cured = None
+    is_explained = False
+    for row in _list_rows(answer):
+        if not _is_wanted(row, tried, effort.max_rows_with_fixes):
+            continue
+        is_major = max_cured is None or row.failed > MIN_FAR_WORSE_RATIO * max_cured
+        runs = runner.runs
+        yield Search(
+            row.describe(),
+            partial(iter_row_fixes, runner, row),
+            (lambda _: None) if is_explained else partial(explain_lack_of_fix, row),
+            estimate_fix_work_s(runner, row),
+            max_work_s=math.inf if is_major or effort.is_thorough else effort.cheap_step_s,
+            is_required=not tried,
+        )
+        is_explained |= not row.is_external  # An external outage hides none of the swarm's own.
+        if runner.runs > runs:  # Otherwise it had no remedy to try.
+            tried.append(row)
+        if answer.summary.problems[-1].cures:
+            max_cured = max(max_cured or 0.0, row.failed)
+
+
+def _iter_limits(answer: Answer) -> Iterator[Search]:
+    """Yield a search for each max load that is too close to the load."""
+    summary = answer.summary
+    limits = [] if summary.fails_by_guess else _list_tight_limits(answer)
+    has_row_cure = any(fix.goal == "failure_matrix" for fix in summary.recommendations)
+    is_urgent = any(each.found.sustained * BUSY_UTILIZATION < 1 for each in limits)
+    if has_row_cure and not (is_urgent or answer.effort.is_thorough):
+        return
+
+    def explain(tried: Sequence[Message]) -> Message | None:
+        has_advice = summary.recommendations or summary.open_problems or summary.skipped_steps
+        if has_advice or not tried or answer.original.status == "pass":
+            return None
+        return explain_lack_of_remedy(answer.base.scenario, (), tried)
+
+    for limit in limits:
+        suspect = limit.suspects[0]
+        yield Search(
+            Problem(
+                source="capacity",
+                harm=HarmLevel.LOST_RESERVE,
+                cause=suspect.cause_code,
+                subjects=(suspect.owner_name,),
+            ),
+            partial(iter_headroom_fixes, answer.runner, answer.verdict, limit),
+            explain,
+            # A change needs another search for the max load.
+            min(answer.max_load_work_s, MAX_LOAD.estimate_work_s(answer)),
+        )
+
+
+def _list_tight_limits(answer: Answer) -> list[CapacityLimit]:
+    """Return the max loads that should rise, except one that the cure has already raised."""
+    limits = []
+    for limit in answer.limits:
+        is_cured = limit is answer.limits[0] and limit.is_exceeded
+        if is_cured or limit.is_outdated or not limit.suspects:
+            continue
+        is_tight = limit.summary.load_status != "ok" or _lacks_room_for_lost_zone(answer, limit)
+        if is_tight or answer.effort.is_thorough:
+            limits.append(limit)
+    return limits
+
+
+def _lacks_room_for_lost_zone(answer: Answer, limit: CapacityLimit) -> bool:
+    """Return whether a swarm that is spread over racks or zones is too small without one."""
+    if answer.matrix is None or limit is not answer.limits[-1]:
+        return False
+    if any(fix.goal != "failure_matrix" for fix in answer.summary.recommendations):
+        return False
+    growth = []
+    for series in answer.matrix.series:
+        screening = series.prediction.screening
+        if series.case.description.kind == "zone" and "utilization" in screening.doubts:
+            growth.append(screening.utilization / series.screener.peaks.peak_before)
+    return (limit.found.factor.low or 0) < max(growth, default=0)
+
+
+def _run(answer: Answer) -> None:
+    seek_cures(answer, _iter_rows(answer))
+    seek_cures(answer, _iter_limits(answer))
+
+
+POSSIBLE_PROBLEMS = Step(
+    name="failure_fix",
+    is_needed=lambda answer: answer.matrix is not None or bool(answer.limits),
+    estimate_work_s=lambda answer: USUAL_TRIALS * estimate_trial_work_s(answer),
+    run=_run,
+    always_starts=True,
+    rests_on=("load",),
+)

@@ -1,0 +1,62 @@
+"""Makes one list of the problems that the findings, the runs and the failure matrix have shown."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from netsim.core.cause import get_cause_kind
+from netsim.core.harm_levels import HarmLevel
+from netsim.results.schema.failure_matrix import FailureImpact
+from netsim.results.schema.summary import Problem, Summary
+from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding
+
+
+def list_problems(summary: Summary, findings: Sequence[Finding]) -> tuple[Problem, ...]:
+    """Return the problems of a summary, its harmful rows and some findings, the worst first.
+
+    Rows with the same cause are one problem, and so are a row and the finding that predicts it.
+    """
+    simulated = [each for each in summary.problems if each.source != "finding"]
+    known = {(each.cause, each.subjects) for each in simulated}
+    for problem in _iter_row_problems(summary.failure_matrix):
+        if (problem.cause, problem.subjects) not in known:
+            known.add((problem.cause, problem.subjects))
+            simulated.append(problem)
+    # One other finding stands for all of Docker's errors.
+    risks = [x for x in findings if x.is_risk and x.code != FINDING_REFUSED_BY_DOCKER]
+    problems = [_add_finding(each, risks) for each in simulated]
+    problems += [
+        Problem(source="finding", harm=x.harm, cause=x.code, subjects=x.subjects, finding=x)
+        for x in risks
+        if all(x is not each.finding for each in problems)
+    ]
+    return tuple(sorted(problems, key=lambda each: each.rank))
+
+
+def _iter_row_problems(rows: Sequence[FailureImpact]) -> Iterator[Problem]:
+    for index, row in enumerate(rows):
+        # A row for one service on any node only repeats its findings.
+        if row.harm is HarmLevel.NONE or row.is_by_service:
+            continue
+        code = "two_copies" if row.has_two_writers else "data_lost"
+        causes = [(code, store) for store in row.lost_data]
+        if not causes:
+            causes = [(row.cause.code, row.cause.where) if row.cause else ("", row.target)]
+        for code, where in causes:
+            yield Problem(
+                source="failure_matrix",
+                harm=row.harm,
+                cause=code,
+                subjects=(where,),
+                is_present=row.fails_threshold,
+                failure_matrix_index=index,
+            )
+
+
+def _add_finding(problem: Problem, findings: Sequence[Finding]) -> Problem:
+    codes = get_cause_kind(problem.cause).findings
+    for finding in findings:
+        if finding.code in codes and set(finding.subjects).intersection(problem.subjects):
+            harm = min(problem.harm, finding.harm, key=lambda each: each.rank)
+            return problem.model_copy(update={"finding": finding, "harm": harm})
+    return problem
