@@ -89,6 +89,7 @@ rejoin_failed: {reason: no_change.by_hand}
 permanent_fault: {traits: [lasting], reason: no_change.permanent_fault}
 run_ended: {reason: no_change.run_ended}
 data_lost: {findings: [local-data, local-volume, no-data-volume, wrong-data-mount]}
+no_network: {remedies: [attach_network]}
 two_copies: {remedies: [stop_first], findings: [update-overlap]}
 # A threshold on the time to recover is missed, or the recovery outlasts the run.
 slow_recovery: {remedies: [usual_heartbeat, usual_restart_delay, usual_grace_period, update_delay, start_interval,

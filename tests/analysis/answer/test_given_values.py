@@ -182,3 +182,30 @@ def test_fix_ends_the_overlap_of_a_store_and_names_what_it_leaves(tmp_path: Path
     assert fix.status == "fail"  # A single task cannot be updated without a gap.
     codes = {each.finding.code for each in fix.problems if each.finding}
     assert ("single-replica" in codes, "update-overlap" in codes) == (True, False)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("networks", ["[front]", "{front: {aliases: [shop]}}", ""])
+def test_fix_attaches_a_caller_to_the_networks_of_its_callees(
+    tmp_path: Path, networks: str
+) -> None:
+    stack = tmp_path / "stack.yml"
+    stack.write_text(f"""services:
+  api:
+    image: example/orders
+    ports: ["80:80"]
+    environment: {{DATABASE_URL: "postgres://db/orders", REDIS_URL: "redis://cache"}}
+    {networks and f"networks: {networks}"}
+  db: {{image: postgres:17, networks: [data]}}
+  cache: {{image: redis:7, networks: [sessions]}}
+networks: {{front: {{}}, data: {{}}, sessions: {{}}}}
+""")
+    given = give("1x4", "5/s")
+
+    fix = netsim.fix(stack, overrides=given, accept=["api", "db", "cache"])
+    fix.write()
+
+    api = load(stack, given).services["api"]
+    assert set(api.networks) == {"front" if networks else "default", "data", "sessions"}
+    assert {call.to.name for call in api.calls} == {"db", "cache"}
+    assert fix.status == "pass"

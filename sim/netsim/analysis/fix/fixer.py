@@ -1,9 +1,10 @@
 """Searches for the changes that meet the goals of `netsim fix`, and verifies them.
 
-The search meets the thresholds first, then the goals on crashes and updates, and then the required
-goals again with other values for the guessed facts. It drops the changes that no required goal
-needs. A search keeps whatever happened to pass, so each goal is then verified with a new seed. If
-that fails a goal, the search goes on with the failing runs, and another seed verifies the result.
+The edits that need no simulation come first. The search then meets the thresholds, the goals on
+crashes and updates, and the required goals again with other values for the guessed facts. It drops
+the changes that no required goal needs. A search keeps whatever happened to pass, so each goal is
+then verified with a new seed. If that fails a goal, the search goes on with the failing runs, and
+another seed verifies the result.
 """
 
 from __future__ import annotations
@@ -36,6 +37,7 @@ from netsim.analysis.fix.goals import (
     describe_assessment,
     iter_alternatives,
     iter_event_goals,
+    iter_setting_goals,
 )
 from netsim.analysis.fix.result import FixChange, GoalFigures, GoalName, ManualStep
 from netsim.core.messages import Message, message
@@ -134,15 +136,16 @@ class Fixer:
 
     def _pursue_thresholds(self) -> None:
         aim = self._add_aim(GoalName(kind="thresholds"), self._thresholds, is_required=True)
+        for name, goal in iter_setting_goals(self.options, self._load(())):
+            self._pursue(self._add_aim(name, goal, is_required=False), is_guarded=False)
         self._pursue(aim)
         self.changes = self._search.prune([self._thresholds], self.changes)
         self._changes_for_thresholds = self.changes
 
     def _pursue_event_goals(self) -> None:
         """Add the goals on crashes and updates, and repeat the unmet ones while changes help."""
-        for name, goal, is_required in list(self._list_event_goals(self.changes)):
-            self._add_aim(name, goal, is_required=is_required)
-        unmet = self.aims[1:]
+        goals = list(self._list_event_goals(self.changes))
+        unmet = [self._add_aim(name, goal, is_required=needed) for name, goal, needed in goals]
         for _ in range(MAX_PASSES):
             earlier = self.changes
             still_unmet = []
@@ -207,7 +210,7 @@ class Fixer:
         goal = aim.goal
         if goal and not any(map(goal.is_affected_by, self.changes)):
             return self.verify(aim)  # Other runs of the same files would suggest a change.
-        if self._changes_for_thresholds and aim.name.kind != "thresholds":
+        if self._changes_for_thresholds and aim.name.kind in ("update", "node", "n_plus", "spine"):
             goal = self._original_event_goals.get(aim.name)
         return describe_assessment(self._search.assess(goal) if goal else None)
 
@@ -333,8 +336,11 @@ class Fixer:
         aims = (*self.aims, *self.alternatives)
         return [aim for aim in aims if aim.is_required and not aim.is_out_of_reach]
 
-    def _pursue(self, aim: Aim) -> bool:
-        """Add changes that the files can express, and return whether the goal is met."""
+    def _pursue(self, aim: Aim, *, is_guarded: bool = True) -> bool:
+        """Add changes that the files can express, and return whether the goal is met.
+
+        If the goal `is_guarded`, no change for it may harm the thresholds.
+        """
 
         def admits(earlier: Changes, new: ScenarioChange) -> bool:
             return aim.can_afford(new) and not self.patcher.edit(add_change(earlier, new)).manual
@@ -345,7 +351,8 @@ class Fixer:
         search = self._search
         earlier = self.changes
         search.admits = admits
-        self.changes = search.improve(goal, earlier, MAX_STEPS, [self._thresholds])
+        guards = [self._thresholds] if is_guarded else []
+        self.changes = search.improve(goal, earlier, MAX_STEPS, guards)
         assessment = search.assess(goal, self.changes)
         aim.was_met = bool(assessment and assessment.is_met)
         if not aim.was_met and self.changes == earlier and aim.before.status == "fail":

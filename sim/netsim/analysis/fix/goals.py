@@ -18,6 +18,7 @@ from netsim.analysis.cures.goals import (
     must_survive_spine,
 )
 from netsim.analysis.cures.harm import EventImpact, follow_tasks
+from netsim.analysis.cures.remedies.network import list_unreachable_callees
 from netsim.analysis.cures.search import Assessment, Goal
 from netsim.analysis.cures.violations import Violations, list_causes_to_fix
 from netsim.analysis.experiment.case import Case
@@ -53,11 +54,26 @@ def _runs_twice(scenario: Scenario, name: str) -> bool:
     return has_two_writers(scenario, name) or (is_start_first and is_singleton(scenario, name))
 
 
+def _lacks_network(scenario: Scenario, name: str) -> bool:
+    return bool(list_unreachable_callees(scenario, name))
+
+
 #: The goals that need no simulation, each with its test and its cause in `causes.yaml`.
 _SETTING_CHECKS: dict[GoalKind, tuple[Callable[[Scenario, str], bool], str]] = {
+    "network": (_lacks_network, "no_network"),
     "one_copy": (_runs_twice, "two_copies"),
     "restarts": (_may_stay_down, "restart_policy"),
 }
+
+
+def iter_setting_goals(options: Goals, base: Experiment) -> Iterator[tuple[GoalName, Goal[Any]]]:
+    """Yield a goal for each setting that is wrong at any load, and so needs no simulation."""
+    for name in base.system.services:
+        for kind in _SETTING_CHECKS:
+            is_accepted = name in options.accept and kind == "restarts"
+            if _check_setting(kind, name, base) and not is_accepted:
+                check = Goal(partial(_check_setting, kind, name), Violations, PROBE)
+                yield GoalName(kind=kind, target=name), check
 
 
 def iter_event_goals(
@@ -68,12 +84,6 @@ def iter_event_goals(
     A goal is None if no event can be simulated, as when the swarm fails even without one.
     """
     base = original.experiment
-    for name in base.system.services:
-        for kind in _SETTING_CHECKS:
-            is_accepted = name in options.accept and kind == "restarts"
-            if _check_setting(kind, name, base) and not is_accepted:
-                check = Goal(partial(_check_setting, kind, name), Violations, PROBE)
-                yield GoalName(kind=kind, target=name), check, False
     cases = screen_cases(runner, base, original)
     is_testable = not isinstance(cases, Message)  # A message says why no event can be simulated.
     spine_down = must_survive_spine(base.system, is_requested=options.spine_down)

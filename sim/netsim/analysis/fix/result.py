@@ -13,7 +13,9 @@ from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.results.schema.summary import GuessedFact, Problem
 from netsim.results.schema.thresholds import Status, ThresholdResult
 
-GoalKind = Literal["thresholds", "update", "n_plus", "spine", "node", "restarts", "one_copy"]
+GoalKind = Literal[
+    "thresholds", "update", "n_plus", "spine", "node", "restarts", "one_copy", "network"
+]
 
 
 class GoalName(AnalysisModel):
@@ -23,8 +25,8 @@ class GoalName(AnalysisModel):
         kind: "thresholds", "update" (a rolling update without failed requests), "n_plus" (the
             thresholds after crashes), "spine" (the thresholds with a spine down),
             "node" (a crash without failed requests), "restarts" (a restart policy that always
-            replaces a task) or "one_copy" (no start-first for a data store or a scheduler). The
-            last two are checked without simulating.
+            replaces a task), "one_copy" (no start-first for a data store or a scheduler) or
+            "network" (one in common with each callee). The last three need no simulation.
         target: The service, the number of crashes, or the crashed node.
     """
 

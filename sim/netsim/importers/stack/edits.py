@@ -109,6 +109,9 @@ class StackEditor:
             self._publish_in_host_mode(stack, root)
         elif key[0] == "ports" and "ingress" in text:
             self._publish_in_ingress_mode(stack, root)
+        elif key == ("networks",):
+            for network in value[len(service.networks) :]:
+                self._attach(stack, root, network)
         elif key == ("healthcheck",):
             self._add_healthcheck(stack, root, service, text)
         elif key[0] == "sysctls":
@@ -224,6 +227,20 @@ class StackEditor:
                     candidates = [own_name]
                 if name in map(sanitize_network_name, candidates):
                     yield stack, own_name
+
+    def _attach(self, stack: Stack, root: KeyPath, name: str) -> None:
+        """Add a network of the scenario to those of a service."""
+        own_name = next((x for owner, x in self._iter_networks(name) if owner is stack), None)
+        if own_name is None:
+            raise YamlEditError("the stack does not declare this network")
+        path = (*root, "networks")
+        file, networks = self._find(stack, path)
+        if networks is None:  # A service that lists networks is no longer on the default one.
+            self._write(file, path, f"[default, {own_name}]")
+        elif networks.kind == "list":
+            self._write(file, (*path, len(networks.items)), own_name)
+        else:
+            self._write(file, (*path, own_name), "{}")
 
     def _set_network_key(self, name: str, key: str, text: str) -> bool:
         """Set a key in the first stack that creates a network. Return whether that is possible."""

@@ -290,8 +290,8 @@ def _find_unreachable_callees(stack: Stack, calls: Sequence[StackCall]) -> Itera
             continue
         if not _may_be_for_browsers(stack, call):
             detail = message("stack.no_common_network", caller=call.source, callee=call.to)
-            networks = list(stack.services[call.source].networks)
-            fix = message("stack_fix.attach_network", service=call.to, networks=networks)
+            networks = list(stack.services[call.to].networks)
+            fix = message("stack_fix.attach_network", service=call.source, networks=networks)
             yield make_finding("no-common-network", (call.file, call.line), detail, fix)
 
 

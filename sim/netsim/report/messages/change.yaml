@@ -83,6 +83,7 @@ rx_queues: >-
   give each {{ group | node }} {{ new }} NIC receive queues instead of {{ old }}
 remove_constraints: remove the placement constraint {{ constraints | listed }} from {{ service }}
 stop_first: change the update order of {{ service }} to stop-first
+attach_network: attach {{ service }} to {{ networks | listed }}, so that it can reach {{ callees | listed }}
 start_first: change the update order of {{ service }} to start-first
 healthcheck: add a health check with a start_period of {{ period_s | duration }} to {{ service }}
 no_retries: turn off the retries of {{ clients | listed }}

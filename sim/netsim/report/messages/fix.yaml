@@ -1,7 +1,8 @@
 # Progress of netsim fix.
 simulating: >-
   Simulating {{ {"thresholds": "the load", "update": "an update of " ~ target, "node": "a crash of " ~ target,
-  "n_plus": "node failures", "spine": "the loss of a spine", "restarts": "the load", "one_copy": "the load"}[kind] }}
+  "n_plus": "node failures", "spine": "the loss of a spine", "restarts": "the load", "one_copy": "the load",
+  "network": "the load"}[kind] }}
 trying: "Trying to {{ change }}"
 alternatives: Simulating the alternatives of the guesses
 verifying: >-

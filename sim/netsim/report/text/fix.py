@@ -130,6 +130,8 @@ def _describe_goal(goal: GoalName) -> str:
         return "Thresholds with a spine down"
     if goal.kind == "restarts":
         return f"Restart policy of {goal.target} always replaces a task"
+    if goal.kind == "network":
+        return f"A network from {goal.target} to each service that it names"
     if goal.kind == "one_copy":
         return f"No second copy of {goal.target} during an update"
     if goal.kind == "update":

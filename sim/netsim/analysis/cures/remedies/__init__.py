@@ -64,6 +64,7 @@ REMEDIES_BY_PLACE: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]]
     "managers": nodes.propose_more_managers,
     "spines": nodes.propose_another_spine,
     "nodes": nodes.propose_another_node,
+    "attach_network": network.propose_common_network,
     "routing_mesh": network.propose_routing_mesh,
     "client_options": client_settings.propose_dead_connection_detection,
     "round_robin": client_settings.propose_round_robin,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections import Counter
 from collections.abc import Iterator
 from typing import Any
 
@@ -215,3 +216,28 @@ def _change_link_rate(path: PathTuple, rate_bps: int, step: Message) -> Scenario
     return ScenarioChange.from_keys_and_value(
         [path], rate_bps, step, f"{rate_bps / BIT_RATE_UNITS[unit]:g}{unit}"
     )
+
+
+def list_unreachable_callees(scenario: Scenario, caller: str) -> list[str]:
+    """Return the services that a stack's service names, but has no network in common with."""
+    findings = (each for each in scenario.findings if each.code == "no-common-network")
+    calls = (place.detail.params for each in findings for place in each.list_places())
+    return [str(call["callee"]) for call in calls if call["caller"] == caller]
+
+
+def propose_common_network(scenario: Scenario, caller: str) -> Iterator[ScenarioChange]:
+    """Propose that a caller joins the smallest network of each callee, which exposes the least."""
+    sizes = Counter(name for spec in scenario.services.values() for name in spec.networks)
+    callees = list_unreachable_callees(scenario, caller)
+    added = list[str]()
+    for callee in callees:
+        networks = [
+            name for name in scenario.services[callee].networks if name in scenario.networks
+        ]
+        if networks and set(networks).isdisjoint(added):
+            added.append(min(networks, key=sizes.__getitem__))
+    if added:
+        names = (*scenario.services[caller].networks, *added)
+        step = message("change.attach_network", service=caller, networks=added, callees=callees)
+        path = ("services", caller, "networks")
+        yield ScenarioChange.from_keys_and_value([path], names, step, to_yaml_text(names))

@@ -25,7 +25,7 @@ def has_passing_trigger(scenario: Scenario) -> bool:
     """Return whether an event or a peak in the load can leave a backlog behind."""
     rates = [load.rate for load in scenario.load.values() if load.rate]
     has_peak = any(rate.points[-1][1] < rate.peak_per_s for rate in rates)
-    return has_peak or scenario.has_task_changes or scenario.has_planned_events
+    return has_peak or scenario.has_task_changes
 
 
 def _compute_wait_ps(scenario: Scenario, service: str) -> int | None:
