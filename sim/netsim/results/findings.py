@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 
 from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import Message, message
@@ -12,8 +12,9 @@ from netsim.network.model.required_ports import list_required_ports
 from netsim.network.model.rescheduling import can_change_node
 from netsim.results.docker_releases import list_docker_bug_findings
 from netsim.results.merged_findings import merge_findings
+from netsim.scenario.assumptions import Unknown
 from netsim.scenario.call_graph import iter_clients
-from netsim.scenario.findings import Finding, load_finding_kinds, make_finding
+from netsim.scenario.findings import Finding, get_finding_kind, load_finding_kinds, make_finding
 from netsim.scenario.ignore_rules import drop_ignored_findings
 from netsim.scenario.safety import (
     is_assumed_service,
@@ -55,7 +56,7 @@ def collect_findings(model: Model, warnings: Iterable[Message] = ()) -> list[Fin
     for limit in check_limits(model):
         if limit.blocks_simulation:
             findings.append(convert_limit_to_finding(limit, scenario))
-        elif limit.status != "ok" and not _is_limit_warning_redundant(limit, scenario):
+        elif _is_limit_known(limit, unknowns) and not _is_limit_warning_redundant(limit, scenario):
             others.append(convert_limit_to_finding(limit, scenario))
     others += [
         *list_docker_bug_findings(model),
@@ -66,6 +67,12 @@ def collect_findings(model: Model, warnings: Iterable[Message] = ()) -> list[Fin
     known = [each for each in others if each.kind.applies(unknowns)]
     findings += drop_ignored_findings(known, scenario.ignore_rules)
     return merge_findings(sorted(findings, key=lambda finding: finding.rank), scenario.endpoints)
+
+
+def _is_limit_known(limit: Limit, unknowns: Collection[Unknown]) -> bool:
+    """Return whether a limit is a problem. How near the load comes to one depends on all inputs."""
+    is_guess = unknowns and "load" in get_finding_kind(limit.id).rests_on
+    return limit.status == "exceeded" or (limit.status != "ok" and not is_guess)
 
 
 def _is_ruled_out_by_nodes(model: Model, finding: Finding) -> bool:

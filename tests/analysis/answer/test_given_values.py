@@ -132,6 +132,7 @@ def test_pass_names_the_share_that_it_rests_on() -> None:
         (["40/s"], ["api=5ms", "invoices=10ms"], "inconclusive"),
         (["40/s", "invoices=40/s"], ["api=5ms", "invoices=10ms"], "fail"),
         (["40/s"], ["api=100ms"], "fail"),
+        (["40/s"], [], "inconclusive"),
     ],
 )
 def test_failure_needs_no_guess(loads: list[str], cpu_times: list[str], status: str) -> None:
@@ -209,3 +210,20 @@ networks: {{front: {{}}, data: {{}}, sessions: {{}}}}
     assert set(api.networks) == {"front" if networks else "default", "data", "sessions"}
     assert {call.to.name for call in api.calls} == {"db", "cache"}
     assert fix.status == "pass"
+
+
+@pytest.mark.slow
+def test_guessed_nodes_neither_fail_the_verdict_nor_limit_a_service(tmp_path: Path) -> None:
+    """The load needs 15 CPUs, which the replicas can use, but the guessed 3 x 4 do not have."""
+    stack = tmp_path / "stack.yml"
+    stack.write_text("""services:
+  api:
+    image: example/orders
+    ports: ["80:80"]
+    deploy: {replicas: 12, resources: {limits: {cpus: "3"}}}
+""")
+
+    result = decide(load(stack, parse_overrides(None, None, ["30/s"], None, ["api=500ms"])))
+
+    assert result.status == "inconclusive"
+    assert result.summary.service_limits[0].max_rps == pytest.approx(12 * 3 / 0.5, rel=0.02)

@@ -21,7 +21,6 @@ from netsim.core.units import parse_duration
 from netsim.network.build import build_model
 from netsim.network.demand.compute import compute_demand, find_limiting_resources
 from netsim.network.demand.ledger import REPLICA_RESOURCE_KINDS
-from netsim.network.model.entities import Model
 from netsim.results.schema.summary import ServiceLimit
 from netsim.scenario.assumed_values import replace_assumed_values
 from netsim.scenario.assumptions import Assumption
@@ -39,6 +38,10 @@ def _list_guesses(scenario: Scenario) -> list[Assumption]:
     return [each for each in ranged if each.is_cpu_time or each.is_share]
 
 
+def _is_node_size(guess: Assumption) -> bool:
+    return guess.path[0] == "nodes" and guess.path[-1] in ("count", "cores")
+
+
 def _vary(scenario: Scenario, values: Mapping[Assumption, str]) -> Scenario:
     return replace_assumed_values(scenario, values) or scenario
 
@@ -50,24 +53,31 @@ def _calculate(scenario: Scenario) -> dict[str, float]:
 
 
 def _run(answer: Answer) -> None:
-    metrics = answer.original.metrics
-    assert metrics is not None
     scenario = answer.base.system
     guesses = _list_guesses(scenario)
-    answer.update(service_limits=_list_service_limits(metrics.model, guesses))
+    has_cpu_time = "cpu" not in answer.summary.unknowns
+    if has_cpu_time:
+        answer.update(service_limits=_list_service_limits(scenario, guesses))
     worst = find_worst(answer.verdict)
     if scenario.is_load_assumed:
         return
     if worst.status == "fail":
         _withdraw_guessed_failure(answer, worst, guesses)
-    else:
+    elif has_cpu_time:  # Otherwise, the verdict names all CPU times as its condition.
         found = sorted(_iter_conditions(scenario, guesses), key=lambda pair: pair[0])
         answer.update(conditions=tuple(dict.fromkeys(text for _, text in found)))
 
 
-def _list_service_limits(model: Model, guesses: Sequence[Assumption]) -> tuple[ServiceLimit, ...]:
-    """Return the limits of the services whose CPU time is given, the nearest first."""
-    scenario = model.scenario
+def _list_service_limits(
+    scenario: Scenario, guesses: Sequence[Assumption]
+) -> tuple[ServiceLimit, ...]:
+    """Return the limits of the services whose CPU time is given, the nearest first.
+
+    They are upper bounds: the other services answer as fast as they can, and guessed nodes limit
+    nothing.
+    """
+    fastest = _vary(scenario, {each: each.low for each in guesses if each.is_cpu_time})
+    model = build_model(fastest, audit=True)
     demand = compute_demand(model)
     utilizations = {each.name: each.utilization for each in reversed(demand.resources)}
     rates = compute_service_rps(scenario, demand.rps_by_workload)
@@ -77,13 +87,18 @@ def _list_service_limits(model: Model, guesses: Sequence[Assumption]) -> tuple[S
         tasks = model.services.get(name)
         if name in guessed or not (tasks and rps and demand.cpus.get(name)):
             continue
-        cores = sum({task.node.name: task.node.cores for task in tasks}.values())
+        cores: float = sum({task.node.name: task.node.cores for task in tasks}.values())
+        if scenario.are_nodes_assumed:
+            cores = math.inf
         own = (
             utilizations.get(f"{x.name}/{kind}", 0.0)
             for x in tasks
             for kind in REPLICA_RESOURCE_KINDS
         )
-        max_rps = rps / max(demand.cpus[name] / cores, *own)
+        utilization = max(demand.cpus[name] / cores, *own)
+        if not utilization or (scenario.are_nodes_assumed and scenario.services[name].is_global):
+            continue
+        max_rps = rps / utilization
         is_guessed = _is_rps_guessed(scenario, name, guesses)
         limits.append(
             ServiceLimit(service=name, max_rps=max_rps, rps=rps, is_rps_guessed=is_guessed)
@@ -156,11 +171,12 @@ def _withdraw_guessed_failure(
     deciding = [each for each in guesses if MIN_RELIEF_RATIO * relieved[each] < peak]
     # Other routes take what one loses, so only a route that relieves the bottleneck is varied.
     varied = [each for each in guesses if each in deciding or "routes" not in each.path]
-    variant = _vary(scenario, {each: each.low for each in varied})
+    sizes = [each for each in scenario.assumptions if _is_node_size(each)]
+    variant = _vary(scenario, {x: x.low for x in varied} | {x: x.high for x in sizes})
     best = answer.runner.decide(worst.experiment.with_system(variant), CHANGE)
     if best.point_status != "pass":
         return
-    named = sorted(deciding or varied, key=relieved.__getitem__)[:2]
+    named = [*sorted(deciding or varied, key=relieved.__getitem__)[:2], *sizes[:1]]
     reason = message(
         "implicit.rests_on_guess",
         conditions=[_describe(scenario, each) for each in named],
@@ -174,6 +190,8 @@ def _withdraw_guessed_failure(
 
 
 def _describe(scenario: Scenario, guess: Assumption) -> Message:
+    if _is_node_size(guess):
+        return message("guess.nodes", count=len(scenario.node_names()))
     name = name_subject(scenario, guess)
     if guess.is_share:
         rps = compute_service_rps(scenario)[name]
@@ -183,6 +201,8 @@ def _describe(scenario: Scenario, guess: Assumption) -> Message:
 
 
 def _name_option(scenario: Scenario, guess: Assumption) -> str:
+    if _is_node_size(guess):
+        return "`--nodes`"
     name = name_subject(scenario, guess)
     return f"`--load {name}=N/s`" if guess.is_share else f"`--cpu {name}=TIME`"
 
@@ -190,7 +210,10 @@ def _name_option(scenario: Scenario, guess: Assumption) -> str:
 def _is_needed(answer: Answer) -> bool:
     scenario = answer.base.system
     is_split = scenario.stated_load_rps and list_counted_workloads(scenario)[1:]
-    return bool(answer.original.metrics and (_list_guesses(scenario) or is_split))
+    return bool(
+        answer.original.metrics
+        and (_list_guesses(scenario) or is_split or scenario.are_nodes_assumed)
+    )
 
 
 GUESSES = Step(
@@ -199,5 +222,4 @@ GUESSES = Step(
     estimate_work_s=lambda answer: 0.0,
     run=_run,
     always_starts=True,
-    rests_on=("cpu",),
 )

@@ -5,3 +5,4 @@ below: >-
 about: >-
   {% if is_rate %}{{ service }} gets about {{ value | number(2) }} req/s
   {%- else %}{{ service }} needs about {{ value | duration }} of CPU time per request{% endif %}
+nodes: the swarm has {{ count | plural("node") }} of the assumed size
