@@ -24,6 +24,7 @@ from tools.consistency import (  # noqa: F401 (importing a module registers its 
     failure_matrix,
     fix,
     gate,
+    given_values,
     interventions,
     key_order,
     large_failover,
