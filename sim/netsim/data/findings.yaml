@@ -157,6 +157,7 @@ stack:
   local-image:
     title: Image is in no registry
     short: "{} cannot start on a node that has not built the image"
+    needs_other_node: true
     harm: lasting_outage
     why: The repository builds the image, and its name has neither a registry nor an owner. Swarm does not copy images between nodes, so a node that lacks it rejects the task.
     fix: If the swarm has several nodes, push the image to a registry, and use that name.

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from netsim.core.messages import Message, message
 from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME
-from netsim.scenario.findings import FINDING_PROXY_CANNOT_START
+from netsim.scenario.findings import FINDING_PROXY_CANNOT_START, Finding
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.scenario.schema.lifecycle import Image
@@ -128,3 +128,11 @@ def suggest_fix_for_stored_data(scenario: Scenario, name: str) -> Message | None
     if (storage := get_storage(scenario, name)) == "certificates":
         return message("stack_fix.share_certificates", services=[name])
     return message("stack_fix.replicate_data", service=name) if storage == "local" else None
+
+
+def list_risks_of_second_node(scenario: Scenario) -> list[Finding]:
+    """Return the risks that a swarm of one node would get with another, the worst first."""
+    if len(scenario.node_names()) > 1:
+        return []
+    risks = (each for each in scenario.findings if each.is_risk and each.kind.needs_other_node)
+    return sorted(risks, key=lambda each: each.rank)

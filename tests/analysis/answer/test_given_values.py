@@ -227,3 +227,16 @@ def test_guessed_nodes_neither_fail_the_verdict_nor_limit_a_service(tmp_path: Pa
 
     assert result.status == "inconclusive"
     assert result.summary.service_limits[0].max_rps == pytest.approx(12 * 3 / 0.5, rel=0.02)
+
+
+@pytest.mark.full
+def test_no_recommendation_adds_a_node_that_would_lack_the_files(tmp_path: Path) -> None:
+    stack = tmp_path / "stack.yml"
+    stack.write_text(
+        "services: {api: {image: a/b, ports: ['80:80'], volumes: ['./c.ini:/c.ini:ro']}}"
+    )
+
+    summary = netsim.run(load(stack, give("1x4", "5/s")), effort="quick").summary
+
+    assert not any("nodes.node.count" in each.set for each in summary.recommendations)
+    assert summary.open_problems[0].reason.params["risk"]

@@ -28,7 +28,7 @@ from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.network.build import build_model
 from netsim.network.model.rescheduling import list_movable_stores
 from netsim.scenario.problems import ScenarioError
-from netsim.scenario.safety import list_stores_with_local_data
+from netsim.scenario.safety import list_risks_of_second_node, list_stores_with_local_data
 from netsim.scenario.schema.root import Scenario
 
 Changes = tuple[ScenarioChange, ...]
@@ -131,7 +131,7 @@ class Attempt(NamedTuple):
 
     def admits(self, system: Scenario, change: ScenarioChange) -> bool:
         """Return whether a change can become a recommendation."""
-        if change.cli_additions:
+        if change.cli_additions or (change.adds_nodes and list_risks_of_second_node(system)):
             return False
         return self.may_edit_load or not edits_load_generator(system, change.cli_overrides)
 

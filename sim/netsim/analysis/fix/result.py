@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import math
 from typing import Literal
 
 from pydantic import Field
 
+from netsim.analysis.experiment.improvement import MIN_COUNT_Z_SCORE
 from netsim.analysis.result_base import AnalysisModel
 from netsim.core.messages import Message
 from netsim.results.schema.failure_matrix import FailureImpact
@@ -96,6 +98,9 @@ class GoalResult(GoalName):
     def deciding(self) -> list[Alternative]:
         """The alternatives that meet a missed goal, or that miss one which is otherwise met."""
         is_missed = self.after.status == "fail"
+        failed = (self.after.failed_requests or math.inf) * self.after.runs
+        if is_missed and failed < MIN_COUNT_Z_SCORE**2:  # So few can disappear by chance.
+            return []
         return [each for each in self.alternatives if (each.after.status == "pass") == is_missed]
 
 

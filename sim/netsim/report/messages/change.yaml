@@ -16,7 +16,7 @@ new_tasks: >-
   {% if counts[0] == counts[-1] %}{{ counts[0] | plural("task") }} of {{ service }}{{ " each" if counts[1:] else "" }}
   {%- elif counts[5:] %}{{ counts[-1] }} to {{ counts[0] }} tasks of {{ service }} each
   {%- else %}{{ counts | map("string") | list | listed }} tasks of {{ service }}{% endif %}
-managers: run {{ new }} managers instead of {{ old }}
+managers: add {{ (new - old) | plural("node") }}, to run {{ new }} managers instead of {{ old }}
 replicas: scale {{ service }} from {{ old }} to {{ new }} replicas
 spare_replicas: scale {{ service }} from {{ old }} to {{ new }} replicas, to have some in reserve
 autoscale_min: The autoscaler of {{ service }} must keep at least {{ new }} replicas.
@@ -105,7 +105,7 @@ connect_timeout: give {{ callers | listed }} a timeout of {{ timeout_s | duratio
 resolve_again: >-
   resolve {{ service }} again every {{ interval_s | duration }} (nginx: resolver 127.0.0.11 valid={{ interval_s }}s,
   and a variable in proxy_pass)
-proxy_vip: let {{ proxy }} call the VIP of {{ service }} ({{ label }}=true)
+proxy_vip: let {{ proxy }} call the VIP of {{ service }} (the label lbswarm)
 assume: assume that a guess is wrong
 start_interval: check the health of {{ service }} every second while it starts{% if start_period_s %}, with a start_period of {{ start_period_s | duration }}{% endif %}
 check_interval: >-

@@ -29,7 +29,8 @@ exits: No setting of Docker keeps the process of {{ where }} from exiting. Fix i
 undetected: Requests that are sent to a lost node before that is noticed fail, unless their clients retry them.
 only_node: >-
   There is no other node that could take over.{% if stores %} Before you add one, pin {{ stores | listed(limit=3) }} to this node
-  by its hostname: on another node, a data store starts empty.{% endif %}
+  by its hostname: on another node, a data store starts empty.{% elif risk %} Before you add one, remove
+  this risk: {{ risk }}{% endif %}
 clients: >-
   No change to the swarm alone helps enough. If your real clients allow it, {{ change }}. That helped in a simulation.
 one_entry: >-

@@ -129,7 +129,7 @@ def _describe_goal(goal: GoalName) -> str:
     if goal.kind == "spine":
         return "Thresholds with a spine down"
     if goal.kind == "restarts":
-        return f"Restart policy of {goal.target} always replaces a task"
+        return f"Restart policy of {goal.target} never gives up"
     if goal.kind == "network":
         return f"A network from {goal.target} to each service that it names"
     if goal.kind == "one_copy":
@@ -211,8 +211,13 @@ def _list_deciding_facts(fix: FixData, goal: GoalResult) -> Iterator[str]:
 
 
 def _format_remaining_failures(fix: FixData, *, verbose: bool) -> str:
+    # The goals have their own count for an update, from more runs.
+    counted = {(x.kind, x.target) for x in fix.goals if x.after.failed_requests is not None}
     harmful = [
-        r for r in list_distinct_rows(fix.failure_matrix) if r.is_tested and not r.is_unaffected
+        row
+        for row in list_distinct_rows(fix.failure_matrix)
+        if row.is_tested and not row.is_unaffected
+        if row.has_lasting_damage or (row.kind, row.target) not in counted
     ]
     shown = harmful if verbose else harmful[:MAX_MATRIX_ROWS_SHOWN]
     rows = [

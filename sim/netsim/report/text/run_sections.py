@@ -219,7 +219,10 @@ def _build_thresholds_section(result: ResultData, view: RunView) -> TextSection:
     is_unexplained = "cpu" in result.summary.unknowns and table and failed
     if errors := is_unexplained and describe_failures_without_event(result):
         table.append(Essential(errors))
-    return TextSection("Thresholds", scope, table)
+    # The last line says that default thresholds pass, which leaves their room to the risks.
+    is_routine = all(each.implicit and each.status == "pass" for each in result.thresholds)
+    rank = Rank.BACKGROUND if is_routine and view.risks and not view.unknowns else Rank.MAIN
+    return TextSection("Thresholds", scope, table, rank)
 
 
 def _build_assumptions_section(view: RunView, *, verbose: bool) -> TextSection:

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import re
 import textwrap
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from functools import partial
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import takewhile
 from typing import get_args
 
 from netsim.core.portability import IS_WINDOWS
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.presentation import build_run_view
-from netsim.report.presentation.view import FindingRow, UnknownsView, Verdict
+from netsim.report.presentation.findings import list_risks
+from netsim.report.presentation.view import RunView, UnknownsView, Verdict
 from netsim.report.text.layout import (
     INDENT_COLUMNS,
     break_long_lines,
@@ -44,6 +44,8 @@ MAX_LINES = 45
 MAX_LINES_WITHOUT_INPUTS = 32
 #: The risks get at least this many lines, even if other sections must be cut for them.
 MIN_RISK_LINES = 10
+#: The same if all inputs are known, so that the simulated failures need room too.
+MIN_RISK_LINES_WITH_INPUTS = 7
 #: A report with few sections is quicker to read if it does not fill the screen.
 FEW_SECTIONS = 4
 LINES_FOR_FEW_SECTIONS = 35
@@ -90,8 +92,12 @@ class IncrementalRunText:
         an earlier call. It is empty if there are none.
         """
         summary = result.summary
-        # The risks come first, and their room depends on all other sections.
-        if summary.unknowns or any(each.needs_matrix for each in result.thresholds):
+        # The room of the risks depends on all other sections.
+        if (
+            summary.unknowns
+            or list_risks(result)
+            or any(each.needs_matrix for each in result.thresholds)
+        ):
             return ""
         # A later step adds its explanation of unhealthy tasks to the capacity section.
         if any(each.kind == "health" for each in result.thresholds):
@@ -129,16 +135,16 @@ def _render_parts(result: ResultData, report_path: str | None, *, verbose: bool)
     closing_lines = 1 + len(next_step.splitlines()) + len(verdict.splitlines())
     if verbose:
         parts = {"Header": header} | {each.title: _format_section(each) for each in sections}
-    elif view.unknowns:
-        knows_nothing = (
+    elif view.unknowns or view.risks:
+        knows_nothing = view.unknowns and (
             set(result.summary.unknowns) == set(get_args(Unknown)) or not result.workload_metrics
         )
         height = MAX_LINES_WITHOUT_INPUTS if knows_nothing else MAX_LINES
-        fit = partial(_fit_at_once, break_long_lines(header))
-        parts = _fit_with_risks(fit, sections, view.risks, height - closing_lines)
+        parts = _fit_with_risks(header, sections, view, height - closing_lines)
     else:
-        fit = partial(_fit, break_long_lines(header), has_search=bool(result.summary.capacity))
-        parts = _fit_with_risks(fit, sections, view.risks, MAX_LINES - closing_lines)
+        has_search = result.summary.capacity is not None
+        max_lines = MAX_LINES - closing_lines
+        parts = _fit(break_long_lines(header), sections, max_lines, has_search=has_search)
     report = report_path and f"Report: {report_path}"
     closing = (name_omitted_sections(parts), next_step, report, verdict)
     return parts | {"Verdict": "\n".join(filter(None, closing))}
@@ -157,26 +163,21 @@ def _format_next_step(unknowns: UnknownsView | None) -> str:
 
 
 def _fit_with_risks(
-    fit: Callable[[Sequence[TextSection], int], dict[str, str]],
-    sections: Sequence[TextSection],
-    risks: Sequence[FindingRow],
-    max_lines: int,
+    header: str, sections: Sequence[TextSection], view: RunView, max_lines: int
 ) -> dict[str, str]:
     """Fit the other sections first, and give the risks all lines that are left."""
-    if not risks:
-        return fit(sections, max_lines)
-    usual = fit_risks(risks, _format_narrow_section, MIN_RISK_LINES)
+    parts = {"Header": break_long_lines(header)}
     others = [each for each in sections if each.title != RISKS_TITLE]
-    parts = fit(others, max_lines - count_lines({RISKS_TITLE: usual}))
-    parts[RISKS_TITLE] = fit_risks(
-        risks, _format_narrow_section, max_lines - count_lines(parts) - 1
-    )
+    reserved = 0
+    if view.risks:
+        min_lines = MIN_RISK_LINES if view.unknowns else MIN_RISK_LINES_WITH_INPUTS
+        usual = fit_risks(view.risks, _format_narrow_section, min_lines)
+        reserved = count_lines({RISKS_TITLE: usual})
+    parts |= fit_sections(others, _format_narrow_section, max_lines - count_lines(parts) - reserved)
+    if view.risks:
+        room = max_lines - count_lines(parts) - 1
+        parts[RISKS_TITLE] = fit_risks(view.risks, _format_narrow_section, room)
     return {title: parts[title] for title in ("Header", *(each.title for each in sections))}
-
-
-def _fit_at_once(header: str, sections: Sequence[TextSection], max_lines: int) -> dict[str, str]:
-    parts = {"Header": header}
-    return parts | fit_sections(sections, _format_narrow_section, max_lines - count_lines(parts))
 
 
 def _fit(

@@ -31,14 +31,14 @@ def build_risks_section(risks: Sequence[FindingRow]) -> TextSection:
 def _build_form(risks: Sequence[FindingRow], form: _Form) -> TextSection:
     blocks: list[SectionContentBlock] = []
     for index, risk in enumerate(risks[: form.listed]):
-        text = risk.problem if index < form.explained else risk.headline
+        text = risk.problem if index < form.explained else f"{risk.headline}."
         if risk.location:
             text = f"{text} ({risk.location})"
         has_fix = risk.fix and index < form.fixed
         blocks.append(ListEntry(f"{index + 1}.", text, [risk.fix] if has_fix else []))
     shown = form.listed + form.packed
     if form.packed:
-        text = ". ".join(risk.headline for risk in risks[form.listed : shown])
+        text = " ".join(f"{risk.headline}." for risk in risks[form.listed : shown])
         blocks.append(ListEntry("+ ", text, []))
     scope = "worst first"
     if shown < len(risks):
@@ -59,6 +59,8 @@ def _iter_forms(risks: Sequence[FindingRow]) -> Iterator[_Form]:
     fewest = max(losses, 1)
     for listed in range(count - 2, fewest - 1, -1):
         yield _Form(listed, 1, 1, count - listed)
+    yield _Form(fewest, 1, 0, count - fewest)
+    yield _Form(fewest, 0, 0, count - fewest)
     for packed in range(count - fewest - 1, -1, -1):
         yield _Form(fewest, 1, 1, packed)
     yield _Form(fewest, 1, 0)
