@@ -30,7 +30,7 @@ class Search(NamedTuple):
         iter_fixes: Yields alternative changes that help.
         explain: Returns why there is none, given the titles of those that were tried.
         work_s: The work of a search in which the first change helps.
-        max_work_s: With more work than this, the search does not fit, whatever budget is left.
+        max_work_s: The most work for it, whatever budget is left.
         is_required: Whether one change is simulated even if it does not fit.
         untested: What to do about the problem, if that is known without a run.
     """
@@ -62,7 +62,7 @@ def _seek(answer: Answer, search: Search) -> Problem:
         return _give_up(answer, search)
     # Only the cure of the verdict may leave nothing for the later problems.
     budget_s = runner.left_s if problem.source == "thresholds" else runner.share_s
-    limit_s = runner.work_s + max(budget_s, search.work_s / 2)
+    limit_s = runner.work_s + min(max(budget_s, search.work_s / 2), search.max_work_s)
     tried = list[ScenarioChange]()
     attempt = Attempt(lambda: runner.work_s >= limit_s, tried.append)
     fixes = _take_fixes(answer, search, attempt)

@@ -48,25 +48,32 @@ def _is_wanted(row: RowProblem, tried: Sequence[RowProblem], max_outages: int) -
 
 
 def _iter_rows(answer: Answer) -> Iterator[Search]:
-    """Yield a search for each cause. Once one has a cure, only far worse rows get long ones."""
+    """Yield a search for each cause.
+
+    Once one has a cure, the further searches share a small budget, unless a row is far worse.
+    """
     runner = answer.runner
     effort = answer.effort
     tried = list[RowProblem]()
     max_cured = None
     is_explained = False
+    further_s = math.inf if effort.is_thorough else effort.cheap_step_s
     for row in _list_rows(answer):
         if not _is_wanted(row, tried, effort.max_rows_with_fixes):
             continue
         is_major = max_cured is None or row.failed > MIN_FAR_WORSE_RATIO * max_cured
         runs = runner.runs
+        started_s = runner.work_s
         yield Search(
             row.describe(),
             partial(iter_row_fixes, runner, row),
             (lambda _: None) if is_explained else partial(explain_lack_of_fix, row),
             estimate_fix_work_s(runner, row),
-            max_work_s=math.inf if is_major or effort.is_thorough else effort.cheap_step_s,
+            max_work_s=math.inf if is_major else further_s,
             is_required=not tried,
         )
+        if not is_major:
+            further_s -= runner.work_s - started_s
         is_explained |= not row.is_external  # An external outage hides none of the swarm's own.
         if runner.runs > runs:  # Otherwise it had no remedy to try.
             tried.append(row)
