@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
@@ -74,6 +75,20 @@ def test_small_scenario_gets_more_runs_and_a_large_one_fewer() -> None:
 
     assert list_batches(Runner().choose_rule(BASE, None, Stopping()), 15) == [5, 20]
     assert Runner().choose_rule(large, None, Stopping()).early_precision == 0.1
+
+
+@pytest.mark.parametrize(("failed", "runs"), [(1000, 1), (999, 5)])
+def test_costly_run_is_repeated_unless_every_request_fails(failed: int, runs: int) -> None:
+    users = "{users: {from: outside, to: 'web:80', rate: 1000/s, connection: {pool: 50}}}"
+    rule = Runner().choose_rule(
+        Experiment(made_up.make_model(load=users).scenario), None, Stopping()
+    )
+    evidence = make_evidence(BASE, 1, 100)
+    sent = SimpleNamespace(failed=failed, completed=1000 - failed)
+    metrics = SimpleNamespace(records=evidence.records, workloads={"users": sent})
+
+    assert rule.min_runs == 1
+    assert rule.count_runs(replace(evidence, metrics=metrics)) == runs
 
 
 def test_precision_that_cannot_be_reached_ends_at_the_documented_limits() -> None:

@@ -17,7 +17,8 @@ from netsim.simulation.runner.work import measure_run
 
 
 def _estimate_own_runs_s(answer: Answer) -> float:
-    return answer.rule.min_runs * answer.run_size.work_s
+    rule = answer.rule
+    return (rule.runs if rule.needs_all_runs else rule.min_runs) * answer.run_size.work_s
 
 
 def _decide_own_runs(answer: Answer) -> None:

@@ -1,7 +1,8 @@
 """Decides whether the first run of a large scenario is enough for its verdict.
 
 One run says nothing about the next: its connections may have met on one task or one link by chance.
-It therefore decides only if a calculation, which knows no chance, agrees with it.
+It therefore decides only if a calculation, which knows no chance, agrees with it, or if nothing in
+it works.
 """
 
 from __future__ import annotations
@@ -14,6 +15,13 @@ from netsim.network.limits.alignment import list_hot_spots
 
 #: The margin of a value that is twice its limit.
 CLEAR_FAILURE_MARGIN = -0.5
+
+
+def serves_nothing(evidence: Evidence) -> bool:
+    """Return whether a run fails, and not one of its requests has succeeded."""
+    workloads = evidence.workloads.values()
+    has_failed = evidence.status == "fail" and any(each.failed for each in workloads)
+    return has_failed and not any(each.completed for each in workloads)
 
 
 def is_certain_failure(evidence: Evidence) -> bool:

@@ -10,6 +10,7 @@ from netsim.analysis.experiment.one_run import (
     is_certain_failure,
     is_typical,
     may_differ_in_other_runs,
+    serves_nothing,
 )
 from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
 from netsim.core.errors import EngineError
@@ -90,6 +91,7 @@ class StoppingRule(NamedTuple):
         expected: The verdict that other results imply, which one run is enough to confirm.
         may_extend: Whether longer runs follow if these were too short to decide.
         trusts_one_pass: Whether one run that clearly passes is enough. One that clearly fails is.
+        needs_all_runs: Whether only a first run that serves nothing ends it before `runs`.
         brackets_load: Whether a load only has to bound the max load. The utilization over `runs` is
             then enough; see `rules_out_pass` and `nearly_passes`.
     """
@@ -106,6 +108,7 @@ class StoppingRule(NamedTuple):
     expected: Status | None = None
     may_extend: bool = False
     trusts_one_pass: bool = False
+    needs_all_runs: bool = False
     brackets_load: bool = False
 
     @classmethod
@@ -190,6 +193,10 @@ class StoppingRule(NamedTuple):
         done = evidence.runs
         if evidence.case_runs:  # Only further runs can show a harm that is rare.
             return status == "fail"
+        if done == 1 and serves_nothing(evidence):
+            return True
+        if self.needs_all_runs:
+            return False
         if self.early_precision and done == 1:
             return self._is_one_run_decisive(evidence)
         # A failure needs no precise figures, because the swarm has to change anyway.
