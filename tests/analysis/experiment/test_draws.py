@@ -92,6 +92,29 @@ def test_choices_that_average_out_or_cannot_matter_need_no_run(overrides: dict[s
     assert find_shared_task(build_model(read("resolve-once", overrides))) is None
 
 
+@pytest.mark.parametrize(
+    ("pool", "balancer", "meets"),
+    [(2, "random", True), (2, "round-robin", False), (5, "random", False)],
+)
+def test_small_pool_that_enters_at_random_nodes_may_lead_to_one_task(
+    pool: int, balancer: str, *, meets: bool
+) -> None:
+    text = f"""
+    netsim: 1
+    nodes: {{node: {{role: manager, count: 4}}}}
+    outside: {{load_balancer: {{algorithm: {balancer}}}}}
+    services: {{web: {{replicas: 3, ports: ["80:80"], work: {{io_wait: 400ms, workers: 1}}}}}}
+    load: {{users: {{from: outside, to: "web:80", rate: 3/s, connection: {{pool: {pool}}}}}}}
+    """
+
+    shared = find_shared_task(build(text))
+
+    assert (shared is not None) == meets
+    if shared:
+        assert (shared.caller, shared.meeting) == ("users", 2)
+        assert shared.utilization == pytest.approx(3 * 0.4, rel=0.02)
+
+
 def test_channels_keep_their_tasks_only_if_they_last_ten_seconds() -> None:
     assert find_shared_task(build(CHANNELS.replace("2m", "10s"))).meeting == 3
     assert find_shared_task(build(CHANNELS.replace("2m", "9s"))) is None

@@ -38,14 +38,20 @@ def confirm_low_end(runner: Runner, found: MaxLoad, verdict: Sequence[Evidence])
         if load <= floor:
             break
         tested = take_until_failure(_iter_evidence(runner, passed, load))
-        if not tested or tested[-1].point_status != "fail":
+        missed = next(filter(_misses, tested), None)
+        if missed is None:
             floor = load
             break
-        if not tested[-1].experiment.draw:  # The typical draw fails, so the estimate was too high.
-            high = load
+        if missed.point_status == "fail" and not missed.experiment.draw:
+            high = load  # The typical draw fails, so the estimate was too high.
     if high and value >= high != found.factor.high:
         value = math.sqrt(floor * high)
     return replace(found, factor=Estimate(value, floor, high))
+
+
+def _misses(evidence: Evidence) -> bool:
+    """Return whether a check fails, or is undecided with a value or a calculation against it."""
+    return evidence.point_status == "fail" or evidence.margin < 0 or not evidence.runs
 
 
 def _iter_evidence(runner: Runner, passed: Evidence, load: float) -> Iterator[Evidence]:

@@ -19,7 +19,7 @@ from netsim.network.demand.ledger import REPLICA_RESOURCE_KINDS
 from netsim.network.flows import Flow, list_flows
 from netsim.network.model.cpu_load import CpuLoad, Placement
 from netsim.network.model.deployments import LIKELY_SHARE, get_deployments
-from netsim.network.model.entities import Model
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.scenario.fan_out import find_required_endpoints
 from netsim.scenario.open_load import split_endpoints_by_load
 
@@ -34,6 +34,8 @@ MIN_EXPOSURE_RATIO = 1.5
 MIN_LASTING_PS = 10 * PS_PER_S
 #: The schedulers that choose a task independently for each connection.
 RANDOM_SCHEDULERS = ("numgen", "mh", "sh")
+#: The pool of a workload is a draw up to this size. In a larger one, a task has a small share.
+MAX_DRAWN_POOL_SIZE = 8
 
 
 class BusyPlacement(NamedTuple):
@@ -255,7 +257,8 @@ def _judge_choices(model: Model, flow: Flow, service: str, choices: int) -> Iter
     if utilization and _is_clearly_busier(utilization, usual_utilization):
         chance = compute_collision_chance(count, choices, tasks)
         min_share = compute_share(count - 0.5)
-        yield SharedTask(chance, flow.source, service, count, choices, min_share, rps, utilization)
+        caller = str(flow.key_path[1]) if flow.source == OUTSIDE_ENDPOINT else flow.source
+        yield SharedTask(chance, caller, service, count, choices, min_share, rps, utilization)
 
 
 def _find_collision_count(choices: int, tasks: int, chance: float) -> int:
@@ -287,9 +290,11 @@ def _count_lasting_choices(model: Model, flow: Flow) -> int:
     policy = client.connection
     senders, *_, tasks = flow.stops
     is_discovered = getattr(client, "discovery", None) is not None
-    if senders[0] not in model.tasks or tasks[0] not in model.tasks or not tasks[1:]:
+    if tasks[0] not in model.tasks or not tasks[1:]:
         return 0
     is_renewed = policy.connects_per_request or 0 < (policy.max_age or 0) < MIN_LASTING_PS
+    if senders[0] not in model.tasks:
+        return 0 if is_renewed else _count_entry_choices(model, flow)
     kept = len(senders) * policy.size if policy.is_channel and not is_renewed else 0
     if flow.reachability.balancer:
         scheduler = model.scenario.get_scheduler(model.tasks[tasks[0]].endpoint)
@@ -299,3 +304,15 @@ def _count_lasting_choices(model: Model, flow: Flow) -> int:
     if client.dns.once or client.dns.cache >= MIN_LASTING_PS:
         return len(senders)
     return 0 if is_renewed else len(senders) * policy.max_kept_connections
+
+
+def _count_entry_choices(model: Model, flow: Flow) -> int:
+    """Return the connections of a small external pool, if each can enter at a random node.
+
+    The round robins of different nodes are independent, so these connections can meet on one task.
+    """
+    is_random = model.outside.load_balancer.effective_algorithm == "random"
+    if flow.source != OUTSIDE_ENDPOINT or not is_random:
+        return 0
+    kept = flow.client.connection.max_kept_connections
+    return kept if kept <= min(MAX_DRAWN_POOL_SIZE, len(flow.reachability.entry_nodes)) else 0
