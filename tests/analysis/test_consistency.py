@@ -61,7 +61,10 @@ def test_false_pass_is_found_also_by_the_counts_alone(tmp_path: Path) -> None:
     ],
     ids=["verdicts", "queues", "failure-matrix", "sizing", "stability"],
 )
-def test_claims_hold_on_a_fixed_sample(claims: list[str], seeds: list[int], tmp_path: Path) -> None:
+def test_claims_hold_on_a_fixed_sample(
+    claims: list[str], seeds: list[int], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.delenv("NETSIM_EFFORT")  # The claims are about the default options.
     summaries = summarize(
         check_claim(name, Case(seed, tmp_path)) for seed in seeds for name in claims
     )
