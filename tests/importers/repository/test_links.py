@@ -109,3 +109,9 @@ def test_unrelated_dockerfile_is_not_used(
     files: dict[str, str], stack: str, image: str, tmp_path: Path
 ) -> None:
     assert read_repository(tmp_path, files, stack, image=image).services["web"].build is None
+
+
+def test_only_the_recipes_of_a_makefile_build_an_image(tmp_path: Path) -> None:
+    text = "define OLD\ndocker build -t shop:1 a\nendef\nall:\n\tdocker build -t shop b"
+
+    assert read_repository(tmp_path, TWO | {"Makefile": text}).services["web"].base_image == "right"

@@ -134,3 +134,31 @@ def test_escape_directive_changes_the_line_continuation(tmp_path: Path) -> None:
 
     assert identify_service(stack.services["web"]).name == "puma"
     assert stack.repository.notes == []
+
+
+@pytest.mark.parametrize(
+    ("command", "is_graceful"), [("gunicorn a:b", False), ("gunicorn a:b &\nwait", True)]
+)
+def test_trap_passes_a_signal_on_only_to_a_background_command(
+    command: str, tmp_path: Path, *, is_graceful: bool
+) -> None:
+    files = FILES | {"run.sh": f"#!/bin/sh\ntrap 'kill $!' TERM\n{command}"}
+
+    image = netsim.load(read_repository(tmp_path, files).files[0]).services["web"].image
+
+    assert (image.shutdown_time is not None) == is_graceful
+
+
+def test_server_that_python_calls_by_its_bare_name_is_found(tmp_path: Path) -> None:
+    code = "from waitress import serve\nserve(app, threads=7)"
+    stack = read_repository(tmp_path, FILES | {"run.sh": "python main.py", "main.py": code})
+
+    assert [*read_service_options(stack, stack.services["web"]).values.values()] == [7]
+
+
+def test_command_after_code_that_cannot_be_read_gets_a_note(tmp_path: Path) -> None:
+    script = '. /run/secrets/settings.sh\nexec gunicorn -w "${W:-3}"'
+    stack = read_repository(tmp_path, FILES | {"run.sh": script})
+
+    assert identify_service(stack.services["web"]).name == "gunicorn"
+    assert [note.line for note in stack.repository.notes] == [2]

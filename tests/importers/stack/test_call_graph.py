@@ -9,7 +9,7 @@ import pytest
 
 from netsim.importers.stack.call_graph import infer_calls
 from tests.helpers import REPO_ROOT
-from tests.importers.stack.helpers import read_stack
+from tests.importers.stack.helpers import read_stack, write_services
 
 DATA = REPO_ROOT / "tests" / "data" / "stack"
 
@@ -74,3 +74,16 @@ def test_host_variable_needs_no_separator(tmp_path: Path, key: str) -> None:
     calls = [(c.source, c.to, c.confidence) for c in infer_calls(read_stack([str(path)], {}))]
 
     assert calls == [("api", "store", "explicit")] * (key in HOST_VARIABLES.split())
+
+
+def test_dependency_that_runs_once_gets_no_calls(tmp_path: Path) -> None:
+    file = write_services(
+        tmp_path,
+        "web: {image: a, ports: ['80:80'], depends_on: [billing, reports]}",
+        "billing: {image: b}",
+        "reports: {image: c, deploy: {restart_policy: {condition: none}}}",
+    )
+
+    calls = infer_calls(read_stack([str(file)], {}))
+
+    assert [(each.source, each.to) for each in calls] == [("web", "billing")]

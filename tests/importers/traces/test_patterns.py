@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.importers.stack.importer import ImportedStack
+from netsim.importers.stack.importer import ImportedStack, import_stack
 from netsim.importers.traces.routes import normalize_route_template
 from tests.importers.traces.helpers import (
     CLIENT,
@@ -167,3 +167,23 @@ def test_stated_sampling_probability_scales_the_load(tmp_path: Path) -> None:
     assert imported.draft.load["users"]["rate"] == "10/s"
     assert imported.traces["notes"] == []
     assert not any(each.path[0] == "load" for each in imported.assumptions)
+
+
+def test_call_without_a_server_span_goes_to_the_service_at_its_address(tmp_path: Path) -> None:
+    def call(path: str, *callees: Node) -> Node:
+        client = span(CLIENT, "GET", (1, 2), *callees, http_url=f"http://10.0.0.7:8000{path}")
+        return server("web", "/", (0, 10), client)
+
+    imported = import_roots(tmp_path, [call("/a", server("api", "/a", (1, 2))), call("/other")])
+
+    assert set(imported.draft.services) == {"web", "api"}
+
+
+def test_traced_service_keeps_no_assumption_from_its_stack(tmp_path: Path) -> None:
+    (tmp_path / "stack.yml").write_text("services: {web: {image: 'node:22', ports: ['80:80']}}")
+    traces = write_traces(tmp_path / "traces.jsonl", [server("web", "/", (0, 10))])
+
+    imported = import_files(traces, base=import_stack(tmp_path / "stack.yml"))
+
+    paths = [each.path for each in imported.draft.assumptions if "cpu" in each.path]
+    assert paths == [("services", "web", "work", "cpu", "lognormal", "mean")]

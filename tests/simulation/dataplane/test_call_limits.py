@@ -297,3 +297,23 @@ def add_random_limits(scenario: Keys, seed: int) -> Keys:
 @pytest.mark.parametrize("seed", range(20))
 def test_limits_leak_nothing(seed: int) -> None:
     assert find_leaks(add_random_limits(generate_scenario(seed), seed), "checked") == []
+
+
+def test_limit_per_task_is_shared_by_sources_that_another_limit_tells_apart() -> None:
+    call = {
+        "limit": {"concurrency": 1},
+        "rate_limit": {"rate": "99/s", "burst": 99, "per": "source"},
+    }
+
+    log = run_log(call, {"constant": "10/s"}, nodes=3, app={"work": {"io_wait": "950ms"}})
+
+    assert np.sum(log.outcome == RequestOutcome.COMPLETED) == pytest.approx(20, abs=1)
+
+
+def test_wait_at_a_limit_is_the_cause_of_a_timeout() -> None:
+    call = {"limit": {"concurrency": 1, "queue": 1000}}
+    keys = {"app": {"work": {"io_wait": "200ms"}}, "users": {"timeout": "1s"}}
+
+    result = netsim.run(build(call, "10/s", **keys), runs=1, effort="verdict")
+
+    assert result.summary.causes[0].code == "concurrency_limit"

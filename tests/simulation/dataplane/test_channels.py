@@ -221,3 +221,9 @@ def test_checked_engine_finds_no_invalid_access_under_faults(tmp_path: Path, cli
     )
     assert np.array_equal(checked.finish_ps, fast.finish_ps)
     assert (fast.outcome >= 0).all()
+
+
+def test_connection_stays_open_while_its_pings_are_answered(tmp_path: Path) -> None:
+    connection = "{streams: 9, keepalive: {interval: 1s, timeout: 500ms}}"
+    record = simulate(tmp_path, f"to: api, rate: {{constant: 1/s}}, connection: {connection}")
+    assert count_by_task(record, "accepted_connections") == [1]

@@ -87,3 +87,52 @@ def test_request_fails_when_every_address_has_refused() -> None:
 
     assert errors == 1
     assert latencies_s.max() < 0.05
+
+
+def test_next_address_is_one_that_dns_still_lists() -> None:
+    faults = "[{at: 0s, kill_task: api.1}, {at: 0s, degrade_task: api.2, refuse: true}]"
+
+    assert simulate("node:26", faults)[0] == 0
+
+
+def test_caching_client_asks_again_after_an_empty_answer() -> None:
+    values = {
+        "duration": "10s",
+        "services.web.calls": "[{to: api, connection: new, timeout: 2s, dns: {cache: 1h}}]",
+        "services.api.replicas": "0",
+        "operations": "[{at: 2s, scale: {api: 1}}]",
+    }
+
+    record = simulate_with_log(loads(TEXT, overrides=values))
+
+    log = record.workloads["users"].requests
+    assert np.all(log.outcome[log.start_ps < 2 * SECOND_PS] != RequestOutcome.COMPLETED)
+    assert np.all(log.outcome[log.start_ps > 7 * SECOND_PS] == RequestOutcome.COMPLETED)
+    assert (log.finish_ps - log.start_ps).max() < 0.1 * SECOND_PS
+
+
+def test_channel_finds_new_tasks_when_it_connects_again() -> None:
+    connection = "{streams: 9, balance: round_robin, max_age: 2s}"
+    values = {
+        "services.web.calls": f"[{{to: api, connection: {connection}}}]",
+        "services.api.replicas": "1",
+        "operations": "[{at: 2s, scale: {api: 3}}]",
+    }
+
+    tasks = simulate_with_log(loads(TEXT, overrides=values)).endpoints["api"].tasks
+
+    assert [each.requests > 100 for each in tasks.values()] == [True] * 3
+
+
+def test_backend_gets_its_share_again_after_one_success() -> None:
+    call = "{to: tasks.api, discovery: once, connection: new, passive_check: {fail_timeout: 1s}}"
+    values = {
+        "services.web.calls": f"[{call}]",
+        "faults": "[{at: 2s, degrade_task: api.1, refuse: true, for: 1s}]",
+    }
+
+    tasks = simulate_with_log(loads(TEXT, overrides=values)).endpoints["api"].tasks
+
+    # It is left out for about 2 of 19 s.
+    counts = sorted(each.requests for each in tasks.values())
+    assert counts[0] == pytest.approx(0.85 * counts[-1], rel=0.1)

@@ -1,0 +1,234 @@
+"""The rows, ranges and availability that one run of an event gives, against arithmetic."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import cache
+from types import SimpleNamespace
+
+import pytest
+
+from netsim.analysis.experiment.effort import Effort
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.failures import selection
+from netsim.analysis.failures.availability import compute_availability
+from netsim.analysis.failures.by_service import estimate_rescheduling_s
+from netsim.analysis.failures.cases import list_drains
+from netsim.analysis.failures.extent import choose_part
+from netsim.analysis.failures.matrix import FailureMatrix
+from netsim.analysis.failures.runs import PlannedRun, execute
+from netsim.analysis.failures.series import CaseSeries
+from netsim.analysis.failures.thresholds import decide_thresholds
+from netsim.analysis.loading import loads
+from netsim.network.build import build_model
+from netsim.results.schema.availability import BudgetUse
+from netsim.results.schema.outcome import Outcome
+from netsim.results.schema.summary import Summary
+from tests.analysis.failures.scenarios import PINNED_DB, SHOP
+
+RPS = 10
+MTBF_S, MTTR_S, BOOT_S, STARTUP_S = 365 * 86_400, 600, 50, 20
+VALUES = PINNED_DB | {
+    "availability": f"{{node: {{mtbf: {MTBF_S - MTTR_S}s, mttr: {MTTR_S}s}}}}",
+    "load.users.rate": f"{RPS}/s",
+    "nodes.worker.boot_time": f"{BOOT_S}s",
+    "services.db.image.startup_time": f"{STARTUP_S}s",
+}
+
+
+def screen(values: dict[str, str], **effort: float) -> FailureMatrix:
+    runner = Runner(effort=Effort(**effort))
+    base = Experiment(loads(SHOP, overrides=values))
+    return FailureMatrix(runner, base, runner.decide(base))
+
+
+@cache
+def screen_shop() -> FailureMatrix:
+    return screen(VALUES)
+
+
+@cache
+def simulate_crash(node: str, *, has_leader: bool = False) -> CaseSeries:
+    """Return the class of a node's crash, with one plain run. Do not modify it."""
+    matrix = screen_shop()
+    crashes = (x for x in matrix.series if x.case.nodes and x.case.has_leader == has_leader)
+    series = replace(next(each for each in crashes if node in each.case.members))
+    series.add(matrix.runner.decide(series.peak.during(series.case)))
+    return series
+
+
+def weigh(series: CaseSeries) -> BudgetUse:
+    spec = screen_shop().base.system.availability
+    (event,) = compute_availability([series], spec)["users"].events
+    return event
+
+
+def test_pinned_service_is_down_until_its_node_has_booted_and_it_has_started() -> None:
+    series = simulate_crash("worker-1")
+
+    event = weigh(series)
+
+    assert (series.row.method, series.row.result) == ("simulated", Outcome.NO_RECOVERY)
+    assert event.lasts_until_repair
+    assert event.downtime_s == pytest.approx(MTTR_S + BOOT_S + STARTUP_S, abs=10)
+    assert event.unavailability == pytest.approx(event.downtime_s / MTBF_S)
+
+
+def test_each_of_two_equal_nodes_costs_the_requests_that_its_crash_fails() -> None:
+    series = simulate_crash("worker-2")
+
+    event = weigh(series)
+
+    assert (series.case.members, series.row.outcome) == (("worker-2", "worker-3"), "recovered")
+    assert event.per_year == pytest.approx(2)
+    assert event.downtime_s == pytest.approx(series.row.failed_requests.value / RPS)
+    assert event.downtime_s > 0
+
+
+def test_availability_has_the_range_of_its_only_event() -> None:
+    series = simulate_crash("worker-2")
+    failed = series.row.failed_requests
+
+    found = compute_availability([series], screen_shop().base.system.availability)["users"]
+
+    shares = [2 * count / RPS / MTBF_S for count in (failed.high, failed.value, failed.low)]
+    assert [1 - found.low, 1 - found.value, 1 - found.high] == pytest.approx(shares, rel=1e-4)
+
+
+def test_errors_that_remain_after_a_crash_count_beyond_the_usual_ones() -> None:
+    def with_errors(rate: float) -> SimpleNamespace:
+        users = SimpleNamespace(error_rate=SimpleNamespace(value=rate))
+        return SimpleNamespace(workloads={"users": users})
+
+    crash = simulate_crash("worker-2")
+    series = replace(
+        crash, calm=with_errors(0.01), during=replace(crash.during, tail=with_errors(0.11))
+    )
+    series.row = crash.row.model_copy(update={"outcome": "degraded"})
+
+    added_s = weigh(series).downtime_s - weigh(crash).downtime_s
+
+    assert added_s == pytest.approx(0.1 * (MTTR_S + BOOT_S - crash.runs[0].observed_s))
+
+
+def test_range_of_one_run_is_wider_than_that_of_a_count_but_has_a_floor() -> None:
+    """Detection takes some seconds, give or take a heartbeat or a probe."""
+    failed = simulate_crash("worker-2").row.failed_requests
+    noise = 2 * failed.value**0.5
+
+    assert 0 < failed.low < failed.value - noise
+    assert failed.value + noise < failed.high < 3 * failed.value
+
+
+def test_run_that_reaches_the_bound_on_its_work_has_no_outcome() -> None:
+    crash = simulate_crash("worker-2")
+    (run,) = crash.runs
+    cut = replace(run, record=replace(run.record, cut_short_by="bound"))
+
+    row = replace(crash, during=replace(crash.during, case_runs=[cut])).row
+
+    assert (row.result, crash.row.result) == (Outcome.UNFINISHED, Outcome.RECOVERS)
+
+
+def test_only_a_scaled_row_that_misses_a_threshold_loses_its_upper_bound() -> None:
+    crash = simulate_crash("worker-2")
+    missed = crash.calm.checks[0].model_copy(update={"status": "fail"})
+    event = replace(crash.during.experiment.event, part=SimpleNamespace())
+    scaled = replace(crash.during, experiment=replace(crash.during.experiment, event=event))
+
+    rows = [replace(crash, during=each).build_row([missed]) for each in (crash.during, scaled)]
+
+    assert [(x.method, x.failed.high is None) for x in rows] == [
+        ("simulated", False),
+        ("estimated", True),
+    ]
+
+
+def test_command_of_a_calculated_row_counts_its_runs_from_one() -> None:
+    update = next(x for x in screen_shop().series if x.case.description.kind == "update")
+
+    assert update.describe_typical_run().run == 1
+
+
+def test_swarm_that_fails_with_all_nodes_up_gets_a_note_and_no_rows() -> None:
+    summary = screen({"services.db.replicas": "0"}).add_to(Summary())
+
+    assert summary.failure_matrix == ()
+    assert summary.failure_matrix_note.code == "matrix.already_failing"
+
+
+def test_drain_leaves_out_a_service_without_tasks() -> None:
+    scenario = loads(SHOP, overrides={"services.db.replicas": "0"})
+
+    (drain,) = list_drains(build_model(scenario))
+
+    assert drain.description.services == ("web",)
+
+
+def test_part_of_a_drain_has_three_of_many_equal_nodes() -> None:
+    values = {"nodes.manager.count": "1", "nodes.worker.count": "12", "services.web.replicas": "12"}
+    matrix = screen(values | {"services.db.mode": "global"})
+    drain = next(each for each in matrix.series if each.case.drained)
+
+    assert len(choose_part(drain).shorten(drain.case).drained) == 3
+
+
+def test_plans_are_simulated_in_order_as_far_as_they_fit() -> None:
+    done = []
+    plans = [PlannedRun(x, lambda x=x: done.append(x)) for x in (2, 9, 3, 1)]
+
+    chosen = execute(Runner(), plans, max_work_s=5)
+
+    assert [each.work_s for each in chosen] == [2, 3]
+    assert done == [3, 2]
+
+
+def test_worst_row_is_simulated_even_without_a_budget() -> None:
+    matrix = screen(VALUES, budget_s=0, matrix_s=0, minor_rows_s=0, cheap_step_s=0)
+
+    selection.simulate_rows(matrix)
+
+    first, *others = (row for row, _ in matrix.list_rows())
+    assert (first.target, first.method) == ("worker-1", "simulated")
+    assert {each.method for each in others} == {"screened"}
+
+
+@pytest.mark.parametrize(("budget_s", "method"), [(0, "screened"), (100, "simulated")])
+def test_calculated_row_that_has_become_the_worst_needs_a_budget(
+    budget_s: float, method: str
+) -> None:
+    matrix = screen(VALUES, budget_s=budget_s, matrix_s=0, minor_rows_s=0, cheap_step_s=0)
+    worst = next(x for x in matrix.series if x.case.nodes == ("worker-1",))
+    matrix.series = [replace(simulate_crash("worker-2")), worst]
+
+    selection.simulate_rows(matrix)
+
+    assert worst.row.method == method
+
+
+def test_threshold_that_has_failed_gets_no_further_runs() -> None:
+    matrix = screen({"thresholds": "[failure_matrix.update.failed_requests < 1]"})
+    before = matrix.runner.runs
+
+    decide_thresholds(matrix)
+
+    assert [each.status for each in matrix.list_checks()] == ["fail"]
+    assert matrix.runner.runs - before == 2  # One for each service.
+
+
+def test_threshold_without_a_budget_stays_undecided() -> None:
+    matrix = screen({"thresholds": "[failure_matrix.update.failed_requests <= 0]"}, budget_s=0)
+
+    decide_thresholds(matrix)
+
+    assert [each.status for each in matrix.list_checks()] == ["inconclusive"]
+
+
+def test_rescheduling_takes_from_two_heartbeats_to_an_election_and_a_long_grace_period() -> None:
+    """Heartbeats come every 4.5 to 5.5 s, an election takes up to 20 s, and a restart waits 5 s."""
+    scenario = loads(SHOP)
+
+    time_s = estimate_rescheduling_s(scenario, scenario.services["db"])
+
+    assert (time_s.low, time_s.high) == pytest.approx((2 * 4.5 + 5, 20 + 6 * 5.5 + 5))
