@@ -4,19 +4,22 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
+from statistics import median
 
 import pytest
 
+import netsim
 from netsim.analysis.host_calibration import calibrate
 from netsim.importers.benchmarks import Measurement, read_measurements
 from netsim.network.build import build_model
 from netsim.scenario.problems import ScenarioError
 from tests.cli.helpers import invoke
 from tests.helpers import REPO_ROOT, load_scenario_text
-from validation.kernel_lab import host_costs
+from validation.kernel_lab import host_costs, tunnel_costs
 
 #: Measured through token buckets of 50 Mbit/s out and 20 Mbit/s back.
 FILES = REPO_ROOT / "tests/data/benchmark_output"
+REPORTS = REPO_ROOT / "tests/data/host_reports"
 
 
 @pytest.mark.full
@@ -141,6 +144,35 @@ def test_slow_overlay_changes_only_the_tunnel() -> None:
 
 
 @pytest.mark.full
+def test_calibrated_slow_overlay_is_named_and_cured_by_leaving_it(tmp_path: Path) -> None:
+    profile = tmp_path / "host.yaml"
+    profile.write_text(calibrate(measure_pair(9.19e9, 0.4, 1.49 / 9.19)).format_profile())
+    scenario = netsim.load(REPORTS / "slow-overlay.yaml", {"nodes.host.profile": str(profile)})
+
+    result = netsim.run(scenario, effort="quick", runs=2, failure_matrix=False)
+
+    speeds_bps = [result.workload_metrics[name].speed_bps.value for name in ("direct", "overlay")]
+    assert speeds_bps == pytest.approx([9.19e9, 1.49e9], rel=0.1)
+    assert [each.code for each in result.summary.causes] == ["virtual_network"]
+    assert result.summary.recommendations[0].set == {
+        "containers.a.networks": "[host]",
+        "containers.b.networks": "[host]",
+    }
+
+
+@pytest.mark.full
+def test_tunnel_fitted_to_one_flow_predicts_more_flows_and_other_mtus() -> None:
+    """The rounds of a recorded figure differ by up to a factor of 1.5, so 25% is within them."""
+    host, overlay = (str(tunnel_costs.RECORDING / f"{x}.json") for x in tunnel_costs.FIGURES[:2])
+    figures = json.loads((tunnel_costs.RECORDING / "figures.json").read_text())
+
+    costs = calibrate(read_measurements({"host": [host], "overlay": [overlay]}))
+
+    predicted = {name: tunnel_costs.predict(name, costs) for name in figures}
+    assert predicted == pytest.approx({name: median(x) for name, x in figures.items()}, rel=0.25)
+
+
+@pytest.mark.full
 def test_overlay_that_is_far_faster_than_its_busy_hosts_gives_no_profile() -> None:
     assert not calibrate(measure_pair(5e9, 0.95, 2)).is_usable
 
@@ -152,3 +184,36 @@ def test_stream_of_events_may_end_with_the_whole_document(tmp_path: Path) -> Non
     full, plain = read_measurements({"host": [str(tmp_path / "full.json"), str(stream)]})
 
     assert full.value == plain.value
+
+
+@pytest.mark.parametrize("value", ["85%", "shop.yaml=85", "shop.yaml=0%", "shop.yaml=120%", "=85%"])
+def test_softirq_needs_a_scenario_and_a_share(value: str) -> None:
+    assert invoke(f"calibrate --softirq {value}").exit_code == 2
+
+
+@pytest.mark.full
+def test_full_receive_queue_is_reproduced_and_cured(tmp_path: Path) -> None:
+    file, profile = REPORTS / "one-queue.yaml", tmp_path / "host.yaml"
+    assert invoke(f"calibrate --softirq '{file}=100%' -o '{profile}'").exit_code == 0
+    values = {"nodes.host.profile": str(profile), "duration": "2s", "warmup": "1s"}
+
+    result = netsim.run(netsim.load(file, values), effort="quick", runs=2, failure_matrix=False)
+
+    assert result.status == "fail"
+    assert result.to_dict()["bottleneck"]["resource"] == "host-1/eth0.rx0"
+    assert result.summary.recommendations[0].set == {"nodes.host.nic.rx_queues": "8"}
+
+
+@pytest.mark.slow
+def test_softirq_time_without_a_bridge_gives_no_profile(tmp_path: Path) -> None:
+    (tmp_path / "plain.yaml").write_text("""netsim: 1
+duration: 1s
+nodes: {host: {}}
+containers: {app: {node: host-1, networks: [host]}}
+load: {users: {from: outside, to: app, rate: 100/s}}
+""")
+
+    result = calibrate([Measurement("mpstat", 0.5, file=str(tmp_path / "plain.yaml"))])
+
+    assert [row.use for row in result.rows] == ["out_of_range"]
+    assert not result.is_usable

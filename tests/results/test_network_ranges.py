@@ -97,6 +97,20 @@ def test_range_matches_simulations_with_scaled_stage_costs(load: str, nic: str) 
         )
 
 
+@pytest.mark.slow
+def test_transfer_that_ends_early_has_the_range_of_one_that_lasts() -> None:
+    """Its CPU is full while it runs, although the mean over the whole duration is low."""
+    early, lasting = (
+        run(format_scenario(f"bulk: {size}")).workload_metrics["x"] for size in ("20MB", "10GB")
+    )
+
+    early_span, lasting_span = (
+        each.goodput_range_bps.high / each.goodput_range_bps.low for each in (early, lasting)
+    )
+    assert early_span == pytest.approx(lasting_span, rel=0.1)
+    assert early_span > 1.5
+
+
 @pytest.mark.sample(every=2)
 @pytest.mark.parametrize(
     ("text", "note_count"),

@@ -2,13 +2,15 @@
 
 Throughput between the hosts sets the cost of `data`, their round trip the `idle` delays, and a
 round trip over an overlay the cost of the `container` devices. Throughput over an overlay sets the
-`tunnel`'s own cost for each packet. See `data/host_calibration.yaml`.
+`tunnel`'s own cost for each packet. The time in softirq under a known load also sets the cost of
+the `container` devices. See `data/host_calibration.yaml`.
 """
 
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import asdict, dataclass, field, replace
 from functools import cache, partial
 from pathlib import Path
@@ -20,10 +22,14 @@ import yaml
 from scipy.optimize import brentq
 
 from netsim.analysis.experiment.effort import Effort
+from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.run_length import RunPeriod, estimate_settling_ps
 from netsim.analysis.experiment.runner import Execution, open_runner
 from netsim.analysis.experiment.stopping import StoppingRule
-from netsim.analysis.loading import loads
+from netsim.analysis.loading import load, loads
+from netsim.analysis.measured_fit import choose_duration_ps
+from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.data_files import extract_data_table_values, load_data_table
 from netsim.core.grouping import group_by_key
 from netsim.core.time_units import PS_PER_NS, PS_PER_S
@@ -31,8 +37,11 @@ from netsim.importers.benchmarks import Measurement
 from netsim.network.build import build_model
 from netsim.network.devices.vxlan import VxlanTunnel
 from netsim.network.linux.host_profile import TIME_FIELD_BY_KEY, load_profile
+from netsim.network.model.entities import Model
 from netsim.network.path.trace import trace
 from netsim.network.path_builder import TCP_IP_HEADER_BYTES
+from netsim.results.metrics.resources import ResourceStatistics
+from netsim.scenario.problems import format_key_path
 
 RULES = extract_data_table_values(load_data_table("host_calibration.yaml"))
 PING_BYTES = 64
@@ -151,7 +160,7 @@ def calibrate(measurements: Sequence[Measurement], base: str = "stock") -> HostC
     link_bps = _infer_link_bps(uses)
     has_busy_wakeup = any(each.tool == "sockperf" and uses[each] == "compared" for each in uses)
     fitter = _Fitter(uses, link_bps, HostCosts(base, has_busy_wakeup=has_busy_wakeup))
-    for _ in range(2):  # Each cost has a small effect on the other figures.
+    for _ in range(min(2, len(uses))):  # Each cost has a small effect on the other figures.
         fitter.fit_factors()
         fitter.fit_tunnel()
     costs = fitter.costs
@@ -167,6 +176,8 @@ def calibrate(measurements: Sequence[Measurement], base: str = "stock") -> HostC
 
 
 def _classify(measurement: Measurement, measurements: Sequence[Measurement]) -> Use:
+    if measurement.tool == "mpstat":
+        return "compared"
     if measurement.busy_fraction is None:
         return "distant" if measurement.value * PS_PER_S > RULES["max_host_rtt_ps"] else "compared"
     if not measurement.is_one_free_flow:
@@ -329,7 +340,8 @@ class _Fitter:
         if name == "idle":
             return host or overlay
         # An overlay's own share is known only as the difference from the hosts' round trip.
-        return overlay if host and "idle" in self.costs.factors else []
+        round_trips = overlay if host and "idle" in self.costs.factors else []
+        return self._select("mpstat", "host") or round_trips
 
 
 def _scale(costs: HostCosts, name: str, log_factor: float) -> HostCosts:
@@ -339,7 +351,15 @@ def _scale(costs: HostCosts, name: str, log_factor: float) -> HostCosts:
 def _compute_log_error(
     evidence: Sequence[Measurement], costs: HostCosts, link_bps: int | None
 ) -> float:
-    return median(math.log(_predict(each, costs, link_bps) / each.value) for each in evidence)
+    ratios = (_predict(each, costs, link_bps) / _get_target(each) for each in evidence)
+    return median(map(math.log, ratios))
+
+
+def _get_target(measurement: Measurement) -> float:
+    """Return the figure to reproduce. Any higher cost also fills a CPU, so the lowest is fitted."""
+    if measurement.tool == "mpstat":
+        return min(measurement.value, SATURATED_UTILIZATION)
+    return measurement.value
 
 
 def _solve(
@@ -361,16 +381,16 @@ def _solve(
 
 def _predict(measurement: Measurement, costs: HostCosts, link_bps: int | None) -> float:
     """Predict a measurement from the same profile file that the user would get."""
+    if measurement.tool == "mpstat":
+        return _predict_softirq(measurement.file, costs)
     mtu_bytes = _get_mtu_bytes(measurement)
     is_bulk = measurement.tool == "iperf3"
     duration_s = max(MIN_BULK_DURATION_S, MIN_BULK_BITS / measurement.value if is_bulk else 0)
     duration_ms = round(1000 * min(duration_s, 60))
     period = f"duration: {duration_ms}ms\nwarmup: {duration_ms // 2}ms\n"
-    with TemporaryDirectory() as folder:
-        profile = Path(folder, "profile.yaml")
-        profile.write_text(costs.format_profile(), encoding="utf-8")
+    with _write_profile(costs) as profile:
         overrides = {
-            "nodes.n.profile": str(profile),
+            "nodes.n.profile": profile,
             "nodes.n.nic": {"rate": f"{link_bps or UNLIMITED_LINK_BPS}bit", "mtu": mtu_bytes},
             "networks.overlay.mtu": mtu_bytes - VxlanTunnel.header_bytes,
             **{f"containers.{name}.networks": [measurement.network] for name in "ab"},
@@ -381,11 +401,37 @@ def _predict(measurement: Measurement, costs: HostCosts, link_bps: int | None) -
         model = build_model(scenario)
     if measurement.tool == "ping":  # Its pauses leave the CPUs idle, unlike those of sockperf.
         return float(trace(model, "a", "b", PING_BYTES)["total_ns"]) * 1e-9
-    with open_runner(Execution(jobs=1), Effort(), 1, "fast") as runner:
-        runner.models.add(model)  # Its profile file is gone by now.
-        evidence = runner.decide(Experiment(scenario), StoppingRule.exactly(BULK_RUNS))
+    evidence = _simulate(Experiment(scenario), model, BULK_RUNS)
     if not is_bulk:
         return evidence.workloads["flow"].latency_s["p50"].value or math.inf
     runs = (each.workloads["flow"] for each in evidence.records)
     goodput_bytes = max(1, median(run.goodput_bytes_in_period for run in runs))
     return goodput_bytes * 8 * PS_PER_S / scenario.duration
+
+
+def _predict_softirq(file: str, costs: HostCosts) -> float:
+    """Return the utilization of the busiest receive queue under the load of a scenario file."""
+    with _write_profile(costs) as profile:
+        paths = (format_key_path(("nodes", group, "profile")) for group in load(file).nodes)
+        scenario = load(file, dict.fromkeys(paths, profile))
+        rates = {name: each.rate.peak_per_s for name, each in scenario.load.items() if each.rate}
+        duration_ps = min(scenario.duration, choose_duration_ps(scenario, rates))
+        period = RunPeriod(max(duration_ps, estimate_settling_ps(scenario)), duration_ps)
+        experiment = Experiment(scenario, event="none", thresholds=(), period=period)
+        evidence = _simulate(experiment, build_model(scenario), runs=1)
+    resources = ResourceStatistics(evidence.records, brief=True)
+    return max(1e-9, resources.measure_busiest(resources.list_by_kind("nic_rx")).mean)
+
+
+@contextmanager
+def _write_profile(costs: HostCosts) -> Iterator[str]:
+    with TemporaryDirectory() as folder:
+        profile = Path(folder, "profile.yaml")
+        profile.write_text(costs.format_profile(), encoding="utf-8")
+        yield str(profile)
+
+
+def _simulate(experiment: Experiment, model: Model, runs: int) -> Evidence:
+    with open_runner(Execution(jobs=1), Effort(), 1, "fast") as runner:
+        runner.models.add(model)  # Its profile file may be gone by now.
+        return runner.decide(experiment, StoppingRule.exactly(runs))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from contextlib import suppress
 from dataclasses import asdict
 from pathlib import Path
 from typing import Annotated
@@ -10,7 +11,7 @@ from typing import Annotated
 import typer
 
 from netsim.cli import options
-from netsim.cli.errors import ExitCode
+from netsim.cli.errors import ExitCode, UsageError
 from netsim.cli.options import OutputFormat, declare_option
 from netsim.cli.output import print_result, write_output
 
@@ -34,6 +35,14 @@ def calibrate_profile(
             HELP_HEADING,
         ),
     ] = None,
+    softirq: Annotated[
+        str | None,
+        declare_option(
+            "--softirq FILE=SHARE",
+            "The %soft of the busiest CPU in mpstat, under the load of this scenario.",
+            HELP_HEADING,
+        ),
+    ] = None,
     out: Annotated[
         Path | None,
         declare_option("-o --out FILE", "Write the host profile to this file.", HELP_HEADING),
@@ -48,15 +57,20 @@ def calibrate_profile(
     Examples:
         netsim calibrate
         netsim calibrate throughput.json latency.txt -o profile.yaml
+        netsim calibrate --softirq shop.yaml=85% -o profile.yaml
     """
     from netsim.analysis.host_calibration import calibrate
-    from netsim.importers.benchmarks import read_measurements
+    from netsim.importers.benchmarks import Measurement, read_measurements
     from netsim.report.text.calibrate import INSTRUCTIONS, render_calibration
 
-    if not files and not overlay:
+    if not (files or overlay or softirq):
         typer.echo(INSTRUCTIONS)
         return
-    result = calibrate(read_measurements({"host": files or (), "overlay": overlay or ()}))
+    measurements = read_measurements({"host": files or (), "overlay": overlay or ()})
+    if softirq:
+        scenario, share = _parse_softirq(softirq)
+        measurements.append(Measurement("mpstat", share, file=scenario))
+    result = calibrate(measurements)
     if out and result.is_usable:
         write_output(result.format_profile(), out)
     print_result(
@@ -66,3 +80,17 @@ def calibrate_profile(
         quiet=False,
     )
     raise typer.Exit(ExitCode.OK if result.is_usable else ExitCode.INCONCLUSIVE)
+
+
+def _parse_softirq(text: str) -> tuple[str, float]:
+    """Return the scenario file and the share in a value of `--softirq`."""
+    from netsim.core.units import UnitError, parse_fraction
+
+    file, _, share = text.rpartition("=")
+    with suppress(UnitError):
+        if file and parse_fraction(share):
+            return file, parse_fraction(share)
+    raise UsageError(
+        f"invalid --softirq {text}: expected a scenario and a share of one CPU above 0%, "
+        "such as shop.yaml=85%"
+    )

@@ -19,20 +19,21 @@ _TRUNCATED = "TRUNCATED", "the output ends before its summary"
 
 @dataclass(frozen=True, slots=True)
 class Measurement:
-    """The result of one run of a benchmark between two machines.
+    """The result of one run of a benchmark between two machines, or a node's time in softirq.
 
     Attributes:
         tool: The program that measured it.
-        value: For iperf3, the received bit/s. Otherwise the whole round trip in seconds.
+        value: For iperf3, the received bit/s. For mpstat, the share of the busiest CPU's time in
+            softirq. Otherwise the whole round trip in seconds.
         busy_fraction: For iperf3, the share of a CPU that its busier end used.
         is_one_free_flow: For iperf3, whether it ran one TCP flow without a rate limit.
         mss_bytes: For iperf3, the segment size, or 0 if it is unknown.
         is_sender_busier: For iperf3, whether the busier end is the one that sent.
-        file: Where it was read from.
+        file: Where it was read from. For mpstat, the scenario with the load of that time.
         network: "host" or "overlay".
     """
 
-    tool: Literal["iperf3", "sockperf", "ping"]
+    tool: Literal["iperf3", "sockperf", "ping", "mpstat"]
     value: float
     busy_fraction: float | None = None
     is_one_free_flow: bool = True

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from pathlib import Path
 
 import pytest
 
@@ -10,6 +11,7 @@ import netsim
 from netsim.analysis.capacity.bottlenecks.packet_costs import find_costly_part
 from netsim.analysis.capacity.root_cause import rank_bottleneck_candidates
 from netsim.analysis.capacity.trial import Trial
+from netsim.analysis.host_calibration import HostCosts
 from netsim.analysis.loading import load, loads
 from netsim.network.build import build_model
 from netsim.network.limits.open_files import open_connections_per_task
@@ -125,7 +127,7 @@ def test_docker_proxy_is_named_instead_of_the_thread_that_it_fills() -> None:
     assert summary.recommendations[0].set == {"nodes.host.userland_proxy": "false"}
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_docker_proxy_is_named_instead_of_the_chain_of_calls_through_it() -> None:
     scenario = load(PUBLISHED / "chatty-localhost.yaml", {"duration": "2s", "warmup": "500ms"})
 
@@ -171,6 +173,19 @@ def test_dropped_syns_of_reused_ports_have_a_way_around_ipvs() -> None:
     assert limit.cause_code == "port_reuse"
     assert {"change.host_mode", "change.newer_kernel"} <= {each.code for each in titles}
     assert all(map(render, (limit.description, *titles)))
+
+
+@pytest.mark.slow
+def test_full_receive_queue_is_named_although_the_other_cpus_are_busy(tmp_path: Path) -> None:
+    profile = tmp_path / "slow.yaml"
+    profile.write_text(HostCosts(factors={"container": 19}).format_profile())
+    values = {"nodes.host.profile": str(profile), "duration": "500ms", "warmup": "500ms"}
+    scenario = load(PUBLISHED / "one-queue.yaml", values)
+    model = build_model(scenario)
+
+    trial = Trial(scenario, model, [simulate(scenario, model, 1, 0)])
+
+    assert rank_bottleneck_candidates(trial)[0].cause_code == "receive_queue"
 
 
 def test_udp_server_needs_no_file_for_each_sender() -> None:

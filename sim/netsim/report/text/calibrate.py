@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING
 
+from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.formatting import (
     format_bit_rate,
     format_duration,
@@ -32,11 +33,20 @@ On the second machine:
 Repeat both measurements between two containers on an overlay network, one on each
 machine, and save them as overlay.json and overlay.txt. Then run:
   netsim calibrate throughput.json latency.txt \\
-    --overlay overlay.json --overlay overlay.txt -o profile.yaml"""
+    --overlay overlay.json --overlay overlay.txt -o profile.yaml
+
+If one CPU of a node is busy with softirq work under real load, note its %soft:
+  mpstat -P ALL 10 1
+Then pass it with a scenario that has the same load:
+  netsim calibrate --softirq shop.yaml=85% -o profile.yaml"""
 LABEL_BY_FACTOR = {
     "idle": "Delay of interrupts and wake-ups",
     "container": "CPU time of bridges, NAT and tunnels",
     "data": "CPU time per packet and byte",
+}
+FORMAT_BY_TOOL: dict[str, Callable[[float], str]] = {
+    "iperf3": format_bit_rate,
+    "mpstat": format_percent,
 }
 NOTE_BY_USE = {
     "link_limited": "iperf3 used only {busy} of a CPU, so the link may have limited it.",
@@ -71,7 +81,9 @@ def _list_costs(calibration: HostCalibration) -> Iterator[str]:
 
 def _list_notes(calibration: HostCalibration) -> Iterator[str]:
     for row in calibration.rows:
-        if row.use in NOTE_BY_USE:
+        if row.measurement.tool == "mpstat":
+            yield from _list_softirq_notes(row)
+        elif row.use in NOTE_BY_USE:
             role = "is a lower bound" if row.use == "link_limited" else "was not used"
             busy = format_percent(row.measurement.busy_fraction, 2)
             yield f"{row.measurement.file} {role}: {NOTE_BY_USE[row.use].format(busy=busy)}"
@@ -87,6 +99,18 @@ def _list_notes(calibration: HostCalibration) -> Iterator[str]:
         yield "The kernel answers ping itself, so programs wait longer. Prefer sockperf."
 
 
+def _list_softirq_notes(row: CalibratedRow) -> Iterator[str]:
+    if row.use == "out_of_range":
+        yield (
+            f"{row.measurement.file} was not used: no plausible cost of bridges, NAT and tunnels "
+            "explains the time in softirq. Check its rates, its connections and nic.rx_queues."
+        )
+        return
+    yield "The factor also stands for any packets that the scenario leaves out."
+    if row.measurement.value >= SATURATED_UTILIZATION:
+        yield "The CPU was full, so the real cost can be higher."
+
+
 def _state_verdict(calibration: HostCalibration, path: str | None) -> tuple[str, str]:
     if calibration.is_usable:
         return "OK", f"Set profile: {path} for these nodes." if path else "Save it with -o FILE."
@@ -98,7 +122,7 @@ def _state_verdict(calibration: HostCalibration, path: str | None) -> tuple[str,
 
 def _format_row(row: CalibratedRow) -> tuple[str, ...]:
     measured = row.measurement
-    format_value = format_bit_rate if measured.tool == "iperf3" else format_duration
+    format_value = FORMAT_BY_TOOL.get(measured.tool, format_duration)
     values = map(format_value, (measured.value, row.after, row.before))
     use = {"fitted": "yes", "link_limited": "as a bound"}.get(row.use, "no")
     return measured.file, measured.network, *values, use

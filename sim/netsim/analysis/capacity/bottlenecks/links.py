@@ -179,11 +179,11 @@ def _measure_receive_cpu_utilization(
 ) -> float:
     """Return the utilization of the busiest CPU that processes a node's NIC receive queues.
 
-    Return 1 if a receive queue dropped packets. Return 0 if packet processing is not the problem,
-    because the other CPUs are busy too or because `tasks` account for the CPU usage.
+    Return 1 if a receive queue dropped packets. Unless one queue alone keeps its CPU busy, return 0
+    if the other CPUs are busy too or if `tasks` account for the CPU usage.
     """
     resources = trial.metrics.resources
-    queues = (f"{node.name}/{node.nic.name}.rx{queue}" for queue in range(node.rx_queues))
+    queues = [f"{node.name}/{node.nic.name}.rx{queue}" for queue in range(node.rx_queues)]
     if any(map(resources.count_drops, queues)):
         return 1.0
     busy = [
@@ -193,6 +193,9 @@ def _measure_receive_cpu_utilization(
     highest = max(busy[: node.rx_queues], default=0.0)
     if len(busy) < 2:
         return 0.0
+    busiest_queue = max(map(resources.get_utilization, queues))
+    if busiest_queue >= BUSY_UTILIZATION and node.rx_queues < len(busy):
+        return busiest_queue
     is_balanced = highest < MIN_SOFTIRQ_CPU_IMBALANCE_RATIO * (math.fsum(busy) - highest) / (
         len(busy) - 1
     )
