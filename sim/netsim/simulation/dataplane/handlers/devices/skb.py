@@ -350,7 +350,7 @@ def forward_skb(run: RunState, skb_id: SkbId, first_packet_at_ps: Ps) -> None:
             receiver_id = get_receiving_server_id(run, skb)
             at_ps = skb.last_packet_arrival_ps
             paid_ps = compute_wakeup_delay_ps(run, hop.link_or_node_id, receiver_id, at_ps, cost_ps)
-            extra_ps = max(1, paid_ps) - cost_ps
+            extra_ps = max(Ps(1), paid_ps) - cost_ps
         if skb.accounting:
             add_hop_processing_to_skb_latency(
                 run, skb_id, hop, first_packet_at_ps, extra_ps, other_cores=0
