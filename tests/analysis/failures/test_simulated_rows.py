@@ -10,6 +10,7 @@ import pytest
 
 from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.recovery_watch import RECOVERY_CONFIRMATION_PERIOD_S
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.failures import selection
 from netsim.analysis.failures.availability import compute_availability
@@ -232,3 +233,42 @@ def test_rescheduling_takes_from_two_heartbeats_to_an_election_and_a_long_grace_
     time_s = estimate_rescheduling_s(scenario, scenario.services["db"])
 
     assert (time_s.low, time_s.high) == pytest.approx((2 * 4.5 + 5, 20 + 6 * 5.5 + 5))
+
+
+def test_command_of_a_calculated_row_outlasts_twice_the_predicted_recovery() -> None:
+    crash = next(x for x in screen_shop().series if "worker-2" in x.case.members)
+
+    duration_s = float(crash.describe_typical_run().set["duration"].removesuffix("s"))
+
+    assert duration_s > 2 * crash.prediction.duration_s + RECOVERY_CONFIRMATION_PERIOD_S
+
+
+def test_simulated_row_has_its_phases_and_error_rates_over_time() -> None:
+    row = simulate_crash("worker-2").row
+
+    assert row.phases[0].kind == "detection"
+    assert max(row.error_rates) > row.error_rates[-1] == 0
+
+
+def test_range_of_a_lasting_outage_lies_around_the_time_to_repair() -> None:
+    spec = screen_shop().base.system.availability
+
+    found = compute_availability([simulate_crash("worker-1")], spec)["users"]
+
+    assert found.low < found.value < found.high
+    assert 1 - found.low == pytest.approx(1 - found.high, rel=0.2)
+
+
+@pytest.mark.parametrize(("preferences", "rows"), [("[]", 1), ("[{spread: node.labels.zone}]", 0)])
+def test_replicas_that_may_share_a_zone_get_a_row_for_that(preferences: str, rows: int) -> None:
+    values = {
+        "nodes.worker": "{count: 12, labels: {zone: [a, b, c]}}",
+        "services.web.mode": "global",
+        "services.web.replicas": "null",
+        "services.db.replicas": "2",
+        "services.db.placement.preferences": preferences,
+    }
+
+    zones = [x for x in screen(values).series if x.case.description.kind == "zone"]
+
+    assert sum(x.prediction.screening.services_down == ("db",) for x in zones) == rows

@@ -187,3 +187,13 @@ def test_traced_service_keeps_no_assumption_from_its_stack(tmp_path: Path) -> No
 
     paths = [each.path for each in imported.draft.assumptions if "cpu" in each.path]
     assert paths == [("services", "web", "work", "cpu", "lognormal", "mean")]
+
+
+def test_proxy_has_the_route_of_the_backend_that_gets_the_same_path(tmp_path: Path) -> None:
+    backend = server("api", "/users/{name}", (2, 3))
+    call = span(CLIENT, "GET", (1, 4), backend, http_url="http://api/users/ann")
+    keys = {"service": "edge", "http_method": "GET", "http_target": "/users/ann"}
+
+    imported = import_roots(tmp_path, [span(SERVER, "GET", (0, 5), call, **keys)])
+
+    assert list(imported.routes_by_service["edge"]) == list(imported.routes_by_service["api"])
