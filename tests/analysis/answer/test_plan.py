@@ -62,6 +62,7 @@ def test_effort_stays_small() -> None:
 def test_budget_grows_only_for_swarms_beyond_its_size() -> None:
     quick = EFFORTS["quick"]
     assert quick.for_tasks(10).budget_s == quick.budget_s
+    assert 2 * quick.for_tasks(10).matrix_s == quick.for_tasks(10_000).matrix_s == quick.matrix_s
     assert quick.for_tasks(3 * quick.budget_tasks).budget_s == 3 * quick.budget_s
 
 
