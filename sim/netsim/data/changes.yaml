@@ -47,7 +47,7 @@ changes:
   # Updates and shutdown
   change.proxy_vip: {side_effects: [change.vip_per_connection]}
   change.start_first: {side_effects: [change.two_at_once]}
-  change.stop_first: {}
+  change.stop_first: {side_effects: [change.update_gap]}
   change.attach_network: {}
   change.one_at_a_time: {side_effects: [change.slower_update]}
   change.healthcheck: {side_effects: [change.healthcheck_test]}

@@ -92,9 +92,9 @@ def can_leave_data_behind(scenario: Scenario) -> bool:
     for name, spec in scenario.services.items():
         is_pinned = any(rule.startswith("node.hostname ==") for rule in spec.placement.constraints)
         is_movable = spec.mode == "replicated" and not is_pinned
-        has_peers = find_replica_set_of(scenario, name) is not None
-        is_local = get_storage(scenario, name) == "local"
-        if is_movable and is_local and has_data(scenario, name) and not has_peers:
+        # Members of a replica set count too, because most of them may share a node.
+        is_local = get_storage(scenario, name) in ("local", "replicated")
+        if is_movable and is_local and has_data(scenario, name):
             return True
     return False
 
@@ -130,9 +130,7 @@ def suggest_fix_for_stored_data(scenario: Scenario, name: str) -> Message | None
     return message("stack_fix.replicate_data", service=name) if storage == "local" else None
 
 
-def list_risks_of_second_node(scenario: Scenario) -> list[Finding]:
-    """Return the risks that a swarm of one node would get with another, the worst first."""
-    if len(scenario.node_names()) > 1:
-        return []
+def list_risks_of_other_nodes(scenario: Scenario) -> list[Finding]:
+    """Return the risks that need a task on another node, the worst first."""
     risks = (each for each in scenario.findings if each.is_risk and each.kind.needs_other_node)
     return sorted(risks, key=lambda each: each.rank)

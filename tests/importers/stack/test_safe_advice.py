@@ -8,6 +8,9 @@ import pytest
 
 import netsim
 from netsim.analysis.cures.change import ScenarioChange
+from netsim.analysis.cures.search import Attempt
+from netsim.scenario.safety import can_leave_data_behind
+from tests.analysis.cures.remedies import propose
 from tests.importers.stack.helpers import list_entry_points, write_services
 
 VOLUMES = """volumes:
@@ -150,3 +153,34 @@ def test_misplaced_variable_is_not_quoted(tmp_path: Path) -> None:
 
     assert "proxy-setting" in report
     assert "sesame" not in report
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("cookie", "count"), [("", 1), ("sticky.cookie=true", 0)])
+def test_sticky_sessions_rule_out_the_vip(cookie: str, count: int, tmp_path: Path) -> None:
+    prefix = "traefik.http.services.web.loadbalancer."
+    labels = ["traefik.enable=true", *(prefix + x for x in ("server.port=80", cookie) if x)]
+    stack = write_services(tmp_path, f"web: {{image: a, deploy: {{labels: {labels}}}}}")
+
+    assert len(propose("proxy_vip", netsim.load(stack), "web")) == count
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("mounts", "is_admitted"), [([], True), (["./a.conf:/a.conf:ro"], False)])
+def test_no_advice_adds_a_node_that_lacks_a_mounted_file(
+    mounts: list[str], tmp_path: Path, *, is_admitted: bool
+) -> None:
+    placement = "{placement: {constraints: [node.role == manager]}}"
+    stack = write_services(tmp_path, f"web: {{image: a/b, volumes: {mounts}, deploy: {placement}}}")
+    scenario = netsim.load(stack, netsim.Overrides(nodes="3x4:1"))
+    (change,) = propose("managers", scenario, "managers")
+
+    assert Attempt(lambda: False, print).admits(scenario, change) == is_admitted
+
+
+@pytest.mark.slow
+def test_members_of_a_replica_set_can_leave_their_data_behind(tmp_path: Path) -> None:
+    member = "{image: mongo, command: --replSet rs0, volumes: ['disk:/data/db']}"
+    stack = write_services(tmp_path, *(f"mongo{n}: {member}" for n in (1, 2, 3)), rest=VOLUMES)
+
+    assert can_leave_data_behind(netsim.load(stack))

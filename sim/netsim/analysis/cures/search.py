@@ -26,9 +26,9 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.network.build import build_model
-from netsim.network.model.rescheduling import list_movable_stores
+from netsim.network.model.rescheduling import can_change_node, list_movable_stores
 from netsim.scenario.problems import ScenarioError
-from netsim.scenario.safety import list_risks_of_second_node, list_stores_with_local_data
+from netsim.scenario.safety import list_risks_of_other_nodes, list_stores_with_local_data
 from netsim.scenario.schema.root import Scenario
 
 Changes = tuple[ScenarioChange, ...]
@@ -131,9 +131,22 @@ class Attempt(NamedTuple):
 
     def admits(self, system: Scenario, change: ScenarioChange) -> bool:
         """Return whether a change can become a recommendation."""
-        if change.cli_additions or (change.adds_nodes and list_risks_of_second_node(system)):
+        if change.cli_additions or (change.adds_nodes and _adds_risk(system, change)):
             return False
         return self.may_edit_load or not edits_load_generator(system, change.cli_overrides)
+
+
+def _adds_risk(system: Scenario, change: ScenarioChange) -> bool:
+    """Return whether a service that needs something on its only node could get another."""
+    names = {name for each in list_risks_of_other_nodes(system) for name in each.subjects}
+    names &= system.services.keys()
+    if not names:
+        return False
+    try:
+        before, after = (build_model(x, audit=True) for x in (system, change.apply_to(system)))
+    except ScenarioError:
+        return False
+    return any(can_change_node(after, x) and not can_change_node(before, x) for x in names)
 
 
 def _is_first_or_in_swarm(earlier: Changes, new: ScenarioChange) -> bool:

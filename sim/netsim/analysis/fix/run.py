@@ -54,7 +54,7 @@ from netsim.scenario.named_files import split_stack_name
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.peaks import get_peak_rates
 from netsim.scenario.problems import ScenarioError
-from netsim.scenario.safety import is_data_store, suggest_fix_for_stored_data
+from netsim.scenario.safety import get_storage, is_data_store, suggest_fix_for_stored_data
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import estimate_startup_ps
 from netsim.scenario.thresholds import parse_thresholds
@@ -216,6 +216,9 @@ def _suggest_remedy(goal: GoalName, after: GoalFigures, scenario: Scenario) -> M
         # Shared storage lets a task move, but does not let two tasks overlap.
         if goal.kind == "update" and is_data_store(scenario, name):
             return message("fix.needs_failover", service=name)
+        # An update stays on its node, so a copy of plain files elsewhere would not help it.
+        if goal.kind == "update" and get_storage(scenario, name) == "local":
+            continue
         if remedy := suggest_fix_for_stored_data(scenario, name):
             return remedy
     return None

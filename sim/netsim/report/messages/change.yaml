@@ -237,6 +237,7 @@ must_be_idempotent: Do this only if the requests are idempotent.
 any_node: "{{ service }} can then start on other nodes, whose loss would interrupt it instead. netsim found no local data in it."
 vip_per_connection: >-
   Docker then balances connections instead of requests, which can lower the max load. Sticky sessions no longer work.
+update_gap: Each task of {{ service }} then stops before its successor starts, so requests can fail meanwhile.
 slower_update: Updates of {{ service }} can take longer.
 delay_sigterm: >-
   Wait that long in the SIGTERM handler or the entrypoint before shutting down, and set

@@ -7,6 +7,8 @@ pinned: >-
   {{ where }} cannot run on any other node.
   {% if storage == "local" %}It stores data, so it needs a standby with automatic failover.
   {%- elif storage is none %}If it stores data, it needs a standby with automatic failover.
+  {%- elif storage == "replicated" %}Keep it there, with its data. It is a member of a cluster, but netsim sends it all
+  the calls. If its clients use the other members too, they need not fail.
   {%- else %}It needs a second node that its constraints allow
   {{- ", with its certificates" if storage == "certificates" }}.
   {%- endif %}

@@ -403,12 +403,16 @@ def list_assumption_notes(result: ResultData) -> Iterator[str]:
     summary = result.summary
     command = result.manifest.command
     if any(each.name == EXTERNAL_PROXY_SERVICE_NAME for each in summary.estimates):
-        yield (
+        # What an update costs depends above all on how that proxy finds the tasks.
+        facts = [describe_fact(each) for each in summary.guesses if each.kind == "proxy"]
+        note = (
             "Guessed that a reverse proxy outside this stack forwards the requests: "
             f"{EXTERNAL_PROXY_SERVICE_NAME}, on every node."
         )
+        yield note
+        yield from facts if summary.unknowns else map(Essential, facts)
     # The reaction to the stop signal is among the defaults, if it decides something.
-    guesses = (each for each in summary.guesses if each.kind != "stop")
+    guesses = (each for each in summary.guesses if each.kind not in ("stop", "proxy"))
     shown = list(group_by_key((_identify_note(each), each) for each in guesses).values())
     for first, *others in shown:
         note = describe_fact(first)

@@ -31,6 +31,7 @@ _URGENT_RISKS = (
     "unhealthy-not-replaced",
     "path-mtu",
     "restart-attempts",
+    "single-point.replica-set",
 )
 
 
@@ -56,10 +57,13 @@ def list_findings(findings: Iterable[Finding]) -> list[FindingRow]:
 def list_risks(result: ResultData) -> list[FindingRow]:
     """Return the problems that the input alone shows, the worst first.
 
-    Once all inputs are given, only those of stack files count. The runs show the others.
+    Only a stack file has such a list. Once all its inputs are given, minor limits are left out.
     """
     findings = [each.finding for each in result.summary.problems if each.finding]
-    rows = list_findings(x for x in findings if result.summary.unknowns or x.kind.group == "stack")
+    rows = list_findings(findings)
+    if not result.summary.unknowns:
+        is_stack = any(each.kind.group == "stack" for each in result.findings)
+        rows = [row for row in rows if is_stack and row.is_prominent]
     if len({each.file for each in result.findings if each.line}) > 1:
         return list(dict.fromkeys(rows))
     return [x._replace(location=re.sub(r".*:", "line ", x.location)) for x in dict.fromkeys(rows)]

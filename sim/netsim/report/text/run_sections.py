@@ -226,7 +226,11 @@ def _build_thresholds_section(result: ResultData, view: RunView) -> TextSection:
 
 
 def _build_assumptions_section(view: RunView, *, verbose: bool) -> TextSection:
-    shown = sorted(view.assumptions, key=lambda row: not row.is_prominent)
+    # A minor value that has no name but its key is a detail.
+    shown = [
+        row for row in view.assumptions if verbose or row.is_prominent or "=VALUE" not in row.flag
+    ]
+    shown.sort(key=lambda row: not row.is_prominent)
     rows = [
         (row.input, _format_assumed_value(row, verbose=verbose), row.effect, row.flag)
         for row in shown

@@ -83,7 +83,13 @@ def _iter_cuts(sections: Sequence[TextSection]) -> Iterator[tuple[TextSection, L
 
 def _drop_line(text: str) -> str:
     """Drop the last lines of a section, up to the end of a sentence or a table row."""
-    kept = text.splitlines()[:-2]
-    while kept[1:] and not (kept[-1].endswith((".", ")")) or "   " in kept[-1].strip()):
-        kept.pop()
-    return "\n".join([*kept, _ELLIPSIS]) if kept[1:] else ""
+    lines = text.splitlines()
+    end = len(lines) - 2
+    # A line with a deeper indent continues a row or an entry.
+    while end > 1 and not (_is_whole(lines[end - 1]) and not lines[end].startswith("   ")):
+        end -= 1
+    return "\n".join([*lines[:end], _ELLIPSIS]) if end > 1 else ""
+
+
+def _is_whole(line: str) -> bool:
+    return line.endswith((".", ")")) or "   " in line

@@ -32,7 +32,7 @@ from netsim.report.text.sections import (
     TextTable,
     UnwrappedCommandText,
 )
-from netsim.report.text.unknowns import RISKS_TITLE, fit_risks
+from netsim.report.text.unknowns import RISKS_TITLE, count_headline_lines, fit_risks
 from netsim.results.result import ResultData
 from netsim.scenario.assumptions import Unknown
 
@@ -44,8 +44,9 @@ MAX_LINES = 45
 MAX_LINES_WITHOUT_INPUTS = 32
 #: The risks get at least this many lines, even if other sections must be cut for them.
 MIN_RISK_LINES = 10
-#: The same if all inputs are known, so that the simulated failures need room too.
-MIN_RISK_LINES_WITH_INPUTS = 7
+#: With all inputs, the simulated failures need room too. The risks get what it takes to name them
+#: all, within these bounds.
+RISK_LINES_WITH_INPUTS = (7, 12)
 #: A report with few sections is quicker to read if it does not fill the screen.
 FEW_SECTIONS = 4
 LINES_FOR_FEW_SECTIONS = 35
@@ -170,7 +171,10 @@ def _fit_with_risks(
     others = [each for each in sections if each.title != RISKS_TITLE]
     reserved = 0
     if view.risks:
-        min_lines = MIN_RISK_LINES if view.unknowns else MIN_RISK_LINES_WITH_INPUTS
+        min_lines = MIN_RISK_LINES
+        if not view.unknowns:
+            needed = count_headline_lines(view.risks, _format_narrow_section)
+            min_lines = min(max(needed, RISK_LINES_WITH_INPUTS[0]), RISK_LINES_WITH_INPUTS[1])
         usual = fit_risks(view.risks, _format_narrow_section, min_lines)
         reserved = count_lines({RISKS_TITLE: usual})
     parts |= fit_sections(others, _format_narrow_section, max_lines - count_lines(parts) - reserved)

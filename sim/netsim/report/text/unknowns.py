@@ -66,6 +66,14 @@ def _iter_forms(risks: Sequence[FindingRow]) -> Iterator[_Form]:
     yield _Form(fewest, 1, 0)
 
 
+def count_headline_lines(
+    risks: Sequence[FindingRow], format_section: Callable[[TextSection], str]
+) -> int:
+    """Return the lines that it takes to name every risk."""
+    form = _Form(1, 0, 0, len(risks) - 1)
+    return len(format_section(_build_form(risks, form)).splitlines())
+
+
 def fit_risks(
     risks: Sequence[FindingRow], format_section: Callable[[TextSection], str], max_lines: int
 ) -> str:

@@ -44,6 +44,9 @@ def propose_proxy_vip(scenario: Scenario, where: str) -> Iterator[ScenarioChange
     service = scenario.services.get(where)
     if service is None or service.endpoint_mode != "vip":
         return
+    notes = (each for each in scenario.not_modeled if where in each.subjects)
+    if any("stick" in str(each.detail.params.get("setting")) for each in notes):
+        return  # Docker would ignore the cookie that keeps a user's session on one task.
     values: dict[PathTuple, Any] = {}
     overrides = {}
     options = service.proxy_options | {"lbswarm": "true"}
