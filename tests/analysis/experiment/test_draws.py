@@ -9,6 +9,7 @@ from pathlib import Path
 from statistics import fmean
 
 import pytest
+import yaml
 
 import netsim
 from netsim.analysis.loading import loads
@@ -236,3 +237,40 @@ def test_ports_are_judged_by_the_measured_connections(rps: int, status: str) -> 
     assert result.status == status
     if status == "fail":
         assert ports.used == pytest.approx(42.5 * 120 / 4, rel=0.05)
+
+
+@pytest.mark.parametrize("group", ["node", "batch"])
+def test_node_that_is_always_busier_hides_no_placement(group: str) -> None:
+    """The decoy needs 1.5 CPUs on a node that runs nothing else."""
+    keys = yaml.safe_load(PAIR)
+    keys["nodes"].setdefault(group, {"count": 0, "cores": 1})["count"] += 1
+    host = f"{group}-{keys['nodes'][group]['count']}"
+    for service in keys["services"].values():
+        service["placement"] = {"constraints": [f"node.hostname != {host}"]}
+    pin = {"constraints": [f"node.hostname == {host}"]}
+    keys["services"]["decoy"] = {"ports": ["81:81"], "placement": pin, "work": {"cpu": "1s"}}
+    keys["load"]["batch"] = {"from": "outside", "to": "decoy:81", "rate": "1.5/s"}
+
+    busy = find_busy_placement(build_model(loads(yaml.safe_dump(keys))))
+
+    assert busy.utilization == pytest.approx(1.2, rel=0.05)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("memory", "status"), [("4GiB", "fail"), ("6GiB", "pass")])
+def test_service_that_finds_no_room_after_the_others_fails(memory: str, status: str) -> None:
+    """With a first, each node has 1 GiB of it, and so only 3 GiB left for b."""
+    values = {
+        "nodes.node.memory": memory,
+        "nodes.node.cores": "4",
+        "services.a.replicas": "2",
+        "services.a.resources.reservations.memory": "1GiB",
+        "services.b.resources.reservations.memory": "3584MiB",
+    }
+
+    result = netsim.run(loads(PAIR, overrides=values), effort="verdict")
+
+    assert result.status == status
+    if status == "fail":
+        (check,) = [each for each in result.thresholds if each.kind == "draw"]
+        assert check.chance == pytest.approx(1 / 2, abs=0.15)

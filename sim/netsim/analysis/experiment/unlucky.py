@@ -22,6 +22,7 @@ from netsim.network.demand.draws import (
     SharedTask,
     find_busy_placement,
     find_exposed_placement,
+    find_pending_tasks,
     find_shared_task,
 )
 from netsim.network.model.entities import Model
@@ -57,6 +58,13 @@ def iter_unlucky(
     """
     if not is_drawn(typical.system):
         return
+    # netsim cannot simulate a deployment that leaves tasks out.
+    if pending := find_pending_tasks(model):
+        reason = message("draw.scheduled_late", service=pending.service)
+        problem = message("draw.pending", is_down=pending.is_down)
+        obstacles = [("no_suitable_node", pending.service)]
+        unlucky = typical.with_draw(Draw(0, pending.chance, reason))
+        yield reject(unlucky, problem, obstacles, "fail" if pending.is_down else "inconclusive")
     for draw in _iter_placements(model):
         yield decide(typical.with_draw(draw), UNLUCKY.at_most(runs))
     shared = find_shared_task(model)

@@ -13,6 +13,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from statistics import fmean
 from typing import NamedTuple
 
+from netsim.core.grouping import group_by_key
 from netsim.core.time_units import PS_PER_S
 from netsim.network.demand.compute import Demand, compute_demand
 from netsim.network.demand.ledger import REPLICA_RESOURCE_KINDS
@@ -72,6 +73,20 @@ class ExposedPlacement(NamedTuple):
     tasks: int
 
 
+class PendingTasks(NamedTuple):
+    """A service whose tasks stay pending if Swarm schedules others first.
+
+    Attributes:
+        chance: The share of the deployments in which they do.
+        service: Its name.
+        is_down: Whether none of its tasks runs in these.
+    """
+
+    chance: float
+    service: str
+    is_down: bool
+
+
 class SharedTask(NamedTuple):
     """Callers or connections that each keep to a random task, and meet on one.
 
@@ -118,16 +133,45 @@ def _pick_unlucky(scores: Mapping[int, float]) -> int:
 
 
 def find_busy_placement(model: Model) -> BusyPlacement | None:
-    """Return the unlucky placement, if its busiest node is clearly busier than the model's."""
+    """Return the unlucky placement, if a node in it is clearly busier than in the model's.
+
+    Each node group is compared by itself, without the nodes whose work is the same in every
+    placement. Otherwise, a node that is always busy would hide all others.
+    """
     load = CpuLoad(model.scenario, model.nodes, compute_demand(model).cpus)
-    peaks = {draw: load.compute_peak(each) for draw, each in sample_placements(model).items()}
-    if not peaks:
+    samples = {draw: load.compute_utilizations(x) for draw, x in sample_placements(model).items()}
+    usual = load.compute_utilizations(model.placement)
+    varying = (
+        (node.group, name)
+        for name, node in model.nodes.items()
+        if any(not math.isclose(x.get(name, 0), usual.get(name, 0)) for x in samples.values())
+    )
+    found = []
+    for names in group_by_key(varying).values():
+        peaks = {draw: max(each.get(x, 0.0) for x in names) for draw, each in samples.items()}
+        draw = _pick_unlucky(peaks)
+        if _is_clearly_busier(peaks[draw], max(usual.get(x, 0.0) for x in names)):
+            chance = fmean(round(each - peaks[draw], 9) >= 0 for each in peaks.values())
+            found.append(BusyPlacement(draw, chance, peaks[draw]))
+    return max(found, key=lambda each: each.utilization, default=None)
+
+
+def find_pending_tasks(model: Model) -> PendingTasks | None:
+    """Return the service that requests need, and that likely finds no room for its tasks."""
+    deployments = get_deployments(model.scenario, model.nodes.values())
+    if deployments.is_listed or len(model.nodes) < 2:
         return None
-    draw = _pick_unlucky(peaks)
-    if not _is_clearly_busier(peaks[draw], load.compute_peak(model.placement)):
+    count = deployments.count_affordable_samples(PLACEMENT_SAMPLES)
+    samples = [deployments.sample(number) for number in range(count)]
+    required = find_required_endpoints(model.scenario)
+    counts = Counter(
+        (not each.nodes[name], name) for each in samples for name in each.errors if name in required
+    )
+    likely = [key for key in counts if counts[key] >= LIKELY_SHARE * count]
+    if not likely:
         return None
-    chance = fmean(round(each - peaks[draw], 9) >= 0 for each in peaks.values())
-    return BusyPlacement(draw, chance, peaks[draw])
+    is_down, name = max(likely, key=lambda key: (key[0], counts[key], key[1]))
+    return PendingTasks(counts[is_down, name] / count, name, is_down)
 
 
 def find_exposed_placement(

@@ -66,7 +66,7 @@ def _circle(figure: Figure, marks: Sequence[Mark], name: str, *, is_joined: bool
             x=[mark.x for mark in marks],
             y=[mark.y for mark in marks],
             mode="markers+lines" if is_joined else "markers",
-            marker={"symbol": "circle-open", "size": 21, "color": charts.BLUE, "line_width": 2},
+            marker={"symbol": "circle-open", "size": 17, "color": charts.BLUE, "line_width": 2},
             line={"color": charts.BLUE, "width": 1, "dash": "dot"},
             cliponaxis=False,
             hoverinfo="skip",

@@ -8,3 +8,5 @@ fails: >-
   in about 1 of {{ (1 / chance) | round | int }} deployments, {{ cause }}, and
   {% if reason %}{{ reason }}{% else %}{{ threshold }} {{ "fails" if is_final else "cannot be decided" }}{% endif %}
   {%- if run %} (repeat it with `--first-run={{ run }} --runs=1`){% elif draw %} (repeat it with `--set=draw={{ draw }}`){% endif %}
+scheduled_late: other services take the room that {{ service }} needs
+pending: '{{ "all" if is_down else "some" }} of its tasks stay pending'
