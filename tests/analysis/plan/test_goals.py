@@ -74,7 +74,7 @@ def test_run_passes_the_answer_with_the_same_goal(tmp_path: Path, question: str,
         values["load.users.rate"] = f"{{constant: {0.9 * plan.summary.low:.2f}/s}}"
     if question == "growth":
         values["load.users.rate"] = "{constant: 11/s}"
-        assert plan.forecast.today.single_points == (() if goal == "n_plus" else ("data-1",))
+        assert plan.forecast.today.single_points == (() if GOALS[goal].accept else ("data-1",))
     assert plan.status in ("found", "pass")
     assert (
         netsim.run(netsim.load(tmp_path / "shop.yaml", values), effort="verdict").status == "pass"
