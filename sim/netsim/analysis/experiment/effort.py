@@ -25,8 +25,7 @@ class Effort:
         cheap_step_s: A step or a refinement of the matrix with at most this work is cheap.
         cheap_runs_s: The runs of an experiment with at most this work are cheap to repeat.
         matrix_s: The work for the first rows of the failure matrix. The worst is always simulated.
-        matrix_tasks: A swarm with fewer tasks gets less of that in proportion, but at least half,
-            because the rest of its answer is quick too.
+            A swarm with under half of `budget_tasks` gets half, to keep its answer quick.
         minor_rows_s: Further rows are simulated as long as the matrix has taken less work.
         rare_cases_s: The work that a verdict may add to have enough requests for its error limits,
             and again to find a run in which callers make an unlucky choice.
@@ -47,7 +46,6 @@ class Effort:
     cheap_step_s: float = 6
     cheap_runs_s: float = 2
     matrix_s: float = 65
-    matrix_tasks: int = 2_000
     minor_rows_s: float = 20
     rare_cases_s: float = 10
     large_scenario_events: float = 25e6
@@ -66,7 +64,7 @@ class Effort:
     def for_tasks(self, tasks: int) -> Effort:
         """Return a copy with the budgets for a swarm of this size."""
         budget_s = self.budget_s * max(1.0, tasks / self.budget_tasks)
-        matrix_s = self.matrix_s * min(1.0, max(0.5, tasks / self.matrix_tasks))
+        matrix_s = self.matrix_s / 2 if 2 * tasks < self.budget_tasks else self.matrix_s
         return replace(self, budget_s=budget_s, matrix_s=matrix_s)
 
 
