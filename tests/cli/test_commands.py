@@ -49,7 +49,8 @@ def input_files(workspace: None) -> None:
         (f"{PLAN} --n-plus 1 --threshold 'p99 < 1s' --add nodes.w.cores=2", 99, "FAIL"),
         (
             f"{PLAN} --max-load users --tolerance 1% --threshold 'p99 < 200ms' "
-            "--set load.users.rate=60/s --set 'services.web.work.cpu={exponential: {mean: 10ms}}'",
+            "--set load.users.rate=60.7/s "  # Inside the interval of the max load.
+            "--set 'services.web.work.cpu={exponential: {mean: 10ms}}'",
             98,
             "INCONCLUSIVE",
         ),
