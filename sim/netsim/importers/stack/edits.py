@@ -25,6 +25,7 @@ from netsim.core.yaml_edit import KeyPath, Span, YamlEditError, parse_spans, set
 from netsim.importers.stack.compose_schema import parse_compose_version
 from netsim.importers.stack.health_probes import find_health_probe
 from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.overlay_options import MTU_OPTION, to_mtu_option_bytes
 from netsim.importers.stack.programs import identify_service, read_service_options
 from netsim.importers.stack.service import StackService
 from netsim.importers.stack.translate import sanitize_network_name
@@ -42,7 +43,7 @@ _DEPLOY_KEYS = (
 )
 _SERVICE_KEYS = ("healthcheck", "ulimits", "stop_grace_period")
 _NETWORK_KEYS: dict[str, KeyPath] = {
-    "mtu": ("driver_opts", "com.docker.network.driver.mtu"),
+    "mtu": ("driver_opts", MTU_OPTION),
     "encrypted": ("driver_opts", "encrypted"),
     "subnet": ("ipam", "config", 0, "subnet"),
 }
@@ -250,6 +251,9 @@ class StackEditor:
             if stack.is_external("networks", own_name):
                 continue
             path = ("networks", own_name, *_NETWORK_KEYS[key])
+            if key == "mtu":
+                network = stack.resources_by_section["networks"].get(own_name)
+                text = str(to_mtu_option_bytes(network.value if network else None, int(text)))
             if text == "false":  # Older engines encrypt whatever the value of the option is.
                 self._remove_driver_option(stack, path)
             else:

@@ -33,6 +33,7 @@ from netsim.importers.stack.normalize import (
     make_mapping_node,
     normalize_key_value_pairs,
 )
+from netsim.importers.stack.overlay_options import MTU_OPTION, is_encrypted, to_container_mtu_bytes
 from netsim.importers.stack.programs import (
     correct_role_of_namesake,
     identify_service,
@@ -382,11 +383,12 @@ class StackTranslator:
                 yield key, flag.to_entry(flag.value)
         options = get_mapping_entries(node.get_child("driver_opts"))
         encrypted = options.get("encrypted")
-        mtu = options.get("com.docker.network.driver.mtu")
-        if encrypted and format_scalar(encrypted.value.value).lower() not in ("false", "0"):
+        mtu = options.get(MTU_OPTION)
+        if encrypted and is_encrypted(node):
             yield "encrypted", encrypted.with_value(value=True)
         if mtu and format_scalar(mtu.value.value).isdigit():
-            yield "mtu", mtu.with_value(int(format_scalar(mtu.value.value)))
+            option_bytes = int(format_scalar(mtu.value.value))
+            yield "mtu", mtu.with_value(to_container_mtu_bytes(node, option_bytes))
         for _, subnet in (node.get_child("ipam") or node).find_all("config", "*", "subnet"):
             if block := _parse_subnet(format_scalar(subnet.value)):
                 yield "subnet", subnet.to_entry(block)
