@@ -188,6 +188,15 @@ def run_cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 @pytest.fixture
+def ideal_shop(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """Return the file of a scenario, and calculate all runs instead of simulating them."""
+    from tests.analysis import ideal_swarm
+
+    ideal_swarm.replace_simulator(monkeypatch)
+    return ideal_swarm.write_shop(tmp_path)
+
+
+@pytest.fixture
 def range_of_guesses(monkeypatch: pytest.MonkeyPatch) -> None:
     """Search for the max load and its range, as if the user had given one of the CPU times."""
     monkeypatch.setattr("netsim.scenario.unknowns._are_all_cpu_times_assumed", lambda _: False)

@@ -211,7 +211,6 @@ def test_swarm_events_occur_at_the_times_in_the_result() -> None:
     assert seen["updated"][1] == "completed"
 
 
-@pytest.mark.slow
 def test_simultaneous_requests_to_one_worker_finish_one_service_time_apart() -> None:
     sim = create(ONE_SERVER)
     sim.set_load("users", rate_per_s=0)
@@ -242,7 +241,7 @@ def test_request_to_a_crashed_node_ends_with_its_timeout() -> None:
     assert sim.workloads["users"].errors == {"timeout": 1}
 
 
-@pytest.mark.slow
+@pytest.mark.sample("constant")
 @pytest.mark.parametrize("arrivals", ["poisson", "constant"])
 def test_set_load_gives_the_same_result_as_steps_in_the_rate_profile(arrivals: str) -> None:
     sim = create(ONE_SERVER, {"load.users.rate": {arrivals: [["0s", "10/s"], ["8s", "26/s"]]}})

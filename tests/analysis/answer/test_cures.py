@@ -158,14 +158,12 @@ def test_full_link_of_a_short_transfer_is_named_among_other_load() -> None:
     assert [(each.code, each.where) for each in slowdowns] == [("slowdown.while_active", "copy")]
 
 
-@pytest.mark.slow
 def test_full_conntrack_table_gets_a_larger_one() -> None:
     summary = netsim.run(loads(SOCKETS), effort="quick", runs=1, failure_matrix=False).summary
 
     assert list(summary.recommendations[0].set) == ["nodes.box.sysctls.nf_conntrack_max"]
 
 
-@pytest.mark.slow
 def test_fix_of_a_finding_is_quoted_if_no_run_can_test_it(monkeypatch) -> None:
     set_effort(monkeypatch, budget_s=0)
 
@@ -230,7 +228,6 @@ def test_link_that_an_estimated_row_overloads_gets_a_faster_nic(monkeypatch) -> 
     assert "change.ends_overload" in [note.code for note in fix.notes]
 
 
-@pytest.mark.slow
 def test_search_without_a_cure_lists_what_it_tried() -> None:
     """12 MB in 5 s cannot be 1 Gbit/s, however fast the link is."""
     scenario = loads(TRANSFER + "thresholds: [copy.goodput > 1Gbit]")

@@ -86,7 +86,6 @@ def test_fewest_nodes_that_pass_are_found(needed: int) -> None:
     assert {each.event for each in runner.asked} == {"planned"}
 
 
-@pytest.mark.slow
 def test_fix_is_verified_with_a_seed_that_its_search_has_not_seen(tmp_path: Path) -> None:
     (file := tmp_path / "scenario.yaml").write_text(TEXT)
     lucky = FakeRunner(lambda each: 3 if each.seed_offset else 0.5)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -29,8 +30,11 @@ STACK = """services:
 """
 
 
+make_plain_result = cache(make_result)
+
+
 def with_summary(**fields: object) -> ResultData:
-    return make_result().model_copy(update={"summary": Summary(load_rps=100, **fields)})
+    return make_plain_result().model_copy(update={"summary": Summary(load_rps=100, **fields)})
 
 
 def with_capacity(*rps: float | None) -> ResultData:
@@ -49,7 +53,6 @@ def with_node_loss(node: str, failed: list[float], **fields: object) -> ResultDa
     )
 
 
-@pytest.mark.sample(every=7)
 @pytest.mark.parametrize(
     ("before", "after", "is_regression"),
     [
@@ -70,7 +73,6 @@ def test_lower_max_load_is_a_regression(
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("failed", "fields", "is_regression"),
     [
@@ -90,7 +92,6 @@ def test_worse_node_failure_is_a_regression_on_whichever_node(
     assert not compare_results(after, before).regression
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("outage_s", "is_regression"), [(1.2, False), (3.5, True)])
 def test_outage_from_one_run_must_be_long_to_be_a_regression(
     outage_s: float, *, is_regression: bool
@@ -102,7 +103,6 @@ def test_outage_from_one_run_must_be_long_to_be_a_regression(
     assert compare_results(with_outage(0.2), with_outage(outage_s)).regression is is_regression
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("downtime_s", "is_regression"), [(3, False), (30, True)])
 def test_longer_disconnection_of_sessions_is_a_regression(
     downtime_s: float, *, is_regression: bool
@@ -255,3 +255,15 @@ def test_lower_max_load_leads_the_regressions() -> None:
     first, second, *_ = compare_results(with_capacity(1000, 950, 1050), after).differences
 
     assert (first.b, second.metric) == (600, "users.latency.p99")
+
+
+@pytest.mark.parametrize(
+    ("failed", "is_regression"),
+    [([140, 154, 126], False), ([170, 187, 153], True), ([90, 400, 110], False)],
+)
+def test_half_as_many_failures_again_count_if_each_pair_of_runs_shows_them(
+    failed: list[float], *, is_regression: bool
+) -> None:
+    before = with_node_loss("a-1", [100, 110, 90])
+
+    assert compare_results(before, with_node_loss("a-1", failed)).regression is is_regression

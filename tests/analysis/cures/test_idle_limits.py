@@ -134,7 +134,6 @@ def test_profile_takes_a_buffer_with_a_unit(tmp_path: Path) -> None:
     assert build_model(scenario).get_namespace_settings("proxy")["tcp_wmem_max"] == 32 * MIB
 
 
-@pytest.mark.slow
 def test_buffer_of_a_stack_file_is_read_and_patched(tmp_path: Path) -> None:
     service = "{image: app, ports: ['80:80'], sysctls: {net.ipv4.tcp_wmem: 4096 16384 524288}}"
     (tmp_path / "stack.yml").write_text(f"services:\n  web: {service}\n")

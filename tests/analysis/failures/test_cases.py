@@ -14,8 +14,6 @@ from netsim.network.build import build_model
 from netsim.simulation.run import simulate
 from tests.analysis.failures.scenarios import run_without_advice
 
-pytestmark = pytest.mark.slow
-
 
 def get_cases(overrides: dict[str, Any] | None = None) -> list[Case]:
     run = run_without_advice(overrides)
@@ -38,6 +36,7 @@ def test_nodes_with_the_same_role_and_tasks_are_one_case() -> None:
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "overrides",
     [
@@ -82,6 +81,7 @@ def test_cases_that_take_down_a_whole_service_come_first() -> None:
     assert cases[0].services_only_on_this_node == ("db",)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("target", ["leader", "manager-1"])
 def test_election_follows_only_the_crash_of_the_leader(target: str) -> None:
     run = run_without_advice()

@@ -79,7 +79,6 @@ def run_as_large_matrix() -> netsim.Result:
         return netsim.run(loads(ZONES), effort="quick")
 
 
-@pytest.mark.slow
 def test_pinned_service_is_lost_with_its_node_and_its_zone() -> None:
     lost = {name: each for name, each in predict().items() if each.outcome.state == "not_recovered"}
 
@@ -89,7 +88,6 @@ def test_pinned_service_is_lost_with_its_node_and_its_zone() -> None:
         assert each.is_ongoing
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("rate", "outcome"), [(30, "recovered"), (36, "degraded")])
 def test_smallest_zone_gets_half_of_the_load_when_another_is_lost(rate: int, outcome: str) -> None:
     zone = predict({"load.users.rate": f"{rate}/s"})["zone=b"]
@@ -99,7 +97,6 @@ def test_smallest_zone_gets_half_of_the_load_when_another_is_lost(rate: int, out
     assert zone.screening.utilization == pytest.approx(rate * 0.060 / 2, rel=0.03)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("overrides", "code"),
     [
@@ -121,7 +118,6 @@ def test_zone_whose_tasks_cannot_be_replaced_does_not_recover(
     assert zone.cause.code == code
 
 
-@pytest.mark.slow
 def test_client_without_a_timeout_is_a_doubt() -> None:
     assert predict()["manager-1"].screening.doubts == ()
     assert predict({"load.users.timeout": None})["manager-1"].screening.doubts == ("clients",)

@@ -69,7 +69,7 @@ def test_all_docker_releases_give_the_same_scenario(tmp_path: Path) -> None:
     assert netsim.check(tmp_path / VERSIONS[0] / "shop.yaml").valid
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=len(VERSIONS))
 @pytest.mark.parametrize("version", VERSIONS)
 def test_measured_usage_matches_true_usage(
     version: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
@@ -90,7 +90,6 @@ def test_measured_usage_matches_true_usage(
             )
 
 
-@pytest.mark.slow
 def test_imported_tasks_stay_on_their_nodes(tmp_path: Path) -> None:
     data = load_api_recording("29.7.2")
     import_live(tmp_path, data)
@@ -136,7 +135,6 @@ def test_engine_version_is_imported_with_its_patch_level(
     assert netsim.load(tmp_path / "shop.yaml").release() == release
 
 
-@pytest.mark.slow
 def test_no_secret_is_written(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     data = load_api_recording("29.7.2")
     plant_secrets(data)

@@ -32,7 +32,6 @@ def draw_lognormal(rng: np.random.Generator, mean: float, cv: float, count: int)
     return rng.lognormal(np.log(mean) - width / 2, np.sqrt(width), count)
 
 
-@pytest.mark.slow
 def test_fit_recovers_known_variability_and_wait() -> None:
     costs = [0.002, 0.006, 0.003]
     rng = np.random.default_rng(5)

@@ -349,3 +349,37 @@ def test_caddy_fallback_is_not_modeled(handler: str, tmp_path: Path, *, is_liste
     imported = import_proxy(tmp_path, "caddy", {CADDYFILE: text})
 
     assert ("handle_errors" in str(list_omitted(imported))) == is_listed
+
+
+@pytest.mark.parametrize(
+    ("image", "files", "pools"),
+    [
+        (
+            "nginx",
+            {SITE: "upstream u { server a; server b backup; } server { proxy_pass http://u; }"},
+            ["a"],
+        ),
+        (
+            "nginx",
+            {SITE: "map $host $to { default a; x b; } server { proxy_pass http://$to; }"},
+            ["a", "b"],
+        ),
+        ("caddy", {CADDYFILE: ":80\nreverse_proxy a:80 b:80\n"}, ["a b"]),
+        ("caddy", {CADDYFILE: ":80 {\nreverse_proxy {\ndynamic a b 80\n}\n}\n"}, ["b"]),
+        (
+            "caddy",
+            {CADDYFILE: ":80 {\nimport to x b\n}\n", "/etc/caddy/to": "reverse_proxy {args[1:]}\n"},
+            ["b"],
+        ),
+        (
+            "caddy",
+            {CADDYFILE: ":80 {\nreverse_proxy a\nhandle_errors {\nreverse_proxy b\n}\n}\n"},
+            ["a"],
+        ),
+    ],
+    ids=["backup", "map", "no-braces", "dynamic", "imported-file", "error-page"],
+)
+def test_servers_that_get_the_usual_requests(
+    tmp_path: Path, image: str, files: dict[str, str], pools: list[str]
+) -> None:
+    assert list(get_settings(import_proxy(tmp_path, image, files))) == pools

@@ -1,0 +1,169 @@
+"""Plans on made-up runs, against the arithmetic of `tests.analysis.ideal_swarm`.
+
+Each CPU serves 80 req/s within the threshold.
+"""
+
+from __future__ import annotations
+
+import math
+from datetime import date
+from pathlib import Path
+
+import pytest
+
+import netsim
+from netsim.core.errors import EngineError
+
+CATALOG = """small: {cores: 2, price: 7 EUR/month}
+medium: {cores: 4, price: 13 EUR/month}
+large: {cores: 8, price: 30 EUR/month}
+burstable: {cores: 4, cpu_baseline: 10%, price: 4 EUR/month}
+"""
+ONE_NODE = {
+    "nodes": "{box: {role: manager, cores: 2, profile: zero.yaml}}",
+    "services.web.placement": "{}",
+}
+
+
+def list_notes(plan: netsim.Plan) -> list[str]:
+    return [note.code for note in plan.notes]
+
+
+def test_max_load_has_a_price_for_each_request(ideal_shop: Path) -> None:
+    plan = netsim.plan(ideal_shop, max_load="users", thresholds=["p99 < 25ms"])
+
+    summary = plan.summary
+    assert (plan.status, summary.current) == ("found", 100)
+    assert summary.low <= 240 <= summary.high
+    assert summary.value == pytest.approx(240, rel=0.03)
+    assert plan.limited_by.worst_threshold.text == "users.latency.p99 < 25ms"
+    assert plan.limited_by.utilization == pytest.approx(plan.limited_by.at / 400, rel=0.01)
+    assert plan.price.per_h == pytest.approx(0.6)
+    assert plan.price.per_million_requests == pytest.approx(0.6e6 / 3600 / summary.value)
+
+
+def test_max_load_of_one_workload_leaves_the_others_as_they_are(ideal_shop: Path) -> None:
+    other = "{from: outside, to: 'web:80', rate: {constant: 120/s}, connection: {pool: 200}}"
+    overrides = netsim.Overrides(add={"load.robots": other})
+
+    summary = netsim.plan(ideal_shop, max_load="users", overrides=overrides).summary
+
+    assert summary.low <= 320 - 120 <= summary.high <= 1.03 * summary.low
+
+
+@pytest.mark.parametrize(("load", "count"), [(1, 1), (7, 5)])
+def test_fewest_nodes_are_found_and_priced(ideal_shop: Path, load: float, count: int) -> None:
+    plan = netsim.plan(ideal_shop, min_nodes="app", overrides=netsim.Overrides(load=load))
+
+    summary = plan.summary
+    assert (plan.status, summary.current) == ("found", 2)
+    assert (summary.low, summary.value, summary.high) == (count, count, count)
+    assert (plan.price.per_h, plan.price.current_per_h) == pytest.approx((0.1 + 0.25 * count, 0.6))
+    assert ("analysis.no_redundancy" in list_notes(plan)) == (count < 2)
+
+
+@pytest.mark.parametrize(
+    ("margin", "answer", "max_rps"),
+    [
+        pytest.param(0.0, ("medium", 1, 13), 320, marks=pytest.mark.slow),
+        (None, ("small", 3, 21), 480),
+    ],
+)
+def test_cheapest_machines_serve_the_load_with_its_margin(
+    ideal_shop: Path, margin: float | None, answer: tuple[str, int, int], max_rps: float
+) -> None:
+    """280 req/s need 3.5 CPUs, and 4.2 with the usual margin of 20%."""
+    catalog = ideal_shop.with_name("catalog.yaml")
+    catalog.write_text(CATALOG)
+    overrides = netsim.Overrides(set={"nodes.manager.price": "1 EUR/month"}, load=2.8)
+    ideal_shop.write_text(ideal_shop.read_text().replace("0.25/h", "9 EUR/month"))
+
+    plan = netsim.plan(
+        ideal_shop, cheapest="app", catalog=catalog, margin=margin, overrides=overrides
+    )
+
+    document = plan.to_dict()
+    assert (document["machine"], document["count"], document["monthly_cost"]) == answer
+    best = next(each for each in plan.candidates if each.status == "pass")
+    assert 1 + best.headroom == pytest.approx(max_rps / 280, rel=0.07)
+    cheaper = [each for each in plan.candidates if each.monthly_cost < best.monthly_cost]
+    assert {each.status for each in cheaper} == {"fail"}
+    reasons = {each.machine: each.reason for each in cheaper}
+    assert reasons["burstable"].code == "analysis.too_few_cpus"
+
+
+def test_forecast_buys_cores_in_the_last_month_that_passes(ideal_shop: Path) -> None:
+    """Two CPUs serve 1.6 times the load, which 15% a month reach in month 3.4."""
+    plan = netsim.plan(
+        ideal_shop, growth=(0.15, "month"), months=5, start=date(2029, 11, 30), overrides=ONE_NODE
+    )
+
+    forecast = plan.forecast
+    today = forecast.today
+    (step,) = forecast.steps
+    assert (plan.status, forecast.load_rps) == ("found", 100)
+    assert (today.status, today.last_month, today.bottleneck.code) == ("pass", 3, "cpu")
+    assert today.single_points == ("box-1",)
+    assert forecast.months_left == pytest.approx(math.log(1.6, 1.15), abs=0.2)
+    assert 1.15**3 <= today.capacity.factor.low <= 1.6 <= today.capacity.factor.high <= 1.15**4
+    assert (step.month, step.due, step.last_month) == (3, date(2030, 2, 28), 5)
+    cores = int(step.set["nodes.box.cores"])
+    assert step.capacity.factor.low <= 0.8 * cores <= step.capacity.factor.high
+
+
+@pytest.mark.slow
+def test_forecast_of_a_swarm_that_fails_today_starts_with_a_purchase(ideal_shop: Path) -> None:
+    overrides = netsim.Overrides(set=ONE_NODE, load=1.8)
+
+    plan = netsim.plan(ideal_shop, growth=(0.02, "month"), months=1, overrides=overrides)
+
+    assert (plan.status, plan.forecast.months_left) == ("fail", 0)
+    assert [(step.month, step.last_month) for step in plan.forecast.steps] == [(0, 1)]
+
+
+@pytest.mark.parametrize(
+    ("load", "status"), [pytest.param(0.15, "pass", marks=pytest.mark.slow), (0.2, "fail")]
+)
+def test_two_nodes_must_serve_the_load_of_three_after_a_crash(
+    ideal_shop: Path, load: float, status: str
+) -> None:
+    """With ten times the CPU time, two nodes serve 16 req/s."""
+    values = {
+        "nodes": "{node: {count: 3, role: manager, cores: 1, profile: zero.yaml}}",
+        "services.web.placement": "{}",
+        "services.web.work.cpu": "100ms",
+        "load.users.connection": "new",
+        "load.users.timeout": "2s",
+        "thresholds": "[users.latency.p99 < 500ms]",
+    }
+    overrides = netsim.Overrides(set=values, load=load)
+    search = netsim.SearchOptions(max_runs=2)
+
+    plan = netsim.plan(ideal_shop, n_plus=1, overrides=overrides, search=search)
+
+    assert (plan.status, len(plan.limited_by.nodes_down)) == (status, 1)
+    assert plan.limited_by.utilization == pytest.approx(100 * load * 0.1 / 2, rel=0.01)
+
+
+def test_single_manager_fails_the_redundancy_without_a_crash(ideal_shop: Path) -> None:
+    plan = netsim.plan(ideal_shop, n_plus=1)
+
+    assert (plan.status, plan.limited_by.reason.code) == ("fail", "analysis.quorum_lost")
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        {},
+        {"max_load": "users", "min_nodes": "app"},
+        {"max_load": "users", "months": 3},
+        {"max_load": "users", "margin": 0.1},
+        {"max_load": "users", "accept": ["web"]},
+        {"growth": (0.1, "month"), "months": 121},
+        {"growth": (1.1, "month")},
+        {"n_plus": 3},
+    ],
+)
+def test_question_that_has_no_answer_is_an_error(ideal_shop: Path, options: dict) -> None:
+    with pytest.raises(EngineError):
+        netsim.plan(ideal_shop, **options)
