@@ -236,3 +236,19 @@ def test_expected_utilization_matches_the_simulation(name: str) -> None:
         # Ports to nodes also carry the clients' ACKs, but not the responses that they belong to.
         error = 0.15 if kind == "switch" else 0.1
         assert sum(each.utilization for each in rows) == pytest.approx(total, rel=error), kind
+
+
+def test_call_waits_for_the_wan_only_as_often_as_it_crosses_it() -> None:
+    """Half of the calls go to the other site, which is 20 ms away in each direction."""
+    text = """netsim: 1
+nodes: {node: {role: manager, count: 2, labels: {site: [near, far]}}}
+fabric: {wan: {rate: 1Gbit, latency: 20ms}}
+services:
+  web: {placement: {constraints: [node.labels.site == near]}}
+  db: {replicas: 2}
+load: {users: {from: web, to: db, rate: 10/s, connection: {pool: 10}}}
+"""
+
+    demand = compute_demand(build_model(loads(text)))
+
+    assert demand.response_time_s["users"] == pytest.approx(0.02, rel=0.05)

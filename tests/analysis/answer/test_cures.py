@@ -228,6 +228,7 @@ def test_link_that_an_estimated_row_overloads_gets_a_faster_nic(monkeypatch) -> 
     assert "change.ends_overload" in [note.code for note in fix.notes]
 
 
+@pytest.mark.slow
 def test_search_without_a_cure_lists_what_it_tried() -> None:
     """12 MB in 5 s cannot be 1 Gbit/s, however fast the link is."""
     scenario = loads(TRANSFER + "thresholds: [copy.goodput > 1Gbit]")

@@ -113,6 +113,7 @@ def test_one_node_rules_out_that_a_store_moves(nodes: str, *, applies: bool) -> 
     assert ("local-data" in codes, "update-overlap" in codes) == (applies, True)
 
 
+@pytest.mark.slow
 def test_pass_names_the_share_that_it_rests_on() -> None:
     summary = decide(read("split", give("1x4", "30/s"))).summary
 

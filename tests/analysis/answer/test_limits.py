@@ -67,6 +67,7 @@ def test_only_new_connections_fill_a_conntrack_table() -> None:
     assert calculate({"load.users.connection": "{pool: 9000}"}).get(("conntrack", "app"), 1e9) > 1e6
 
 
+@pytest.mark.slow
 def test_each_group_gets_a_crash_before_any_gets_a_second() -> None:
     overrides = {
         "nodes.data.count": 2,

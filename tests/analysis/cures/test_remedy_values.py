@@ -11,6 +11,7 @@ import pytest
 import yaml
 
 from netsim.analysis.capacity.diagnosis import Diagnosis
+from netsim.analysis.cures.change import keep_managers_odd, propose_larger_machine
 from netsim.analysis.cures.remedies import propose_remedy
 from netsim.analysis.loading import loads
 
@@ -312,3 +313,23 @@ def test_channel_to_a_vip_is_spread_over_the_tasks() -> None:
 def test_receive_queues_grow_to_one_for_each_core() -> None:
     assert list_values("rx_queues", where="app-1", app="cores: 8, nic: {rx_queues: 2}") == [8]
     assert not propose("rx_queues", where="app-1", app="cores: 8, nic: {rx_queues: 8}")
+
+
+def test_managers_stay_odd_across_their_groups() -> None:
+    groups = "{a: {role: manager, count: 2}, b: {role: manager}, c: {count: 2}}"
+    scenario = loads(f"netsim: 1\nnodes: {groups}")
+
+    assert [keep_managers_odd(scenario, "a", count) for count in (3, 4)] == [4, 4]
+    assert [keep_managers_odd(scenario, "b", count) for count in (2, 3)] == [3, 3]
+    assert keep_managers_odd(scenario, "c", 4) == 4
+
+
+@pytest.mark.parametrize(("cores", "machine"), [(5, "aws/c5.2xlarge"), (99, "aws/c5.4xlarge")])
+def test_machine_is_the_smallest_with_enough_cores_or_else_the_largest(
+    cores: int, machine: str
+) -> None:
+    scenario = loads("netsim: 1\nnodes: {box: {role: manager, machine: aws/c5.large}}")
+
+    (change,) = propose_larger_machine(scenario, "box", cores)
+
+    assert change.cli_overrides == {"nodes.box.machine": machine}

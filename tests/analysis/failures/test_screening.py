@@ -118,6 +118,7 @@ def test_zone_whose_tasks_cannot_be_replaced_does_not_recover(
     assert zone.cause.code == code
 
 
+@pytest.mark.slow
 def test_client_without_a_timeout_is_a_doubt() -> None:
     assert predict()["manager-1"].screening.doubts == ()
     assert predict({"load.users.timeout": None})["manager-1"].screening.doubts == ("clients",)

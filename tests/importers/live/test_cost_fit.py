@@ -204,3 +204,14 @@ def test_pause_in_one_of_two_recordings_counts_less_than_in_both() -> None:
         return loads(imported.to_yaml()[0]).services["app"].work.cpu.cv
 
     assert import_cv(0.03, 0.15) < 0.8 * import_cv(0.15, 0.15)
+
+
+def test_requests_are_shared_by_all_tasks_although_only_one_was_sampled() -> None:
+    """The tolerance covers the share of one load's CPU time that is taken to be for waking up."""
+    recording = record([100] * 10, 0.001)
+    alone = fit(recording)
+
+    recording.swarm.running_tasks["app"] = 4
+
+    assert alone.cpu_s == pytest.approx(0.001, rel=0.2)
+    assert fit(recording).cpu_s == pytest.approx(0.004, rel=0.2)

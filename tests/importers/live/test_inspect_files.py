@@ -31,6 +31,7 @@ def import_scenario(arguments: str) -> netsim.Scenario:
     return netsim.load("out.yaml")
 
 
+@pytest.mark.slow
 def test_services_nodes_and_networks_are_read() -> None:
     scenario = import_scenario("services.json nodes.jsonl networks.json")
 

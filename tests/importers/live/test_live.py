@@ -135,6 +135,7 @@ def test_engine_version_is_imported_with_its_patch_level(
     assert netsim.load(tmp_path / "shop.yaml").release() == release
 
 
+@pytest.mark.slow
 def test_no_secret_is_written(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     data = load_api_recording("29.7.2")
     plant_secrets(data)

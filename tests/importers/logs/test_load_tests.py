@@ -165,3 +165,54 @@ def test_refused_connections_have_neither_size_nor_latency() -> None:
 
 def test_compressed_csv_file_is_read() -> None:
     assert read_traffic(FILES / "k6-plain.csv.gz").requests == 201
+
+
+def test_dropped_iteration_stands_for_all_its_requests(tmp_path: Path) -> None:
+    metrics = {
+        "http_reqs": {"count": 3000, "rate": 50},
+        "http_req_duration": {"avg": 20, "med": 20, "min": 1},
+        "iterations": {"count": 1000},
+        "dropped_iterations": {"count": 200},
+    }
+    (tmp_path / "k6.json").write_text(json.dumps({"metrics": metrics}))
+
+    traffic = read_traffic(tmp_path / "k6.json")
+
+    assert (traffic.dropped, traffic.compute_rates().sustained_rps) == (600, pytest.approx(60))
+
+
+@pytest.mark.parametrize(("failed_ms", "size_bytes"), [(12, 1000), (60_000, 1250)])
+def test_only_failures_that_took_as_long_as_a_response_have_a_size(
+    tmp_path: Path, failed_ms: float, size_bytes: int
+) -> None:
+    metrics = {
+        "http_reqs": {"count": 1000, "rate": 10},
+        "http_req_failed": {"passes": 200},
+        "http_req_duration": {"avg": 0.8 * 10 + 0.2 * failed_ms, "med": 10, "min": 1},
+        "http_req_duration{expected_response:true}": {"avg": 10, "med": 10, "min": 1},
+        "data_received": {"count": 1_000_000},
+    }
+    (tmp_path / "k6.json").write_text(json.dumps({"metrics": metrics}))
+
+    assert read_traffic(tmp_path / "k6.json").response_bytes == size_bytes
+
+
+def test_totals_of_locust_give_the_rate_and_latency_of_each_level(tmp_path: Path) -> None:
+    """For a minute each, 10 users send 100 req/s of 100 ms, and 40 users 200 req/s of 200 ms."""
+    lines = [
+        "Timestamp,User Count,Type,Name,Total Request Count,Total Failure Count,"
+        "Total Median Response Time,Total Average Response Time,Total Average Content Size"
+    ]
+    for second in range(1, 121):
+        light = 100 * min(second, 60)
+        heavy = 200 * max(second - 60, 0)
+        mean_ms = (100 * light + 200 * heavy) / (light + heavy)
+        totals = f"{light + heavy},{heavy // 10},100,{mean_ms},500"
+        lines.append(f"{1_700_000_000 + second},{40 if heavy else 10},,Aggregated,{totals}")
+    file = tmp_path / "test_stats_history.csv"
+    file.write_text("\n".join(lines))
+
+    first, *_, last = read_traffic(file).levels
+
+    assert (first.rps, first.latency_s["mean"], first.users) == pytest.approx((100, 0.1, 10))
+    assert (last.rps, last.latency_s["mean"], last.users) == pytest.approx((180, 0.2, 40))

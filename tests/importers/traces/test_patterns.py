@@ -41,7 +41,7 @@ def query(times_ms: tuple[float, float], *children: Node, **keys: object) -> Nod
     return span(CLIENT, "SELECT", times_ms, *children, **{"db_system": "mysql", **keys})
 
 
-@pytest.mark.sample(every=6)
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(
     ("children", "expected"),
     [

@@ -91,7 +91,7 @@ def test_cancel_on_disconnect_overrides_the_preset(*, is_set: bool, reaction: st
     assert make_scenario({"web": web}, {}).services["web"].work.on_disconnect == reaction
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=3)
 @pytest.mark.parametrize(
     "call",
     [

@@ -54,7 +54,6 @@ def test_all_nodes_fill_the_same_tasks_which_differ_between_runs(
     assert first != second
 
 
-@pytest.mark.slow
 def test_new_connections_reach_all_tasks_equally(tmp_path: Path) -> None:
     record = simulate_with_log(load_scenario_text(MESH, tmp_path, {"load.users.connection": "new"}))
     assert {record.resources[f"web.{slot}/workers"].served for slot in range(1, 25)} == {4}
@@ -110,7 +109,6 @@ def test_nftables_rejects_what_it_lacks(key: str, value: str, code: str, tmp_pat
     assert [each.code for each in caught.value.problems] == [code]
 
 
-@pytest.mark.slow
 def test_first_free_connections_follow_erlangs_loss_formula(tmp_path: Path) -> None:
     """With 2 erlangs, B is 2/3, 2/5 and 4/19. A share of 2,000 requests varies by 0.01."""
     text = CALL % "{to: web, connection: {order: first_free}}"
@@ -118,7 +116,7 @@ def test_first_free_connections_follow_erlangs_loss_formula(tmp_path: Path) -> N
     assert counts[:3] / counts.sum() == pytest.approx(-np.diff([1, 2 / 3, 2 / 5, 4 / 19]), abs=0.03)
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=3)
 @pytest.mark.parametrize("order", ["fifo", "lifo", "first_free"])
 def test_request_connects_if_the_server_has_closed_all_connections(
     order: str, tmp_path: Path

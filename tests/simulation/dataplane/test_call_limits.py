@@ -87,7 +87,7 @@ def test_rejections_match_theory(call: Keys, app: Keys, expected: float) -> None
     assert np.mean(log.outcome == outcome) == pytest.approx(expected, abs=0.02)
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=4)
 @pytest.mark.parametrize(
     ("keys", "allowed_rps"),
     [
@@ -132,7 +132,6 @@ def test_limit_per_source_matches_a_real_swarm(
     assert np.sum(log.outcome == 0) == pytest.approx(measured, abs=1)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("zone", "allowed_rps"), [(None, 2), ("other", 4)])
 def test_routes_share_a_limit_unless_their_zones_differ(zone: str | None, allowed_rps: int) -> None:
     limit = {"rate": "2/s", "burst": 3}
@@ -152,7 +151,7 @@ def test_queue_is_a_backlog_and_does_not_use_up_the_timeout() -> None:
     assert waiting[-1] - waiting[0] == pytest.approx(20 * (6 - 4), abs=2)
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(("hold", "served"), [("connection", 2), ("request", 3)])
 def test_connection_keeps_its_place_between_requests(hold: str, served: int) -> None:
     call = {"limit": {"concurrency": 2, "hold": hold}}
@@ -162,7 +161,6 @@ def test_connection_keeps_its_place_between_requests(hold: str, served: int) -> 
     assert np.sum(log.outcome == 0) == pytest.approx(20 * served, abs=1)
 
 
-@pytest.mark.slow
 def test_overlapping_degradations_add_up_and_end() -> None:
     effects: list[Keys] = [
         {"at": "2s", "errors": "100%"},
@@ -186,7 +184,7 @@ def test_overlapping_degradations_add_up_and_end() -> None:
     assert np.mean(log.outcome[log.start_ps > 16 * PS_PER_S] > 0) == pytest.approx(0.3, abs=0.05)
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=4)
 @pytest.mark.parametrize(
     ("check", "effect", "low_s", "high_s"),
     [
@@ -207,7 +205,6 @@ def test_active_check_ejects_one_of_several_services(
     assert 10 * low_s - 1 <= np.sum(log.outcome > 0) <= 10 * high_s + 1
 
 
-@pytest.mark.slow
 def test_new_backend_is_ejected_by_its_first_failed_probe() -> None:
     """As in HAProxy's log: DOWN at the first refusal, and UP only after `rise` passed checks."""
     check = {"interval": "1s", "failures": 100, "successes": 2}
@@ -221,7 +218,6 @@ def test_new_backend_is_ejected_by_its_first_failed_probe() -> None:
     assert 0 < np.sum(log.outcome > 0) <= 10 + 1
 
 
-@pytest.mark.slow
 def test_each_backend_is_tried_once() -> None:
     call = {**TASKS, "timeout": "1s", "retries": {"try_all_backends": True}}
     faults = [{"at": "1s", "degrade_task": f"app.{slot}", "delay": "2s"} for slot in (1, 2)]
@@ -229,7 +225,6 @@ def test_each_backend_is_tried_once() -> None:
     assert not run_log(call, app={"replicas": 3}, faults=faults).outcome.any()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("eject_single", "outage_s"), [(False, 1), (True, 10)])
 def test_vip_is_ejected_only_on_request(*, eject_single: bool, outage_s: int) -> None:
     call = {"passive_check": {"eject_single": eject_single, "recovery": "full"}}

@@ -50,7 +50,7 @@ def simulate(
     return record.workloads["users"].requests.outcome, causes, {x.id: x for x in limits}
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=6)
 @pytest.mark.parametrize(
     ("overrides", "share"),
     [
@@ -89,7 +89,7 @@ def test_private_service_bypasses_the_gateway() -> None:
     assert "gateway-ports" not in limits
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=3)
 @pytest.mark.parametrize(
     ("overrides", "outcome", "share"),
     [
@@ -114,7 +114,7 @@ def test_forgotten_connection_fails(overrides: dict, outcome: int, share: float)
     assert limits["gateway-idle"].status == "risk"
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=4)
 @pytest.mark.parametrize(
     "overrides",
     [
@@ -131,7 +131,6 @@ def test_connection_that_is_not_idle_for_too_long_works(overrides: dict) -> None
     assert "gateway-idle" not in limits or limits["gateway-idle"].usage < 1
 
 
-@pytest.mark.slow
 def test_external_connection_limit_refuses_by_erlangs_formula() -> None:
     api = "{rtt: 10us, response_time: 20ms, connections: 2, addresses: 3}"
 
@@ -142,7 +141,6 @@ def test_external_connection_limit_refuses_by_erlangs_formula() -> None:
     assert causes == {"connections"}
 
 
-@pytest.mark.slow
 def test_external_rate_limit_is_shared_by_callers_and_addresses() -> None:
     outcomes, causes, limits = simulate(
         {"external.api": "{rate_limit: {rate: 40/s}, addresses: 2}"}

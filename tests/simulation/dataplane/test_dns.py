@@ -73,7 +73,6 @@ def test_one_address_gets_all_connections_and_two_get_half_each(tmp_path: Path) 
     assert abs(counts[0] - 999.5) < 6 * np.sqrt(2000 / 4)
 
 
-@pytest.mark.slow
 def test_vip_uses_round_robin_and_tasks_name_is_random(tmp_path: Path) -> None:
     text = SCENARIO.replace(", endpoint_mode: dnsrr", "")
     counts = {}
@@ -99,7 +98,6 @@ def test_cached_answer_sends_all_connections_to_one_task(tmp_path: Path) -> None
     assert sorted(counts) == [0, 0, 0, 0, 1999]
 
 
-@pytest.mark.slow
 def test_cached_answer_expires_after_ttl(tmp_path: Path) -> None:
     """With one request per minute, every eleventh request sends a query.
 
@@ -153,7 +151,6 @@ def test_only_new_connections_pay_lookup_costs(tmp_path: Path) -> None:
     assert sum("dns.query" in split for split in pooled_log.split) == 1
 
 
-@pytest.mark.slow
 def test_query_lost_to_race_is_retried_once_after_5_s(
     tmp_path: Path,
 ) -> None:
@@ -186,7 +183,6 @@ def test_query_lost_to_race_is_retried_once_after_5_s(
         assert abs(count - len(early) * share) < 4 * (len(early) * share * (1 - share)) ** 0.5
 
 
-@pytest.mark.slow
 def test_more_than_30_records_fall_back_to_tcp(tmp_path: Path) -> None:
     for replicas, query_count in ((30, 1), (31, 2)):
         log = (

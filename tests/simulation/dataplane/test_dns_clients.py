@@ -45,7 +45,7 @@ def simulate(image: str, faults: str = "[]") -> tuple[float, np.ndarray, np.ndar
     return errors, (log.finish_ps - log.start_ps) / SECOND_PS, served / max(1, served.sum())
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=3)
 @pytest.mark.parametrize(
     ("image", "share"), [("node:22", 1 / 3), ("python:3.13", 1 / 3), ("eclipse-temurin:25", 1)]
 )
@@ -61,7 +61,7 @@ def test_refusal_leads_to_another_address_at_once() -> None:
     assert shares == pytest.approx([0, 0.5, 0.5], abs=0.07)
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=3)
 @pytest.mark.parametrize(
     ("image", "delay_s"), [("node:20", 0.25), ("node:26", 0.5), ("python:3.13", 2)]
 )
@@ -79,7 +79,6 @@ def test_client_that_does_not_move_on_in_time_fails(image: str, faults: str) -> 
     assert simulate(image, faults)[0] == pytest.approx(1 / 3, abs=0.07)
 
 
-@pytest.mark.slow
 def test_request_fails_when_every_address_has_refused() -> None:
     faults = ", ".join(f"{{at: 0s, degrade_task: api.{k}, refuse: true}}" for k in (1, 2, 3))
 

@@ -46,7 +46,7 @@ def get_utilization(scenario: Scenario, kind: str) -> float:
     return max((each.utilization for each in resources if each.kind == kind), default=0)
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=4)
 @pytest.mark.parametrize(
     ("call", "expected_ms"),
     [
@@ -111,7 +111,7 @@ def test_trace_passes_nat_and_takes_the_services_own_round_trip() -> None:
     assert trace.total_ns == pytest.approx(30e6, rel=0.01)
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=3)
 @pytest.mark.parametrize(("dns", "queries"), [("{}", 2), ("{aaaa: false}", 1), ("{cache: 5s}", 0)])
 def test_resolver_admits_its_rate_of_queries(dns: str, queries: int) -> None:
     call = f"{{to: bank, connection: new, timeout: 1s, dns: {dns}}}"

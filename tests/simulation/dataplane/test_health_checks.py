@@ -47,7 +47,6 @@ def test_each_check_costs_an_exec_and_does_not_wake_the_control_plane() -> None:
     assert not record.timeline
 
 
-@pytest.mark.slow
 def test_blocked_worker_kills_each_task_after_its_retries() -> None:
     record = create_run(f"{BLOCKED}, healthcheck: {{{CHECK}}}").run()
     first_s, *later_s = list_unhealthy_times_s(record)
@@ -66,7 +65,6 @@ def test_check_that_does_not_call_the_service_ignores_its_queue(setting: str) ->
     assert record.endpoints["web"].sum_over_tasks("timed_out_checks") == 0
 
 
-@pytest.mark.slow
 def test_a_success_resets_the_failing_streak() -> None:
     """Every 10 s, a request blocks the worker for 4.5 s, which is too short for three timeouts."""
     work = "work: {cpu: 1ms, io_wait: 4.5s, workers: 1}"

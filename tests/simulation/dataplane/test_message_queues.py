@@ -98,7 +98,7 @@ OVERLOADED = (
 )
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize("overflow", ["reject", "block", "drop"])
 def test_full_queue_applies_overflow_policy(overflow: str, tmp_path: Path) -> None:
     """The publisher sends 300 messages per second, and the four workers process 200."""
@@ -119,7 +119,6 @@ def test_full_queue_applies_overflow_policy(overflow: str, tmp_path: Path) -> No
     assert is_message_count_conserved(record)
 
 
-@pytest.mark.slow
 def test_broker_failure_loses_queued_messages(tmp_path: Path) -> None:
     text = OVERLOADED + "faults: [{at: 10s, kill_task: broker.1}]\n"
     queue = run_with_control_plane(text, tmp_path).queues["orders"]
@@ -128,7 +127,6 @@ def test_broker_failure_loses_queued_messages(tmp_path: Path) -> None:
     assert queue.published > 300 * 12  # The replacement task accepts messages again.
 
 
-@pytest.mark.slow
 def test_consumer_failure_loses_no_messages(tmp_path: Path) -> None:
     text = OVERLOADED.replace("300/s", "150/s") + "faults: [{at: 10s, kill_task: packer.1}]\n"
     queue = run_with_control_plane(text, tmp_path).queues["orders"]

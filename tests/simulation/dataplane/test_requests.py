@@ -108,7 +108,6 @@ def test_unrelated_service_does_not_change_random_draws(tmp_path: Path) -> None:
     assert work == [split["app.work"] for split in both.split]
 
 
-@pytest.mark.slow
 def test_tcp_and_tls_handshakes_add_one_round_trip_each(tmp_path: Path) -> None:
     text = format_cluster(nodes=1, profile="zero.yaml") + WEB_AND_DB.replace(
         "200/s", "{constant: 20/s}"
@@ -128,7 +127,6 @@ def test_tcp_and_tls_handshakes_add_one_round_trip_each(tmp_path: Path) -> None:
     assert count_round_trips("{pool: 1000, requests: 1, tls: true}") == pytest.approx(3, abs=0.01)
 
 
-@pytest.mark.slow
 def test_slow_start_adds_round_trip_for_each_doubling_of_response(tmp_path: Path) -> None:
     # The window grows from 10 to 20, 40 and 80 segments of 1,398 bytes (the MSS over VXLAN).
     round_trips = []
@@ -156,7 +154,6 @@ def count_user_outcomes(record: RunRecord) -> dict[str, int]:
     return dict(count_outcomes(record.workloads["users"].log))
 
 
-@pytest.mark.slow
 def test_retries_reduce_timeouts(tmp_path: Path) -> None:
     """The servers have room for the retries. In an overload, these would only add to it."""
     slow = (
@@ -200,7 +197,6 @@ def measure_kernel_listen_capacity(backlog: int) -> int:
         return len(select.select([], clients, [], 0)[1])
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(
     sys.platform != "linux", reason="other kernels size the listen queue differently"
 )
@@ -222,7 +218,6 @@ load: {{users: {{from: outside, to: "web:80", rate: {{constant: 15/s}}, connecti
     assert outcomes == {"timeout": 1 + capacity, "backlog_full": 10 - capacity}
 
 
-@pytest.mark.slow
 def test_full_listen_queue_drops_syn(tmp_path: Path) -> None:
     text = format_cluster("8s") + WEB_AND_DB.replace(
         "workers: 4", "workers: 1, backlog: 2"
@@ -244,7 +239,6 @@ def test_full_listen_queue_drops_syn(tmp_path: Path) -> None:
     )
 
 
-@pytest.mark.slow
 def test_blocking_service_holds_worker_during_calls(tmp_path: Path) -> None:
     base = WEB_AND_DB.replace("workers: 4", "workers: 4, blocking: {0}").replace(
         "mean: 1ms", "mean: 10ms"
@@ -260,7 +254,6 @@ def test_blocking_service_holds_worker_during_calls(tmp_path: Path) -> None:
     assert busy_ps["false"] < busy_ps["true"] / 2
 
 
-@pytest.mark.slow
 def test_parallel_calls_overlap(tmp_path: Path) -> None:
     base = (
         (format_cluster(profile="zero.yaml") + WEB_AND_DB)

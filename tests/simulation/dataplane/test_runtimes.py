@@ -82,7 +82,7 @@ def count(record: RunRecord, service: str, counter: str) -> int:
         ("cpu: {exponential: {mean: 10ms}}, threads: 2", 120, 5.625),
     ],
 )
-@pytest.mark.slow
+@pytest.mark.sample(every=2)
 def test_threads_are_the_servers_of_a_fifo_queue(
     work: str, rate: int, wait_ms: float, tmp_path: Path
 ) -> None:
@@ -106,7 +106,6 @@ def test_event_loop_writes_a_response_without_queueing_again(tmp_path: Path) -> 
     assert min(min(split.values()) for split in splits if split) >= 0
 
 
-@pytest.mark.slow
 def test_waiting_for_io_does_not_occupy_a_thread(tmp_path: Path) -> None:
     web = "work: {cpu: 10ms, io_wait: 100ms, threads: 1}"
 
@@ -156,7 +155,7 @@ def test_connection_churn_follows_the_markov_chain(max_idle: int, tmp_path: Path
     assert count(record, "a", "cpu_ps") == pytest.approx(accepted * MS_PS / 10, rel=0.01)
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(
     ("work", "busy_ms"),
     [("cpu: 200ms", 50), ("io_wait: 200ms", 45), ("cpu: 40ms, io_wait: 160ms", 45)],
@@ -177,7 +176,6 @@ def test_worker_is_freed_early_only_with_cancel_on_disconnect(
         assert count(record, "a", "requests") == calls
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("parallel", "latency_ms"), [("false", 110), ("true", 50)])
 def test_failed_optional_call_costs_its_timeout_and_the_request_goes_on(
     parallel: str, latency_ms: int, tmp_path: Path
@@ -206,7 +204,7 @@ def test_failed_optional_call_costs_its_timeout_and_the_request_goes_on(
         ("{share: 50%, calls: [{to: a}]}, {share: 50%, calls: [{to: b}]}", [0.25] * 4),
     ],
 )
-@pytest.mark.slow
+@pytest.mark.sample(every=4)
 def test_calls_of_a_group_happen_together(
     calls: str, fractions: list[float], tmp_path: Path
 ) -> None:

@@ -119,7 +119,6 @@ def test_proxy_closes_sessions_whose_pings_are_further_apart_than_its_timeout() 
     assert result.sessions["clients"].disconnections.value == 120
 
 
-@pytest.mark.slow
 def test_sessions_beyond_a_connection_limit_are_refused() -> None:
     limit = {"services.proxy.software_options": {"worker_processes": 1, "worker_connections": 200}}
 

@@ -113,7 +113,7 @@ def test_handshake_takes_one_round_trip(socket: Socket) -> None:
     assert socket.arguments[0][0] == OWNER
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize("link", ["uplink", "downlink"])
 def test_lost_syn_or_syn_ack_delays_handshake_by_one_second(socket: Socket, link: str) -> None:
     getattr(socket, link).is_down = 1

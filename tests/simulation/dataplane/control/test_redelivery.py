@@ -56,7 +56,6 @@ def run(overrides: dict[str, object]) -> RunRecord:
     return simulate(scenario, build_model(scenario), 1, 0)
 
 
-@pytest.mark.slow
 def test_celery_loses_running_jobs_and_returns_the_others_after_an_hour() -> None:
     record = run(BURST | CELERY)
 

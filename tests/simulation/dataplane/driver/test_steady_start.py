@@ -117,7 +117,7 @@ def test_pools_have_grown_as_in_an_hour(pool: str, tmp_path: Path) -> None:
     assert steady == pytest.approx(cold, abs=4)
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize("limit", ["requests: 10", "max_age: 95s"])
 def test_connections_are_replaced_at_an_even_rate(limit: str, tmp_path: Path) -> None:
     """Each is used every 10 s, so a tenth of the requests needs the two extra round trips."""
@@ -127,7 +127,7 @@ def test_connections_are_replaced_at_an_even_rate(limit: str, tmp_path: Path) ->
     assert shares == pytest.approx([0.1] * 5, abs=0.03)
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize("restarts", [0, 1])
 def test_first_response_has_the_window_of_a_used_connection(restarts: int, tmp_path: Path) -> None:
     settings: Settings = {"load.users.response_size": "200KiB", "duration": "700ms"}
