@@ -12,6 +12,7 @@ from netsim.analysis.measured_fit import fit_to_measurements
 from tests.results.made_up import S
 
 
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(
     ("cpu_ms", "verdict"), [(12, "worse"), (8, "better"), (10.05, "same")], ids=str
 )

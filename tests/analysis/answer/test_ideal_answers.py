@@ -126,6 +126,7 @@ def test_single_thread_behind_two_calls_sets_the_max_load(ideal_shop: Path) -> N
     assert (first.owner, first.factor, first.node_down_factor) == ("db", pytest.approx(2.5), 0)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("only_max_load")
 def test_limit_below_the_service_time_fails_at_any_load(ideal_shop: Path) -> None:
     summary = answer(ideal_shop, values={"thresholds": "[users.latency.p99 < 5ms]"}).summary

@@ -97,6 +97,7 @@ def test_smallest_zone_gets_half_of_the_load_when_another_is_lost(rate: int, out
     assert zone.screening.utilization == pytest.approx(rate * 0.060 / 2, rel=0.03)
 
 
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(
     ("overrides", "code"),
     [

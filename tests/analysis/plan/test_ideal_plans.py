@@ -42,6 +42,7 @@ def test_max_load_has_a_price_for_each_request(ideal_shop: Path) -> None:
     assert plan.price.per_million_requests == pytest.approx(0.6e6 / 3600 / summary.value)
 
 
+@pytest.mark.slow
 def test_max_load_of_one_workload_leaves_the_others_as_they_are(ideal_shop: Path) -> None:
     other = "{from: outside, to: 'web:80', rate: {constant: 120/s}, connection: {pool: 200}}"
     overrides = netsim.Overrides(add={"load.robots": other})

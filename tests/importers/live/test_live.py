@@ -90,6 +90,7 @@ def test_measured_usage_matches_true_usage(
             )
 
 
+@pytest.mark.slow
 def test_imported_tasks_stay_on_their_nodes(tmp_path: Path) -> None:
     data = load_api_recording("29.7.2")
     import_live(tmp_path, data)

@@ -98,7 +98,7 @@ OVERLOADED = (
 )
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.sample(every=3)
 @pytest.mark.parametrize("overflow", ["reject", "block", "drop"])
 def test_full_queue_applies_overflow_policy(overflow: str, tmp_path: Path) -> None:
     """The publisher sends 300 messages per second, and the four workers process 200."""

@@ -82,7 +82,7 @@ def count(record: RunRecord, service: str, counter: str) -> int:
         ("cpu: {exponential: {mean: 10ms}}, threads: 2", 120, 5.625),
     ],
 )
-@pytest.mark.sample(every=2)
+@pytest.mark.sample(every=3)
 def test_threads_are_the_servers_of_a_fifo_queue(
     work: str, rate: int, wait_ms: float, tmp_path: Path
 ) -> None:
