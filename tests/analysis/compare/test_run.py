@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 import pytest
 
 import netsim
+from netsim import Overrides, ScenarioError
+from netsim.analysis.compare.run import _load_inputs
 
 #: Two cores at 70% utilization.
 SCENARIO = """netsim: 1
@@ -108,3 +111,40 @@ def test_false_alarm_rate_is_within_the_significance_level(file: Path) -> None:
     )
 
     assert alarms <= 4
+
+
+def write_services(file: Path, *names: str) -> Path:
+    images = {"web": "example/web", "front": "example/web", "jobs": "redis:7"}
+    services = {name: {"image": images[name]} for name in names}
+    services[names[0]]["ports"] = ["80:80"]
+    file.write_text(json.dumps({"services": services}))
+    return file
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "named", "expected"),
+    [
+        (["web", "jobs"], ["web"], "jobs", [["jobs"], []]),
+        (["web"], ["web", "jobs"], "jobs", [[], ["jobs"]]),
+        (["web"], ["front"], "web", [["web"], ["front"]]),
+        (["web"], ["front"], "front", [["web"], ["front"]]),
+    ],
+    ids=["removed", "added", "old-name", "new-name"],
+)
+def test_shared_option_applies_to_each_side_that_has_the_service(
+    old: list[str], new: list[str], named: str, expected: list[list[str]], tmp_path: Path
+) -> None:
+    files = write_services(tmp_path / "a.yml", *old), write_services(tmp_path / "b.yml", *new)
+    shared = Overrides({f"services.{named}.replicas": 7})
+
+    sides = _load_inputs(*files, shared, Overrides(), None)
+
+    scaled = [[name for name, x in side.services.items() if x.replicas == 7] for side in sides]
+    assert scaled == expected
+
+
+def test_shared_option_for_a_service_of_neither_side_is_an_error(tmp_path: Path) -> None:
+    file = write_services(tmp_path / "a.yml", "web")
+
+    with pytest.raises(ScenarioError):
+        netsim.compare(file, file, shared_overrides=Overrides({"services.wbe.replicas": 7}))

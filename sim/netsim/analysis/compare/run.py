@@ -318,20 +318,23 @@ def _load_inputs(
     changes: Overrides,
     template: ResultData | None,
 ) -> tuple[ResultData | Scenario, ResultData | Scenario]:
-    """Load both sides. Options that name a renamed entry of `b` apply to that of `a` too."""
+    """Load both sides. An option for both may name an entry that only one of them has."""
     command = template.manifest.command if template else None
     if template and not command:
         raise ResultError(f"the result of {template.name} does not record its options")
     is_given = shared != Overrides()
     shared = read_overrides(command).merge(shared) if command else shared
-    second = _load_input(b, shared.merge(changes), command)
     try:
+        second = _load_input(b, shared.merge(changes), command)
         first = _load_input(a, shared, command)
     except ScenarioError:
-        plain = _load_input(a, Overrides(nodes=shared.nodes), command)
-        if not (isinstance(plain, Scenario) and isinstance(second, Scenario)):
+        plain = Overrides(nodes=shared.nodes)
+        old = _load_input(a, plain, command)
+        new = _load_input(b, plain.merge(changes), command)
+        if not (isinstance(old, Scenario) and isinstance(new, Scenario)):
             raise
-        first = _load_input(a, _translate(shared, find_renames(plain, second).invert()), command)
+        second = _load_input(b, _adapt(shared, old, new).merge(changes), command)
+        first = _load_input(a, _adapt(shared, new, old), command)
     if isinstance(first, ResultData) and isinstance(second, ResultData) and is_given:
         raise EngineError("--load, --nodes and --cpu need a scenario, but both are saved results")
     if isinstance(second, ResultData) and changes != Overrides():
@@ -341,12 +344,16 @@ def _load_inputs(
     return first, second
 
 
-def _translate(overrides: Overrides, renames: Renames) -> Overrides:
-    to_set, to_add = (
-        {renames.translate(path): renames.translate(to_yaml_text(x)) for path, x in values.items()}
-        for values in (overrides.set, overrides.add)
-    )
-    return replace(overrides, set=to_set, add=to_add)
+def _adapt(overrides: Overrides, other: Scenario, own: Scenario) -> Overrides:
+    """Return the overrides with the names in `own`, without those of services that it lacks."""
+    renames = find_renames(other, own)
+    lacking = tuple(f"services.{name}." for name in other.services if name not in own.services)
+
+    def adapt(values: Mapping[str, object]) -> dict[str, object]:
+        pairs = (map(renames.translate, (path, to_yaml_text(x))) for path, x in values.items())
+        return {path: value for path, value in pairs if not path.startswith(lacking)}
+
+    return replace(overrides, set=adapt(overrides.set), add=adapt(overrides.add))
 
 
 def _load_input(
