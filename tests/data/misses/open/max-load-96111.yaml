@@ -1,7 +1,7 @@
 # claim: max-load
 # seed: 96111
 # why:
-#   a long run at the low end of the max load passes: One channel sends bursts to one task, and in about 1 of 8 long runs its retries start a collapse.
+#   a long run at the low end of the max load passes: One channel sends bursts to one task, and in 1 of 48 runs of 320 s its retries start a collapse. The thresholds pass, but the default check stays inconclusive.
 netsim: 1
 name: generated-96111
 duration: 40s
