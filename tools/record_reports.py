@@ -17,6 +17,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
+import yaml
 from playwright.sync_api import Page, sync_playwright
 
 from netsim.cli.errors import ExitCode
@@ -117,7 +118,7 @@ def take_screenshot(browser: str, html: str, example: Example) -> None:
 
 def run_readme_stack(directory: Path) -> str:
     """Run the README's stack file in a directory, and return an excerpt of the screen."""
-    stack = next(block for block in read_code_blocks(README_PAGE) if block.language == "yaml")
+    stack = _list_readme_blocks("yaml")[0]
     (directory / "docker-stack.yml").write_text(stack.text, encoding="utf-8")
     screen = _run(CodeBlock("", "sh", "", "netsim run docker-stack.yml"), directory)
     header, risks, node_loss, _, ending = (part.splitlines() for part in screen.split("\n\n"))
@@ -125,16 +126,39 @@ def run_readme_stack(directory: Path) -> str:
     return "\n...\n".join(map("\n".join, excerpts)) + "\n"
 
 
+def prepare_readme_sweep(directory: Path) -> None:
+    """Import the README's stack file into a directory, merge its values, and write the sweep."""
+    stack, edits, sweep = _list_readme_blocks("yaml")
+    (directory / "docker-stack.yml").write_text(stack.text, encoding="utf-8")
+    _run(_list_readme_blocks("bash")[0], directory)
+    scenario = directory / "swarm.yaml"
+    edited = yaml.safe_load(scenario.read_bytes()) | yaml.safe_load(edits.text)
+    scenario.write_text(yaml.safe_dump(edited), encoding="utf-8")
+    (directory / "sweep.yaml").write_text(sweep.text, encoding="utf-8")
+
+
+def run_readme_sweep(directory: Path) -> str:
+    """Run the README's sweep in a prepared directory, and return its points and its answer."""
+    screen = _run(_list_readme_blocks("bash")[-1], directory)
+    _, points, *_, answer = screen.split("\n\n")
+    return f"{points}\n...\n{answer}"
+
+
+def _list_readme_blocks(language: str) -> list[CodeBlock]:
+    return [block for block in read_code_blocks(README_PAGE) if block.language == language]
+
+
 def update_readme(output: str, cpu_s: float) -> None:
     """Replace the README's outputs, and the CPU time of the first."""
     file = ROOT / "README.md"
-    blocks = read_code_blocks(README_PAGE)
-    sample, screen, printed = (block.text for block in blocks if block.language == "text")
-    (script,) = (block for block in blocks if block.language == "python")
+    sample, screen, swept, printed = (block.text for block in _list_readme_blocks("text"))
+    (script,) = _list_readme_blocks("python")
     text = file.read_text(encoding="utf-8").replace(sample, shorten_output(output))
     text = re.sub(r"\d+(?= s of CPU time)", f"{round(cpu_s, -1):.0f}", text, count=1)
     with tempfile.TemporaryDirectory() as scratch:
         text = text.replace(screen, run_readme_stack(Path(scratch)))
+        prepare_readme_sweep(Path(scratch))
+        text = text.replace(swept, run_readme_sweep(Path(scratch)))
         shutil.copytree(ROOT / "scenarios", Path(scratch, "scenarios"))
         text = text.replace(printed, _run(script, Path(scratch)))
     file.write_text(text, encoding="utf-8")

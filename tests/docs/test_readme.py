@@ -10,13 +10,18 @@ import sys
 from pathlib import Path
 
 import pytest
-import yaml
 
 from netsim.api.result import load_result
 from netsim.report.text.terminal import render_run
 from tests.answers import get_benchmark_folder
 from tests.helpers import NETSIM_IMPORT_DIR, REPO_ROOT
-from tools.record_reports import README_EXAMPLE, run_readme_stack, shorten_output
+from tools.record_reports import (
+    README_EXAMPLE,
+    prepare_readme_sweep,
+    run_readme_stack,
+    run_readme_sweep,
+    shorten_output,
+)
 
 
 def read_blocks(language: str) -> list[str]:
@@ -60,15 +65,11 @@ def test_python_example_prints_the_output_shown() -> None:
 
 @pytest.mark.full
 def test_stack_file_steps_succeed(tmp_path: Path) -> None:
-    stack, edits, sweep = read_blocks("yaml")
-    generate, *questions = read_blocks("bash")
-    (tmp_path / "docker-stack.yml").write_text(stack)
-    run_commands(generate, tmp_path)
-    scenario = tmp_path / "swarm.yaml"
-    edited = yaml.safe_load(scenario.read_text()) | yaml.safe_load(edits)
-    scenario.write_text(yaml.safe_dump(edited))
-    (tmp_path / "sweep.yaml").write_text(sweep)
-    run_commands("".join(questions), tmp_path)
+    prepare_readme_sweep(tmp_path)
+
+    run_commands(read_blocks("bash")[1], tmp_path)
+
+    assert read_blocks("text")[2] == run_readme_sweep(tmp_path)
 
 
 @pytest.mark.parametrize(

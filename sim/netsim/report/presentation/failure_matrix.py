@@ -88,9 +88,9 @@ _TEXT_AND_TONE_BY_OUTCOME: dict[Outcome, tuple[str, Tone]] = {
 _HOT_SPOT_TEXT = "leaves a hot spot"
 _STATE_BY_MISSED_CHECK = {
     "latency": "stays too slow",
-    "errors": "keeps too many errors",
+    "errors": "keeps failing requests",
     "cpu": "stays above its CPU threshold",
-    "utilization": "stays too busy",
+    "utilization": "is still too busy",
     "capacity": "stays saturated",
     "limit": "stays above a limit",
 }
