@@ -6,7 +6,7 @@ netsim: 1
 name: hypervisor
 duration: 60s
 warmup: 2s
-runs: 20
+runs: 40
 nodes:
   manager: {count: 3, role: manager, cores: 2, labels: {hypervisor: [a, b, c]}}
   worker: {count: 9, cores: 4, labels: {hypervisor: [a, b, c]}}

@@ -596,7 +596,7 @@ def test_running_transfer_is_no_error() -> None:
     run = make_timed(3, 0.1, Sent(0, 1, 1, "server_error"), Sent(0, 1, 4, "hung"))
 
     assert compute_error_rate(run, slice(None)) == 5 / 8
-    assert compute_error_rate(replace(run, unserved_ages_ps=np.zeros(0)), slice(None)) == 1 / 4
+    assert compute_error_rate(replace(run, unserved_ages_ps=np.zeros(0)), slice(None)) == 1 / 8
 
 
 def test_single_run_has_a_percentile_interval_from_its_order_statistics() -> None:

@@ -182,3 +182,13 @@ def test_quickstart_is_about_70_percent_utilized_without_failures() -> None:
     api_nodes = [result.node_metrics[f"worker-{number}"].cpu.value for number in range(1, 7)]
     assert sum(api_nodes) / 6 == pytest.approx(240 * (0.030 / 6 + 0.006 / 8) / 2, rel=0.08)
     assert result.workload_metrics["users"].failed == 0
+
+
+@pytest.mark.full
+def test_error_rate_of_long_uploads_counts_those_that_are_still_running() -> None:
+    result = simulate_shipped("saturated-uplink")
+
+    upload = result.workload_metrics["upload"]
+    (check,) = (each for each in result.thresholds if each.metric == "upload.errors")
+    assert upload.completed == 0 < upload.failed
+    assert check.value == upload.error_rate.value == pytest.approx(upload.failed / upload.sent)

@@ -109,9 +109,8 @@ def compute_per_run_workload_metrics(
 def compute_error_rate(run: WorkloadRecord, part: slice) -> float | None:
     """Return the fraction of the requests of some time slices that failed or never finished."""
     counts = run.outcome_counts_by_start_slice[part].sum(axis=0)
-    # A bulk transfer that is still running has neither failed nor succeeded.
+    total = counts.sum()
+    # A bulk transfer that is still running has not failed.
     if len(run.unserved_ages_ps) == 0:
         counts[OutcomeColumn.IN_FLIGHT] = 0
-    if not counts.any():
-        return None
-    return float(counts[OutcomeColumn.NOT_COMPLETED].sum() / counts.sum())
+    return float(counts[OutcomeColumn.NOT_COMPLETED].sum() / total) if total else None

@@ -101,8 +101,10 @@ def _measure_undisturbed_error_rate(
     slice_count = scenario.undisturbed_ps // workload.slice_ps
     totals = workload.request_totals_by_end_slice[:slice_count, TotalColumn.ENDED]
     completed, failed = totals.sum(axis=0).tolist()
-    ended = completed + failed
-    return failed / ended if ended else None
+    total = completed + failed
+    if scenario.load[name].bulk is not None:  # The transfers that are still running count too.
+        total = max(total, int(workload.outcome_counts_by_start_slice[:slice_count].sum()))
+    return failed / total if total else None
 
 
 def _recheck_errors_after_recovery(
