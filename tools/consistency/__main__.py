@@ -9,7 +9,6 @@ import argparse
 import json
 import math
 import random
-import subprocess
 import sys
 from collections.abc import Sequence
 from concurrent.futures.process import BrokenProcessPool
@@ -51,12 +50,7 @@ def _parse_arguments(argv: Sequence[str] | None) -> argparse.Namespace:
 
 
 def _describe_version() -> str:
-    version = f"{datetime.now(UTC):%Y-%m-%d}, netsim {netsim.__version__}"
-    command = ["git", "-C", str(ROOT), "describe", "--always", "--dirty"]
-    with suppress(OSError, subprocess.CalledProcessError):  # An archive has no commit.
-        commit = subprocess.run(command, capture_output=True, text=True, check=True).stdout
-        version += f" at {commit.strip()}"
-    return version
+    return f"{datetime.now(UTC):%Y-%m-%d}, netsim {netsim.__version__}"
 
 
 def _plan_schedule(options: argparse.Namespace) -> Schedule:
