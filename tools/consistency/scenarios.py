@@ -37,6 +37,7 @@ def generate_impatient_scenario(seed: int) -> Keys:
     draws = _Generator(-seed - 1)
     users = scenario["load"]["users"]
     users["timeout"] = draws.pick("5ms", "30ms", "150ms", "1s")
+    has_sessions = any("sessions" in load for load in scenario["load"].values())
     for service in scenario["services"].values():
         work = service.setdefault("work", {})
         work["on_disconnect"] = draws.pick("finish", "skip-queued", "cancel", "cancel")
@@ -44,6 +45,8 @@ def generate_impatient_scenario(seed: int) -> Keys:
         for call in service.get("calls", ()):
             if "to" in call:
                 call |= draws.draw_waiting_places(call)
+            if has_sessions and isinstance(call.get("connection"), dict):
+                call["connection"].pop("timeout_from", None)  # A proxy could not pass them on.
     return scenario
 
 

@@ -64,7 +64,10 @@ def _check_proxies_can_pass_sessions(collector: ProblemCollector) -> None:
             and identify_endpoint(scenario, name).role == "proxy"
         ):
             text = "a proxy cannot pass sessions on with these connection settings"
-            help = 'use "connection: new", or a pool without "streams", "keepalive" and "reconnect"'
+            help = (
+                'use "connection: new", or a pool without "streams", "keepalive", "reconnect", '
+                '"max_age", "timeout_from", "on_error" and "detect_close"'
+            )
             collector.report(path, "UNSUPPORTED", text, help)
 
 
