@@ -197,3 +197,13 @@ def test_proxy_has_the_route_of_the_backend_that_gets_the_same_path(tmp_path: Pa
     imported = import_roots(tmp_path, [span(SERVER, "GET", (0, 5), call, **keys)])
 
     assert list(imported.routes_by_service["edge"]) == list(imported.routes_by_service["api"])
+
+
+def test_repetition_of_an_optional_call_is_a_share_of_the_requests_with_it(tmp_path: Path) -> None:
+    calls = [[], [], [query((1, 2))], [query((1, 2)), query((3, 4))]]
+
+    imported = import_roots(tmp_path, [server("web", "/a", (0, 10), *each) for each in calls])
+
+    (group,) = get_route(imported, "web", "/a")["calls"]
+    assert group["share"] == "50%"
+    assert [each.get("share") for each in group["calls"]] == [None, "50%"]
