@@ -77,6 +77,7 @@ def test_row_of_an_update_misses_the_threshold_that_its_derived_state_does(
     """An even load would use 12% of each task."""
     text = POOLS % "connection: {max_age: 60s}"
     text = text.replace("users.latency.p99 < 110ms", "bottleneck.utilization < 36%")
+    text += "outside: {load_balancer: {algorithm: round-robin}}\n"  # Its bursts fill the pools.
     update = {"just_updated": "[api]"}
     plain = netsim.run(load_scenario_text(text, tmp_path, update), effort="verdict")
     set_effort(monkeypatch, minor_rows_s=4)  # As in a large swarm, the update is too long.

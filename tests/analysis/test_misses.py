@@ -28,6 +28,7 @@ def list_cases() -> list[object]:
     return cases
 
 
+@pytest.mark.timeout(1200)  # A large swarm takes minutes.
 @pytest.mark.parametrize("file", list_cases())
 def test_claim_holds(file: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("NETSIM_EFFORT", raising=False)  # The claims are about the default options.

@@ -206,6 +206,7 @@ def test_unfinished_round_robin_is_no_imbalance(ipvs: str, *, is_blamed: bool) -
         "nodes": "{box: {role: manager}, worker: {count: 39}}",
         "services.web.replicas": 100,
         "services.web.ipvs": ipvs,
+        "outside.load_balancer.algorithm": "round-robin",
     }
 
     assert ("imbalance" in list_slowdowns(loads(WEB, overrides=overrides))) == is_blamed

@@ -196,7 +196,9 @@ thresholds: [users.errors < 1%]
     plan = netsim.plan(file, growth=(0.75, "month"), months=1)
 
     assert plan.status == "found"
-    assert [y.code for x in plan.forecast.steps for y in x.changes] == ["change.max_age"]
+    # With `max_age` alone, the pool of the busiest caller is about 85% utilized.
+    codes = [change.code for step in plan.forecast.steps for change in step.changes]
+    assert codes == ["change.max_age", "change.pool"]
 
 
 @pytest.mark.full
