@@ -383,3 +383,16 @@ def test_servers_that_get_the_usual_requests(
     tmp_path: Path, image: str, files: dict[str, str], pools: list[str]
 ) -> None:
     assert list(get_settings(import_proxy(tmp_path, image, files))) == pools
+
+
+@pytest.mark.parametrize(
+    ("parameters", "pool"),
+    [("max_fails=2", "a b"), ("down", "a"), ("max_fails=2 down", "a"), ("backup", "a")],
+)
+def test_server_that_is_down_or_a_backup_gets_no_requests(
+    parameters: str, pool: str, tmp_path: Path
+) -> None:
+    upstream = f"upstream u {{ server a:1; server b:1 {parameters}; }}\n"
+    text = upstream + "server { location / { proxy_pass http://u; } }"
+
+    assert list(get_settings(import_proxy(tmp_path, "nginx", {SITE: text}))) == [pool]
