@@ -1,7 +1,7 @@
 # claim: large-failover
 # seed: 213694732
 # why:
-#   a first row of a large swarm ends as a long run does: The rows of a lost zone read "recovers", but runs that go on for two more minutes miss a threshold.
+#   a first row of a large swarm ends as a long run does: After a lost zone, errors stay close to their limit of 0.5%. The row ends with 0.43%, and a longer run above it.
 netsim: 1
 name: swarm-213694732
 duration: 10s
