@@ -201,7 +201,8 @@ def test_accepted_service_that_can_move_does_not_excuse_the_crash_of_its_node() 
     Path("moving.yaml").write_text("""netsim: 1
 duration: 5s
 nodes: {manager: {count: 3, role: manager}, large: {cores: 4}, small: {cores: 1}}
-swarm: {tasks: {large-1: [web.1, cache.1]}}
+swarm:
+  tasks: {large-1: [web.1, cache.1], small-1: [], manager-1: [], manager-2: [], manager-3: []}
 services:
   web:
     ports: ["80:80"]
