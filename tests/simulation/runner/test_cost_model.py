@@ -35,7 +35,7 @@ from tools.examples import EXAMPLE_FILES
 #: keepalive probes, or their transfers and responses are cut short.
 UNPREDICTABLE = {"idle-900s", "offload-ladder", "saturated-uplink", "cloud-burst"}
 #: The estimate, which only forecasts the run time, is 1.3 to 1.7 times too high for these.
-KNOWN_OVERESTIMATES = ("drivers", "encrypted-overlay", "grpc-dead-connection", "wireguard")
+KNOWN_OVERESTIMATES = ("encrypted-overlay", "grpc-dead-connection", "wireguard")
 BASELINES = [
     path
     for path in sorted((REPO_ROOT / "tests/data/baselines").glob("*.json"))
