@@ -23,7 +23,8 @@ if TYPE_CHECKING:
 
 #: A chart has at most this many rows, and the map at most this many columns.
 MAX_ROWS, MAX_COLUMNS = 24, 12
-_ROW_LABEL_WIDTH, _COLUMN_LABEL_WIDTH = 26, 12
+_ROW_LABEL_WIDTH, _COLUMN_LABEL_WIDTH, _LEGEND_LABEL_WIDTH = 26, 12, 40
+_LABEL_LINE_PX, _LEGEND_LINE_PX = 18, 21
 #: The colors of curves, without those of the verdicts.
 _CURVE_COLORS = (charts.BLUE, charts.PURPLE, charts.TEAL, charts.PINK, charts.GRAY)
 
@@ -75,6 +76,12 @@ def _circle(figure: Figure, marks: Sequence[Mark], name: str, *, is_joined: bool
 
 def _wrap_label(label: str, width: int) -> str:
     return "<br>".join(map(escape_label, textwrap.wrap(label, width)))
+
+
+def _measure_rows_px(names: Sequence[str], min_row_px: int) -> int:
+    """Return the height of rows that each have room for the longest label."""
+    lines = max(len(textwrap.wrap(name, _ROW_LABEL_WIDTH)) for name in names)
+    return len(names) * max(min_row_px, lines * _LABEL_LINE_PX)
 
 
 def _build_category_axis(names: Sequence[str], width: int) -> dict[str, Any]:
@@ -137,7 +144,7 @@ def build_frontier_map(sweep: SweepData, metrics: Sequence[JudgedMetric]) -> Fig
             marks[number] = Mark(point, column, row, _describe_cell(point, metrics))
     y_title = labels.names[answer.choices[0]] if is_short else ""
     figure = charts.create_figure(
-        90 + 52 * len(rows),
+        90 + _measure_rows_px(rows, 52),
         xaxis=_build_category_axis(columns, _COLUMN_LABEL_WIDTH) | {"showgrid": False},
         yaxis=_build_category_axis(rows, _ROW_LABEL_WIDTH)
         | {"showgrid": False, "title": {"text": escape_label(y_title)}},
@@ -189,7 +196,7 @@ def build_point_chart(sweep: SweepData, metric: JudgedMetric) -> Figure:
     if len(paths) == 1:
         rows["title"] = {"text": escape_label(labels.names[paths[0]])}
     figure = charts.create_figure(
-        140 + 42 * len(names),
+        140 + _measure_rows_px(names, 42),
         xaxis=_build_metric_axis(metric, sweep.simulated_points),
         yaxis=rows | {"range": [len(names) - 0.5, -0.8]},
         margin_r=60,
@@ -223,7 +230,7 @@ def build_load_chart(
         name = labels.name(curve.fixed, curve.fixed, is_short=len(curve.fixed) == 1)
         dash = "solid" if index < len(_CURVE_COLORS) else "dash"
         figure.add_scatter(
-            name=escape_label(name or name_metric(metric.name)),
+            name=_wrap_label(name or name_metric(metric.name), _LEGEND_LABEL_WIDTH),
             x=curve.loads,
             y=values,
             mode="lines",
@@ -232,6 +239,9 @@ def build_load_chart(
         )
     _add_intervals(figure, marks, metric, "y")
     add_marks(figure, marks, labels)
+    # On a phone, each entry has its own lines, and Plotly cuts a legend at half of the height.
+    legend_lines = sum(1 + trace.name.count("<br>") for trace in figure.data)
+    figure.update_layout(height=max(figure.layout.height, 2 * legend_lines * _LEGEND_LINE_PX))
     add_limit(figure, metric)
     if len(curves) == 1 and ".latency." in metric.name:
         knee = curves[0].find_knee(metric.name.partition(".")[0])
