@@ -10,6 +10,8 @@ from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+import numpy as np
+
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.congestion.bbr_model import PACKETS_PER_FULL_SKB
 from netsim.network.linux.congestion.steps import SKB_PACING_TIME_PS
@@ -232,7 +234,8 @@ class FlowCostCalculator:
         stations = self._world.resources
         rings = stations.rings_by_node[hop.node]
         queues = self._world.model.nodes[hop.node].rx_queues
-        flow_hash = select_receive_hash(flow_hash, hop.hash_input)
+        with np.errstate(over="ignore"):  # Hashes wrap around.
+            flow_hash = select_receive_hash(flow_hash, hop.hash_input)
         ring_index = (
             queues + select_rps_core(flow_hash, len(rings) - queues)
             if hop.rps_mode
