@@ -189,3 +189,10 @@ def test_import_reproduces_the_simulation_that_wrote_its_log(seed: int, tmp_path
 
     assert score.is_reproduced
     assert score.at_overload != "pass"
+
+
+def test_two_very_different_times_are_too_few_for_two_classes() -> None:
+    times = ResponseTimes.of_requests(np.array([0.01, 0.5]))
+
+    assert times is not None
+    assert times.classes == {}

@@ -50,9 +50,10 @@ class ResponseTimes(NamedTuple):
         latency_s["mean"] = float(times_s.mean())
         if len(times_s) < MIN_REQUESTS_FOR_P99:
             del latency_s["p99"]
-        if not _is_mixed(latency_s):
-            return cls(latency_s, {})
         is_slow = times_s > latency_s["mean"]
+        # Very few times can all be equal once the slowest is cut off.
+        if not _is_mixed(latency_s) or is_slow.all() or not is_slow.any():
+            return cls(latency_s, {})
         fast_s = float(times_s[~is_slow].mean())
         return cls(latency_s, _mix(latency_s["mean"], fast_s, float(times_s[is_slow].mean())))
 
