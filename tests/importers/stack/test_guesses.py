@@ -206,7 +206,8 @@ def test_outage_gets_the_setting_of_its_longest_phase(tmp_path: Path) -> None:
 def test_missed_goal_gets_the_patch_and_the_fact_that_would_meet_it(tmp_path: Path) -> None:
     """A task that ignores SIGTERM is killed with the requests on Traefik's connections."""
     stack = write(tmp_path, ROUTED.replace("nginx:1.27", "node:22"))
-    given = Overrides({"services.site.work.io_wait": "300ms"}, **SMALL)
+    # Each kill then fails about 20 requests. A few could also disappear by chance.
+    given = Overrides({"services.site.work.io_wait": "2s"}, **SMALL)
 
     fix = netsim.fix(stack, zero_downtime=True, overrides=given)
 
