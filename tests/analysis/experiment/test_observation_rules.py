@@ -130,6 +130,7 @@ class MadeUpRun:
     dead: Callable[[int], int] = lambda _: 0
     p99_over_limit: Callable[[int], float] = lambda _: 0.5
     settles_s: float = 30
+    commands_end_s: float = 0
     max_work_s: float = 1000
 
     def watch(self, monkeypatch: pytest.MonkeyPatch) -> tuple[int, str | None]:
@@ -170,7 +171,7 @@ class MadeUpRun:
             env.now_ps += S
             totals += (200, self.failed_per_s(env.now))
             plane.memory.run.handled_resource_event_count = 1e6 * env.now
-            if watch(run, is_changing=False):
+            if watch(run, is_changing=env.now < self.commands_end_s):
                 return env.now, run.cut_short_by
 
 
@@ -182,7 +183,17 @@ ENDINGS = {
     "other errors end with the patience": (MadeUpRun(lambda _: 20), 130, None),
     "a steady miss gets a second window": (MadeUpRun(p99_over_limit=lambda _: 2), 50, None),
     "a miss that improves is followed": (MadeUpRun(p99_over_limit=lambda t: 2e5 / t**3), 60, None),
-    "a collapse is recognized": (MadeUpRun(lambda _: 200, lambda t: 100 * t), 49, "collapse"),
+    "a collapse is recognized": (MadeUpRun(lambda _: 200, lambda t: 100 * t), 61, "collapse"),
+    "a stall that ends within a minute is no collapse": (
+        MadeUpRun(lambda t: 200 * (t < 55), lambda t: 100 * t * (t < 55)),
+        70,
+        None,
+    ),
+    "nor is an outage during a long drain": (
+        MadeUpRun(lambda t: 200 * (t < 100), lambda t: 100 * t * (t < 100), commands_end_s=100),
+        110,
+        None,
+    ),
     "a queue that drains is no collapse": (
         MadeUpRun(lambda t: 200 * (t < 75), lambda t: max(0, 7500 - 100 * t)),
         90,
