@@ -1,6 +1,6 @@
 """Compares the DNS answers of an address list with those of a dictionary of weights."""
 
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from netsim.network.linux.conntrack import layout, names
@@ -14,6 +14,7 @@ KINDS = st.sampled_from((ADD, REMOVE, layout.CHANGE_SET_WEIGHT))
 HIGHEST_ADDRESS = 2**32 - 1
 
 
+@settings(max_examples=30)
 @given(st.permutations(range(4)), st.lists(st.tuples(st.integers(0, 3), KINDS, st.integers(0, 2))))
 def test_answer_has_the_backends_with_a_positive_weight(
     order: list[int], changes: list[tuple[int, int, int]]

@@ -212,7 +212,7 @@ def test_fragment_headers_add_to_bytes_sent(folder: Path, *, encrypted: bool) ->
 def test_packet_is_lost_if_any_fragment_is_lost(folder: Path) -> None:
     """At a frame loss rate p, a packet of two fragments is lost at a rate of 1 - (1 - p)^2."""
     loads = "".join(
-        f"  {name}: {{from: a, to: b, rate: {{constant: 2000/s}}, datagram: {size}B}}\n"
+        f"  {name}: {{from: a, to: b, rate: {{constant: 1000/s}}, datagram: {size}B}}\n"
         for name, size in (("whole", 500), ("cut", 1400))
     )
     scenario_yaml = make_scenario_yaml(1400)

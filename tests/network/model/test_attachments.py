@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.network.build import build_model
+from netsim.network.build import FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT, build_model
 from netsim.network.model.entities import Model
 from netsim.network.model.problems import ModelError
 from netsim.scenario.problems import ScenarioError
@@ -129,9 +129,11 @@ def test_ports_of_containers_are_published_on_their_node() -> None:
     ]
 
 
-def test_exhausting_the_dynamic_port_range_is_an_error() -> None:
-    ports = ", ".join(["{target: 80}"] * 2769)
-    with pytest.raises(ModelError, match=r"PORTS_EXHAUSTED services\.a\.ports\[2768\]"):
+def test_exhausting_the_dynamic_port_range_is_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert (FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT) == (30000, 32767)
+    monkeypatch.setattr("netsim.network.build.LAST_DYNAMIC_PORT", 30002)
+    ports = ", ".join(["{target: 80}"] * 4)
+    with pytest.raises(ModelError, match=r"PORTS_EXHAUSTED services\.a\.ports\[3\]"):
         build_with(f"services: {{a: {{networks: [ov], ports: [{ports}]}}}}\n")
 
 

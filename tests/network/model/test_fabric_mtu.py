@@ -11,8 +11,8 @@ from netsim.network.limits import check_limits
 from netsim.network.model.problems import ModelError
 
 SCENARIO = """netsim: 1
-duration: 4s
-warmup: 1s
+duration: 2s
+warmup: 0s
 runs: 1
 nodes: {{m: {{role: manager, count: 2, cores: 2}}}}
 fabric: {{mtu: {mtu}}}

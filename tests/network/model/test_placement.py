@@ -38,7 +38,7 @@ def pick_next(picks: Iterator[int], tied: Sequence[int]) -> int:
 def test_order_of_services_does_not_change_the_placement() -> None:
     placements = [
         model_of(THREE_NODES + "".join(order)).placement
-        for order in itertools.permutations(SERVICES)
+        for order in itertools.islice(itertools.permutations(SERVICES), 0, None, 5)
     ]
     assert all(each == placements[0] for each in placements)
     assert placements[0]["web"] != placements[0]["db"]

@@ -143,7 +143,7 @@ def test_addresses_stay_unique_under_random_faults(
 
 def test_allocation_wraps_to_lowest_free_address_at_end_of_subnet() -> None:
     """The replacements of db.1 get ascending addresses of a /28, then the lowest free one."""
-    kills = ", ".join(f"{{at: {1 + 4 * k}s, kill_task: db.1}}" for k in range(9))
+    kills = ", ".join(f"{{at: {1 + 4 * k}s, kill_task: db.1}}" for k in range(12))
     # Both tasks run on one node, so db.2 keeps the node's load balancer address in use.
     body = (
         "networks: {shop: {subnet: 10.5.0.0/28}}\nservices:\n"
@@ -159,15 +159,6 @@ def test_allocation_wraps_to_lowest_free_address_at_end_of_subnet() -> None:
         int(task.addresses["shop"].rpartition(".")[2]) for task in cluster.channel.runtime_tasks
     ]
     # .1 is the gateway, .2 the VIP, .3 the load balancer, .4 and .5 the tasks; .14 is the last.
-    assert last_octets == [6, 7, 8, 9, 10, 11, 12, 13, 14]
-    more_kills = ", ".join(f"{{at: {1 + 4 * k}s, kill_task: db.1}}" for k in range(12))
-    cluster = swarm_from_yaml(
-        scenario_yaml(f"{body}faults: [{more_kills}]\n", managers=1, workers=1, duration="60s")
-    )
-    cluster.env.run_until_ps(59 * PS_PER_S)
-    last_octets = [
-        int(task.addresses["shop"].rpartition(".")[2]) for task in cluster.channel.runtime_tasks
-    ]
     assert last_octets == [6, 7, 8, 9, 10, 11, 12, 13, 14, 4, 6, 7]
 
 

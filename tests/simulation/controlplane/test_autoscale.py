@@ -91,7 +91,7 @@ def test_desired_replicas_follow_hpa_formula(total: float, replicas: int, expect
 @pytest.mark.usefixtures("fixed_timer_phases")
 def test_constant_load_is_met_in_one_scaling_step(tmp_path: Path) -> None:
     """100 req/s at a target of 20 req/s per task needs 5 tasks from the first evaluation."""
-    result = simulate_with_load(autoscale_scenario_yaml(), tmp_path)
+    result = simulate_with_load(autoscale_scenario_yaml(duration=16), tmp_path)
     assert list_scaling_steps(result) == [(5.0, "2 to 5")]
     assert [row["detail"].params for row in result.timeline if row["what"] == "autoscale"] == [
         {"before": 2, "after": 5, "metric": "requests", "value": 50}
@@ -191,7 +191,7 @@ def test_two_services_can_scale_at_the_same_time(tmp_path: Path) -> None:
 
 @pytest.mark.usefixtures("fixed_timer_phases")
 def test_autoscaled_sender_keeps_its_total_request_rate(tmp_path: Path) -> None:
-    """The service sends 60 req/s while it scales up at 5 s and down after its load ends."""
+    """The service sends 20 req/s while it scales up at 5 s and down after its load ends."""
     source = (
         autoscale_scenario_yaml(
             duration=20, arrivals="{constant: [[0s, 100/s], [7s, 100/s], [7s, 0/s]]}"
@@ -199,7 +199,7 @@ def test_autoscaled_sender_keeps_its_total_request_rate(tmp_path: Path) -> None:
         .replace("load: {users:", "  api: {replicas: 2, networks: [shop]}\nload:\n  users:")
         .replace("connection: new}}\n", "connection: new}\n")
     )
-    source += "  behind: {from: web, to: api, rate: {constant: 60/s}, connection: new}\n"
+    source += "  behind: {from: web, to: api, rate: {constant: 20/s}, connection: new}\n"
     result = simulate_with_load(source, tmp_path)
     counts = [detail for _, detail in list_scaling_steps(result)]
     assert counts[0] == "2 to 5"
@@ -208,7 +208,7 @@ def test_autoscaled_sender_keeps_its_total_request_rate(tmp_path: Path) -> None:
         np.histogram(result.workloads["behind"].log.start_ps / PS_PER_S + 0.005, np.arange(21))[
             0
         ].tolist()
-        == [60] * 20
+        == [20] * 20
     )
 
 

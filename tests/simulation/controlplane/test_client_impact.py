@@ -35,7 +35,7 @@ PARTITION_SIDES_YAML = "[[w-1, w-2], [m-1, w-3, w-4]]"
 
 def test_requests_to_crashed_node_hang_until_gossip_removes_its_backends(tmp_path: Path) -> None:
     """Round robin sends every fourth connection to the 2 of 8 tasks that are lost."""
-    result = simulate_with_load(web_scenario_yaml("{at: 5s, crash: w-2}"), tmp_path)
+    result = simulate_with_load(web_scenario_yaml("{at: 5s, crash: w-2}", duration=16), tmp_path)
     removed_s = result.failovers[0]["gossip_removed_s"]
     assert removed_s is not None
     assert 4 < float(removed_s) < 10
@@ -88,7 +88,9 @@ def test_killing_only_task_fails_requests_until_replacement_runs(
     tmp_path: Path,
 ) -> None:
     result = simulate_with_load(
-        web_scenario_yaml("{at: 5s, kill_task: web.1}").replace("replicas: 8", "replicas: 1"),
+        web_scenario_yaml("{at: 5s, kill_task: web.1}", duration=15, rate=20).replace(
+            "replicas: 8", "replicas: 1"
+        ),
         tmp_path,
     )
     failed_at_s = failed_request_times_s(result.workloads["users"].log)
@@ -108,14 +110,19 @@ def test_short_link_failure_does_not_reschedule_tasks(tmp_path: Path) -> None:
 
     On an engine that retains the entries, the backends return within 2 s of the repair.
     """
-    source = web_scenario_yaml("{at: 2s, link_down: w-2, for: 8s}") + "\nswarm: {engine: next}\n"
+    source = (
+        web_scenario_yaml("{at: 2s, link_down: w-2, for: 8s}", rate=20)
+        + "\nswarm: {engine: next}\n"
+    )
     result = simulate_with_load(source, tmp_path)
     assert result.failovers[0]["node_down_s"] is None
     assert not [r for r in result.timeline if r["what"] == "running"]
     failed_at_s = failed_request_times_s(result.workloads["users"].log)
     assert min(failed_at_s) >= 1.5
     assert 6 < max(failed_at_s) < 10.5
-    baseline = simulate_with_load(web_scenario_yaml("{at: 19s, kill_daemon: m-1}"), tmp_path)
+    baseline = simulate_with_load(
+        web_scenario_yaml("{at: 19s, kill_daemon: m-1}", rate=20), tmp_path
+    )
     served = [r.resources["web.2/workers"].served for r in (result, baseline)]
     # The task is unreachable for 8 to 10 s of the 20 s.
     assert 0.45 < served[0] / served[1] < 0.65
@@ -138,7 +145,7 @@ def test_rebooted_node_serves_global_service_again(tmp_path: Path) -> None:
 
 def test_killed_daemon_fails_only_requests_in_flight_at_the_removal(tmp_path: Path) -> None:
     """The containers keep responding until gossip removes them from load balancing."""
-    result = simulate_with_load(web_scenario_yaml("{at: 2s, kill_daemon: w-2}"), tmp_path)
+    result = simulate_with_load(web_scenario_yaml("{at: 2s, kill_daemon: w-2}", rate=20), tmp_path)
     dropped_s = 2 + result.removed_by_node_s[0]["m-1"]
     for start_s in failed_request_times_s(result.workloads["users"].log):
         assert 0 <= dropped_s - start_s < 0.03
@@ -151,14 +158,17 @@ def test_killed_daemon_fails_only_requests_in_flight_at_the_removal(tmp_path: Pa
 
 def test_drain_and_scale_down_lose_no_short_requests(tmp_path: Path) -> None:
     requests = simulate_user_requests(
-        web_scenario_yaml(operations="{at: 2s, drain: w-2}, {at: 9s, scale: {web: 4}}"), tmp_path
+        web_scenario_yaml(
+            operations="{at: 2s, drain: w-2}, {at: 9s, scale: {web: 4}}", duration=15, rate=30
+        ),
+        tmp_path,
     )
     assert failed_request_times_s(requests) == []
 
 
 def test_new_replicas_receive_equal_share_of_requests(tmp_path: Path) -> None:
     """After scaling from 2 to 8, the old tasks get a quarter. Counts include the 1 s warm-up."""
-    source = web_scenario_yaml(operations="{at: 5s, scale: {web: 8}}", duration=45).replace(
+    source = web_scenario_yaml(operations="{at: 5s, scale: {web: 8}}", duration=16).replace(
         "replicas: 8", "replicas: 2"
     )
     result = simulate_with_load(source, tmp_path)
@@ -166,14 +176,14 @@ def test_new_replicas_receive_equal_share_of_requests(tmp_path: Path) -> None:
     assert replaced_s is not None
     assert failed_request_times_s(result.workloads["users"].log) == []
     before = 50 * (1 + 5 + float(replaced_s))
-    after = 50 * (40 - float(replaced_s))
+    after = 50 * (11 - float(replaced_s))
     served_by_old_tasks = sum(result.resources[f"web.{k}/workers"].served for k in (1, 2))
     assert served_by_old_tasks == pytest.approx(before + after / 4, rel=0.02)
 
 
 def test_scaling_to_zero_fails_all_later_requests(tmp_path: Path) -> None:
     requests = simulate_user_requests(
-        web_scenario_yaml(operations="{at: 5s, scale: {web: 0}}"), tmp_path
+        web_scenario_yaml(operations="{at: 5s, scale: {web: 0}}", duration=12, rate=10), tmp_path
     )
     failed_at_s = failed_request_times_s(requests)
     # The agent reacts after 1 s and sets every backend's weight to 0.
@@ -188,7 +198,7 @@ def test_overlay_disconnect_affects_internal_callers_but_not_published_port(tmp_
         "{at: 5s, "
         "connect: {box: more}}"
     )
-    source = web_scenario_yaml(operations=operations, duration=8).replace(
+    source = web_scenario_yaml(operations=operations, duration=7, rate=20).replace(
         "more: {}", "more: {attachable: true}, br: {driver: bridge}"
     )
     source = source.replace("shop: {}", "shop: {attachable: true}").replace(
@@ -202,7 +212,7 @@ def test_overlay_disconnect_affects_internal_callers_but_not_published_port(tmp_
     source = source.replace(
         "load: {",
         "load: {door: {from: outside, to: 'box:9090', "
-        "rate: {constant: 50/s}, "
+        "rate: {constant: 20/s}, "
         "timeout: 500ms, connection: new}, ",
     )
     workloads = simulate_with_load(source, tmp_path).workloads
@@ -218,10 +228,10 @@ def test_update_attaches_second_network_without_failing_requests(tmp_path: Path)
         "{at: 2s, update: {web: {networks: [shop, more], "
         "update_config: {order: start-first, parallelism: 4}}}}"
     )
-    source = web_scenario_yaml(operations=operation, duration=30)
+    source = web_scenario_yaml(operations=operation, duration=16, rate=30)
     scenario = load_scenario_text(source, tmp_path)
     cluster = build_swarm(build_model(scenario), 3, 0)
-    cluster.env.run_until_ps(29 * PS_PER_S)
+    cluster.env.run_until_ps(15 * PS_PER_S)
     running = cluster.store.services["web"].running_tasks
     assert len(running) == 8
     assert {task.spec.networks for task in running} == {("shop", "more")}
@@ -242,7 +252,7 @@ def test_update_fails_requests_only_with_single_replica_and_stop_first(
         f"shutdown_time: 1s}}, "
         f"update_config: {{order: {order}, delay: 1s}}}}}}}}"
     )
-    source = web_scenario_yaml(operations=operation, duration=40).replace(
+    source = web_scenario_yaml(operations=operation, duration=40, rate=20).replace(
         "replicas: 8", f"replicas: {replicas}"
     )
     result = simulate_with_load(source, tmp_path)
@@ -261,7 +271,7 @@ def test_start_first_update_waits_for_health_check_of_each_task(tmp_path: Path) 
         "{at: 2s, update: {web: {image: {name: two, shutdown_time: 1s}, "
         "healthcheck: {interval: 4s}}}}"
     )
-    source = web_scenario_yaml(operations=operation, duration=40).replace(
+    source = web_scenario_yaml(operations=operation, duration=22, rate=20).replace(
         "replicas: 8", "replicas: 2, update_config: {order: start-first}"
     )
     result = simulate_with_load(source, tmp_path)
@@ -275,7 +285,9 @@ def test_partition_fails_requests_until_backends_are_removed_and_then_recovers(
     tmp_path: Path,
 ) -> None:
     result = simulate_with_load(
-        web_scenario_yaml(f"{{at: 2s, partition: {PARTITION_SIDES_YAML}, for: 20s}}", duration=60),
+        web_scenario_yaml(
+            f"{{at: 2s, partition: {PARTITION_SIDES_YAML}, for: 20s}}", duration=60, rate=10
+        ),
         tmp_path,
     )
     failed_at_s = failed_request_times_s(result.workloads["users"].log)
@@ -288,7 +300,7 @@ def test_partition_fails_requests_until_backends_are_removed_and_then_recovers(
 
 
 def simulate_load_balancer_checks(
-    faults: str, folder: Path, duration_s: int = 40
+    faults: str, folder: Path, duration_s: int = 20
 ) -> list[tuple[CommandKind, str, float]]:
     """Return (command, node, time in seconds) for each change by the external load balancer."""
     source = web_scenario_yaml(faults, duration=duration_s).replace(
@@ -327,7 +339,7 @@ def test_load_balancer_removes_node_after_three_failed_checks_and_restores_it(
 
 def test_all_requests_fail_while_only_ingress_node_is_down(tmp_path: Path) -> None:
     requests = simulate_user_requests(
-        web_scenario_yaml("{at: 5s, link_down: m-1, for: 4s}"), tmp_path
+        web_scenario_yaml("{at: 5s, link_down: m-1, for: 4s}", duration=12, rate=20), tmp_path
     )
     start = requests.start_ps / PS_PER_S
     # A SYN sent at 8.5 s would be retransmitted at 9.5 s, after the request's timeout.
@@ -337,7 +349,7 @@ def test_all_requests_fail_while_only_ingress_node_is_down(tmp_path: Path) -> No
 
 
 NETWORK_CONNECT_YAML = """netsim: 1
-duration: 20s
+duration: 15s
 warmup: 1s
 nodes: {m: {role: manager, count: 3, cores: 4}}
 outside: {load_balancer: {nodes: [m-1], healthcheck: none}}
@@ -547,7 +559,7 @@ services:
   db: {replicas: 1, networks: [shop], ports: [{published: 9090, target: 90, mode: host}],
     image: {shutdown_time: 100ms},
       restart_policy: {delay: 2s}, placement: {constraints: [node.hostname == w-1]}}
-load: {own: {from: w-1, to: 'localhost:9090', rate: {constant: 50/s}, timeout: 500ms,
+load: {own: {from: w-1, to: 'localhost:9090', rate: {constant: 25/s}, timeout: 500ms,
   connection: CONNECTION}}
 """
 
@@ -566,7 +578,7 @@ def test_local_host_port_refuses_connections_until_killed_task_is_replaced(
     starts_s = log.start_ps / PS_PER_S
     in_outage = (starts_s > 4.05) & (starts_s < started_s - 0.5)
     assert 6 < started_s < 9
-    assert in_outage.sum() > 50
+    assert in_outage.sum() > 25
     assert {REQUEST_OUTCOMES[outcome] for outcome in log.outcome[in_outage]} == {"refused"}
     assert not log.outcome[(starts_s < 3.99) | (starts_s > started_s)].any()
 

@@ -78,7 +78,10 @@ def failure_times_s(log: RequestLog, outcome: str | None = None) -> list[float]:
 
 
 def test_dns_clients_hit_crashed_node_until_gossip_removes_its_records(tmp_path: Path) -> None:
-    result = simulate_at_rate(DNS_YAML + "faults: [{at: 5s, crash: w-2}]\n", tmp_path)
+    result = simulate_at_rate(
+        DNS_YAML.replace("duration: 20s", "duration: 14s") + "faults: [{at: 5s, crash: w-2}]\n",
+        tmp_path,
+    )
     (view,) = result.removed_by_node_s
     removed_s = 5 + view["m-1"]  # both containers are on m-1
     for name, share in (("asks", 2 / 8), ("tasks", 1 / 4)):

@@ -119,7 +119,9 @@ def test_slow_starting_task_runs_only_with_start_period_or_more_retries(
 def test_replacing_unhealthy_task_loses_no_requests(tmp_path: Path) -> None:
     """The task leaves load balancing 2 s before SIGTERM, as in any shutdown."""
     fault = "{at: 2s, unhealthy: web.3}"
-    source = web_scenario_yaml(fault, duration=30).replace("work:", f"{HEALTHCHECK_YAML}, work:")
+    source = web_scenario_yaml(fault, duration=30, rate=20).replace(
+        "work:", f"{HEALTHCHECK_YAML}, work:"
+    )
     result = simulate_with_load(source, tmp_path)
     assert failed_request_times_s(result.workloads["users"].log) == []
     assert len(event_times_s(result, "unhealthy")) == 1

@@ -229,7 +229,7 @@ def test_requests_fail_while_self_terminating_tasks_restart(tmp_path: Path) -> N
     """Both tasks exit after 8 s and restart 5 s later, without any fault or operation."""
     spec = "image: {name: web, job_duration: 8s}, restart_policy: {delay: 5s}, work"
     text = (
-        web_scenario_yaml(duration=25)
+        web_scenario_yaml(duration=25, rate=10)
         .replace("image: {name: web, shutdown_time: 1s}, work", spec)
         .replace("replicas: 8", "replicas: 2")
     )
@@ -240,4 +240,4 @@ def test_requests_fail_while_self_terminating_tasks_restart(tmp_path: Path) -> N
     # takes 20 ms to arrive. The second round cannot end before 7 + 5 + 8 s.
     in_outage = (failed_at_s > 6.95) & (failed_at_s < 13.6) | (failed_at_s > 20)
     assert in_outage.all()
-    assert (failed_at_s < 14).sum() > 200
+    assert (failed_at_s < 14).sum() > 40

@@ -118,7 +118,7 @@ def test_daemon_restart_fails_requests_only_without_live_restore(
     *, live_restore: bool, tmp_path: Path
 ) -> None:
     """The containers stop when dockerd returns at 4 s, before other nodes learn of it."""
-    source = web_scenario_yaml("{at: 2s, kill_daemon: w-2, for: 2s}")
+    source = web_scenario_yaml("{at: 2s, kill_daemon: w-2, for: 2s}", duration=12)
     source = (
         source.replace("w: {count: 4,", "w: {count: 4, live_restore: true,")
         if live_restore

@@ -65,7 +65,9 @@ def test_health_check_kills_jvms_that_start_together(tmp_path: Path) -> None:
 
 def test_startup_under_load_is_throttled_by_the_limit(tmp_path: Path) -> None:
     event = simulate_event(
-        UPDATE_YAML.replace("force: true", "image: {name: v2, startup_cpu: 1s}"),
+        UPDATE_YAML.replace("45s", "20s").replace(
+            "force: true", "image: {name: v2, startup_cpu: 1s}"
+        ),
         tmp_path,
         replicas=1,
         image__shutdown_time="1s",
@@ -144,7 +146,9 @@ def test_requests_wait_once_a_starting_task_listens(share: float, tmp_path: Path
 
 def test_broken_release_is_rolled_back_without_errors(tmp_path: Path) -> None:
     event = simulate_event(
-        UPDATE_YAML.replace("force: true", "image: {name: v2, fails_after: 3s}"),
+        UPDATE_YAML.replace("45s", "20s").replace(
+            "force: true", "image: {name: v2, fails_after: 3s}"
+        ),
         tmp_path,
         healthcheck="{interval: 5s}",
         update_config="{order: start-first, failure_action: rollback}",

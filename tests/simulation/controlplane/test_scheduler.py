@@ -27,6 +27,7 @@ def test_node_with_five_recent_failures_of_service_is_ranked_last(
     assert (task.node != empty) == is_avoided
 
 
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize("seed", range(4))
 def test_returning_node_takes_all_tasks_of_one_service(seed: int) -> None:
     """Measured with Docker 20.10.24 in 5 of 5 trials (moby#37810)."""

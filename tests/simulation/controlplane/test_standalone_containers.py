@@ -137,7 +137,7 @@ def test_live_restore_restarts_container_only_if_it_exited_during_outage() -> No
 
 
 LOADED_CONTAINERS_YAML = """netsim: 1
-duration: 12s
+duration: 8s
 warmup: 1s
 nodes: {w: {count: 3, role: manager, cores: 4}}
 outside: {load_balancer: {nodes: [w-1], healthcheck: none}}
@@ -148,7 +148,7 @@ containers:
   asks: {node: w-2, restart: POLICY, networks: [net], work: {cpu: 100us, io_wait: 1s},
     ports: ["8081:80"], calls: [{to: site, timeout: 500ms}]}
 load:
-  users: {from: outside, to: "site:8080", rate: {constant: 50/s}, timeout: 500ms, connection: CONN}
+  users: {from: outside, to: "site:8080", rate: {constant: 25/s}, timeout: 500ms, connection: CONN}
   inside: {from: asks, to: site, rate: {constant: 20/s}, timeout: 500ms, connection: {pool: 4}}
   slow: {from: outside, to: "asks:8081", rate: {constant: 5/s}, timeout: 3s, connection: new,
     retries: {max: 2, backoff: 700ms}}
@@ -185,4 +185,4 @@ def test_requests_fail_until_container_is_restarted(
             assert max(failed_at_s) < exit_s + 1.5
             assert all(b - a < 0.5 for a, b in pairwise(sorted(failed_at_s)))
         else:
-            assert max(failed_at_s) > 11.9
+            assert max(failed_at_s) > 7.9

@@ -114,7 +114,7 @@ def test_failed_requests_are_within_measured_range(name: str, tmp_path: Path) ->
 
 
 def test_scaling_up_fails_no_requests(tmp_path: Path) -> None:
-    record = simulate_traefik("operations: [{at: 5s, scale: {app: 8}}]", tmp_path, 0)
+    record = simulate_traefik("operations: [{at: 5s, scale: {app: 8}}]", tmp_path, 0, duration_s=26)
     assert not record.workloads["users"].log.outcome.any()
 
 

@@ -59,7 +59,10 @@ def count_losses(log: RequestLog, since_s: float = 0, until_s: float = 1e9) -> C
 
 @pytest.fixture(scope="module")
 def crash_run(tmp_path_factory: pytest.TempPathFactory) -> RunRecord:
-    return simulate_event("faults: [{at: 5s, crash: w-2}]\n", tmp_path_factory.mktemp("crash"))
+    text = UDP_FLOWS_YAML.replace("duration: 40s", "duration: 18s")
+    return simulate_event(
+        "faults: [{at: 5s, crash: w-2}]\n", tmp_path_factory.mktemp("crash"), text
+    )
 
 
 @pytest.mark.slow
@@ -82,7 +85,7 @@ def test_flow_never_recovers_without_expire_nodest_conn(crash_run: RunRecord) ->
     log = crash_run.workloads["kept"].log
     assert set(count_losses(log, 5.01, removed_s - 0.01)) == {"timeout"}
     assert count_losses(log, removed_s + 0.01) == {
-        "no_backend": pytest.approx(25 * (40 - removed_s), abs=3)
+        "no_backend": pytest.approx(25 * (18 - removed_s), abs=3)
     }
 
 
@@ -91,7 +94,7 @@ def test_socket_that_resolved_name_once_keeps_dead_address(crash_run: RunRecord)
     lost = count_losses(log)
     assert set(lost) == {"timeout"}
     sockets = {index % 20 for index in np.flatnonzero(log.outcome != 0)}
-    assert lost["timeout"] == pytest.approx(5 * 35 * len(sockets), abs=len(sockets))
+    assert lost["timeout"] == pytest.approx(5 * 13 * len(sockets), abs=len(sockets))
     # Each socket picks one of four addresses; 12 or more of 20 pick the same in 0.1% of runs.
     assert 1 <= len(sockets) <= 12
 

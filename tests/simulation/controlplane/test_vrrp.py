@@ -245,7 +245,7 @@ def test_quorum_track_script_makes_isolated_manager_release_vip() -> None:
         "default": vrrp_scenario_yaml("", faults, "80s"),
         "quorum": vrrp_scenario_yaml(settings, faults, "80s"),
     }.items():
-        cluster = swarm_from_yaml(scenario)
+        cluster = disable_gossip(swarm_from_yaml(scenario))
         cluster.env.run_until_ps(44 * PS_PER_S)
         assert cluster.vrrp is not None
         states[name] = cluster.vrrp.instances[0].state
@@ -409,13 +409,9 @@ def test_takeover_times_out_new_connections_and_resets_open_ones(tmp_path: Path)
     assert resets.max() < failback_s + 0.3
 
 
-UDP_STREAM_YAML = LOADED_YAML.replace(
-    "ports: ['8080:80']", "ports: ['8080:80', {published: 514, target: 514, protocol: udp}]"
-).replace(
-    "load:\n",
-    "load:\n  logs: {from: outside, to: 'web:514', "
-    "rate: {constant: 100/s}, "
-    "datagram: 300B, flows: 10}\n",
+UDP_STREAM_YAML = LOADED_YAML[: LOADED_YAML.index("  anew:")].replace("8080:80", "514:514/udp") + (
+    "  logs: {from: outside, to: 'web:514', rate: {constant: 100/s}, datagram: 300B, flows: 10}\n"
+    "faults: [FAULTS]\n"
 )
 
 

@@ -35,8 +35,9 @@ operations: [{at: 4s, scale: {job: 1}}]
 """
 
 
-def job_under_load_yaml(load: str, workers: int = 16) -> str:
-    return SCENARIO_YAML.replace("LOAD", load).replace("workers: 16", f"workers: {workers}")
+def job_under_load_yaml(load: str, workers: int = 16, duration_s: int = 40) -> str:
+    text = SCENARIO_YAML.replace("duration: 40s", f"duration: {duration_s}s")
+    return text.replace("LOAD", load).replace("workers: 16", f"workers: {workers}")
 
 
 def build_run(source: str, folder: Path, replication: int = 0) -> SimulationRun:
@@ -63,7 +64,9 @@ def test_job_gets_cpu_time_left_by_requests(rate: int, tmp_path: Path) -> None:
 
     With at least 800 requests, the remaining capacity varies by 2%. Allow three standard errors.
     """
-    run = build_run(job_under_load_yaml(f"rate: {{poisson: {rate}/s}}"), tmp_path)
+    run = build_run(
+        job_under_load_yaml(f"rate: {{poisson: {rate}/s}}", duration_s=10 + rate // 12), tmp_path
+    )
     assert measure_job_durations_s(run) == [pytest.approx(16 / (2 - 0.004 * rate), rel=0.06)]
     # CPU time that the job's threads received in the data plane.
     assert run.data_plane.sample_cpu_usage()[1, 1] / PS_PER_S == pytest.approx(16, rel=0.03)
@@ -71,7 +74,7 @@ def test_job_gets_cpu_time_left_by_requests(rate: int, tmp_path: Path) -> None:
 
 def test_job_on_saturated_node_gets_share_by_thread_count(tmp_path: Path) -> None:
     """Two threads next to six busy workers get half a core, so 6 s of CPU time take 12 s."""
-    source = job_under_load_yaml("users: 200", workers=6)
+    source = job_under_load_yaml("users: 20", workers=6, duration_s=19)
     run = build_run(source.replace("job_duration: 8s", "job_duration: 3s"), tmp_path)
     assert measure_job_durations_s(run) == [pytest.approx(12, rel=0.05)]
 
@@ -90,7 +93,7 @@ def test_more_load_never_finishes_job_earlier(tmp_path: Path) -> None:
 def test_sequential_jobs_are_each_slowed_by_load(tmp_path: Path) -> None:
     """Four jobs of 4 s of CPU time take 3.3 s each on the remaining 1.2 cores."""
     source = (
-        job_under_load_yaml("rate: {poisson: 200/s}")
+        job_under_load_yaml("rate: {poisson: 200/s}", duration_s=23)
         .replace("job_duration: 8s", "job_duration: 2s")
         .replace("replicas: 0,", "replicas: 0, max_concurrent: 1,")
         .replace("job: 1}", "job: 4}")
@@ -103,8 +106,8 @@ def test_sequential_jobs_are_each_slowed_by_load(tmp_path: Path) -> None:
 def test_container_starts_as_on_an_idle_node_when_cpu_is_not_scarce(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    source = job_under_load_yaml("rate: {poisson: 50/s}").replace(
-        "operations: [{at: 4s, scale: {job: 1}}]", "faults: [{at: 20s, kill_task: web.1}]"
+    source = job_under_load_yaml("rate: {poisson: 50/s}", duration_s=10).replace(
+        "operations: [{at: 4s, scale: {job: 1}}]", "faults: [{at: 3s, kill_task: web.1}]"
     )
     result = build_run(source, tmp_path).run()
     monkeypatch.setattr(CpuMonitor, "get_load", lambda self, machine: CpuLoad())

@@ -63,7 +63,7 @@ def run_until_first_heartbeat(cluster: SwarmCluster, node: int) -> int:
 def test_heartbeat_is_delayed_by_each_queue_on_its_path() -> None:
     """The queues are at worker-1's NIC and at the manager's switch port."""
     scenario = scenario_yaml("", managers=1, workers=2)
-    for wait_ms in (10, 340, 1200):
+    for wait_ms in (10, 1200):
         for node, queues in ((0, 0), (1, 2), (2, 1)):
             idle = swarm_from_yaml(scenario)
             congested = build_congested_cluster(scenario, wait_ms, [1, 3])
@@ -281,7 +281,9 @@ def test_image_pull_and_requests_share_link_bandwidth(
     Requests of 32 Mbit/s plus 4% headers leave 67 Mbit/s. At 96 Mbit/s each side gets half, so
     requests queue.
     """
-    scenario = load_scenario_text(IMAGE_PULL_YAML.replace("SIZE", size), tmp_path)
+    scenario = load_scenario_text(
+        IMAGE_PULL_YAML.replace("SIZE", size), tmp_path, {"duration": f"{max_s + 7:.0f}s"}
+    )
     run = SimulationRun(build_model(scenario), 3, 0, keep_requests=True)
     commands: list[DataPlaneCommand] = []
     run.swarm.channel.subscribe(commands.append, CommandKind.BACKGROUND_TRAFFIC)

@@ -48,8 +48,8 @@ faults: [{at: 5s, crash: node-1}]
 """
 
 
-def run(settings: dict[str, Any], text: str = TEXT) -> RunRecord:
-    scenario = loads(text, overrides=settings)
+def run(settings: dict[str, Any], duration_s: int = 25) -> RunRecord:
+    scenario = loads(TEXT, overrides={"duration": f"{duration_s}s", **settings})
     return simulate(scenario, build_model(scenario), 1, 0, keep_requests=True)
 
 
@@ -71,7 +71,7 @@ def list_failure_times_s(record: RunRecord) -> list[float]:
 def test_requests_fail_from_the_loss_of_the_primary_until_the_promotion(
     fault: dict[str, Any], promoted_s: int
 ) -> None:
-    record = run({"faults": [{"at": "2s", **fault}]})
+    record = run({"faults": [{"at": "2s", **fault}]}, 11)
 
     assert list_promotions(record) == [("db2.1", 2 + promoted_s)]
     assert record.failovers[0]["promoted_s"] == pytest.approx(promoted_s)
@@ -85,7 +85,8 @@ def test_external_clients_follow_the_primary_to_its_published_port() -> None:
             "load.writes.to": "db:27017",
             "load.writes.timeout": "1s",
             "faults": [{"at": "2s", "kill_task": "db1"}],
-        }
+        },
+        8,
     )
 
     assert max(list_failure_times_s(record)) == pytest.approx(5, abs=0.2)
@@ -101,7 +102,7 @@ def test_loss_of_a_secondary_fails_no_request_but_degrades_the_set() -> None:
 def test_update_of_the_primary_takes_the_switchover_time() -> None:
     update = {"at": "1s", "update": {"db1": {"image": "db:2"}}}
 
-    record = run({"operations": [update], "services.db1.image.shutdown_time": "0s"})
+    record = run({"operations": [update], "services.db1.image.shutdown_time": "0s"}, 10)
 
     assert [name for name, _ in list_promotions(record)] == ["db2.1"]
     assert len(list_failure_times_s(record)) == pytest.approx(10, abs=1)
@@ -123,7 +124,7 @@ def test_primary_behind_a_vip_can_resume_after_an_update() -> None:
 
 
 def test_primary_that_is_unreachable_for_less_than_the_failover_time_stays() -> None:
-    record = run({"faults": [{"at": "2s", "link_down": "data-1", "for": "3s"}]})
+    record = run({"faults": [{"at": "2s", "link_down": "data-1", "for": "3s"}]}, 12)
 
     assert list_promotions(record) == []
     assert max(list_failure_times_s(record)) < 5.1
@@ -145,7 +146,7 @@ def test_minority_promotes_no_member_until_the_quorum_is_back() -> None:
         {"at": "1s", "link_down": "data-2", "for": "9s"},
     ]
 
-    record = run({"faults": faults})
+    record = run({"faults": faults}, 18)
 
     assert list_promotions(record) == [("db2.1", 10 + 6)]
     assert max(list_failure_times_s(record)) == pytest.approx(16, abs=0.11)
@@ -184,7 +185,7 @@ def test_on_promotion_decides_when_a_client_without_timeouts_leaves_a_silent_pri
 
 
 def test_members_that_cannot_exchange_overlay_traffic_elect_another_primary() -> None:
-    record = run({"faults": [{"at": "2s", "block": "data-1", "traffic": "vxlan"}]})
+    record = run({"faults": [{"at": "2s", "block": "data-1", "traffic": "vxlan"}]}, 10)
 
     assert list_promotions(record) == [("db2.1", 8)]
 
@@ -196,7 +197,7 @@ def test_tasks_of_one_service_can_be_the_members() -> None:
         "faults": [{"at": "2s", "kill_task": "db1.1"}],
     }
 
-    assert list_promotions(run(settings)) == [("db1.2", 5)]
+    assert list_promotions(run(settings, 12)) == [("db1.2", 5)]
 
 
 @pytest.mark.slow

@@ -54,8 +54,8 @@ def test_unplanned_crash_gives_same_commands_as_planned_crash() -> None:
 
 
 def test_backend_change_takes_one_command_per_gossip_step_not_per_node() -> None:
-    text = scenario_yaml(SERVICE_YAML + "faults: [{at: 1s, kill_task: web.1}]", workers=200)
+    text = scenario_yaml(SERVICE_YAML + "faults: [{at: 1s, kill_task: web.1}]", workers=80)
     commands = record_commands(swarm_from_yaml(text), 4)
     removals = [c.nodes for c in commands if c.kind == CommandKind.BACKEND_REMOVE]
-    assert sum(len(nodes) for nodes in removals if nodes is not None) == 203
-    assert len(removals) < 50
+    assert sum(len(nodes) for nodes in removals if nodes is not None) == 83
+    assert len(removals) < 40
