@@ -60,7 +60,7 @@ def test_traffic_counts_at_the_mean_load(overrides: dict, kb_per_s: float) -> No
 
 
 def test_price_of_a_result_includes_traffic() -> None:
-    result = netsim.run(loads(SCENARIO), runs=1, effort="verdict")
+    result = netsim.run(loads(SCENARIO, overrides={"duration": "1s"}), runs=1, effort="verdict")
 
     assert result.summary.monthly_cost.nodes == pytest.approx(200)
     assert result.price.per_h * 730 == pytest.approx(200 + 100 * GB_PER_MONTH)
@@ -108,3 +108,18 @@ def test_each_request_of_a_profile_bears_its_whole_traffic(tmp_path: Path) -> No
     plan = netsim.plan(scenario, max_load="users")
 
     assert plan.price.per_million_requests == pytest.approx(1)  # 1 kB each, at 1 USD/GB.
+
+
+def test_internet_traffic_without_a_gateway_pays_for_none_and_is_split_among_the_callees() -> None:
+    """A request has 1,000 bytes with its headers, and the users' responses have too."""
+    values = {
+        "outside": "{}",
+        "external": "{pay: {}, tax: {}}",
+        "traffic_prices.nat_gateway": "5 USD/GB",
+        "services.web.calls": "[{to: [pay, tax], request_size: 948B, discovery: once}]",
+    }
+
+    cost = compute_monthly_cost(build_model(loads(SCENARIO, overrides=values)))
+
+    by_callee = {each.callee: each.cost / GB_PER_MONTH for each in cost.calls}
+    assert by_callee == pytest.approx({"web": 100, "pay": 50, "tax": 50})

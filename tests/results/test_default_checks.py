@@ -31,6 +31,7 @@ from netsim.results.schema.thresholds import CheckKind, Status, ThresholdResult
 from netsim.results.thresholds.accounts import is_error_burst, judge_backlog, judge_calm_errors
 from netsim.results.thresholds.implicit import evaluate_implicit_thresholds
 from netsim.results.thresholds.judge import select_reported
+from netsim.results.thresholds.lost_data import judge_data
 from netsim.results.thresholds.policies import flag_approximated_policies
 from netsim.results.thresholds.recovery import judge_recovery
 from netsim.results.thresholds.saturation import judge_capacity, judge_cpu_credits
@@ -640,3 +641,82 @@ def test_finding_on_the_request_path_prevents_a_pass(
     monkeypatch.setattr("netsim.results.thresholds.implicit.collect_findings", lambda *_: findings)
 
     assert list_unmet(make_busy_run(), services="{web: {ports: ['80:80']}, idle: {}}") == unmet
+
+
+@pytest.mark.parametrize(
+    ("storage", "order", "node", "overlaps"),
+    [
+        ("local", "stop-first", "node-1", []),
+        ("local", "stop-first", "node-2", [False]),
+        ("local", "start-first", "node-1", [True]),
+        ("none", "start-first", "node-2", []),
+    ],
+)
+def test_store_must_neither_move_nor_get_a_second_writer(
+    storage: str, order: str, node: str, overlaps: list[bool]
+) -> None:
+    web = f"ports: ['80:80'], storage: {storage}, update_config: {{order: {order}}}"
+    sections = {
+        "services": f"{{web: {{{web}}}}}",
+        "operations": "[{at: 20s, update: {web: {image: next}}}]",
+    }
+    spec = make_model(**sections).scenario.services["web"]
+    run = make_busy_run(final_services={"web": PlacedService(spec, (node,))})
+
+    checks = list(judge_data(make_metrics(run, **sections)))
+
+    assert [each.reason.params["overlaps"] for each in checks] == overlaps
+    assert all(each.status == "fail" for each in checks)
+
+
+@pytest.mark.parametrize(("utilization", "is_open"), [(0.44, False), (0.46, True)])
+def test_proxy_with_slots_for_half_of_the_tasks_may_hide_an_overload(
+    utilization: float, *, is_open: bool
+) -> None:
+    call = "{to: tasks.api, discovery: 5s, max_backends: 2}"
+    services = f"{{web: {{ports: ['80:80'], calls: [{call}]}}, api: {{replicas: 4}}}}"
+    run = make_busy_run(make_resource("api.1/workers", "workers", utilization))
+
+    checks = evaluate_implicit_thresholds(make_metrics(run, services=services))
+
+    assert [x.status for x in checks if x.kind == "upstreams"] == ["inconclusive"] * is_open
+
+
+def test_guessed_cpu_time_that_may_hide_an_overload_prevents_a_pass() -> None:
+    """At 9 ms, the 20,000 requests need 180 s of the one CPU that the task may use for 100 s."""
+    task = TaskRecord(20_000, 20 * S, 1, 0)
+    run = make_busy_run(endpoints={"web": EndpointRecord(0, {}, {"web.1": task})})
+
+    def list_for(measured: str) -> dict[str, str]:
+        return list_unmet(
+            run,
+            load=f"{{users: {{from: outside, to: 'web:80', rate: 200/s, measured: {measured}}}}}",
+            assumed="{services.web.work.cpu: {value: 1ms, range: [1ms, 9ms]}}",
+            services="{web: {ports: ['80:80'], work: {cpu: 1ms}, resources: {limits: {cpus: 1}}}}",
+        )
+
+    assert list_for("{rate: 100/s}") == {"headroom": "inconclusive"}
+    assert list_for("{rate: 100/s, capacity: 200/s}") == {}
+
+
+def test_error_limit_of_another_workload_does_not_replace_the_default() -> None:
+    each = "{from: outside, to: 'web:80', rate: 200/s}"
+    failing = make_outage(0, 100, 0.05)
+    run = make_run(failing, workloads={"users": failing, "staff": failing})
+
+    unmet = list_unmet(
+        run, load=f"{{users: {each}, staff: {each}}}", thresholds="[staff.errors < 9%]"
+    )
+
+    assert [(name.partition(".")[0], status) for name, status in unmet.items()] == [
+        ("users", "fail")
+    ]
+
+
+def test_cpu_credits_are_judged_for_each_group_by_its_own_nodes() -> None:
+    nodes = "{node: {role: manager, cores: 1, cpu_baseline: 20%}, big: {cores: 1}}"
+    busy = (make_resource(f"{x}-1/cpu0", "cpu", y) for x, y in (("node", 0.1), ("big", 0.9)))
+
+    (check,) = judge_cpu_credits(make_metrics(make_busy_run(*busy), nodes=nodes))
+
+    assert (check.status, check.resource, check.margin) == ("pass", "node-1/cpu", near(0.5))

@@ -629,3 +629,37 @@ def test_recovery_includes_the_latency(
     impact = measure_client_impact(crash(requests), 0)
 
     assert (impact.outcome.state, impact.recovered_s) == (state, pytest.approx(recovered_s, abs=1))
+
+
+def test_collapse_is_final_although_the_run_ends_within_a_minute() -> None:
+    def find_result(**fields: Any) -> Outcome | None:
+        users = make_outage(20, 50, duration_s=50)
+        run = crash(users, None, outcomes=[RecoveryOutcome(None)], **fields)
+        return measure_client_impact(run, 0).outcome.result
+
+    assert [find_result(cut_short_by="collapse"), find_result()] == [Outcome.NO_RECOVERY, None]
+
+
+@pytest.mark.parametrize(
+    ("run", "known", "result"),
+    [
+        (Outcome.RECOVERS, {"method": "estimated"}, Outcome.OVERLOADED),
+        (Outcome.RECOVERS, {"method": "simulated"}, Outcome.MAY_BE_OVERLOADED),
+        (Outcome.RECOVERS, {"method": "estimated", "has_passed": True}, Outcome.RECOVERS),
+        (Outcome.FEWER_REPLICAS, {"has_passed": True}, Outcome.FEWER_REPLICAS),
+        (Outcome.FEWER_REPLICAS, {"is_unfinished": True}, Outcome.MAY_BE_OVERLOADED),
+    ],
+)
+def test_calculated_overload_counts_until_checks_rule_it_out(
+    run: Outcome, known: dict[str, Any], result: Outcome
+) -> None:
+    passed = build_condition_verdict("health", "healthy", message("implicit.healthy"), None)
+    circumstances = Circumstances(
+        method=known.get("method", "simulated"),
+        checks_after=[passed] * known.get("has_passed", False),
+        is_unfinished=known.get("is_unfinished", False),
+        overload=make_cause("overload"),
+        is_nearly_full=True,
+    )
+
+    assert classify([ClientImpact(RecoveryOutcome(run), {})], circumstances).result is result

@@ -19,7 +19,7 @@ from netsim.results.records.run_record import (
 )
 from netsim.results.schema.availability import Availability
 from netsim.results.schema.base import SampledEstimate
-from netsim.results.schema.failure_matrix import FailureImpact, Screening
+from netsim.results.schema.failure_matrix import FailureImpact, Screening, UnluckyPlacement
 from netsim.results.schema.other_work import JobImpact, SessionImpact
 from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.summary import Summary
@@ -27,6 +27,7 @@ from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.baseline import (
     BaselineAndCurrentSamples,
     evaluate_largest_regression,
+    evaluate_threshold_against_baseline,
 )
 from netsim.results.thresholds.evaluate import check_threshold_resources, evaluate_thresholds
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
@@ -563,3 +564,60 @@ def test_zero_failures_pass_with_the_value_zero() -> None:
     check = judge_rows("node.errors_for <= 0s", make_row("a", 0, 0, 0))
 
     assert (check.status, check.value, check.margin) == ("pass", 0, 1)
+
+
+def test_lost_data_fails_a_matrix_threshold_unless_the_service_is_accepted() -> None:
+    row = make_row(result=Outcome.DATA_LOST, lost_data=("db",))
+    threshold = parse("failure_matrix.node.errors_for < 99s")
+    summary = Summary(failure_matrix=(row,))
+
+    strict = evaluate_failure_matrix_threshold(threshold, summary)
+    lenient = evaluate_failure_matrix_threshold(replace(threshold, accepted=("db",)), summary)
+
+    assert (strict.status, strict.reason.params["service"], lenient.status) == (
+        "fail",
+        "db",
+        "pass",
+    )
+
+
+def test_lost_data_fails_the_availability_if_its_event_has_a_rate() -> None:
+    def judge(*without_rate: str) -> str:
+        found = Availability(
+            value=1, low=1, high=1, usual_error_rate=0, events=(), kinds_without_rate=without_rate
+        )
+        row = make_row(result=Outcome.DATA_LOST, lost_data=("db",))
+        summary = Summary(failure_matrix=(row,), availability={"users": found})
+        return evaluate_failure_matrix_threshold(parse("users.availability > 90%"), summary).status
+
+    assert [judge("update"), judge("node")] == ["fail", "pass"]
+
+
+def test_unfinished_row_can_fail_a_threshold_but_not_pass_it() -> None:
+    row = make_row(result=Outcome.UNFINISHED, outcome="degraded")
+
+    statuses = [judge_rows(f"node.errors_for < {x}s", row).status for x in (4, 99)]
+
+    assert statuses == ["fail", "inconclusive"]
+
+
+def test_threshold_on_an_unlucky_row_has_its_chance() -> None:
+    unlucky = UnluckyPlacement(draw=3, chance=0.07, service="web", lost=2, tasks=2)
+
+    assert judge_rows("node.errors_for < 4s", make_row(unlucky=unlucky)).chance == 0.07
+
+
+def test_threshold_without_rows_has_the_note_of_the_matrix_as_its_reason() -> None:
+    note = message("matrix.already_failing")
+
+    assert judge_rows("node.errors_for < 4s", failure_matrix_note=note).reason == note
+
+
+def test_change_from_a_baseline_of_zero_fails_only_if_it_is_significant() -> None:
+    def judge(*current: float) -> str:
+        path = "workloads.users.latency_s.p99"
+        samples = BaselineAndCurrentSamples({path: [0, 0, 0]}, {path: [*current]}, is_paired=True)
+        threshold = parse("users.latency.p99 < baseline + 5%")
+        return evaluate_threshold_against_baseline(threshold, ["users"], samples, 3).status
+
+    assert [judge(4, 5, 6), judge(0, 0, 6)] == ["fail", "inconclusive"]

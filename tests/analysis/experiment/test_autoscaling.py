@@ -86,3 +86,14 @@ def test_update_at_a_low_load_stops_the_only_task() -> None:
     (update,) = (row for row in rows if row.kind == "update")
     assert update.cause.code == "single_replica"
     assert update.failed_requests.value > 5 * 20
+
+
+@pytest.mark.parametrize(
+    ("connection", "replicas"), [("{pool: 50}", 1), ("{pool: 50, max_age: 9s}", 3)]
+)
+def test_new_replicas_do_not_count_if_connections_stay_on_the_first(
+    connection: str, replicas: int
+) -> None:
+    changes = {"load.users.connection": connection, "load.users.rate": "70/s"}
+
+    assert hold(loads(AUTOSCALED, overrides=changes)).loaded.services["web"].replicas == replicas

@@ -2,13 +2,26 @@
 
 from __future__ import annotations
 
-import pytest
+from dataclasses import replace
 
-from netsim.analysis.experiment.experiment import Experiment
+import pytest
+import yaml
+
+from netsim.analysis.experiment.case import Case
+from netsim.analysis.experiment.experiment import SATURATION_THRESHOLD, Experiment
+from netsim.analysis.experiment.replay import describe_case, list_commands, read_overrides
+from netsim.analysis.experiment.run_length import RunLength
 from netsim.analysis.loading import loads
+from netsim.results.schema.failure_matrix import FailureCase
 from netsim.scenario.assumed_values import replace_assumed_values
-from tests.analysis.experiment.fake_runner import TEXT
+from netsim.scenario.overrides import Overrides
+from netsim.scenario.peaks import Peak
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.thresholds import parse_thresholds
+from tests.analysis.experiment.fake_runner import TEXT, make_evidence
+from tests.results import made_up
 from tests.results.made_up import S
+from tests.results.test_default_checks import BACKGROUND, make_check
 
 OPERATIONS = """operations:
   - {at: 1500ms, scale: {web: 7}}
@@ -57,3 +70,91 @@ def test_routes_change_in_proportion_to_the_guessed_cpu_time_of_their_service() 
     web = replace_assumed_values(scenario, {scenario.assumptions[0]: "4ms"}).services["web"]
 
     assert [each.work.cpu.mean / S for each in web.routes.values()] == [0.006, 0.002]
+
+
+def add_staff(keys: str, rest: str = "") -> Scenario:
+    staff = f"staff: {{from: outside, to: 'web:80', {keys}}}"
+    return loads(TEXT.replace("load: {", f"load: {{{staff}, ") + rest)
+
+
+def test_update_changes_the_state_after_the_operations() -> None:
+    update = "operations: [{at: 1s, update: {web: {image: {name: next, startup_time: 7s}}}}]"
+
+    after = Experiment(loads(TEXT + update)).after_operations()
+
+    assert after.system.services["web"].image.startup_time == 7 * S
+
+
+def test_workload_that_is_silent_at_a_peak_is_left_out_with_its_thresholds() -> None:
+    texts = ["users.errors < 1%", "staff.errors < 2%", "users.latency.p99 < baseline + 5%"]
+    base = Experiment(add_staff("rate: 5/s", f"thresholds: {texts}"), event="none")
+
+    peak = replace(base, peak=Peak(0, {"users": 30, "staff": 0}))
+
+    assert (list(peak.loaded.load), peak.list_thresholds()) == (["users"], texts[:1])
+    assert (base.is_steady, replace(base, left_out=("staff",)).is_steady) == (True, False)
+
+
+def test_search_keeps_a_lower_limit_on_headroom_and_limits_users_who_could_wait() -> None:
+    texts = ("bottleneck.headroom > 20%", "users.latency.p99 < 1s")
+    base = Experiment(add_staff("users: 5"), event="none", thresholds=texts)
+
+    assert base.list_thresholds() == [*texts]
+    assert replace(base, scope="load").list_thresholds() == [*texts, SATURATION_THRESHOLD]
+
+
+def test_only_the_chosen_workload_grows_and_shortens_the_runs_by_its_share() -> None:
+    """The pilot has 200 req/s of each. Five times as many of one are three times the requests."""
+    requests = made_up.make_steady_requests()
+    pilot = made_up.make_busy_run(workloads={"users": requests, "staff": requests})
+    length = RunLength(60 * S, S, S, 1 / S, pilot, pilot_factor=2)
+
+    built = Experiment(add_staff("rate: 5/s"), (), 10, workload="staff", length=length).build()
+
+    assert {name: x.rate.peak_per_s for name, x in built.load.items()} == {"staff": 50, "users": 20}
+    assert (built.duration / S, built.warmup_ps / S) == pytest.approx((20, 5))
+
+
+@pytest.mark.parametrize(("last", "is_absorbed"), [("10/s", True), ("90/s", False)])
+def test_queue_may_absorb_a_peak_that_ends(last: str, *, is_absorbed: bool) -> None:
+    rate = f"{{poisson: [[0s, 10/s], [10s, 90/s], [80s, 90/s], [90s, {last}]]}}"
+    load = f"{{users: {{from: outside, to: 'web:80', rate: {rate}}}}}"
+    scenario = made_up.make_model(load=load, **BACKGROUND).scenario
+
+    held, *profile = Experiment(scenario).list_peaks()
+
+    assert [each.peak for each in profile] == [None] * is_absorbed
+    assert held.counts(make_check("capacity", "fail")) != is_absorbed
+    assert held.counts(make_check("errors", "fail"))
+
+
+def test_overrides_repeat_a_held_peak_and_scale_the_limits_on_counts() -> None:
+    """`--load 2x` is applied after `--set`, and the runs are five times as long."""
+    overrides = Overrides(set={"load.users.rate": "{poisson: [[0s, 10/s], [1s, 30/s]]}"}, load=2)
+    text = TEXT + "thresholds: [users.latency.p99 < 1s, users.failed < 3]"
+    scenario = loads(text, overrides=overrides)
+    (peak,) = Experiment(scenario).list_peaks()
+    experiment = peak.with_values({("services", "web", "replicas"): 3}).with_duration(10 * S)
+
+    (command,) = list_commands(make_evidence(replace(experiment, first_run=4), 2, 0.5))
+
+    repeated = loads(text, overrides=read_overrides(command))
+    assert (command.first_run, command.runs, command.load) == (5, 2, "2x")
+    assert (repeated.duration, repeated.services["web"].replicas) == (10 * S, 3)
+    assert repeated.load["users"].rate.points == ((0, 60),)
+    assert [each.limit for each in parse_thresholds(repeated)] == [1, 15]
+
+
+@pytest.mark.parametrize(
+    ("kind", "target", "crashes"),
+    [("zone", "zone=a", ["zone=a"]), ("node", "worker-1,worker-3", ["worker-1", "worker-3"])],
+)
+def test_command_crashes_a_zone_by_its_label_and_other_nodes_by_name(
+    kind: str, target: str, crashes: list[str]
+) -> None:
+    case = Case(FailureCase(kind=kind, target=target), "worker-1,worker-3")
+
+    values = describe_case(loads(TEXT + OPERATIONS), case, 7 * S, S)
+
+    assert yaml.safe_load(values["faults"]) == [{"at": "7s", "crash": each} for each in crashes]
+    assert values["operations"] == "[]"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from functools import cache
 from types import SimpleNamespace
 from typing import Any
 
@@ -18,6 +19,7 @@ from netsim.results.records.run_record import RunRecord
 from netsim.results.thresholds.verdict import build_condition_verdict
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.work import RunSize
+from netsim.simulation.runner.workload_size import estimate_workload_size
 from tests.results import made_up
 from tests.results.made_up import S, Sent, near
 
@@ -32,6 +34,7 @@ def make_scenario(users: str = "rate: 200/s", work: str = "cpu: 1ms", **sections
     return made_up.make_model(**defaults | sections).scenario
 
 
+@cache
 def make_pilot(events_per_s: float = 1e4, latency_s: float = 0.001) -> RunRecord:
     """Return 100 s at 200 req/s."""
     users = made_up.make_requests(Sent(0, 100, latency_s=latency_s))
@@ -221,3 +224,62 @@ def test_search_of_a_large_swarm_is_budgeted_with_eight_runs_of_3_s() -> None:
     answer: Any = SimpleNamespace(run_size=size, base=Experiment(make_scenario()))
 
     assert max_load._estimate_work_s(answer) == near(8 * size.with_steady_load(3e6).work_s)
+
+
+@pytest.mark.parametrize(
+    ("sections", "period_s"),
+    [
+        pytest.param({"start": "cold", "warmup": "7s"}, (7, 100), id="a cold start is measured"),
+        pytest.param({"thresholds": "[users.latency.max < 1s]"}, (12.5, 50), id="a maximum grows"),
+        pytest.param(
+            {"warmup": "30s", "faults": "[{at: -20s, crash: node-2}]"},
+            (30, 15),
+            id="an event needs its warm-up",
+        ),
+    ],
+)
+def test_period_follows_the_scenario_where_its_length_matters(
+    sections: dict[str, str], period_s: tuple[float, float]
+) -> None:
+    assert choose_s(make_scenario(**sections), make_pilot()) == near(period_s)
+
+
+@pytest.mark.parametrize(
+    ("keys", "period_s"),
+    [
+        ("healthcheck: {interval: 5s, timeout: 1s, retries: 4}", 4 * 6),
+        ("healthcheck: {interval: 5s, timeout: 2s, retries: 4}", 0),
+        ("memory: {per_request: 1MB}, resources: {limits: {memory: 1GB}}", 1.2),
+        ("memory: {per_request: 1MB}", 0),
+    ],
+)
+def test_health_checks_and_memory_limits_are_feedback_loops(keys: str, period_s: float) -> None:
+    """Requests of 0.6 s come close to timeouts of up to 1.2 s."""
+    scenario = make_scenario(services=f"{{web: {{ports: ['80:80'], {keys}}}}}")
+
+    period_ps = run_length.find_feedback_period_ps(scenario, make_pilot(1e3, 0.6))
+
+    assert period_ps / S == near(period_s)
+
+
+@pytest.mark.parametrize(
+    ("connection", "cycle_s"),
+    [
+        ("pool: 60", 3),
+        ("pool: 60, idle: 2s", 2),
+        ("pool: 60, max_idle: 5", 0),
+        ("pool: 60, order: lifo", 0),
+        ("pool: 60, streams: 9", 0),
+    ],
+)
+def test_only_a_pool_that_takes_turns_has_a_cycle(connection: str, cycle_s: float) -> None:
+    scenario = make_scenario(f"rate: 20/s, connection: {{{connection}}}")
+    assert run_length.estimate_pool_cycle_s(scenario, scenario.load["users"], 20) == cycle_s
+
+
+@pytest.mark.parametrize(("share", "period_s"), [(2, (20, 100)), (0.1, (3, 12)), (1e-3, (0.5, 2))])
+def test_pilot_is_shortened_to_its_events(share: float, period_s: tuple[float, float]) -> None:
+    model = made_up.make_model(warmup="20s")
+    events = share * estimate_workload_size(model)["event"]
+
+    assert [each / S for each in run_length.fit_period(model, events, 2 * S)] == near(period_s)

@@ -233,3 +233,15 @@ def test_aftermath_of_a_follower_waits_for_an_election_because_it_may_lead_in_an
     after = experiment._start_after(scenario, run, RunPeriod(0, S))
 
     assert after.warmup_ps - run.record.duration_ps == 30 * S
+
+
+@pytest.mark.parametrize(
+    ("call", "timers_s"),
+    [("to: tasks.api, discovery: 45s", 45), ("to: api, dns: {cache: 70s}", 70), ("to: api", 7)],
+)
+def test_run_outlasts_the_time_for_which_a_caller_keeps_an_address(
+    call: str, timers_s: int
+) -> None:
+    """The load balancer needs up to three checks of 2 s, and a timeout of 1 s."""
+    services = f"{{web: {{ports: ['80:80'], calls: [{{{call}}}]}}, api: {{}}}}"
+    assert plan(make_scenario(OPEN_LOAD, services=services)).timers_s == timers_s

@@ -44,7 +44,7 @@ def test_case_replaces_only_the_events_of_the_measured_time() -> None:
 
 
 def test_judged_scenario_keeps_the_network_that_a_container_joined() -> None:
-    judged = decide(loads(CONNECTED)).scenario
+    judged = decide(loads(CONNECTED, overrides={"duration": "12s"})).scenario
 
     assert build_model(judged).scenario.list_container_networks("site") == ("outer", "inner")
 

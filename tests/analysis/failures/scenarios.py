@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
@@ -17,6 +18,8 @@ from netsim.analysis.loading import loads
 from netsim.core.errors import Interrupted
 from netsim.network.build import build_model
 from netsim.results.schema.summary import Summary
+from netsim.scenario.overrides import Overrides
+from netsim.scenario.schema.root import Scenario
 from netsim.simulation.run import simulate
 from netsim.simulation.runner.work import RunSize
 
@@ -47,6 +50,26 @@ load:
   users: {{from: outside, to: "web:80", rate: {RPS}/s, connection: new, timeout: 1s}}
 """
 PINNED_DB = {"services.db.placement.constraints": "[node.hostname == worker-1]"}
+#: A task starts in 1 + 2 + 4 s (creation, pull and startup), and stops in 2 + 1 s. Gossip finds a
+#: dead node in 2 + 4 s, and the load balancer in 2.5 * 3 + 1 s.
+TIMED = {
+    "services.web.image": "{size: 250MB, startup_time: 4s}",
+    "services.db.image": "{size: 250MB, startup_time: 4s}",
+    "services.web.work": "{cpu: 0s, io_wait: 50ms, workers: 100}",
+    "services.db.work": "{cpu: 0s, io_wait: 100ms, workers: 100}",
+    "outside.load_balancer.healthcheck": "{interval: 3s}",
+}
+
+
+def load_timed_shop(values: dict[str, str]) -> Scenario:
+    """Return the shop with `TIMED` and other values, which may add services and workloads."""
+    added = {
+        path: text
+        for path, text in values.items()
+        if re.fullmatch(r"(services|load)\.\w+", path) and path != "load.users"
+    }
+    changed = {path: text for path, text in values.items() if path not in added}
+    return loads(SHOP, overrides=Overrides(set=TIMED | changed, add=added))
 
 
 def run_without_advice(overrides: dict[str, Any] | None = None) -> Trial:

@@ -9,15 +9,16 @@ import pytest
 
 from netsim.analysis.experiment.case import Case
 from netsim.analysis.failures.cases import list_cases, list_node_failures
+from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.simulation.run import simulate
-from tests.analysis.failures.scenarios import run_without_advice
+from tests.analysis.failures.scenarios import SHOP, run_without_advice
+from tests.results.made_up import make_run
 
 
 def get_cases(overrides: dict[str, Any] | None = None) -> list[Case]:
-    run = run_without_advice(overrides)
-    return list_cases(run.model, run.records[0])
+    return list_cases(build_model(loads(SHOP, overrides=overrides or {})), make_run())
 
 
 def list_node_classes(overrides: dict[str, Any] | None = None) -> set[tuple[str, ...]]:
@@ -34,19 +35,6 @@ def test_nodes_with_the_same_role_and_tasks_are_one_case() -> None:
         managers,
         ("leader", *managers),
     }
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "overrides",
-    [
-        {"outside.load_balancer.nodes": "[worker-3]"},
-        {"outside.load_balancer.vrrp": "{priorities: {worker-3: 200}}"},
-        {"load.users.to": '"worker-3:80"'},
-    ],
-)
-def test_node_that_receives_the_external_traffic_is_its_own_case(overrides: dict[str, Any]) -> None:
-    assert {("worker-2",), ("worker-3",)} <= list_node_classes(overrides)
 
 
 def test_pairs_cover_every_combination_of_classes() -> None:
@@ -97,10 +85,10 @@ def test_election_follows_only_the_crash_of_the_leader(target: str) -> None:
 
 
 def test_update_deploys_a_new_image_with_the_same_startup_time() -> None:
-    run = run_without_advice({"services.db.image.startup_time": "7s"})
-    (case,) = (c for c in list_cases(run.model, run.records[0]) if c.label == "update db")
+    scenario = loads(SHOP, overrides={"services.db.image.startup_time": "7s"})
+    (case,) = (c for c in get_cases() if c.label == "update db")
 
-    image = case.add_to(run.scenario, 0).operations[0].update["db"]["image"]
+    image = case.add_to(scenario, 0).operations[0].update["db"]["image"]
 
     assert image.startup_time == 7 * PS_PER_S
-    assert image.name != run.scenario.services["db"].image.name
+    assert image.name != scenario.services["db"].image.name

@@ -15,7 +15,8 @@ from tests.analysis.failures.test_steady_state import observe
 
 def test_row_counts_the_lost_calls_that_no_request_waits_for() -> None:
     call = "[{to: db, wait: false, timeout: 500ms, connection: new}]"
-    run = observe("db", {"services.web.calls": call, "nodes.manager.count": 1})
+    small = {"nodes.manager.count": 1, "nodes.worker.count": 1, "services.web.replicas": 1}
+    run = observe("db", small | {"services.web.calls": call, "duration": "1s"})
 
     row = build_failure_matrix_row(run.case, [run], Circumstances())
 

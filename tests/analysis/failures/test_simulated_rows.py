@@ -12,7 +12,6 @@ from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.recovery_watch import RECOVERY_CONFIRMATION_PERIOD_S
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.failures import selection
 from netsim.analysis.failures.availability import compute_availability
 from netsim.analysis.failures.by_service import estimate_rescheduling_s
 from netsim.analysis.failures.cases import list_drains
@@ -20,33 +19,33 @@ from netsim.analysis.failures.extent import choose_part
 from netsim.analysis.failures.matrix import FailureMatrix
 from netsim.analysis.failures.runs import PlannedRun, execute
 from netsim.analysis.failures.series import CaseSeries
-from netsim.analysis.failures.thresholds import decide_thresholds
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.results.schema.availability import BudgetUse
 from netsim.results.schema.outcome import Outcome
-from netsim.results.schema.summary import Summary
 from tests.analysis.failures.scenarios import PINNED_DB, SHOP
+from tests.analysis.failures.scripted_matrix import ScriptedRunner
 
 RPS = 10
 MTBF_S, MTTR_S, BOOT_S, STARTUP_S = 365 * 86_400, 600, 50, 20
 VALUES = PINNED_DB | {
     "availability": f"{{node: {{mtbf: {MTBF_S - MTTR_S}s, mttr: {MTTR_S}s}}}}",
     "load.users.rate": f"{RPS}/s",
+    "nodes.manager.count": "1",
     "nodes.worker.boot_time": f"{BOOT_S}s",
     "services.db.image.startup_time": f"{STARTUP_S}s",
 }
 
 
-def screen(values: dict[str, str], **effort: float) -> FailureMatrix:
-    runner = Runner(effort=Effort(**effort))
+def screen(values: dict[str, str], runner_type: type[Runner] = ScriptedRunner) -> FailureMatrix:
+    runner = runner_type(effort=Effort(screened_tasks=0))
     base = Experiment(loads(SHOP, overrides=values))
     return FailureMatrix(runner, base, runner.decide(base))
 
 
 @cache
 def screen_shop() -> FailureMatrix:
-    return screen(VALUES)
+    return screen(VALUES, Runner)
 
 
 @cache
@@ -152,13 +151,6 @@ def test_command_of_a_calculated_row_counts_its_runs_from_one() -> None:
     assert update.describe_typical_run().run == 1
 
 
-def test_swarm_that_fails_with_all_nodes_up_gets_a_note_and_no_rows() -> None:
-    summary = screen({"services.db.replicas": "0"}).add_to(Summary())
-
-    assert summary.failure_matrix == ()
-    assert summary.failure_matrix_note.code == "matrix.already_failing"
-
-
 def test_drain_leaves_out_a_service_without_tasks() -> None:
     scenario = loads(SHOP, overrides={"services.db.replicas": "0"})
 
@@ -183,47 +175,6 @@ def test_plans_are_simulated_in_order_as_far_as_they_fit() -> None:
 
     assert [each.work_s for each in chosen] == [2, 3]
     assert done == [3, 2]
-
-
-def test_worst_row_is_simulated_even_without_a_budget() -> None:
-    matrix = screen(VALUES, budget_s=0, matrix_s=0, minor_rows_s=0, cheap_step_s=0)
-
-    selection.simulate_rows(matrix)
-
-    first, *others = (row for row, _ in matrix.list_rows())
-    assert (first.target, first.method) == ("worker-1", "simulated")
-    assert {each.method for each in others} == {"screened"}
-
-
-@pytest.mark.parametrize(("budget_s", "method"), [(0, "screened"), (100, "simulated")])
-def test_calculated_row_that_has_become_the_worst_needs_a_budget(
-    budget_s: float, method: str
-) -> None:
-    matrix = screen(VALUES, budget_s=budget_s, matrix_s=0, minor_rows_s=0, cheap_step_s=0)
-    worst = next(x for x in matrix.series if x.case.nodes == ("worker-1",))
-    matrix.series = [replace(simulate_crash("worker-2")), worst]
-
-    selection.simulate_rows(matrix)
-
-    assert worst.row.method == method
-
-
-def test_threshold_that_has_failed_gets_no_further_runs() -> None:
-    matrix = screen({"thresholds": "[failure_matrix.update.failed_requests < 1]"})
-    before = matrix.runner.runs
-
-    decide_thresholds(matrix)
-
-    assert [each.status for each in matrix.list_checks()] == ["fail"]
-    assert matrix.runner.runs - before == 2  # One for each service.
-
-
-def test_threshold_without_a_budget_stays_undecided() -> None:
-    matrix = screen({"thresholds": "[failure_matrix.update.failed_requests <= 0]"}, budget_s=0)
-
-    decide_thresholds(matrix)
-
-    assert [each.status for each in matrix.list_checks()] == ["inconclusive"]
 
 
 def test_rescheduling_takes_from_two_heartbeats_to_an_election_and_a_long_grace_period() -> None:

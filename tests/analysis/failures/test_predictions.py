@@ -1,0 +1,344 @@
+"""What screening calculates for each kind of event, against arithmetic. There are 20 req/s."""
+
+from __future__ import annotations
+
+from functools import cache
+from types import SimpleNamespace
+
+import pytest
+
+from netsim.analysis.experiment.case import Case
+from netsim.analysis.failures import cases
+from netsim.analysis.failures.classes import split_by_traffic
+from netsim.analysis.failures.screening import Prediction, Screener
+from netsim.analysis.failures.zero_failure import count_lossless_runs, count_zero_failure_runs
+from netsim.core.errors import EngineError
+from netsim.network.build import build_model
+from netsim.network.demand import compute_demand
+from netsim.network.model.entities import Model
+from netsim.results.schema.outcome import Outcome
+from tests.analysis.failures.scenarios import PINNED_DB, load_timed_shop
+from tests.results.made_up import make_model, make_resource, make_run, near
+
+Values = dict[str, str]
+PAYMENTS = {"external": "{pay: {}}", "services.db.calls": "[{to: pay, share: 25%, timeout: 20s}]"}
+UNHEALTHY = {"services.web.healthcheck": "{interval: 1s, retries: 3}"}
+OTHER_SERVICES = {
+    "services.idle": "{placement: {constraints: [node.hostname == worker-3]}}",
+    "services.migrate": "{mode: replicated-job, image: {job_duration: 1s}}",
+    "services.stopped": "{replicas: 0}",
+}
+REPLICA_SET = {
+    "services.db.placement.constraints": "[node.hostname == worker-1]",
+    "services.db2": "{networks: [shop], placement: {constraints: [node.hostname == worker-2]}}",
+    "services.db3": "{networks: [shop], placement: {constraints: [node.hostname == worker-3]}}",
+    "replica_sets": "{store: {members: [db, db2, db3], failover: 6s}}",
+    "services.web.calls[0].to": "store",
+    "nodes.worker.labels": "{zone: [a, b, c]}",
+}
+
+
+@cache
+def _build(values: tuple[tuple[str, str], ...]) -> Model:
+    return build_model(load_timed_shop(dict(values)))
+
+
+def build(values: Values) -> Model:
+    return _build(tuple(values.items()))
+
+
+def find_case(model: Model, target: str) -> Case:
+    found = cases.list_cases(model, make_run()) + cases.list_drains(model)
+    found += cases.list_external_outages(model) + cases.list_spine_failures(model)
+    return next(
+        x for x in found + cases.list_zone_failures(model) if x.description.target == target
+    )
+
+
+def predict(target: str, values: Values) -> Prediction:
+    model = build(values)
+    return Screener(model, compute_demand(model)).predict(find_case(model, target), is_exact=False)
+
+
+def update(service: str, config: str) -> Values:
+    return {f"services.{service}.update_config": f"{{{config}}}"}
+
+
+# A sixth of the requests enters through each node. A replacement serves after three heartbeats,
+# the restart delay and its start, 15 + 5 + 7 s. web takes 0.15 s for a request, and db 0.1 s.
+ENTRY_S = 8.5 / 6
+EXPOSURES = {
+    "entry node": ("manager-1", {}, ENTRY_S, 8.5, 8.5, ""),
+    "leader": ("leader", {}, ENTRY_S, 8.5, 20, ""),
+    "one of three tasks": ("worker-2", {}, ENTRY_S + 6 / 3, 8.5, 27, ""),
+    "only task": ("worker-1", {}, ENTRY_S + 6 / 3 + 27, 27, 27, "db"),
+    "pinned task": ("worker-1", PINNED_DB, ENTRY_S + 6 / 3 + 60, 60, 60, "db"),
+    # Each connection is used every 2 s, and fails one request after the timeout of 1 s.
+    "pool": ("worker-2", {"load.users.connection": "{pool: 40}"}, 3 / 6 + 3 / 3, 8.5, 27, ""),
+    "no check": ("manager-1", {"outside.load_balancer.healthcheck": "none"}, 10, 60, 60, ""),
+    "update of the only task": ("db", {}, 10.1, 10, 10, "db"),
+    "update in turn": ("web", {}, 6.15, 30, 30, ""),
+    "batches": ("web", update("web", "parallelism: 2, delay: 7s"), 6.15, 34, 34, ""),
+    "all at once": ("web", update("web", "parallelism: 0"), 10.15, 10, 10, "web"),
+    "start first": ("db", update("db", "order: start-first"), 6.1, 10, 10, ""),
+    "health check": ("web", {"services.web.healthcheck": "{interval: 2s}"}, 0.15, 36, 36, ""),
+    "drain": ("all", {}, 10.1 + 6.15, 30, 30, "db"),
+    "external": ("pay", PAYMENTS, 60 / 4, 60, 60, "pay"),
+}
+
+
+@pytest.mark.parametrize("name", EXPOSURES)
+def test_requests_at_risk_and_time_to_settle(name: str) -> None:
+    target, values, exposed_s, at_risk_for_s, duration_s, down = EXPOSURES[name]
+
+    found = predict(target, values)
+
+    figures = (found.screening.requests_at_risk, found.screening.at_risk_for_s, found.duration_s)
+    assert figures == near((20 * exposed_s, at_risk_for_s, duration_s))
+    assert found.screening.services_down == tuple(down.split())
+
+
+@pytest.mark.parametrize(
+    ("target", "values", "outcome", "cause"),
+    [
+        ("worker-2", UNHEALTHY, Outcome.FEWER_REPLICAS, ("unhealthy", "web")),
+        ("web", UNHEALTHY, Outcome.STUCK, ("unhealthy", "web")),
+        ("all", UNHEALTHY, Outcome.STUCK, ("unhealthy", "web")),
+        (
+            "web",
+            update("web", "order: start-first")
+            | {"services.web.placement.max_replicas_per_node": "1"},
+            Outcome.STUCK,
+            ("no_suitable_node", "web"),
+        ),
+        (
+            "manager-1",
+            {"outside.load_balancer.nodes": "[manager-1]"},
+            Outcome.NO_RECOVERY,
+            ("unserved", "manager-1"),
+        ),
+        ("worker-1", REPLICA_SET, Outcome.DEGRADED, ("no_suitable_node", "db")),
+        ("worker-3", OTHER_SERVICES, Outcome.FEWER_REPLICAS, ("no_suitable_node", "idle")),
+    ],
+)
+def test_outcome_and_its_cause(
+    target: str, values: Values, outcome: Outcome, cause: tuple[str, str]
+) -> None:
+    found = predict(target, values)
+
+    assert (found.outcome, (found.cause.code, found.cause.where)) == (outcome, cause)
+    assert found.is_ongoing == (outcome is Outcome.NO_RECOVERY)
+    assert found.screening.services_down == (("db",) if target == "all" else ())
+
+
+@pytest.mark.parametrize(
+    ("target", "utilization", "doubts"),
+    [("worker-2", 0.75, ("utilization",)), ("web", 0.75, ("utilization",)), ("manager-1", 0, ())],
+)
+def test_other_replicas_take_the_work_of_a_missing_one(
+    target: str, utilization: float, doubts: tuple[str, ...]
+) -> None:
+    """Requests keep 20 * 0.15 workers busy, and two tasks have four."""
+    screening = predict(target, {"services.web.work.workers": "2"}).screening
+
+    assert screening.utilization == pytest.approx(
+        utilization, abs=0.02
+    )  # The kernel takes a little.
+    assert screening.doubts == doubts
+    assert (screening.busiest_resource == "web/workers") == bool(doubts)
+
+
+def test_lost_global_task_overloads_the_others_for_good() -> None:
+    """Requests keep 25 * 0.1 workers of db busy, which has one on each node."""
+    values = {"services.db.mode": "global", "services.db.work.workers": "1"}
+
+    found = predict("worker-1", values | {"load.users.rate": "25/s"})
+
+    assert (found.outcome, found.overload.where) == (Outcome.OVERLOADED, "db/workers")
+    assert found.screening.utilization == pytest.approx(2.5 / 2, rel=0.01)
+
+
+@pytest.mark.parametrize(
+    ("values", "doubt"),
+    [
+        ({}, None),
+        ({"services.web.calls[0].connection": "{pool: 1, streams: 100}"}, "clients"),
+        ({"services.web.calls[0]": "{to: tasks.db, timeout: 1s, dns: {cache: 30s}}"}, "clients"),
+        ({"services.web.calls[0]": "{to: db, timeout: 1s, dns: {cache: 30s}}"}, None),
+        ({"services.web.calls[0].timeout": "null"}, "clients"),
+        (REPLICA_SET, "clients"),
+        ({"services.db.restart_policy.condition": "none"}, "replacement"),
+        # The check gives up after 6 s, which is less than twice the startup.
+        ({"services.db.healthcheck": "{interval: 2s, retries: 3}"}, "replacement"),
+        # The VIPs, the tasks and the nodes' own addresses leave none for a new task.
+        ({"networks.shop.subnet": "10.1.0.0/28", "services.web.replicas": "7"}, "replacement"),
+    ],
+)
+def test_reasons_why_only_a_run_can_judge_an_update(values: Values, doubt: str | None) -> None:
+    doubts = predict("db", values).screening.doubts
+
+    assert [each for each in doubts if each != "outage"] == ([doubt] if doubt else [])
+
+
+@pytest.mark.parametrize(("order", "lost"), [("stop-first", ()), ("start-first", ("db",))])
+def test_store_with_two_writers_risks_its_data(order: str, lost: tuple[str, ...]) -> None:
+    found = predict("db", update("db", f"order: {order}") | {"services.db.storage": "local"})
+
+    assert found.lost_data == lost
+    assert (found.rank < predict("worker-1", PINNED_DB).rank) == bool(lost)
+
+
+@pytest.mark.parametrize(
+    ("spines", "outcome", "exposed_s"),
+    [(1, Outcome.NO_RECOVERY, 60), (2, Outcome.OVERLOADED, 3 / 2), (3, Outcome.RECOVERS, 3 / 3)],
+)
+def test_other_spines_carry_the_load(spines: int, outcome: Outcome, exposed_s: float) -> None:
+    """The responses take over 20 * 80 * 8 kbit/s = 12.8 Mbit/s."""
+    model = make_model(
+        nodes="{node: {role: manager, labels: {rack: a}}}",
+        fabric=f"{{leaf_spine: {{spines: {spines}, uplink: 12Mbit, convergence: 3s}}}}",
+        load="{users: {from: outside, to: 'web:80', rate: 20/s, response_size: 80kB}}",
+    )
+    (case,) = cases.list_spine_failures(model)
+
+    found = Screener(model, compute_demand(model)).predict(case)
+
+    assert (found.outcome, found.screening.requests_at_risk) == (outcome, near(20 * exposed_s))
+    assert (len(case.members), case.loses_hardware) == (spines, True)
+
+
+def test_jobs_and_empty_services_get_no_update_and_unused_ones_come_last() -> None:
+    model = build(OTHER_SERVICES)
+
+    updates = [x.subject for x in cases.list_cases(model, make_run()) if not x.nodes]
+
+    assert updates == ["db", "web", "idle"]
+    assert find_case(model, "all").description.services == ("db", "idle", "web")
+    assert find_case(model, "worker-3").services_only_on_this_node == ()
+
+
+@pytest.mark.parametrize("target", ["worker-1", "zone=a"])
+def test_member_of_a_replica_set_is_not_the_only_task_of_its_service(target: str) -> None:
+    plain = PINNED_DB | {"nodes.worker.labels": "{zone: [a, b, c]}"}
+
+    assert find_case(build(plain), target).services_only_on_this_node == ("db",)
+    assert find_case(build(REPLICA_SET), target).services_only_on_this_node == ()
+
+
+def test_only_node_is_not_drained() -> None:
+    assert cases.list_drains(make_model(nodes="{node: {role: manager}}")) == []
+
+
+@pytest.mark.parametrize(
+    "values",
+    [
+        {"outside.load_balancer.nodes": "[worker-3]"},
+        {"outside.load_balancer": "{vrrp: {priorities: {worker-3: 200}}}"},
+        {"load.users.to": "'worker-3:80'"},
+    ],
+)
+def test_node_that_receives_the_external_traffic_is_its_own_case(values: Values) -> None:
+    assert find_case(build(values), "worker-2").members == ("worker-2",)
+
+
+@pytest.mark.parametrize(("requests", "is_alike"), [(1390, True), (1400, False)])
+def test_node_with_clearly_more_requests_is_its_own_case(requests: int, *, is_alike: bool) -> None:
+    """The limit is 1.25 * 1,000 + 3 * sqrt(2,400) = 1,397."""
+    model = build({})
+    counts = {"worker-1": 1000, "worker-2": 1000, "worker-3": requests}
+    pools = (
+        make_resource(f"{task.name}/workers", "workers", 0.1, waits=counts[task.node.name])
+        for task in model.services["web"]
+    )
+
+    found = {case.members for case in cases.list_node_failures(model, make_run(None, *pools))}
+
+    assert (("worker-2", "worker-3") in found, ("worker-3",) in found) == (is_alike, not is_alike)
+
+
+def test_class_has_at_least_half_of_the_traffic_of_its_busiest_member() -> None:
+    groups = split_by_traffic({"a": 49, "b": 100, "c": 50, "d": 30, "e": 24})
+
+    assert list(groups) == [["b", "c"], ["a", "d"], ["e"]]
+
+
+def test_too_many_sets_of_nodes_are_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(cases, "MAX_NODE_SETS", 4)
+
+    with pytest.raises(EngineError, match="--n-plus 2"):
+        cases.list_node_failures(build({}), make_run(), 2, with_followers=False)
+
+
+def test_external_outage_outlasts_the_retries_of_any_client() -> None:
+    """The users try three times for 30 s, which is longer than the 20 s of the call."""
+    retries = {"load.users.timeout": "30s", "load.users.retries": "{max: 2, backoff: 0s}"}
+
+    assert cases.estimate_settled_outage_s(build(PAYMENTS | retries).scenario, "pay") == 3 * 90
+
+
+@pytest.mark.parametrize(
+    ("values", "code"),
+    [
+        ({}, None),
+        ({"faults": "[{at: -500ms, crash: worker-3}]"}, "matrix.warmup_events"),
+        ({"load.users": "{from: outside, to: 'web:80', bulk: 1MB}"}, "matrix.no_requests"),
+    ],
+)
+def test_scenario_without_a_matrix_gets_a_reason(values: Values, code: str | None) -> None:
+    reason = cases.explain_unsupported(build(values).scenario)
+
+    assert (reason or SimpleNamespace(code=None)).code == code
+
+
+GRACEFUL = {"services.db.image": "{startup_time: 0s, shutdown_time: 500ms}"}
+
+
+@pytest.mark.parametrize(
+    ("target", "values", "runs"),
+    [
+        pytest.param("db", GRACEFUL, 1, id="nothing can be ill-timed"),
+        pytest.param("all", GRACEFUL, 3, id="a drain has the risk of any service"),
+        pytest.param(
+            "db", GRACEFUL | {"services.db.stop_grace_period": "50ms"}, 3, id="work is cut off"
+        ),
+        pytest.param(
+            "db",
+            {"services.db.image.shutdown_time": "500ms", "services.db.healthcheck": "{}"},
+            1,
+            id="a health check hides the startup",
+        ),
+        pytest.param("idle", OTHER_SERVICES, 1, id="no request can be hit"),
+        pytest.param("db", {"services.web.calls": "[{to: tasks.db, discovery: 3s}]"}, 8, id="poll"),
+        pytest.param(
+            "web", {"services.web.calls": "[{to: tasks.db, discovery: 3s}]"}, 3, id="its caller"
+        ),
+        # 1 - (5 / 6)^2 of the runs have one of two connections through a node.
+        pytest.param("manager-1", {"load.users.connection": "{pool: 2}"}, 9, id="a small pool"),
+    ],
+)
+def test_runs_that_miss_a_failure_in_at_most_5_percent(
+    target: str, values: Values, runs: int
+) -> None:
+    """A request is hit in 2 / 3 of the runs, and a poll is late in 1 / 3."""
+    model = build(values)
+
+    assert count_zero_failure_runs(model, find_case(model, target)) == runs
+
+
+@pytest.mark.parametrize(
+    ("service", "values", "runs"),
+    [
+        ("db", {"services.db.endpoint_mode": "dnsrr"}, 24),
+        ("web", {"services.web.ports": "[{published: 80, target: 80, mode: host}]"}, 8),
+        ("web", {"services.web.calls": "[{to: tasks.db, discovery: 3s}]"}, 3),
+        ("web", update("web", "parallelism: 2, delay: 7s"), 8),
+        ("web", update("web", "parallelism: 0"), 8),
+    ],
+)
+def test_lossless_update_needs_24_batches_without_the_vip_and_otherwise_8(
+    service: str, values: Values, runs: int
+) -> None:
+    """0.88^24 is below 5%. Only whole batches count, of which web has three by default."""
+    model = build(values)
+
+    assert count_lossless_runs(model, find_case(model, service), 8, 1) == runs

@@ -1,0 +1,261 @@
+"""The row that a case gets from made-up runs, and the command that repeats it."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+import yaml
+
+from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.part import Part
+from netsim.analysis.experiment.replay import list_commands
+from netsim.analysis.failures.series import CaseSeries
+from netsim.core.messages import message
+from netsim.results.impact.harm import Scale, Segment
+from netsim.results.records.recovery_steps import (
+    BALANCER_CHECK_SETTING,
+    HEARTBEAT_SETTING,
+    RecoveryStep,
+)
+from netsim.results.schema.outcome import Outcome
+from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.thresholds.verdict import build_condition_verdict
+from tests.analysis.failures.scripted_matrix import (
+    Errors,
+    add_runs,
+    find_series,
+    predict_utilization,
+    screen,
+)
+from tests.analysis.failures.test_availability_rules import SWARM, get
+from tests.results import made_up
+from tests.results.made_up import T3, S, get_ends, near
+
+
+def make_check(name: str, status: str, kind: str = "health") -> ThresholdResult:
+    text = message("implicit.healthy")
+    return build_condition_verdict(kind, name, text, None if status == "pass" else text, status)
+
+
+def test_three_runs_that_differ_give_a_t_interval() -> None:
+    row = add_runs(get("worker-2"), Errors(9), Errors(10), Errors(11)).row
+
+    assert get_ends(row.errors_for_s) == near((10, 10 - T3, 10 + T3))
+    assert get_ends(row.failed) == near((2000, 200 * (10 - T3), 200 * (10 + T3)))
+    assert (row.observed_s, row.simulated_fraction, row.has_interval) == (80, 1, True)
+    # Each step has 2 s.
+    assert row.error_rates == pytest.approx([1] * 4 + [5 / 6, 1 / 6] + [0] * 34, abs=1e-4)
+
+
+def test_three_runs_that_agree_keep_the_interval_of_their_count() -> None:
+    """The 95% interval of a Poisson count of 30 is 20.24 to 42.83."""
+    row = add_runs(get("worker-2"), *[Errors(0.5, 0.1)] * 3).row
+
+    assert get_ends(row.failed) == pytest.approx((10, 20.24 / 3, 42.83 / 3), rel=0.01)
+
+
+def test_runs_without_a_failure_bound_it_by_the_poisson_limit() -> None:
+    row = add_runs(get("worker-2"), *[Errors()] * 3).row
+
+    assert get_ends(row.failed) == pytest.approx((0, 0, 3.689 / 3), rel=0.01)
+
+
+@pytest.mark.parametrize(
+    ("kind", "setting", "interval_s"),
+    [
+        ("election", None, 10),
+        ("detection", HEARTBEAT_SETTING, 5 + 2 * 0.5),
+        ("detection", BALANCER_CHECK_SETTING, 4),
+        ("detection", None, 3),
+        ("image_pull", None, 0),
+    ],
+)
+def test_range_of_one_run_grows_with_the_interval_of_the_awaited_timer(
+    kind: str, setting: str | None, interval_s: float
+) -> None:
+    """The outage of 20 s fails 4,000 requests, give or take 1.96 * sqrt(4,000) = 124."""
+    errors = Errors(20, step=RecoveryStep(kind, 20 * S, 40 * S, setting))
+
+    failed = add_runs(get("leader"), errors).row.failed
+
+    spread = interval_s / 20
+    ends = (4000, (4000 - 124) * (1 - spread), (4000 + 124) * (1 + spread))
+    assert get_ends(failed) == pytest.approx(ends, rel=0.001)
+
+
+def test_part_of_an_update_is_stretched_to_the_whole() -> None:
+    """The 70 s after the first 10 s stand for five times as much, and have 2 s of errors."""
+    scale = Scale((Segment(), Segment(30 * S, 5)), is_cut_off=True)
+
+    row = add_runs(get("web"), Errors(12, scale=scale), part=Part()).row
+
+    assert (row.method, row.simulated_fraction, row.observed_s) == ("estimated", 0.2, 10 + 350)
+    assert (row.failed.value, row.errors_for_s.value) == near((200 * 20, 20))
+    # It is uncertain by one of its three steps, and by 4% for a count of 2,400.
+    assert row.failed.high == pytest.approx(4000 * 4 / 3 * 1.04, rel=0.002)
+
+
+@pytest.mark.parametrize(
+    ("target", "runs", "result"),
+    [
+        ("web", 2, Outcome.RECOVERS),
+        ("web", 3, Outcome.NO_IMPACT),
+        ("worker-2", 1, Outcome.NO_IMPACT),
+        ("all", 3, Outcome.PARTLY_TESTED),
+        ("admin", 1, Outcome.NOT_TESTED),
+    ],
+)
+def test_no_impact_needs_enough_runs_and_requests_to_every_service(
+    target: str, runs: int, result: Outcome
+) -> None:
+    """Two thirds of the updates of web could fail a request, and (1 / 3)^3 is below 5%."""
+    series = add_runs(add_runs(get(target), Errors()), *[Errors()] * runs)
+
+    assert (series.row.result, series.row.has_few_requests) == (result, target == "admin")
+
+
+@pytest.mark.parametrize(("runs", "is_tested"), [(1, False), (2, True)])
+def test_rare_calls_test_a_service_only_in_several_runs(runs: int, *, is_tested: bool) -> None:
+    """Db gets 0.4 req/s."""
+    series = find_series(screen({"services.web.calls[0].share": "0.2%"}, only_updates=True), "db")
+
+    assert add_runs(series, *[Errors()] * runs).row.is_tested == is_tested
+
+
+@pytest.mark.parametrize(
+    ("errors", "result"),
+    [
+        (None, Outcome.NO_RECOVERY),
+        (Errors(80, 0.005, Outcome.FEWER_REPLICAS), Outcome.NO_RECOVERY),
+        (Errors(3, 1, Outcome.FEWER_REPLICAS), Outcome.FEWER_REPLICAS),
+        (Errors(3), Outcome.RECOVERS),
+    ],
+)
+def test_lost_service_is_an_outage_unless_requests_succeed_without_it(
+    errors: Errors | None, result: Outcome
+) -> None:
+    series = add_runs(get("worker-1"), errors) if errors else get("worker-1")
+
+    assert (series.row.result, series.row.is_ongoing) == (result, result is Outcome.NO_RECOVERY)
+
+
+@pytest.mark.parametrize(
+    ("target", "utilization", "result"),
+    [
+        ("worker-2", 0.89, Outcome.SHOULD_RECOVER),
+        ("worker-2", 0.9, Outcome.MAY_BE_OVERLOADED),
+        ("web", 0.99, Outcome.SHOULD_RECOVER),
+        ("web", 1.0, Outcome.MAY_BE_OVERLOADED),
+    ],
+)
+def test_crash_may_overload_from_90_percent_and_an_update_from_100(
+    target: str, utilization: float, result: Outcome
+) -> None:
+    assert predict_utilization(get(target), utilization).row.result is result
+
+
+@pytest.mark.parametrize(("growth", "is_full"), [(1.6, False), (1.7, True)])
+def test_uneven_balancing_before_a_crash_scales_the_calculated_peak(
+    growth: float, *, is_full: bool
+) -> None:
+    """A CPU that was 60% busy is full if the crash raises the highest demand by two thirds."""
+    series = get("worker-2")
+    series = predict_utilization(series, growth * series.screener.peaks.peak_before)
+    run = made_up.make_busy_run(made_up.make_resource("node-1/cpu0", "cpu", 0.6))
+    series.calm = replace(series.calm, metrics=made_up.make_metrics(run))
+
+    assert series.is_nearly_full == is_full
+
+
+def test_row_has_only_the_checks_that_held_before_the_event() -> None:
+    series = get("worker-2")
+    series.calm = replace(
+        series.calm, checks=[make_check("old", "fail"), make_check("new", "pass")]
+    )
+    reason = message("implicit.saturated_in_some_runs", resource="web/workers", count=1, runs=3)
+    burst = make_check("burst", "inconclusive", "capacity").model_copy(update={"reason": reason})
+    after = [make_check("old", "fail"), make_check("new", "fail"), make_check("x", "fail", "data")]
+
+    row = add_runs(series, Errors(3), after=[*after, burst]).row
+
+    assert [each.text for each in row.thresholds] == ["new"]
+    assert (row.result, row.outcome) == (Outcome.MISSES_THRESHOLDS, "degraded")
+
+
+@pytest.mark.parametrize(
+    ("target", "status", "checks", "result"),
+    [
+        ("web", "fail", 1, Outcome.MISSES_THRESHOLDS),
+        ("web", "pass", 0, Outcome.RECOVERS),
+        ("all", "pass", 1, Outcome.RECOVERS),
+    ],
+)
+def test_derived_state_can_clear_a_drain_but_not_an_update(
+    target: str, status: str, checks: int, result: Outcome
+) -> None:
+    series = add_runs(get(target), Errors(3), part=Part())
+
+    series.add(Evidence(series.peak, [make_check("new", status)]))
+
+    row = series.row
+    assert (len(row.thresholds), row.result, row.has_hot_spot) == (checks, result, target == "web")
+
+
+def read_events(series: CaseSeries, key: str) -> list[dict[str, object]]:
+    return yaml.safe_load(series.describe_typical_run().set[key])
+
+
+def test_command_of_a_calculated_drain_gives_each_node_twice_its_time() -> None:
+    """A task is replaced in 10 s. The run lasts for another 10 s after the last step."""
+    series = find_series(screen(), "all")
+
+    assert read_events(series, "operations") == [
+        {"at": "5s", "drain": "worker-1"},
+        {"at": "25s", "activate": "worker-1"},
+        {"at": "26s", "drain": "worker-2"},
+        {"at": "46s", "activate": "worker-2"},
+        {"at": "47s", "drain": "worker-3"},
+        {"at": "67s", "activate": "worker-3"},
+    ]
+    assert series.describe_typical_run().set["duration"] == "78s"
+
+
+@pytest.mark.parametrize(
+    ("target", "event"),
+    [
+        ("worker-2", {"crash": "worker-2"}),
+        ("pay", {"degrade_task": "pay", "delay": "1d", "for": "30s"}),
+    ],
+)
+def test_command_of_a_calculated_row_has_its_fault(target: str, event: dict[str, str]) -> None:
+    assert read_events(get(target), "faults") == [{"at": "5s", **event}]
+
+
+def test_command_of_an_update_deploys_an_image_with_the_same_timings() -> None:
+    (operation,) = read_events(get("web"), "operations")
+
+    image = operation["update"]["web"]["image"]
+    assert (image["size"], image["startup_time"]) == ("250MB", "4s")
+    assert image["name"].endswith("-next")
+
+
+def test_command_of_a_simulated_row_repeats_the_run_nearest_to_the_mean() -> None:
+    series = add_runs(get("worker-2"), Errors(9), Errors(11), Errors(10))
+
+    typical = series.describe_typical_run()
+
+    assert (typical.run, typical.failed_requests) == (3, 2000)
+    assert read_events(series, "faults") == [{"at": "20s", "crash": "worker-2"}]
+    assert [(x.first_run, x.runs) for x in list_commands(series.during)] == [(1, 1), (2, 1), (3, 1)]
+
+
+def test_matrix_has_a_row_for_each_kind_of_event() -> None:
+    rows = {(row.kind, row.target) for row, _ in screen(SWARM).list_rows()}
+
+    assert rows == {
+        *(("node", name) for name in ("worker-1", "worker-2", "manager-1", "leader")),
+        *(("update", name) for name in ("web", "db", "admin")),
+        ("drain", "all"),
+        ("external", "pay"),
+    }

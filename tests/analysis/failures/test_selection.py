@@ -1,0 +1,316 @@
+"""Which rows of the failure matrix get runs, and how many, on made-up runs."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from netsim.analysis.experiment.effort import Effort
+from netsim.analysis.experiment.part import Part
+from netsim.analysis.failures.matrix import FailureMatrix
+from netsim.analysis.failures.runs import (
+    plan_final_state,
+    plan_first_run,
+    refine,
+    rule_out_rare_losses,
+)
+from netsim.analysis.failures.selection import list_by_priority, simulate_all, simulate_rows
+from netsim.analysis.failures.thresholds import decide_thresholds, estimate_thresholds_work_s
+from netsim.results.schema.outcome import Outcome
+from netsim.results.schema.summary import Summary
+from tests.analysis.failures.scenarios import PINNED_DB
+from tests.analysis.failures.scripted_matrix import (
+    Errors,
+    ScriptedRunner,
+    add_runs,
+    find_series,
+    make_base,
+    predict_utilization,
+    screen,
+)
+from tests.analysis.failures.test_availability_rules import SWARM
+from tests.analysis.failures.test_row_rules import make_check
+from tests.results import made_up
+
+NO_BUDGET = {"matrix_s": 0, "minor_rows_s": 0, "cheap_step_s": 0}
+LOSSLESS = {"thresholds": "[failure_matrix.update.web.failed_requests <= 0]"}
+FEW_FAILURES = {"thresholds": "[failure_matrix.update.failed_requests < 1000]"}
+AVAILABLE = {
+    "availability.node": "{mtbf: 999400s, mttr: 600s}",
+    "thresholds": "[users.availability > 99.9982%]",
+}
+CRASHES = ("worker-1", "worker-2", "leader", "manager-1")
+
+
+def count_runs(matrix: FailureMatrix) -> dict[str, int]:
+    return {x.case.description.target: len(x.figure_runs) for x in matrix.series if x.during}
+
+
+def list_statuses(matrix: FailureMatrix) -> list[str]:
+    return [each.status for each in matrix.list_checks()]
+
+
+@pytest.mark.parametrize(("utilization", "fifth"), [(0.5, "web"), (0.95, "manager-1")])
+def test_worst_of_each_kind_comes_first_and_then_a_nearly_full_swarm(
+    utilization: float, fifth: str
+) -> None:
+    *others, last = screen().series
+
+    ordered = list_by_priority([*others, predict_utilization(last, utilization)])
+
+    targets = [each.case.description.target for each in ordered]
+    assert targets[:5] == ["worker-1", "all", "db", "leader", fifth]
+
+
+@pytest.mark.parametrize(
+    ("effort", "targets"),
+    [
+        ({"budget_s": 0}, "worker-1"),
+        ({"matrix_s": 50}, "worker-1 all db leader"),
+        ({"minor_rows_s": 5.5}, "worker-1 all db leader web"),
+        ({"minor_rows_s": 50}, "worker-1 all db leader web worker-2 manager-1"),
+    ],
+)
+def test_rows_are_simulated_by_priority_and_the_worst_even_without_a_budget(
+    effort: dict[str, float], targets: str
+) -> None:
+    matrix = screen(**NO_BUDGET | effort)
+
+    simulate_rows(matrix)
+
+    assert count_runs(matrix) == dict.fromkeys(targets.split(), 1)
+
+
+@pytest.mark.parametrize(("budget_s", "method"), [(0, "screened"), (100, "simulated")])
+def test_calculated_row_that_has_become_the_worst_needs_a_budget(
+    budget_s: float, method: str
+) -> None:
+    matrix = screen(SWARM, budget_s=budget_s, **NO_BUDGET)
+    add_runs(find_series(matrix, "worker-2"), Errors(3))
+
+    simulate_rows(matrix)
+
+    assert find_series(matrix, "worker-1").row.method == method
+
+
+@pytest.mark.parametrize(("level", "runs"), [("quick", 1), ("full", 3)])
+def test_full_effort_averages_rows_whatever_that_costs(level: str, runs: int) -> None:
+    matrix = screen(level=level, **NO_BUDGET)
+    del matrix.series[1:]
+
+    simulate_rows(matrix)
+
+    assert count_runs(matrix) == {"worker-1": runs}
+
+
+@pytest.mark.parametrize(("margin", "runs"), [(0.05, 3), (0.15, 1)])
+def test_row_is_repeated_if_a_threshold_is_near_its_limit_afterward(
+    margin: float, runs: int
+) -> None:
+    matrix = screen(**NO_BUDGET | {"matrix_s": 50})
+    del matrix.series[1:]
+    check = make_check("new", "inconclusive").model_copy(update={"margin": margin})
+    add_runs(matrix.series[0], Errors(3), after=[check])
+
+    simulate_rows(matrix)
+
+    assert count_runs(matrix) == {"worker-1": runs}
+
+
+@pytest.mark.parametrize(("max_work_s", "runs"), [(3.9, 1), (4, 3)])
+def test_rows_with_a_comparable_figure_are_averaged_all_or_none(
+    max_work_s: float, runs: int
+) -> None:
+    """The update of web fails the requests of less than a quarter of a second."""
+    matrix = screen()
+    for target, for_s in {"leader": 0.1, "db": 1, "web": 0.1}.items():
+        add_runs(find_series(matrix, target), Errors(for_s)).work_s = 1
+
+    refine(matrix, matrix.series, max_work_s)
+
+    assert count_runs(matrix) == {"leader": runs, "db": runs, "web": 1}
+
+
+def test_update_is_repeated_only_while_it_has_failed_nothing() -> None:
+    matrix = screen(script=lambda *_: Errors())
+    cases = [add_runs(find_series(matrix, x), Errors(s)) for x, s in (("web", 0), ("db", 1))]
+
+    rule_out_rare_losses(matrix.runner, cases, 50)
+
+    assert count_runs(matrix) == {"web": 3, "db": 1}
+
+
+@pytest.mark.parametrize(
+    ("target", "work_s", "is_sticky", "method"),
+    [
+        ("web", 5, False, "simulated"),
+        ("web", 6, False, "estimated"),
+        ("web", 65, True, "simulated"),
+        ("web", 66, True, "estimated"),
+        ("worker-1", 66, False, "simulated"),
+    ],
+)
+def test_long_update_gets_a_part_and_later_if_its_harm_adds_up(
+    target: str, work_s: float, method: str, *, is_sticky: bool
+) -> None:
+    channel = {"load.users.connection": "{pool: 2, streams: 50}"}
+    matrix = screen(channel, only_updates=True) if is_sticky else screen()
+    series = replace(find_series(matrix, target), work_s=work_s)
+
+    plan_first_run(matrix.runner, series).simulate()
+
+    assert series.row.method == method
+
+
+def test_part_of_a_drain_is_followed_by_runs_of_the_placement_that_it_leaves() -> None:
+    """Swarm does not move tasks back, so the node that is drained last stays empty."""
+    matrix = screen()
+    drain = find_series(matrix, "all")
+    assert plan_final_state(matrix.runner, drain) is None
+    add_runs(drain, Errors(3), part=Part())
+
+    simulate_all(matrix, [drain])
+
+    placement = drain.final_state.metrics.model.placement
+    assert {*placement["web"], *placement["db"]} == {"worker-1", "worker-2"}
+    assert drain.row.imbalance.emptied_nodes == ("worker-3",)
+    assert plan_final_state(matrix.runner, drain) is None
+
+
+@pytest.mark.parametrize(("first_loss", "status", "runs"), [(4, "fail", 5), (99, "pass", 8)])
+def test_lossless_update_needs_eight_clean_runs(first_loss: int, status: str, runs: int) -> None:
+    matrix = screen(LOSSLESS, lambda _, index: Errors(3 * (index == first_loss)), only_updates=True)
+
+    decide_thresholds(matrix)
+
+    assert (list_statuses(matrix), count_runs(matrix)) == ([status], {"web": runs})
+
+
+@pytest.mark.parametrize(
+    ("web_s", "status", "runs"), [(2, "pass", 1), (3, "pass", 3), (11, "fail", 1)]
+)
+def test_row_is_repeated_only_within_a_factor_of_two_of_its_limit(
+    web_s: float, status: str, runs: int
+) -> None:
+    matrix = screen(
+        FEW_FAILURES,
+        lambda case, _: Errors(web_s if case.subject == "web" else 1),
+        only_updates=True,
+        **NO_BUDGET,
+    )
+    for series in matrix.series:
+        series.work_s = 0
+
+    decide_thresholds(matrix)
+
+    rows = matrix.add_to(Summary()).failure_matrix
+    assert (list_statuses(matrix), count_runs(matrix)) == ([status], {"web": runs, "db": 1})
+    assert [row.target for row in rows if row.fails_threshold] == ["web"] * (status == "fail")
+
+
+def test_threshold_without_a_budget_stays_undecided() -> None:
+    matrix = screen(LOSSLESS, only_updates=True, budget_s=0)
+
+    decide_thresholds(matrix)
+
+    assert (list_statuses(matrix), count_runs(matrix)) == (["inconclusive"], {})
+
+
+@pytest.mark.parametrize(("for_s", "status", "runs"), [(2, "pass", 1), (3, "inconclusive", 3)])
+def test_availability_needs_the_events_that_have_a_rate(for_s: int, status: str, runs: int) -> None:
+    """Six nodes may each cost 3 s in a million."""
+    matrix = screen(AVAILABLE, lambda *_: Errors(for_s), cheap_step_s=0)
+    assert estimate_thresholds_work_s(matrix) == len(CRASHES)
+
+    decide_thresholds(matrix)
+
+    assert (list_statuses(matrix), count_runs(matrix)) == ([status], dict.fromkeys(CRASHES, runs))
+    assert estimate_thresholds_work_s(matrix) == 0
+
+
+@pytest.mark.parametrize(
+    ("is_stopped", "note"), [(False, "matrix.some_screened"), (True, "matrix.interrupted")]
+)
+def test_summary_lists_the_rows_without_runs_by_their_risk(note: str, *, is_stopped: bool) -> None:
+    matrix = screen(SWARM)
+    matrix.series = [find_series(matrix, x) for x in ("admin", "web", "db", "worker-2")]
+    add_runs(matrix.series[-1], Errors(3))
+    matrix.runner.stop = lambda: is_stopped
+
+    summary = matrix.add_to(Summary())
+
+    assert [each.target for each in summary.failure_matrix_skipped] == ["db", "web", "admin"]
+    assert (summary.failure_matrix_note.code, summary.unreached_services) == (note, ("admin",))
+
+
+def test_calculated_crash_of_the_leader_ranks_above_that_of_a_follower() -> None:
+    matrix = screen()
+    add_runs(find_series(matrix, "manager-1"), Errors(50))
+
+    assert [row.target for row, _ in matrix.list_rows()[:3]] == ["leader", "manager-1", "worker-1"]
+
+
+def test_only_the_worst_crash_of_the_leader_is_listed() -> None:
+    matrix = screen({"services.db.placement.constraints": "[node.hostname == manager-2]"})
+
+    leaders = [row for row, _ in matrix.list_rows() if row.target == "leader"]
+
+    assert [(row.equivalent, row.result) for row in leaders] == [
+        (("manager-2",), Outcome.NO_RECOVERY)
+    ]
+
+
+def test_large_matrix_merges_similar_nodes_except_a_named_one() -> None:
+    """Each worker has a sidecar of its own, so no two run the same services."""
+    sidecars = {
+        f"services.s{k}": f"{{placement: {{constraints: [node.hostname == worker-{k}]}}}}"
+        for k in range(2, 8)
+    }
+    values = {
+        "nodes.worker.count": "7",
+        "services.web.replicas": "7",
+        "thresholds": "[failure_matrix.node.worker-4.errors_for < 9s]",
+    }
+
+    crashes = [x for x in screen(PINNED_DB | sidecars | values).series if x.case.nodes]
+
+    classes = {x.case.members: x.occurrences for x in crashes if "worker" in x.case.subject}
+    similar = tuple(f"worker-{k}" for k in (2, 3, 5, 6, 7))
+    assert classes == {("worker-1",): 1, ("worker-4",): 1, similar: 5}
+
+
+@pytest.mark.parametrize(("share", "rows"), [(0.04, ["db", "web"]), (0.06, [])])
+def test_swarm_that_fails_over_5_percent_with_all_nodes_up_gets_no_rows(
+    share: float, rows: list[str]
+) -> None:
+    runner = ScriptedRunner()
+    runner.calm = made_up.make_run(made_up.make_outage(0, 100, share))
+    base = make_base({})
+
+    matrix = FailureMatrix(runner, base, runner.decide(base), only_updates=True)
+
+    summary = matrix.add_to(Summary())
+    assert [row.target for row in summary.failure_matrix] == rows
+    assert (summary.failure_matrix_note.code == "matrix.already_failing") == (not rows)
+
+
+def test_costly_update_leaves_out_the_workloads_that_share_no_service() -> None:
+    """The clerks call db, as web does for the users."""
+    values = {
+        "services.admin": "{ports: ['81:80']}",
+        "services.desk": "{ports: ['82:80'], networks: [shop], calls: [{to: db}]}",
+        "load.staff": "{from: outside, to: 'admin:81', rate: 5/s}",
+        "load.clerks": "{from: outside, to: 'desk:82', rate: 5/s}",
+    }
+    runner = ScriptedRunner(effort=Effort(cheap_runs_s=0))
+    base = make_base(values)
+    workloads = dict.fromkeys(base.system.load, made_up.make_steady_requests())
+    runner.calm = made_up.make_busy_run(workloads=workloads)
+
+    matrix = FailureMatrix(runner, base, runner.decide(base), only_updates=True)
+
+    left_out = {x.case.subject: add_runs(x, Errors()).row.workloads_left_out for x in matrix.series}
+    assert left_out == {"admin": ("users", "clerks")} | dict.fromkeys(
+        ("web", "db", "desk"), ("staff",)
+    )
