@@ -18,7 +18,7 @@ from netsim.analysis.experiment.judging import (
 from netsim.analysis.experiment.peak_rules import choose_peak_base
 from netsim.analysis.experiment.rare_errors import bound_error_rates, count_runs_for_error_limits
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.experiment.stopping import StoppingRule
+from netsim.analysis.experiment.stopping import Stopping, StoppingRule
 from netsim.core.messages import message
 from netsim.network.model.entities import Model
 from netsim.results.schema.outcome import Outcome
@@ -186,3 +186,17 @@ def test_variant_that_cannot_be_deployed_fails_without_a_run(
     found = check_deployment(variant)
 
     assert (found and (found.status, found.obstacles)) == (obstacles and ("fail", obstacles))
+
+
+@pytest.mark.parametrize(("status", "is_short"), [("pass", True), ("inconclusive", False)])
+def test_large_scenario_keeps_its_short_runs_only_if_they_decide_it(
+    status: str, *, is_short: bool
+) -> None:
+    base = Experiment(
+        make_scenario("rate: 20000/s, connection: {pool: 50}", duration="", warmup="")
+    )
+    runner = StatusRunner(lambda _: status)
+
+    evidence = runner.decide(base, runner.choose_rule(base, None, Stopping()))
+
+    assert (evidence.scenario.duration < base.system.duration) == is_short

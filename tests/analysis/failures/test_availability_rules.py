@@ -186,3 +186,24 @@ def test_few_errors_last_if_the_load_balancer_never_finds_the_dead_node(
     (event,) = weigh(add_runs(find_series(matrix, "manager-1"), Errors(80, 0.005))).events
 
     assert event.downtime_s == near(downtime_s)
+
+
+def test_calculated_overload_fails_every_request_until_the_repair() -> None:
+    series = get("worker-2")
+    series.prediction = series.prediction._replace(
+        overload=made_up.make_cause("overload", "db/workers")
+    )
+
+    (event,) = weigh(add_runs(series, Errors(3), part=Part())).events
+
+    assert event.downtime_s == near(3 + 650 - 80)
+
+
+def test_lost_service_counts_in_full_if_its_requests_are_too_rare_to_show_that() -> None:
+    """One request fails in the run, which stands for 5 s at 0.2 req/s."""
+    matrix = screen(PINNED_DB | {"load.users.rate": "0.2/s"})
+    errors = Errors(0.1, 0.05, Outcome.FEWER_REPLICAS)
+
+    (event,) = weigh(add_runs(find_series(matrix, "worker-1"), errors)).events
+
+    assert (event.downtime_s, event.lasts_until_repair) == (near(5 + 600 + 30 + 7 - 80), True)

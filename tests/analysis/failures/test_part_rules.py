@@ -101,3 +101,17 @@ def test_clean_runs_miss_a_loss_in_at_most_5_percent(api: str, call: str, chance
     series = screen(api=api, call=call)
     runs = count_lossless_runs(series.screener.model, series.case, 1, 1000)
     assert (1 - chance) ** runs <= 0.05 < (1 - chance) ** (runs - 1)
+
+
+def test_update_is_cut_off_when_the_batch_after_its_part_begins() -> None:
+    def find_end_s(batches: Batches) -> int | None:
+        run: Any = SimpleNamespace(readings={})
+        for time_s in range(1, 40):  # Two tasks start every 5 s.
+            channel = SimpleNamespace(runtime_tasks=range(2 * (1 + time_s // 5)))
+            run.env = SimpleNamespace(now_ps=time_s * S)
+            run.swarm = SimpleNamespace(channel=channel)
+            if batches.has_enough(run):
+                return time_s
+        return None
+
+    assert [find_end_s(Batches(2, total, 4)) for total in (50, 4)] == [20, None]

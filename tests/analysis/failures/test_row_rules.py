@@ -10,8 +10,10 @@ import yaml
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.part import Part
 from netsim.analysis.experiment.replay import list_commands
+from netsim.analysis.failures.runs import plan_final_state
 from netsim.analysis.failures.series import CaseSeries
 from netsim.core.messages import message
+from netsim.network.model.entities import PlacedService
 from netsim.results.impact.harm import Scale, Segment
 from netsim.results.records.recovery_steps import (
     BALANCER_CHECK_SETTING,
@@ -259,3 +261,35 @@ def test_matrix_has_a_row_for_each_kind_of_event() -> None:
         ("drain", "all"),
         ("external", "pay"),
     }
+
+
+def test_drain_has_the_placement_that_its_run_leaves() -> None:
+    series = add_runs(find_series(screen(), "all"), Errors(3))
+    specs = series.screener.model.scenario.services
+    series.runs[0].record.final_services = {
+        name: PlacedService(spec, ("worker-2",) * spec.replicas) for name, spec in specs.items()
+    }
+
+    imbalance = series.row.imbalance
+
+    assert imbalance.emptied_nodes == ("worker-1", "worker-3")
+    assert (imbalance.max_tasks_before, imbalance.max_tasks_after) == (2, 4)
+
+
+@pytest.mark.parametrize(("max_age", "updated"), [("1h", ("db",)), ("5s", None)])
+def test_update_that_aligns_the_round_robins_is_followed_by_runs_of_the_hot_spot(
+    max_age: str, updated: tuple[str] | None
+) -> None:
+    """In the 90 s of the update, each node would have to connect to all nine tasks in turn."""
+    values = {
+        "services.db.replicas": "9",
+        "services.web.calls[0].connection": f"{{pool: 1, streams: 99, max_age: {max_age}}}",
+    }
+    matrix = screen(values, only_updates=True)
+    series = find_series(matrix, "db")
+
+    if plan := plan_final_state(matrix.runner, series):
+        plan.simulate()
+
+    assert (series.final_state and series.final_state.scenario.just_updated) == updated
+    assert not find_series(matrix, "web").leaves_hot_spot

@@ -314,3 +314,33 @@ def test_costly_update_leaves_out_the_workloads_that_share_no_service() -> None:
     assert left_out == {"admin": ("users", "clerks")} | dict.fromkeys(
         ("web", "db", "desk"), ("staff",)
     )
+
+
+def test_each_case_is_screened_at_the_peak_at_which_it_is_worst() -> None:
+    values = {
+        "services.admin": "{ports: ['81:80']}",
+        "load.users.rate": "{poisson: [[0s, 200/s], [1h, 20/s]]}",
+        "load.staff": "{from: outside, to: 'admin:81', rate: {poisson: [[0s, 3/s], [1h, 90/s]]}}",
+    }
+    runner = ScriptedRunner()
+    base = make_base(values)
+    workloads = dict.fromkeys(base.system.load, made_up.make_steady_requests())
+    runner.calm = made_up.make_busy_run(workloads=workloads)
+
+    matrix = FailureMatrix(runner, base, runner.decide(base), only_updates=True)
+
+    assert find_series(matrix, "web").peak.peak.rates == {"users": 200, "staff": 3}
+    assert find_series(matrix, "admin").peak.peak.rates == {"users": 20, "staff": 90}
+
+
+@pytest.mark.parametrize(("kind", "has_rows"), [("backlog", False), ("latency", True)])
+def test_overload_with_all_nodes_up_leaves_no_rows_but_a_missed_latency_does(
+    kind: str, monkeypatch: pytest.MonkeyPatch, *, has_rows: bool
+) -> None:
+    calm = screen().series[0].calm
+    failing = replace(calm, checks=[make_check("old", "fail", kind)])
+    monkeypatch.setattr("netsim.analysis.failures.series.judge_as", lambda *_: failing)
+
+    matrix = FailureMatrix(ScriptedRunner(), screen().base, calm, only_updates=True)
+
+    assert bool(matrix.series) == has_rows
