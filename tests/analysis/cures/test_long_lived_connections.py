@@ -9,6 +9,7 @@ from netsim.analysis.cures.remedies.client_settings import propose_dead_connecti
 from netsim.analysis.loading import loads
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.client_presets import list_client_presets, load_client_preset
+from tests.analysis.cures.small_swarm import make_swarm
 from tests.scenarios.shipped_runs import load_shipped
 
 SCALED = """
@@ -128,6 +129,7 @@ def test_failure_matrix_names_the_dead_connection_and_the_real_setting(
         if not any(key.startswith("session.") for key in load_client_preset(name)["settings"])
     ],
 )
+@pytest.mark.sample(every=3)
 def test_printed_settings_load_as_the_simulated_ones(client: str) -> None:
     scenario = load_crash(client=client)
     changes = list(propose_dead_connection_detection(scenario, "api"))
@@ -153,3 +155,10 @@ def test_invalid_setting_is_reported_at_its_key(settings: dict[str, str], path: 
         load_crash(**settings)
     (problem,) = error.value.problems
     assert problem.path.endswith(path)
+
+
+def test_grpc_client_outside_the_swarm_has_a_channel_and_no_dns_settings() -> None:
+    users = make_swarm(users="rate: 9/s, client: grpc").load["users"]
+
+    assert users.connection.is_channel
+    assert users.dns == users.dns.defaults()

@@ -73,6 +73,8 @@ def compute_client_preset(caller: dict[str, Any]) -> dict[str, Any]:
             for key in reversed(path.split(".")):
                 value = {key: value}
             defaults = merge_mappings(defaults, value)
+    if caller.get("from") == "outside":  # Such clients do not use Docker's DNS.
+        defaults.pop("dns", None)
     if "session" in defaults and "sessions" not in caller:
         text = f'the client "{name}" applies only to a workload with "sessions"'
         help = 'add "sessions" to the workload; a proxy passes sessions on without "client"'
