@@ -11,8 +11,10 @@ from netsim.analysis.cures.change import ScenarioChange, can_scale
 from netsim.analysis.cures.remedies.discovery import find_services_discovered_by_polling
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
+from netsim.scenario.call_graph import list_callers_of
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.safety import has_two_writers, is_singleton
+from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.events import parse_service_update
 from netsim.scenario.schema.lifecycle import Healthcheck
 from netsim.scenario.schema.root import Scenario
@@ -116,12 +118,18 @@ def propose_smaller_batches(scenario: Scenario, where: str) -> Iterator[Scenario
 def propose_serving_after_sigterm(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose that stopping tasks keep serving until no caller sends them requests."""
     if where in scenario.services and scenario.operations:
+        callers = [each for _, each in list_callers_of(scenario, where)]
+        if callers and all(map(_keeps_first_tasks, callers)):
+            return
         period_s = get_proposed("drain_time_s")
         if polled := find_services_discovered_by_polling(scenario).get(where):
-            if polled[1] == DISCOVERY_ONLY_AT_STARTUP:
-                return
             period_s = math.ceil(polled[1] / PS_PER_S + PROXY_TASK_LIST_UPDATE_DELAY_S)
         yield _change_shutdown(scenario, where, period_s)
+
+
+def _keeps_first_tasks(caller: ClientSpec) -> bool:
+    """Return whether a caller never stops sending to the tasks that it found at its start."""
+    return caller.to.is_tasks and getattr(caller, "discovery", None) == DISCOVERY_ONLY_AT_STARTUP
 
 
 def propose_graceful_shutdown(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
