@@ -57,6 +57,12 @@ containers:
 load: {users: {from: outside, to: "host-1:80", rate: {constant: 5/s}}}
 thresholds: [users.latency.p50 < 500ms]
 """
+CHATTY = {
+    "containers.web.calls[0].count": "30",
+    "external.directory.response_time": "20ms",
+    "load.users.rate": "{constant: 2/s}",
+    "warmup": "0s",
+}
 PEERS = """netsim: 1
 duration: 2s
 nodes: {host: {cores: 1}}
@@ -178,7 +184,7 @@ def test_slow_transfer_has_its_lowest_ceiling(overrides: dict[str, str], codes: 
     [
         ({}, []),
         ({"nodes.host.resolver.latency": "1s"}, ["dns"]),
-        ({"containers.web.calls[0].count": "90"}, ["external", "round_trips"]),
+        (CHATTY, ["external", "round_trips"]),
         ({"containers.web.work.io_wait": "1s"}, ["external", "service_time"]),
         ({"outside.rtt": "600ms"}, ["external", "client_rtt"]),
     ],

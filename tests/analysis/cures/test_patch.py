@@ -15,7 +15,7 @@ from netsim.analysis.cures.change import (
     change_replicas,
     change_workers,
 )
-from netsim.analysis.cures.patch import Patcher, convert_overrides_to_changes
+from netsim.analysis.cures.patch import Patcher, convert_overrides_to_changes, describe_edits
 from netsim.analysis.loading import load
 from netsim.core.errors import InputFileError
 from netsim.core.messages import message
@@ -71,7 +71,7 @@ def scenario(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Scenario:
     return load("swarm.yaml")
 
 
-@pytest.mark.slow
+@pytest.mark.sample("label", "workers")
 @pytest.mark.parametrize("name", ADDED_LINES)
 def test_change_alters_only_its_line(scenario: Scenario, name: str) -> None:
     propose, expected = ADDED_LINES[name]
@@ -203,3 +203,37 @@ def test_other_key_named_workers_can_be_removed(tmp_path: Path) -> None:
 
     assert edited.manual == ()
     assert list(edited.scenario.services["web"].software_options) == ["threads"]
+
+
+def test_version_of_a_stack_file_rises_for_a_key_that_needs_it(tmp_path: Path) -> None:
+    """Compose 3.4 added `update_config.order`."""
+    file = tmp_path / "stack.yml"
+    file.write_text('version: "3.3"\nservices:\n  web: {image: shop, ports: ["80:80"]}\n')
+    change = ScenarioChange.from_keys_and_value(
+        [("services", "web", "update_config", "order")],
+        "start-first",
+        message("change.start_first", service="web"),
+    )
+    patcher = Patcher(load(file))
+
+    ((old, new),) = patcher.list_raised_versions([change])
+
+    assert old == "3.3" < "3.4" <= new
+    assert not patcher.edit([change]).manual
+
+
+def test_recommendation_has_a_diff_for_the_files_and_a_manual_step_for_the_rest(
+    tmp_path: Path,
+) -> None:
+    file = tmp_path / "swarm.yaml"
+    file.write_text(
+        "netsim: 1\nnodes: {n: {role: manager}}\nservices:\n  web: {work: {backlog: 8}}\n"
+    )
+    scenario = load(file)
+    (backlog,) = propose("backlog", scenario, "web")
+
+    edits = describe_edits(scenario, change_replicas("web", 1, 3).combine(backlog))
+
+    assert edits["manual_steps"] == (backlog.title,)
+    assert "replicas: 3" in edits["diff"]
+    assert "4096" not in edits["diff"]

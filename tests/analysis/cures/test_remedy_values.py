@@ -5,53 +5,22 @@ A resource is sized to be 70% busy. A cause that was not measured needs twice th
 
 from __future__ import annotations
 
-from typing import Any
-
 import pytest
 import yaml
 
-from netsim.analysis.capacity.diagnosis import Diagnosis
 from netsim.analysis.cures.change import keep_managers_odd, propose_larger_machine
-from netsim.analysis.cures.remedies import propose_remedy
 from netsim.analysis.loading import loads
-
-UPDATE = "[{at: 1s, update: {web: {force: true}}}]"
-CRASH = "[{at: 1s, crash: app-1}]"
-
-
-def propose(
-    remedy: str,
-    web: str = "",
-    where: str = "web",
-    code: str = "",
-    scale: float = 2,
-    *,
-    call: str = "",
-    api: str = "",
-    app: str = "count: 4, cores: 2",
-    **sections: str,
-) -> list[dict[str, Any]]:
-    """Return the values of each change, by their paths without `services.`."""
-    lines = "".join(f"{key}: {value}\n" for key, value in sections.items())
-    scenario = loads(f"""netsim: 1
-nodes: {{manager: {{role: manager}}, app: {{{app}}}}}
-services:
-  web: {{ports: ["80:80"], calls: [{{to: api, {call}}}], {web}}}
-  api: {{{api}}}
-load: {{users: {{from: outside, to: "web:80", rate: 100/s}}}}
-{lines}""")
-    changes = propose_remedy(remedy, Diagnosis(scenario, code, where, scale=scale))
-    return [
-        {key.removeprefix("services."): yaml.safe_load(x) for key, x in each.cli_overrides.items()}
-        for each in changes
-    ]
+from tests.analysis.cures.small_swarm import (
+    CRASH,
+    UPDATE,
+    explain,
+    list_changes,
+    list_values,
+    propose,
+)
 
 
-def list_values(*args: Any, **options: Any) -> list[Any]:
-    return [value for change in propose(*args, **options) for value in change.values()]
-
-
-@pytest.mark.parametrize(("scale", "replicas"), [(1.01, 5), (1.6, 7), (3, 12)])
+@pytest.mark.parametrize(("scale", "replicas"), [(0.9, 5), (1.01, 5), (1.6, 7), (3, 12)])
 def test_replicas_grow_with_the_demand(scale: float, replicas: int) -> None:
     assert propose("replicas", "replicas: 4", scale=scale) == [{"web.replicas": replicas}]
 
@@ -102,8 +71,8 @@ def test_memory_limit_grows_from_the_base_if_that_exceeds_it() -> None:
 
 @pytest.mark.parametrize(("reserved", "expected"), [(2, ["0.8"]), (0.8, [])])
 def test_cpu_reservation_shrinks_to_the_work(reserved: float, expected: list[str]) -> None:
-    """Each of two tasks keeps 0.5 CPUs busy."""
-    web = f"replicas: 2, work: {{cpu: 10ms}}, resources: {{reservations: {{cpus: {reserved}}}}}"
+    """Each of three tasks keeps 0.5 CPUs busy."""
+    web = f"replicas: 3, work: {{cpu: 15ms}}, resources: {{reservations: {{cpus: {reserved}}}}}"
 
     assert list_values("cpu_reservation", web) == expected
 
@@ -161,7 +130,8 @@ def test_start_first_is_not_for_a_data_store(web: str, expected: list[str]) -> N
 
 
 @pytest.mark.parametrize(
-    ("replicas", "parallelism", "expected"), [(6, 3, [1]), (6, 1, []), (6, 0, [1]), (50, 10, [3])]
+    ("replicas", "parallelism", "expected"),
+    [(6, 3, [1]), (6, 1, []), (6, 0, [1]), (50, 10, [3]), (1, 3, [])],
 )
 def test_update_gets_small_batches_but_at_most_20(
     replicas: int, parallelism: int, expected: list[int]
@@ -177,6 +147,7 @@ def test_health_check_of_a_single_replica_comes_with_start_first() -> None:
 
     assert single[0]["web.update_config.order"] == "start-first"
     assert [list(each) for each in several] == [["web.healthcheck"]]
+    assert not propose("healthcheck", "healthcheck: {interval: 9s}")
 
 
 @pytest.mark.parametrize(("startup", "period"), [("40s", "80s"), ("1s", "30s")])
@@ -206,6 +177,9 @@ def test_grace_period_grows_to_a_minute_or_fourfold(old: str, new: str) -> None:
 
 def test_shutdown_ends_well_within_the_grace_period() -> None:
     assert list_values("graceful_shutdown", "stop_grace_period: 20s", operations=UPDATE) == ["10s"]
+    assert not propose("graceful_shutdown", "image: {shutdown_time: 5s}", operations=UPDATE)
+    assert not propose("graceful_shutdown", "stop_grace_period: 1s", operations=UPDATE)
+    assert not propose("graceful_shutdown")
 
 
 @pytest.mark.parametrize(
@@ -224,11 +198,14 @@ def test_only_a_task_with_nothing_to_finish_is_killed_sooner(web: str, expected:
 def test_faster_heartbeat_is_not_for_a_swarm_that_could_leave_data_behind() -> None:
     assert list_values("heartbeat", faults=CRASH) == ["2s"]
     assert not propose("heartbeat", api="storage: local", faults=CRASH)
+    assert not propose("heartbeat")
 
 
 def test_restart_policy_loses_each_of_its_limits() -> None:
     assert list_values("restart_policy", "restart_policy: {max_attempts: 3}") == [0]
-    assert list_values("restart_policy", "restart_policy: {condition: none}") == ["any"]
+    assert list_values("restart_policy", "restart_policy: {condition: none, max_attempts: 3}") == [
+        "any"
+    ]
     assert not propose("restart_policy")
 
 
@@ -237,6 +214,7 @@ def test_timeout_grows_until_it_is_four_times_the_response_time() -> None:
 
     assert list_values("timeout", api="work: {cpu: 1ms}", **options) == ["0.4s", "1.6s"]
     assert list_values("timeout", api="work: {io_wait: 200ms}", **options) == ["1.6s", "6.4s"]
+    assert list_values("timeout", api="work: {io_wait: 9s}", **options) == ["25.6s"]
 
 
 def test_only_callers_of_a_data_store_wait_for_its_restart() -> None:
@@ -257,13 +235,15 @@ def test_concurrency_limit_follows_square_root_staffing() -> None:
     """Twice 50, and three standard deviations of 10."""
     options = {"code": "concurrency_limit", "call": "limit: {concurrency: 50}"}
 
-    assert list_values("call_limit", **options) == [130]
+    assert list_values("call_limit", scale=1.2, **options) == [130]
 
 
 def test_rate_limit_grows_with_the_demand_and_allows_a_burst() -> None:
     options = {"where": "web", "code": "rate_limit", "call": "rate_limit: {rate: 40/s}"}
 
     assert list_values("call_limit", scale=3, **options) == ["120/s", 20]
+    options["call"] = "rate_limit: {rate: 40/s, burst: 35}, limit: {concurrency: 50}"
+    assert list_values("call_limit", **options) == ["80/s", 35]
 
 
 def test_pools_shrink_until_all_callers_fit_the_server() -> None:
@@ -308,6 +288,7 @@ def test_channel_to_a_vip_is_spread_over_the_tasks() -> None:
 
     assert list(change.values()) == ["tasks.api", "round_robin"]
     assert not propose("round_robin", where="api", call="connection: {pool: 5}")
+    assert not propose("round_robin", users=f"rate: 9/s, {call}")  # Outside clients see no tasks.
 
 
 def test_receive_queues_grow_to_one_for_each_core() -> None:
@@ -333,3 +314,194 @@ def test_machine_is_the_smallest_with_enough_cores_or_else_the_largest(
     (change,) = propose_larger_machine(scenario, "box", cores)
 
     assert change.cli_overrides == {"nodes.box.machine": machine}
+
+
+@pytest.mark.parametrize(
+    ("remedy", "web", "params"),
+    [
+        ("replicas", "replicas: 3", {"old": 3, "new": 6}),
+        ("spare_replicas", "replicas: 6", {"old": 6, "new": 9}),
+        ("first_replica", "replicas: 0", {"old": 0, "new": 1}),
+        ("workers", "work: {workers: 7}", {"old": 7, "new": 14}),
+        ("processes", "work: {threads: 3}", {"old": 3, "new": 6}),
+        ("backlog", "work: {backlog: 128}", {"old": 128, "new": 4096}),
+        ("cpu_limit", "resources: {limits: {cpus: 0.4}}", {"old": 0.4, "new": 0.8}),
+        (
+            "memory_limit",
+            "resources: {limits: {memory: 7MiB}}",
+            {"old_bytes": 7 << 20, "new_bytes": 14 << 20},
+        ),
+        (
+            "cpu_reservation",
+            "work: {cpu: 5ms}, resources: {reservations: {cpus: 2}}",
+            {"old": 2, "new": 0.8},
+        ),
+        (
+            "memory_reservation",
+            "memory: 20MiB, resources: {reservations: {memory: 90MiB}}",
+            {"old_bytes": 90 << 20, "new_bytes": 29 << 20},
+        ),
+        ("replicas_per_node", "placement: {max_replicas_per_node: 3}", {"old": 3, "new": 6}),
+        ("grace_period", "stop_grace_period: 20s", {"period_s": 80}),
+        ("graceful_shutdown", "stop_grace_period: 30s", {"period_s": 15}),
+        ("serve_after_sigterm", "stop_grace_period: 30s", {"period_s": 10}),
+        ("healthcheck", "replicas: 2, image: {startup_time: 45s}", {"period_s": 90}),
+        ("start_period", "healthcheck: {interval: 7s, retries: 3}", {"period_s": 42}),
+        (
+            "tolerant_check",
+            "healthcheck: {timeout: 25s, retries: 7}",
+            {"timeout_s": 50, "retries": 7},
+        ),
+        ("restart_delay", "restart_policy: {delay: 8s}", {"period_s": 1}),
+    ],
+)
+def test_instruction_has_the_figures_that_are_simulated(
+    remedy: str, web: str, params: dict[str, float]
+) -> None:
+    _, shown = explain(remedy, web, operations=UPDATE)
+
+    assert shown.items() >= (params | {"service": "web"}).items()
+
+
+@pytest.mark.parametrize(
+    "remedy",
+    [
+        "add_cpu_limit",
+        "cpu_limit",
+        "memory_limit",
+        "workers",
+        "processes",
+        "backlog",
+        "cpu_reservation",
+        "memory_reservation",
+        "first_replica",
+        "connections",
+        "smaller_pools",
+        "idle",
+        "timeout",
+        "start_period",
+        "start_interval",
+        "check_interval",
+        "tolerant_check",
+        "serve_after_sigterm",
+        "poll_faster",
+        "proxy_vip",
+        "resolve_again",
+        "mtu",
+        "gateway_ports",
+        "spines",
+        "open_firewall",
+    ],
+)
+def test_remedy_needs_the_setting_that_it_changes(remedy: str) -> None:
+    assert not propose(remedy, "work: {workers: 10000}")
+
+
+@pytest.mark.parametrize(
+    ("start", "expected"),
+    [("10s", {"start_interval": "1s", "start_period": "60s"}), ("60s", {"start_interval": "1s"})],
+)
+def test_frequent_checks_at_the_start_need_a_minute_of_start_period(
+    start: str, expected: dict[str, str]
+) -> None:
+    settings, _ = explain("start_interval", f"healthcheck: {{start_period: {start}}}")
+
+    assert settings == {f"web.healthcheck.{key}": value for key, value in expected.items()}
+
+
+@pytest.mark.parametrize(("interval", "expected"), [("6s", ["5s"]), ("5s", [])])
+def test_check_interval_only_gets_shorter(interval: str, expected: list[str]) -> None:
+    web = f"healthcheck: {{interval: {interval}, start_period: 2m}}"
+
+    assert list_values("check_interval", web) == expected
+
+
+def test_start_period_covers_the_image_of_a_later_update() -> None:
+    steps = "[{at: 1s, drain: app-1}, {at: 2s, update: {web: {image: {startup_time: 70s}}}}]"
+
+    assert list_values("start_period", "healthcheck: {interval: 5s}", operations=steps) == ["140s"]
+
+
+def test_overloaded_check_also_gets_twice_the_cpu_limit() -> None:
+    web = "healthcheck: {interval: 5s}, resources: {limits: {cpus: 0.7}}, work: {workers: 10000}"
+
+    plain, larger = propose("tolerant_check", web)
+
+    assert larger == plain | {"web.resources.limits.cpus": "1.4"}
+
+
+@pytest.mark.parametrize(
+    ("web", "operations", "expected"),
+    [
+        ("replicas: 2", UPDATE, ["stop-first"]),
+        ("replicas: 2", "[]", []),
+        ("singleton: true", "[]", ["stop-first"]),
+        ("storage: local", "[]", ["stop-first"]),
+    ],
+)
+def test_stop_first_is_for_an_update_or_a_service_that_must_be_alone(
+    web: str, operations: str, expected: list[str]
+) -> None:
+    web += ", update_config: {order: start-first}"
+
+    assert list_values("stop_first", web, operations=operations) == expected
+
+
+def test_global_service_is_updated_one_node_at_a_time() -> None:
+    web = "mode: global, update_config: {parallelism: 3}"
+
+    assert list_values("one_at_a_time", web, operations=UPDATE) == [1]
+
+
+def test_serving_after_sigterm_also_holds_for_the_image_of_an_update() -> None:
+    steps = (
+        "[{at: 1s, drain: app-1}, {at: 2s, update: {web: {image: {name: v2, shutdown_time: 1s}}}}]"
+    )
+
+    settings, _ = explain("serve_after_sigterm", operations=steps)
+
+    assert settings == {
+        "web.image.shutdown_time": "never",
+        "web.stop_grace_period": "10s",
+        "operations[1].update.web.image.shutdown_time": None,
+    }
+
+
+def test_standby_joins_a_database_on_another_node() -> None:
+    api = "software: postgres, placement: {constraints: [node.hostname == app-3]}"
+
+    (change,) = list_changes("standby", where="api", api=api, faults=CRASH)
+
+    added = {key: yaml.safe_load(text) for key, text in change.cli_additions.items()}
+    assert change.cli_overrides == {"services.web.calls[0].to": "api-cluster"}
+    assert added["services.api-standby"]["placement"] == {"constraints": ["node.hostname != app-3"]}
+    assert added["replica_sets.api-cluster"] == {
+        "members": ["api", "api-standby"],
+        "voters": [],
+        "failover": "30s",
+    }
+    assert not propose("standby", where="api", api=api)
+    assert not propose("standby", where="api", api=f"{api}, replicas: 2", faults=CRASH)
+    assert not propose("standby", faults=CRASH)
+
+
+@pytest.mark.parametrize(("old_ms", "expected"), [(30000, [5000]), (4000, [])])
+def test_sentinel_waits_five_seconds_unless_it_is_faster(old_ms: int, expected: list[int]) -> None:
+    options = f"software: sentinel, software_options: {{down_after_ms: {old_ms}}}"
+    sets = f"{{cache: {{members: [api], {options}}}}}"
+
+    values = list_values("faster_failover", where="cache", api="replicas: 3", replica_sets=sets)
+
+    assert values == expected
+
+
+def test_jobs_are_acknowledged_late_by_the_library_or_else_by_the_queue() -> None:
+    services = """{web: {ports: ['80:80']}, broker: {software: redis},
+        jobs: {consume: mail, software: celery}}"""
+
+    library, queue = propose(
+        "job_delivery", where="jobs", services=services, queues="{mail: {at: broker}}"
+    )
+
+    assert library["jobs.software_options.acks_late"] is True
+    assert queue == {"queues.mail.ack": "late", "queues.mail.redeliver": {"after": "30s"}}

@@ -12,7 +12,8 @@ from tests.helpers import simulate_with_log
 
 BURST_YAML = """
 netsim: 1
-duration: 20s
+duration: 8s
+warmup: 0s
 nodes: {host: {role: manager, cores: 4}}
 services:
   proxy: {ports: ["80:80"], software: nginx, calls: [{to: app}]}
@@ -22,7 +23,7 @@ load:
   users:
     from: outside
     to: "proxy:80"
-    rate: {constant: [[0s, 7/s], [2s, 7/s], [3s, 25/s], [6s, 25/s], [7s, 7/s]]}
+    rate: {constant: [[0s, 25/s], [2s, 25/s], [3s, 7/s]]}
     timeout: 1s
 """
 CPU_BOUND = {"services.app": "{work: {cpu: 100ms, threads: 1}}"}

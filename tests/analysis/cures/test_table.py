@@ -17,6 +17,7 @@ from netsim.report.messages import render
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.scenario.findings import load_finding_kinds
 from tests.analysis.cures.remedies import propose
+from tests.analysis.cures.small_swarm import list_changes, read_settings
 
 FILE = Path(__file__).parent / "odd_settings.yaml"
 KINDS = load_cause_kinds()
@@ -60,6 +61,64 @@ def test_options_of_a_row_give_what_is_simulated_and_are_proposed_once(name: str
     assert load(FILE, given | change.cli_overrides).model_dump() == changed.model_dump()
     assert all(map(render, (change.title, *change.list_notes())))
     assert propose(name, changed, "") == []
+
+
+@pytest.mark.parametrize(
+    ("name", "parts", "expected"),
+    [
+        (
+            "usual_restart_delay",
+            {"api": "restart_policy: {delay: 6s}"},
+            {"api.restart_policy.delay": "5s"},
+        ),
+        ("usual_restart_delay", {"api": "restart_policy: {delay: 4s}"}, None),
+        (
+            "rarer_checks",
+            {"api": "healthcheck: {interval: 4s}"},
+            {"api.healthcheck.interval": "5s"},
+        ),
+        ("rarer_checks", {"api": "healthcheck: {interval: 6s}"}, None),
+        ("max_age", {"call": "connection: {pool: 3}"}, {"web.calls[0].connection.max_age": "5s"}),
+        ("max_age", {"call": "connection: {pool: 3}, discovery: 9s"}, None),
+        ("max_age", {"call": "connection: new"}, None),
+        (
+            "least_connections",
+            {"call": "discovery: 9s"},
+            {"web.calls[0].algorithm": "least-connections"},
+        ),
+        ("least_connections", {}, None),
+        ("reuse_time_wait", {}, {"web.sysctls.tcp_tw_reuse": 1}),
+        (
+            "receive_buffer",
+            {"load": "{logs: {from: web, to: api, rate: 9/s, datagram: 90B}}"},
+            {"api.work.receive_buffer": "8MiB"},
+        ),
+        ("receive_buffer", {}, None),
+        ("ring", {"where": "app-1"}, {"nodes.app.nic.ring": 4096}),
+        (
+            "longer_connect_timeout",
+            {"where": "web", "users": "rate: 9/s, connect_timeout: 9ms"},
+            {"load.users.connect_timeout": "1s"},
+        ),
+        ("call_retries", {"where": "web"}, None),
+    ],
+)
+def test_row_applies_in_its_scope_and_on_one_side_of_its_bound(
+    name: str, parts: dict[str, str], expected: dict[str, object] | None
+) -> None:
+    changes = list_changes(name, **{"where": "api"} | parts)
+
+    assert [read_settings(each) for each in changes] == ([expected] if expected else [])
+
+
+def test_instruction_of_a_row_names_the_callers_callees_and_settings() -> None:
+    (change,) = list_changes("call_retries", where="")
+
+    assert change.title.params == {
+        "names": ("web",),
+        "callees": ("api",),
+        "settings": ("retries: 2", "connect_timeout: 250ms"),
+    }
 
 
 def test_setting_that_docker_refuses_is_not_proposed() -> None:

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.analysis.cures.worth import is_worth_recommending
+from netsim.analysis.cures.worth import is_worth_recommending, reduces_harm
 from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate
+from netsim.results.schema.other_work import JobImpact
 from netsim.results.schema.summary import Performance
 from netsim.results.thresholds.verdict import (
     build_condition_verdict,
     judge_estimate_against_threshold,
 )
 from netsim.scenario.thresholds import Threshold
+from tests.results.made_up import make_cause
 
 LATENCY = Threshold("p99 < 800ms", "workload", "users", "latency", "p99", "<", 0.8)
 ERRORS = Threshold("errors < 1%", "workload", "users", "errors", "", "<", 0.01)
@@ -89,3 +91,64 @@ def test_max_load(before: float, after: float, *, is_worth: bool) -> None:
     old, new = (Performance(factor=Estimate(factor)) for factor in (before, after))
 
     assert is_worth_recommending(old, new) == is_worth
+
+
+def test_max_load_without_a_failing_load_counts_with_its_lower_end() -> None:
+    low, high = (Performance(factor=Estimate(None, bound)) for bound in (2.0, 3.0))
+
+    assert is_worth_recommending(low, high)
+    assert not is_worth_recommending(high, low)
+
+
+def test_default_threshold_must_not_break() -> None:
+    text = message("implicit.healthy")
+    missed, met = ([build_condition_verdict("health", "healthy", text, x)] for x in (text, None))
+
+    assert not is_worth_recommending(
+        measure(2.0, default_thresholds=met), measure(0.1, default_thresholds=missed)
+    )
+
+
+@pytest.mark.parametrize(("p99_s", "is_worth"), [(0.7, True), (1.9, False)])
+def test_change_that_passes_may_lose_more_requests_in_an_event(
+    p99_s: float, *, is_worth: bool
+) -> None:
+    before, after = measure(2.0, failed_requests=100), measure(p99_s, failed_requests=900)
+
+    assert is_worth_recommending(before, after, passes=True) == is_worth
+    assert not is_worth_recommending(before, after)
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "runs", "helps"),
+    [
+        (("recovered", 900), ("recovered", 590), 1, True),
+        (("recovered", 900), ("recovered", 610), 1, False),
+        (("recovered", 9), ("recovered", 4), 1, False),  # The difference has a deviation of 3.6.
+        (("recovered", 9), ("recovered", 4), 3, True),
+        (("not_recovered", 9), ("degraded", 90), 1, True),
+        (("recovered", 900), ("degraded", 9), 1, False),
+        (("recovered", 900), (None, 9), 1, True),
+    ],
+)
+def test_step_must_end_lasting_damage_or_clearly_remove_a_third_of_the_harm(
+    before: tuple, after: tuple, runs: int, *, helps: bool
+) -> None:
+    old, new = (Performance(outcome=state, failed_requests=n) for state, n in (before, after))
+
+    assert reduces_harm(old, new, None, runs) == helps
+
+
+@pytest.mark.parametrize(("outcome", "helps"), [("degraded", True), ("not_recovered", False)])
+def test_lost_jobs_count_instead_of_requests_for_their_cause(outcome: str, *, helps: bool) -> None:
+    old, new = (
+        Performance(
+            outcome=state,
+            failed_requests=50,
+            jobs=JobImpact(lost=lost, redelivered=0, longest_redelivery_s=0),
+        )
+        for state, lost in (("recovered", 5), (outcome, 3))
+    )
+
+    assert reduces_harm(old, new, make_cause("jobs_lost"), 1) == helps
+    assert is_worth_recommending(old, new, make_cause("jobs_lost")) == helps
