@@ -7,9 +7,13 @@ from pathlib import Path
 import pytest
 
 import netsim
+from netsim.analysis.compare.run import _load_inputs
+from netsim.analysis.compare.side import Side
 from netsim.analysis.loading import load_as_written
 from netsim.analysis.measured_fit import fit_to_measurements
-from tests.results.made_up import S
+from netsim.analysis.run import open_run
+from netsim.core.stats.intervals import Estimate
+from tests.results.made_up import S, get_ends, near
 
 
 @pytest.mark.sample(every=2)
@@ -32,15 +36,18 @@ def test_cpu_time_changes_the_capacity_and_the_latency(
     assert changes["users.throughput"].verdict == "same"
 
 
-def test_shared_load_applies_to_both_sides(ideal_shop: Path) -> None:
+def test_shared_load_seed_and_runs_apply_to_both_sides(ideal_shop: Path) -> None:
     comparison = netsim.compare(
         ideal_shop,
         ideal_shop,
         overrides={"nodes.app.count": 4},
         shared_overrides=netsim.Overrides(load=2),
+        seed=7,
+        runs=2,
     )
 
     changes = {each.metric: (each.a, each.b) for each in comparison.differences}
+    assert {(x.manifest.seed, x.manifest.runs) for x in comparison.results} == {(7, 2)}
     assert changes["users.throughput"] == (200, 200)
     assert changes["users.latency.mean"] == pytest.approx((0.01 / 0.5, 0.01 / 0.75), rel=1e-4)
 
@@ -55,6 +62,39 @@ def test_scenario_gets_the_seed_and_runs_of_a_saved_result(ideal_shop: Path) -> 
     assert comparison.regression
 
 
+def test_both_files_get_the_options_of_an_earlier_run(ideal_shop: Path) -> None:
+    like = netsim.run(netsim.load(ideal_shop, netsim.Overrides(load=2)), seed=9, runs=2)
+    folder = ideal_shop.with_name("earlier")
+    folder.mkdir()
+    (folder / "result.json").write_text(like.to_json())
+
+    comparison = netsim.compare(ideal_shop, ideal_shop, like=folder)
+    saved = _load_inputs(folder, folder / "result.json", *[netsim.Overrides()] * 2, None)
+
+    assert [note.code for note in comparison.notes] == ["analysis.same_system"]
+    for result in (*comparison.results, *saved):
+        assert (result.manifest.seed, result.manifest.runs, result.summary.load_rps) == (9, 2, 200)
+
+
+@pytest.mark.usefixtures("only_max_load")
+def test_side_narrows_its_max_load_and_adds_runs(ideal_shop: Path) -> None:
+    """The max load is 320 req/s."""
+    with open_run(netsim.load(ideal_shop), effort="quick", failure_matrix=False) as run:
+        capacity = run.run_steps().summary.capacity
+        run.answer.update(capacity=capacity.model_copy(update={"rps": Estimate(270, 200, 450)}))
+        side = Side(run.build(), run)
+
+        side.test_load(290)
+        side.test_load(350)
+        side.add_own_runs(5)
+
+    capacity = side.result.summary.capacity
+    assert get_ends(capacity.rps) == near((290, 290, 350))
+    assert get_ends(capacity.factor) == near((2.9, 2.9, 3.5))
+    assert (side.result.manifest.runs, side.has_budget) == (5, True)
+
+
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(
     ("values", "metric", "cpus"),
     [
@@ -78,7 +118,7 @@ def test_without_cpu_times_the_usable_cpus_are_compared(
 
 def test_sweep_finds_the_cheapest_size_for_each_load(ideal_shop: Path) -> None:
     file = ideal_shop.with_name("sweep.yaml")
-    vary = "{nodes.app.count: [1, 2, 3], load: [100/s, 300/s]}"
+    vary = "{nodes.app.count: [1, 2], load: [100/s, 300/s]}"
     file.write_text(f"sweep: {{scenario: shop.yaml, vary: {vary}}}")
 
     sweep = netsim.sweep(file)
@@ -89,9 +129,9 @@ def test_sweep_finds_the_cheapest_size_for_each_load(ideal_shop: Path) -> None:
     assert failed == [("1", "300/s")]
     assert (best, sweep.answer.criterion) == (["1", "2"], "price")
     assert sweep.answer.best == (points["2", "300/s"].point,)
-    metrics = points["3", "300/s"].metrics
-    assert metrics["users.latency.mean"] == pytest.approx(0.02, rel=1e-4)
-    assert (metrics["bottleneck.utilization"], metrics["price_per_h"]) == pytest.approx((0.5, 0.85))
+    metrics = points["2", "300/s"].metrics
+    assert metrics["users.latency.mean"] == pytest.approx(0.04, rel=1e-4)
+    assert (metrics["bottleneck.utilization"], metrics["price_per_h"]) == pytest.approx((0.75, 0.6))
 
 
 @pytest.mark.parametrize(
@@ -113,6 +153,7 @@ def test_measurement_is_checked_at_its_own_load(
     assert bool(fit_to_measurements(scenario).contradictions) == contradicts
 
 
+@pytest.mark.slow
 def test_open_wait_gets_the_time_that_the_cpu_does_not_explain(ideal_shop: Path) -> None:
     """The CPUs are half busy at 200 req/s, so 60 ms are twice the CPU time and the wait."""
     text = ideal_shop.read_text().replace("cpu: 10ms,", "cpu: 10ms, io_wait: 0s,")

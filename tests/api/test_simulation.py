@@ -6,14 +6,16 @@ import math
 import traceback
 from collections.abc import Callable, Iterator
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 import simpy
+import yaml
 
 import netsim
 from netsim.analysis.loading import loads
 from netsim.scenario.schema.events import OperationSpec
-from netsim.scenario.schema.fault_spec import FAULT_KINDS
+from netsim.scenario.schema.fault_spec import FAULT_KINDS, FaultSpec
 from tools.examples import EXAMPLE_FILES
 
 Process = Iterator[simpy.Event]
@@ -107,7 +109,7 @@ SLOW_CASES = [
     ("faults", "crash: leader, for: 5s", lambda sim: sim.crash("leader", duration_s=5)),
     ("faults", "restart_daemon: worker-1", lambda sim: sim.restart_daemon("worker-1")),
     ("faults", "reboot: worker-1", lambda sim: sim.reboot("worker-1")),
-    ("faults", "kill_daemon: worker-1, for: 9s", lambda s: s.kill_daemon("ant", duration_s=9)),
+    ("faults", "kill_daemon: ant, for: 9s", lambda s: s.kill_daemon("ant", duration_s=9)),
     ("faults", "link_down: ant, one_way: true", lambda s: s.link_down("ant", one_way=True)),
     (
         "faults",
@@ -152,6 +154,46 @@ SLOW_CASES = [
 ]
 
 
+#: These are not simulated, because `SWARM` lacks what they need or they only add options.
+FURTHER_CASES = [
+    (
+        "faults",
+        "link_down: a, cable: 2, for: 3s",
+        lambda s: s.link_down("a", cable=2, duration_s=3),
+    ),
+    ("faults", "restart_vpn: a, for: 3s", lambda sim: sim.restart_vpn("a", duration_s=3)),
+    (
+        "faults",
+        "block: a, traffic: gossip, one_way: true",
+        lambda s: s.block("a", "gossip", one_way=True),
+    ),
+    ("faults", "partition: [[ant], [bee]]", lambda sim: sim.partition("ant", "bee")),
+    (
+        "faults",
+        "switch_down: spine-1, silent: true",
+        lambda s: s.switch_down("spine-1", silent=True),
+    ),
+    ("faults", "unhealthy: a.2, delay: 4s", lambda sim: sim.unhealthy("a.2", delay_s=4)),
+    ("faults", "degrade_task: a.2, refuse: true", lambda sim: sim.degrade_task("a.2", refuse=True)),
+    ("faults", "random: a, mtbf: 9s, mttr: 4s", lambda sim: sim.random("a", mtbf_s=9, mttr_s=4)),
+    ("faults", "slow_disk: a, delay: 2s", lambda sim: sim.slow_disk("a", delay_s=2)),
+    ("operations", "reload: web", lambda sim: sim.reload("web")),
+    ("operations", "connect: {cron: spare}", lambda sim: sim.connect("cron", "spare")),
+]
+
+
+def test_method_starts_the_same_event_as_the_entry_in_yaml() -> None:
+    sim = object.__new__(netsim.Simulation)
+    for key, entry, action in (*FAST_CASES[1:], *SLOW_CASES, *FURTHER_CASES):
+        with patch.object(sim, "_start_event") as start:
+            action(sim)
+
+        given_key, given = start.call_args.args
+        parse = (FaultSpec if key == "faults" else OperationSpec).model_validate
+        expected = parse(yaml.safe_load(f"{{at: 1s, {entry}}}"))
+        assert (given_key, parse({"at": "1s", **given})) == (key, expected)
+
+
 @pytest.mark.full
 @pytest.mark.parametrize(
     ("key", "entry", "action"),
@@ -181,9 +223,8 @@ def test_requests_fail_until_their_container_is_connected_to_another_network() -
     assert sim.env.run(until=sim.request("jobs")).ok
 
 
-@pytest.mark.slow
 def test_swarm_events_occur_at_the_times_in_the_result() -> None:
-    sim = create(SWARM, {"duration": "90s", "load.users.rate": "1/s"})
+    sim = create(SWARM, {"duration": "90s", "load": "{}", "services.web.healthcheck": None})
     seen: dict[str, tuple[float, object]] = {}
 
     def wait(name: str, event: simpy.Event) -> Process:
@@ -229,6 +270,9 @@ def test_simultaneous_requests_to_one_worker_finish_one_service_time_apart() -> 
     # Two round trips of 2 ms connect and carry the request. The network stack adds under 1 ms.
     assert latencies_s == pytest.approx([0.014, 0.024, 0.034, 0.044], abs=0.001)
     assert result.workload_metrics["users"].completed == 4
+    assert all(response.ok for _, response in responses)
+    web = sim.services["web"]
+    assert (web.received_requests, web.worker_busy_s) == pytest.approx((4, 0.04), rel=0.05)
 
 
 @pytest.mark.slow
@@ -244,10 +288,10 @@ def test_request_to_a_crashed_node_ends_with_its_timeout() -> None:
 @pytest.mark.sample("constant")
 @pytest.mark.parametrize("arrivals", ["poisson", "constant"])
 def test_set_load_gives_the_same_result_as_steps_in_the_rate_profile(arrivals: str) -> None:
-    sim = create(ONE_SERVER, {"load.users.rate": {arrivals: [["0s", "10/s"], ["8s", "26/s"]]}})
-    for at_s, rate_per_s in ((4, 50), (9, 0), (12, 5)):
+    sim = create(ONE_SERVER, {"load.users.rate": {arrivals: [["0s", "1/s"], ["8s", "5/s"]]}})
+    for at_s, rate_per_s in ((4, 8), (9, 0), (12, 2)):
         call_at(sim, at_s, lambda rate=rate_per_s: sim.set_load("users", rate_per_s=rate))
-    steps = [(0, 10), (4, 18), (4, 50), (9, 50), (9, 0), (12, 0), (12, 5)]
+    steps = [(0, 1), (4, 3), (4, 8), (9, 8), (9, 0), (12, 0), (12, 2)]
     profile = {arrivals: [[f"{at_s}s", f"{rate}/s"] for at_s, rate in steps]}
     expected = create(ONE_SERVER, {"load.users.rate": profile}).run()
     assert get_measurements(sim.run()) == get_measurements(expected)
@@ -268,9 +312,9 @@ def test_throughput_follows_the_number_of_users() -> None:
     assert sent == pytest.approx([80, 8, 32], rel=0.05)
 
 
-@pytest.mark.slow
 def test_live_counters_end_at_the_values_in_the_result() -> None:
-    sim = create(ONE_SERVER, {"load.users.rate": "95/s", "load.users.timeout": "100ms"})
+    overload = {"duration": "1s", "load.users.rate": "110/s", "load.users.timeout": "50ms"}
+    sim = create(ONE_SERVER, overload | {"warmup": "0s"})
     metrics = sim.run().workload_metrics["users"]
     live = sim.workloads["users"]
     assert (live.sent, live.completed, live.failed, live.in_flight) == (

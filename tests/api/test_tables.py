@@ -11,8 +11,8 @@ from tests.report.simulated_results import simulate
 
 SHOP = """
 netsim: 1
-duration: 4s
-warmup: 1s
+duration: 2s
+warmup: 200ms
 runs: 2
 nodes: {node: {role: manager, cores: 4}}
 queues: {jobs: {at: broker}}
@@ -37,9 +37,8 @@ def result() -> netsim.Result:
     return netsim.run(loads(SHOP), effort="verdict")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
-    "name", ["routes", "latency_breakdown", "services", "queues", "thresholds"]
+    "name", ["routes", "latency_breakdown", "services", "queues", "thresholds", "backends"]
 )
 def test_table_has_only_scalar_cells(result: netsim.Result, name: str) -> None:
     cells = result.table(name).to_numpy().ravel()
@@ -48,7 +47,6 @@ def test_table_has_only_scalar_cells(result: netsim.Result, name: str) -> None:
     assert all(isinstance(cell, str | int | float | None) for cell in cells.tolist())
 
 
-@pytest.mark.slow
 def test_routes_are_rows_instead_of_columns(result: netsim.Result) -> None:
     routes = result.table("routes").set_index(["workload", "route"])
 

@@ -34,8 +34,10 @@ def test_junit_cases_point_to_the_lines_of_the_thresholds() -> None:
     assert [case.find("skipped") is not None for case in cases] == [False, False, True]
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("command", [RUN, "compare tiny.yaml tiny.yaml --quiet"])
+@pytest.mark.sample("run")
+@pytest.mark.parametrize(
+    "command", [RUN, "compare tiny.yaml tiny.yaml --quiet"], ids=["run", "compare"]
+)
 def test_summary_is_written_to_the_file_and_appended_to_the_job_summary(
     monkeypatch: pytest.MonkeyPatch, command: str
 ) -> None:
@@ -74,15 +76,15 @@ def test_no_annotations_are_printed_outside_github() -> None:
 def test_annotations_go_to_standard_error(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("GITHUB_ACTIONS", "true")
 
-    result = invoke(RUN)
+    result = invoke(f"{RUN} --sarif out.sarif")
 
+    assert json.loads(Path("out.sarif").read_text(encoding="utf-8"))["runs"]
     annotations = result.stderr.splitlines()
     assert result.stdout == ""
     assert [line.split()[0] for line in annotations[:2]] == ["::error", "::warning"]
     assert f"file=sub dir/tiny.yaml,line={FIRST_THRESHOLD_LINE},col=5," in annotations[0]
 
 
-@pytest.mark.slow
 def test_scenario_problems_become_annotations(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("GITHUB_ACTIONS", "true")
     Path("bad.yaml").write_text("netsim: 1\nnodes: {m: {role: manager, cors: 2}}\n")

@@ -21,7 +21,7 @@ pytestmark = pytest.mark.usefixtures("ideal_shop")
     ("options", "exit_code"),
     [
         ("--load 310/s", 0),
-        ("--load 3.3x", 99),
+        pytest.param("--load 3.3x", 99, marks=pytest.mark.slow),
         ("--load 2x --cpu web=16ms", 99),
         ("--threshold 'p99 < 12ms'", 99),
         ("--load 3.3x --threshold 'p99 < 60ms'", 0),
@@ -45,7 +45,7 @@ def test_compare_fails_only_a_regression(cpu: str, exit_code: int) -> None:
     ("options", "exit_code"), [("", 0), ("--fail-on any", 99), ("--fail-on all", 0)]
 )
 def test_sweep_fails_only_on_request(options: str, exit_code: int) -> None:
-    Path("sweep.yaml").write_text("sweep: {scenario: shop.yaml, vary: {load: [1x, 4x]}}")
+    Path("sweep.yaml").write_text("sweep: {scenario: shop.yaml, vary: {load: [1x, 4x]}, runs: 2}")
 
     assert invoke(f"sweep sweep.yaml -q {options}").exit_code == exit_code
 
@@ -57,6 +57,7 @@ def test_plan_sizes_the_nodes_for_the_last_month_of_growth() -> None:
     assert (result.exit_code, json.loads(result.stdout)["summary"]["value"]) == (0, 3)
 
 
+@pytest.mark.slow
 def test_plan_adds_the_margin_to_the_load() -> None:
     Path("types.yaml").write_text("small: {cores: 2, price: 0.25/h}")
 

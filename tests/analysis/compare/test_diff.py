@@ -11,6 +11,9 @@ import netsim
 from netsim.analysis.compare.diff import compare_results
 from netsim.analysis.compare.result import ComparisonData, MetricChange
 from netsim.results.result import ResultData
+from netsim.results.schema.base import SampledEstimate
+from netsim.results.schema.failovers import FailoverMetrics
+from netsim.results.schema.summary import Summary
 from tests.analysis.sample_results import scale_samples
 from tests.results.fake_results import make_result
 
@@ -121,7 +124,11 @@ def test_large_noisy_change_is_a_possible_regression(baseline: ResultData) -> No
 def test_completion_rate_is_judged_instead_of_throughput_if_load_differs(
     baseline: ResultData,
 ) -> None:
-    factors = {"workloads.users.throughput_per_s": 2.0, "workloads.users.offered_per_s": 3.0}
+    factors = {
+        "workloads.users.throughput_per_s": 2.0,
+        "workloads.users.offered_per_s": 3.0,
+        P99: 1.5,
+    }
     inputs = deepcopy(baseline.inputs)
     inputs["load"]["users"]["rate"] = "300/s"
     changed = scale_samples(baseline, factors).model_copy(update={"inputs": inputs})
@@ -129,7 +136,9 @@ def test_completion_rate_is_judged_instead_of_throughput_if_load_differs(
     changes = index_changes(compare_results(baseline, changed))
 
     assert changes["users.throughput"].verdict == "changed"
-    assert changes["users.completion_rate"].verdict == "worse"
+    assert (
+        changes["users.completion_rate"].verdict == changes["users.latency.p99"].verdict == "worse"
+    )
     assert changes["users.completion_rate"].b == pytest.approx(2 / 3, rel=0.01)
 
 
@@ -242,3 +251,175 @@ def test_cpu_change_below_one_percentage_point_is_no_regression(baseline: Result
     comparison = compare_results(idle, scale_samples(idle, {"nodes.worker-1.cpu": 1.2}))
 
     assert index_changes(comparison)["nodes.worker-*.cpu"].verdict == "same"
+
+
+def with_samples(result: ResultData, path: str, values: list[float]) -> ResultData:
+    return result.model_copy(update={"samples": {path: values}})
+
+
+@pytest.mark.parametrize(
+    ("path", "before", "after", "verdict", "is_open"),
+    [
+        ("latency_s.p99", [0.2], [0.23], "unclear", False),
+        ("latency_s.p99", [0.2], [0.25], "unclear", True),
+        ("latency_s.p99", [0.2], [0.12], "unclear", False),
+        ("latency_s.p99", [0.2], [0.41], "worse", False),
+        ("latency_s.p999", [0.2], [0.9], "unclear", False),  # A few requests decide it.
+        ("jitter_s", [0.2], [0.3], "unclear", False),
+        ("error_rate", [0.002], [0.009], "unclear", False),  # Less than a percentage point.
+        ("error_rate", [0.04], [0.06], "unclear", True),
+        ("error_rate", [0.002], [0.02], "worse", False),
+        # With four runs, the means must double, and the runs must lie apart.
+        ("latency_s.p99", [2, 3, 2, 3], [4, 12, 4, 12], "worse", False),
+        ("latency_s.p99", [2, 3, 2, 3], [2.5, 12, 4, 12], "unclear", True),
+        ("latency_s.p99", [2, 3, 2, 3], [4, 12, 12], "unclear", True),
+    ],
+)
+def test_large_change_of_a_steady_metric_is_undecided_until_it_doubles(
+    baseline: ResultData,
+    path: str,
+    before: list[float],
+    after: list[float],
+    verdict: str,
+    *,
+    is_open: bool,
+) -> None:
+    sides = (with_samples(baseline, f"workloads.users.{path}", each) for each in (before, after))
+
+    comparison = compare_results(*sides)
+
+    (change,) = comparison.differences
+    assert (change.verdict, comparison.inconclusive) == (verdict, is_open)
+    assert change.runs == len(after)
+
+
+def with_recovery(result: ResultData, fault: str, *times_s: float) -> ResultData:
+    unknown = SampledEstimate.from_samples([None] * len(times_s))
+    milestones = dict.fromkeys(FailoverMetrics.model_fields, unknown)
+    milestones |= {"fault": fault, "recovered_s": SampledEstimate.from_samples(times_s)}
+    failovers = [FailoverMetrics.model_construct(**milestones)]
+    summary = Summary(unknowns=("load",))
+    return result.model_copy(update={"failovers": failovers, "summary": summary})
+
+
+@pytest.mark.parametrize(
+    ("before_s", "after_s", "verdict", "is_open"),
+    [
+        ([10, 12, 11], [14, 16.1, 15], "worse", False),
+        ([10], [14], "unclear", False),
+        ([10], [16], "unclear", True),
+        ([2], [4], "unclear", False),  # It has doubled, but by less than 3 s.
+    ],
+)
+def test_recovery_time_is_compared_even_at_an_assumed_load(
+    baseline: ResultData,
+    before_s: list[float],
+    after_s: list[float],
+    verdict: str,
+    *,
+    is_open: bool,
+) -> None:
+    sides = (with_recovery(baseline, "crash worker-1", *each) for each in (before_s, after_s))
+
+    comparison = compare_results(*sides)
+
+    (change,) = comparison.differences
+    assert (change.metric, change.verdict) == ("failover.recovered", verdict)
+    assert comparison.inconclusive is is_open
+
+
+def test_recovery_times_of_different_faults_are_not_compared(baseline: ResultData) -> None:
+    sides = (with_recovery(baseline, f"crash worker-{number}", 10) for number in (1, 2))
+
+    comparison = compare_results(*sides)
+
+    assert [each.code for each in comparison.undecided] == ["analysis.nothing_compared"]
+
+
+@pytest.mark.parametrize(
+    ("unknown", "metrics"),
+    [
+        ("nodes", {"users.latency.p99", "users.throughput"}),
+        ("cpu", {"users.throughput"}),
+        ("load", set()),
+    ],
+)
+def test_metrics_that_rest_on_an_assumed_input_are_left_out(
+    baseline: ResultData, unknown: str, metrics: set[str]
+) -> None:
+    paths = (P99, "workloads.users.throughput_per_s", "nodes.worker-1.cpu")
+    update = {"samples": dict.fromkeys(paths, [0.5]), "summary": Summary(unknowns=(unknown,))}
+
+    comparison = compare_results(baseline, baseline.model_copy(update=update))
+
+    assert {x.metric for x in comparison.differences if x.section != "calculated"} == metrics
+
+
+@pytest.mark.parametrize(
+    ("fields", "notes", "doubts"),
+    [
+        ({"runs": 1}, ["analysis.single_run"], []),
+        ({"runs": 2}, ["analysis.run_counts_differ"], []),
+        ({"interrupted": True}, [], ["analysis.side_interrupted"]),
+    ],
+)
+def test_either_side_can_have_too_few_runs(
+    baseline: ResultData, fields: dict[str, object], notes: list[str], doubts: list[str]
+) -> None:
+    whole = with_samples(baseline, P99, [0.2])
+    short = change_manifest(whole, **fields)
+
+    for comparison in (compare_results(whole, short), compare_results(short, whole)):
+        assert [each.code for each in comparison.notes] == notes
+        assert [each.code for each in comparison.undecided] == doubts
+
+
+def test_results_without_a_common_workload_are_inconclusive(baseline: ResultData) -> None:
+    workloads = {"shop": baseline.workload_metrics["users"]}
+
+    comparison = compare_results(
+        baseline, baseline.model_copy(update={"workload_metrics": workloads})
+    )
+
+    assert [each.code for each in comparison.undecided] == ["analysis.nothing_compared"]
+
+
+@pytest.mark.parametrize("fields", [{}, {"runs": 5}])
+def test_saved_results_of_the_same_input_are_still_compared(
+    baseline: ResultData, fields: dict[str, object]
+) -> None:
+    after = change_manifest(scale_samples(baseline, {P99: 1.05}), **fields)
+
+    assert netsim.compare(baseline, after).regression
+
+
+def test_results_cannot_be_changed_by_options(baseline: ResultData) -> None:
+    with pytest.raises(netsim.EngineError):
+        netsim.compare(baseline, baseline, overrides={"services.web.replicas": 2})
+    with pytest.raises(netsim.EngineError):
+        netsim.compare(baseline, baseline, shared_overrides=netsim.Overrides(load=2))
+
+
+def test_regression_outweighs_a_doubt(baseline: ResultData) -> None:
+    after = change_manifest(scale_samples(baseline, {P99: 1.5}), interrupted=True)
+
+    comparison = compare_results(baseline, after)
+
+    assert (comparison.regression, comparison.inconclusive) == (True, False)
+
+
+@pytest.mark.parametrize(
+    ("calls", "path"),
+    [([{"to": "db", "count": 3}], "services.web.calls[0].count"), ([], "services.web.calls")],
+)
+def test_lists_of_the_same_length_are_compared_item_by_item(
+    baseline: ResultData, calls: list[dict[str, object]], path: str
+) -> None:
+    before, after = (
+        baseline.model_copy(
+            update={"inputs": {"services": {"web": {"calls": each}}}, "samples": {}}
+        )
+        for each in ([{"to": "db", "count": 2}], calls)
+    )
+
+    assert [change.path for change in compare_results(before, after).inputs] == [path]

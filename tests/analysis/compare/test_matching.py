@@ -76,3 +76,24 @@ def test_only_whole_names_are_translated() -> None:
     renames = Renames({"nodes": {"app": "web"}})
 
     assert renames.translate("app-1 app-* app-db my-app apps") == "web-1 web-* app-db my-app apps"
+
+
+def test_each_entry_is_renamed_to_its_closest_match_only() -> None:
+    app = {"replicas": 2, "image": "app", "ports": [80], "storage": "local", "networks": ["back"]}
+    one, two = {"services": {"a": app}}, {"services": {"b": app | {"replicas": 3}, "c": app}}
+
+    assert Renames.find(one, two).changed == {"a": "c"}
+    assert Renames.find(two, one).changed == {"c": "a"}
+
+
+def test_added_and_removed_services_are_another_system() -> None:
+    larger = loads(SHOP.replace("services:\n", "services:\n  mail: {}\n"))
+
+    assert not is_same_system(*align(larger, loads(SHOP)))
+    assert not is_same_system(*align(loads(SHOP), larger))
+
+
+def test_only_workload_is_the_same_whatever_else_changes() -> None:
+    renames = Renames.find({"load": {"users": {"rate": "9/s"}}}, {"load": {"crowd": {"users": 4}}})
+
+    assert renames.changed == {"users": "crowd"}

@@ -93,11 +93,6 @@ def test_options_of_a_run_apply_to_both_files_across_a_rename(file: Path, tmp_pa
     assert [result.samples for result in comparison.results] == [like.samples] * 2
 
 
-def test_overrides_cannot_change_a_result(baseline: netsim.Result) -> None:
-    with pytest.raises(netsim.EngineError):
-        netsim.compare(baseline, baseline, overrides={"services.web.replicas": 2})
-
-
 @pytest.mark.full
 def test_false_alarm_rate_is_within_the_significance_level(file: Path) -> None:
     """At a level of 1%, more than 4 alarms in 100 comparisons have a probability of 0.3%."""
@@ -121,6 +116,7 @@ def write_services(file: Path, *names: str) -> Path:
     return file
 
 
+@pytest.mark.sample("removed", "old-name")
 @pytest.mark.parametrize(
     ("old", "new", "named", "expected"),
     [

@@ -8,18 +8,25 @@ from pathlib import Path
 import pytest
 
 import netsim
+from netsim.analysis.compare.calculated import calculate_capacity_rps
 from netsim.analysis.compare.diff import compare_results
+from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.other_work import JobImpact, SessionImpact
-from netsim.results.schema.summary import Capacity, Summary
+from netsim.results.schema.summary import Capacity, CpuCeiling, ResourceLimit, Summary
+from netsim.results.schema.thresholds import ThresholdResult
+from netsim.scenario.findings import Finding
 from tests.analysis.sample_results import scale_samples
 from tests.report.text.sample_results import complete_row
 from tests.results.fake_results import make_result
+from tests.results.made_up import make_model
 from tools.consistency.gate import DEPLOYMENTS, try_mutations
 
+P99 = "workloads.users.latency_s.p99"
+AUTOSCALE = "{min: 1, max: 4, target: {requests: 50/s}}"
 STACK = """services:
   {name}:
     image: registry.example/web:1
@@ -34,7 +41,9 @@ make_plain_result = cache(make_result)
 
 
 def with_summary(**fields: object) -> ResultData:
-    return make_plain_result().model_copy(update={"summary": Summary(load_rps=100, **fields)})
+    plain = make_plain_result()
+    update = {"summary": Summary(load_rps=100, **fields), "samples": {P99: plain.samples[P99]}}
+    return plain.model_copy(update=update)
 
 
 def with_capacity(*rps: float | None) -> ResultData:
@@ -128,7 +137,7 @@ def test_losing_many_more_jobs_is_a_regression() -> None:
             outcome="degraded",
             jobs=JobImpact(lost=lost, redelivered=0, longest_redelivery_s=0),
         )
-        for lost in (2, 40)
+        for lost in (0, 40)
     )
 
     assert [change.metric for change in compare_results(few, many).regressions] == [
@@ -181,9 +190,26 @@ def test_much_lower_max_load_with_a_wide_interval_is_undecided(rps: int, *, is_o
     assert (comparison.regression, comparison.inconclusive) == (False, is_open)
 
 
+@pytest.mark.parametrize(
+    ("rps", "verdict"),
+    [
+        ((960, 955, 965), "unclear"),  # The intervals lie apart, but by less than 5%.
+        ((1060, 1050, 1070), "better"),
+        ((800, 790, 810), "worse"),
+        ((None, 500, None), "unclear"),
+    ],
+)
+def test_precise_max_load_must_change_by_five_percent(
+    rps: tuple[float | None, ...], verdict: str
+) -> None:
+    change, *_ = compare_results(with_capacity(1000, 990, 1010), with_capacity(*rps)).differences
+
+    assert (change.metric, change.verdict, change.is_undecided) == ("capacity.rps", verdict, False)
+
+
 @pytest.mark.parametrize(("rps", "verdict"), [(980, "same"), (900, "worse"), (1100, "better")])
 def test_calculated_capacity_needs_no_significance(rps: float, verdict: str) -> None:
-    comparison = compare_results(make_result(), make_result(), capacities=(1000, rps))
+    comparison = compare_results(with_summary(), with_summary(), capacities=(1000, rps))
 
     (change,) = (each for each in comparison.differences if each.section == "calculated")
     assert change.verdict == verdict
@@ -248,9 +274,8 @@ def test_gate_tells_harmful_changes_from_harmless_ones() -> None:
     assert [each.category for each in outcomes] == ["caught"] * 4 + ["passed"] * 2
 
 
-@pytest.mark.slow
 def test_lower_max_load_leads_the_regressions() -> None:
-    after = scale_samples(with_capacity(600, 580, 620), {"workloads.users.latency_s.p99": 3})
+    after = scale_samples(with_capacity(600, 580, 620), {P99: 3})
 
     first, second, *_ = compare_results(with_capacity(1000, 950, 1050), after).differences
 
@@ -267,3 +292,125 @@ def test_half_as_many_failures_again_count_if_each_pair_of_runs_shows_them(
     before = with_node_loss("a-1", [100, 110, 90])
 
     assert compare_results(before, with_node_loss("a-1", failed)).regression is is_regression
+
+
+@pytest.mark.parametrize(("factor", "verdict"), [(3.6, "same"), (3.4, "worse"), (4.7, "better")])
+def test_saved_results_compare_their_first_limits_with_more_tolerance(
+    factor: float, verdict: str
+) -> None:
+    def with_limits(*factors: float) -> ResultData:
+        limits = [
+            ResourceLimit(resource="a-1/cpu", kind="cpu", owner="a", factor=x) for x in factors
+        ]
+        return with_summary(capacity=Capacity(factor=Estimate(), rps=Estimate(), limits=limits))
+
+    comparison = compare_results(with_limits(4, 9), with_limits(factor, 7), capacities=(50, None))
+
+    (change,) = (each for each in comparison.differences if each.section == "calculated")
+    assert (change.a, change.b, change.verdict) == (400, 100 * factor, verdict)
+
+
+def test_calculated_capacity_of_assumed_nodes_is_only_a_ratio() -> None:
+    assumed = with_summary(unknowns=("nodes",))
+
+    (change,) = compare_results(assumed, assumed, capacities=(1000, 750)).regressions
+
+    assert (change.a, change.b, change.relative.value) == (None, None, -0.25)
+
+
+@pytest.mark.parametrize(
+    "sections",
+    [
+        {"load": "{users: {from: outside, to: 'web:80', users: 9, think_time: 2s}}"},
+        {"services": f"{{web: {{ports: ['80:80'], work: {{cpu: 1ms}}, autoscale: {AUTOSCALE}}}}}"},
+    ],
+    ids=["users", "autoscaling"],
+)
+def test_capacity_is_calculated_only_for_fixed_rates_and_tasks(sections: dict[str, str]) -> None:
+    assert calculate_capacity_rps(make_model(**sections)) is None
+
+
+def with_services(unknowns: tuple[str, ...], tasks: int, db: dict[str, object]) -> ResultData:
+    """Return three nodes with 2 CPUs. web has 0.75 CPUs per task and calls db, but not mail."""
+    ceiling = CpuCeiling(service="web", replicas=tasks, cpus_per_task=0.75, kind="threads")
+    result = with_summary(unknowns=unknowns, cpu_ceilings=[ceiling])
+    services = [
+        result.setup.services[0].model_copy(
+            update={"name": name, "tasks": tasks, "callees": ["db"]}
+        )
+        for name in ("web", "db", "mail")
+    ]
+    setup = result.setup.model_copy(update={"services": services})
+    return result.model_copy(update={"setup": setup, "inputs": {"services": {"db": db}}})
+
+
+@pytest.mark.parametrize(
+    ("unknowns", "db", "expected"),
+    [
+        (("cpu",), {}, {"nodes.cpus": (6, 6), "services.db.cpus": (6, 4)}),
+        (("cpu", "nodes"), {}, {"services.db.tasks": (4, 2)}),
+        (("cpu", "nodes"), {"resources": {"limits": {"cpus": 2.5}}}, {"services.db.cpus": (10, 5)}),
+        (("cpu", "nodes"), {"mode": "global"}, {}),
+    ],
+)
+def test_without_cpu_times_each_service_on_the_path_is_compared(
+    unknowns: tuple[str, ...], db: dict[str, object], expected: dict[str, tuple[int, int]]
+) -> None:
+    comparison = compare_results(*(with_services(unknowns, tasks, db) for tasks in (4, 2)))
+
+    changes = {each.metric: (each.a, each.b) for each in comparison.differences}
+    assert changes == {"services.web.cpus": (3, 1.5)} | expected
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "is_new"),
+    [
+        ({"own": "pass"}, {"own": "fail"}, True),
+        ({"own": "pass"}, {"own": "inconclusive"}, False),
+        ({"own": "inconclusive"}, {"own": "fail"}, False),
+        ({}, {"own": "fail"}, False),
+        ({"other default": "pass", "own": "fail"}, {"default": "fail"}, True),
+        ({"other default": "fail"}, {"default": "fail"}, False),
+    ],
+)
+def test_failed_threshold_is_new_only_if_it_passed_before(
+    before: dict[str, str], after: dict[str, str], *, is_new: bool
+) -> None:
+    def with_checks(statuses: dict[str, str]) -> ResultData:
+        figures = {"value": 3, "low": 1, "high": 4, "limit": 2, "unit": "s"}
+        checks = [
+            ThresholdResult(
+                text=text,
+                status=status,
+                implicit=None if text == "own" else message("implicit.healthy"),
+                **figures,
+            )
+            for text, status in statuses.items()
+        ]
+        return with_summary().model_copy(update={"thresholds": checks})
+
+    assert len(compare_results(with_checks(before), with_checks(after)).new_failures) == is_new
+
+
+@pytest.mark.parametrize(
+    ("subject", "severity", "counts"),
+    [
+        ("db", "warning", (0, 0)),
+        ("db", "error", (1, 0)),
+        ("web", "warning", (1, 1)),
+        ("web", "note", (0, 1)),
+    ],
+)
+def test_finding_is_new_for_another_service_or_if_it_is_more_serious(
+    subject: str, severity: str, counts: tuple[int, int]
+) -> None:
+    def with_finding(subject: str, severity: str) -> ResultData:
+        place = {"file": "stack.yml", "line": 3, "subjects": (subject,)}
+        detail = message("analysis.unexplained")
+        finding = Finding(code="single-replica", severity=severity, detail=detail, **place)
+        return with_summary().model_copy(update={"findings": [finding]})
+
+    comparison = compare_results(with_finding("db", "warning"), with_finding(subject, severity))
+
+    assert (len(comparison.new_findings), len(comparison.resolved_findings)) == counts
+    assert comparison.regression == bool(counts[0])

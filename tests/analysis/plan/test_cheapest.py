@@ -10,8 +10,13 @@ import pytest
 import netsim
 from netsim.analysis.cures.goals import NPlus
 from netsim.analysis.loading import loads
-from netsim.analysis.plan.catalog import load_machine_types
-from netsim.analysis.plan.cheapest import compute_cpu_limited_load_factor
+from netsim.analysis.plan.catalog import MachineType, load_machine_types
+from netsim.analysis.plan.cheapest import (
+    CheapestMachineSearch,
+    compute_cpu_demand,
+    compute_cpu_limited_load_factor,
+)
+from netsim.analysis.plan.result import PlanCandidate, PlanPoint
 from netsim.core.errors import EngineError
 from netsim.network.build import build_model
 from netsim.report.html.plan_page import build_cost_vs_max_load_chart
@@ -109,6 +114,97 @@ def test_catalog_file_must_not_mix_currencies(tmp_path: Path) -> None:
 
     with pytest.raises(EngineError, match="EUR, USD"):
         load_machine_types(file, NodeGroup.defaults())
+
+
+def test_catalog_file_needs_cores_and_notes_the_types_without_a_price(tmp_path: Path) -> None:
+    types, (note,) = load_machine_types(write(tmp_path, "c.yaml", CATALOG), NodeGroup.defaults())
+
+    assert [each.name for each in types] == ["tiny", "burstable", "small", "large"]
+    assert note.params == {"machines": ("unknown",)}
+    with pytest.raises(ScenarioError, match="MISSING"):
+        load_machine_types(write(tmp_path, "c.yaml", "a: {price: 2/h}"), NodeGroup.defaults())
+
+
+def make_machine(name: str, **keys: object) -> MachineType:
+    spec = NodeGroup.model_validate(keys)
+    return MachineType(name, spec, spec.price)
+
+
+def test_machine_type_replaces_the_hardware_but_keeps_the_mtu() -> None:
+    scenario = loads("netsim: 1\nnodes: {a: {role: manager, count: 3, nic: {mtu: 1400}}}")
+    hardware = {"cores": 6, "cpu_baseline": "30%", "cpu_model": "cortex-a72", "memory": "5G"}
+    machine = make_machine("x", price="2/h", nic={"rate": "3Gbit"}, **hardware)
+
+    group = machine.apply_to(scenario, "a").nodes["a"]
+
+    assert (group.count, group.nic.mtu, group.nic.rate) == (3, 1400, 3 * 10**9)
+    assert all(getattr(group, key) == getattr(machine.spec, key) for key in (*hardware, "price"))
+
+
+def test_requests_that_may_fail_need_no_cpus() -> None:
+    scenario = loads(GLOBAL_SERVICE + "thresholds: [users.errors < 20%]")
+
+    assert compute_cpu_demand(scenario) == pytest.approx({"web": 0.8 * 2.5})
+
+
+def search_machines(
+    needed: dict[str, int], n_plus: int = 0, margin: float = 0, group: str = "app"
+) -> list[PlanCandidate]:
+    """Find nodes for six tasks that need 3 CPUs in all, and may each use 1 GB.
+
+    A simulation passes with the `needed` count of a type.
+    """
+    role = "worker" if group == "app" else "manager"
+    scenario = loads(f"""netsim: 1
+nodes: {{control: {{role: manager}}, app: {{count: 2}}}}
+services:
+  web:
+    replicas: 6
+    placement: {{constraints: [node.role == {role}]}}
+    resources: {{limits: {{memory: 1G}}}}
+""")
+    types = [
+        make_machine("big", cores=8, price="35/month"),
+        make_machine("small", cores=2, price="10/month", memory="3G" if group == "app" else "8G"),
+    ]
+
+    def simulate(machine: MachineType, count: int) -> PlanPoint:
+        return PlanPoint(at=count, status="pass" if count >= needed[machine.name] else "fail")
+
+    goal = NPlus(n_plus)
+    return CheapestMachineSearch(scenario, group, goal, {"web": 3}, simulate, None, margin).run(
+        types
+    )
+
+
+@pytest.mark.parametrize(
+    ("small", "big", "options", "expected"),
+    [
+        (2, 1, {}, ["1 small fail", "2 small pass", "1 big skipped"]),
+        (4, 1, {}, ["3 small fail", "1 big pass", "4 small pass"]),
+        # There is at most a node for each task, and two more for each crash.
+        (7, 7, {}, ["6 small fail", "6 big fail"]),
+        (8, 9, {"n_plus": 1}, ["2 big fail", "7 small fail", "8 small pass"]),
+        # Three tasks on a node leave no memory for the margin.
+        (2, 1, {"margin": 0.2}, ["2 small fail", "3 small pass", "1 big skipped"]),
+        # Two managers are no better than one.
+        (2, 1, {"group": "control"}, ["1 small fail", "3 small pass", "1 big skipped"]),
+    ],
+)
+def test_candidates_show_why_nothing_cheaper_passes(
+    small: int, big: int, options: dict[str, Any], expected: list[str]
+) -> None:
+    candidates = search_machines({"small": small, "big": big}, **options)
+
+    assert [f"{each.count} {each.machine} {each.status}" for each in candidates] == expected
+
+
+def test_headroom_is_bounded_by_the_cpus_and_by_a_failed_simulation() -> None:
+    """The demand includes the margin, so four small nodes have 8 CPUs for 3 / 1.2."""
+    candidates = search_machines({"small": 4, "big": 2}, margin=0.2)
+
+    assert [each.monthly_cost for each in candidates] == pytest.approx([30, 35, 40])
+    assert [each.max_headroom for each in candidates] == pytest.approx([0.2, 0.2, 8 / 2.5 - 1])
 
 
 @pytest.mark.parametrize(

@@ -8,16 +8,18 @@ from __future__ import annotations
 import math
 from datetime import date
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 import netsim
+from netsim.api.plan import _convert_to_monthly
 from netsim.core.errors import EngineError
+from netsim.scenario.goals import Goals
 
 CATALOG = """small: {cores: 2, price: 7 EUR/month}
 medium: {cores: 4, price: 13 EUR/month}
-large: {cores: 8, price: 30 EUR/month}
-burstable: {cores: 4, cpu_baseline: 10%, price: 4 EUR/month}
+burstable: {cores: 4, cpu_baseline: 30%, price: 8 EUR/month}
 """
 ONE_NODE = {
     "nodes": "{box: {role: manager, cores: 2, profile: zero.yaml}}",
@@ -60,6 +62,7 @@ def test_fewest_nodes_are_found_and_priced(ideal_shop: Path, load: float, count:
     assert (plan.status, summary.current) == ("found", 2)
     assert (summary.low, summary.value, summary.high) == (count, count, count)
     assert (plan.price.per_h, plan.price.current_per_h) == pytest.approx((0.1 + 0.25 * count, 0.6))
+    assert plan.monotone
     assert ("analysis.no_redundancy" in list_notes(plan)) == (count < 2)
 
 
@@ -78,9 +81,15 @@ def test_cheapest_machines_serve_the_load_with_its_margin(
     catalog.write_text(CATALOG)
     overrides = netsim.Overrides(set={"nodes.manager.price": "1 EUR/month"}, load=2.8)
     ideal_shop.write_text(ideal_shop.read_text().replace("0.25/h", "9 EUR/month"))
+    search = netsim.SearchOptions(max_runs=2)
 
     plan = netsim.plan(
-        ideal_shop, cheapest="app", catalog=catalog, margin=margin, overrides=overrides
+        ideal_shop,
+        cheapest="app",
+        catalog=catalog,
+        margin=margin,
+        overrides=overrides,
+        search=search,
     )
 
     document = plan.to_dict()
@@ -91,6 +100,32 @@ def test_cheapest_machines_serve_the_load_with_its_margin(
     assert {each.status for each in cheaper} == {"fail"}
     reasons = {each.machine: each.reason for each in cheaper}
     assert reasons["burstable"].code == "analysis.too_few_cpus"
+
+
+def plan_for_one_type(file: Path, **options: Any) -> netsim.Plan:
+    """Find the number of small machines for two tasks, which each have a single worker."""
+    catalog = file.with_name("catalog.yaml")
+    catalog.write_text(CATALOG.splitlines()[0])
+    text = file.read_text().replace("mode: global", "replicas: 2")
+    file.write_text(text.replace("workers: 100", "workers: 1"))
+    search = netsim.SearchOptions(max_runs=2)
+    return netsim.plan(file, cheapest="app", catalog=catalog, search=search, **options)
+
+
+def test_cheapest_machines_come_with_the_changes_that_no_machine_replaces(ideal_shop: Path) -> None:
+    """Two workers serve 160 req/s, but next month's load with its margin is 180 req/s."""
+    plan = plan_for_one_type(ideal_shop, growth=(0.5, "month"), months=1)
+
+    assert (plan.status, plan.count, plan.currency) == ("found", 2, "EUR")
+    assert list(plan.set) == ["services.web.work.workers"]
+    assert (len(plan.changes), "workers" in plan.diff) == (1, True)
+
+
+def test_cheapest_is_impossible_below_the_service_time(ideal_shop: Path) -> None:
+    plan = plan_for_one_type(ideal_shop, thresholds=["p99 < 5ms"], margin=0)
+
+    assert (plan.status, plan.machine, plan.limited_by.count) == ("impossible", None, 2)
+    assert "analysis.one_group" in list_notes(plan)
 
 
 def test_forecast_buys_cores_in_the_last_month_that_passes(ideal_shop: Path) -> None:
@@ -147,8 +182,12 @@ def test_two_nodes_must_serve_the_load_of_three_after_a_crash(
 
 
 def test_single_manager_fails_the_redundancy_without_a_crash(ideal_shop: Path) -> None:
-    plan = netsim.plan(ideal_shop, n_plus=1)
+    thresholds = Goals(n_plus=2).list_thresholds()
+    search = netsim.SearchOptions(seed=7)
 
+    plan = netsim.plan(ideal_shop, n_plus=1, accept="web", thresholds=thresholds, search=search)
+
+    assert (plan.question.n_plus, plan.manifest.seed) == (2, 7)
     assert (plan.status, plan.limited_by.reason.code) == ("fail", "analysis.quorum_lost")
 
 
@@ -162,9 +201,24 @@ def test_single_manager_fails_the_redundancy_without_a_crash(ideal_shop: Path) -
         {"max_load": "users", "accept": ["web"]},
         {"growth": (0.1, "month"), "months": 121},
         {"growth": (1.1, "month")},
+        {"growth": (0.1, "decade")},
         {"n_plus": 3},
+        {"n_plus": 1, "accept": ["mail"]},
+        {"max_load": "all"},
+        {"min_nodes": "app", "catalog": "hetzner"},
+        {"min_nodes": "app", "start": date(2030, 1, 15)},
+        {"cheapest": "app", "margin": -0.1},
+        {"cheapest": "app", "catalog": "nowhere"},
+        {"spine_down": True},
     ],
 )
 def test_question_that_has_no_answer_is_an_error(ideal_shop: Path, options: dict) -> None:
     with pytest.raises(EngineError):
         netsim.plan(ideal_shop, **options)
+
+
+@pytest.mark.parametrize(
+    ("period", "months"), [("day", 12 / 365), ("week", 7 * 12 / 365), ("quarter", 3), ("year", 12)]
+)
+def test_growth_compounds_over_its_period(period: str, months: float) -> None:
+    assert (1 + _convert_to_monthly(0.02, period).per_month) ** months == pytest.approx(1.02)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.analysis.plan.variants import remove_nodes, resize_group
+from netsim.analysis.plan.variants import choose_nodes_to_remove, remove_nodes, resize_group
 from netsim.network.build import build_model
 from netsim.network.model.problems import ModelError
 
@@ -42,3 +42,44 @@ def test_group_cannot_lose_all_nodes_of_the_load_balancer() -> None:
 
     assert resize_group(balancer, "w", 1)[0].code == "analysis.ingress_lost"
     assert resize_group(balancer, "w", 2)[1] == {"w-1": "w-2", "w-2": "w-5"}
+
+
+def test_node_that_a_container_needs_cannot_be_removed() -> None:
+    assert resize_group(SCENARIO, "w", 0)[0].code == "analysis.container_lost"
+
+
+def test_events_hostnames_and_hypervisors_follow_the_renumbered_nodes() -> None:
+    scenario = loads("""netsim: 1
+nodes: {m: {role: manager}, w: {count: 3, hostnames: [ada, bob, eve]}}
+hypervisors: {box: {cores: 8, nodes: [m-1, w-3]}}
+services: {web: {}}
+faults: [{at: 5s, crash: w-3}]
+""")
+
+    smaller, original_names = resize_group(scenario, "w", 2)
+
+    assert (smaller.nodes["w"].hostnames, original_names) == (("ada", "eve"), {"w-2": "w-3"})
+    assert smaller.faults[0].crash.text == "w-2"
+    assert smaller.hypervisors["box"].nodes == ("m-1", "w-2")
+
+
+@pytest.mark.parametrize(
+    ("constraint", "count", "removed"),
+    [
+        ("node.role == worker", 2, {"w-2", "w-4"}),
+        ("node.labels.zone == b", 1, {"w-1", "w-2", "w-4"}),
+        ("node.labels.zone != b", 1, {"w-2", "w-3", "w-4"}),
+        ("node.hostname == Joe", 1, {"w-1", "w-2", "w-3"}),
+    ],
+)
+def test_every_zone_and_each_required_node_stays_as_long_as_possible(
+    constraint: str, count: int, removed: set[str]
+) -> None:
+    scenario = loads(f"""netsim: 1
+nodes:
+  m: {{role: manager}}
+  w: {{count: 4, hostnames: [ada, bob, eve, joe], labels: {{zone: [a, a, b, b]}}}}
+services: {{web: {{placement: {{constraints: [{constraint}]}}}}}}
+""")
+
+    assert set(choose_nodes_to_remove(scenario, "w", count)) == removed

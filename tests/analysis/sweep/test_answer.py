@@ -7,12 +7,20 @@ from statistics import fmean
 
 import pytest
 
+from netsim.analysis.sweep.ranking import list_judged_metrics
 from netsim.analysis.sweep.result import SweepPoint
-from netsim.analysis.sweep.roles import sort_parameters
+from netsim.analysis.sweep.roles import (
+    is_condition,
+    is_load,
+    is_size,
+    list_numbers,
+    sort_parameters,
+)
 from netsim.api.sweep import Sweep
 from netsim.core.stats.intervals import estimate_mean
 from netsim.report.text.sweep import render_sweep_markdown, render_sweep_text
 from netsim.report.text.sweep_answer import describe_answer
+from netsim.results.schema.thresholds import ThresholdResult
 from tests.analysis.sample_results import SWEEP_THRESHOLD, change_sweep, make_sweep
 
 #: The runs differ far more than the points below, so only a paired test can rank those.
@@ -171,3 +179,91 @@ def test_answer_ends_the_terminal_output_and_starts_the_summary() -> None:
     assert text in render_sweep_text(sweep).splitlines()[-1]
     assert text in render_sweep_markdown(sweep).splitlines()[0]
     assert sweep.to_dict()["answer"]["text"] == text != ""
+
+
+def with_checks(point: SweepPoint, *texts: str) -> SweepPoint:
+    figures = {"value": 1, "low": 1, "high": 1, "status": "pass", "limit": 5, "unit": ""}
+    checks = [ThresholdResult(text=text, metric=text.split()[0], **figures) for text in texts]
+    return point.model_copy(update={"checks": tuple(checks)})
+
+
+@pytest.mark.parametrize(
+    ("thresholds", "names"),
+    [
+        ([], ["max_load", "failover.1.recovery_time", "users.latency.p99", "users.errors"]),
+        (
+            ["users.errors < 5"],
+            ["max_load", "failover.1.recovery_time", "users.latency.p99", "users.errors"],
+        ),
+        (["users.errors < 5", "users.goodput > 5"], ["max_load", "users.goodput", "users.errors"]),
+        (["users.availability > 5"], ["users.availability", "users.errors"]),
+    ],
+)
+def test_thresholds_say_which_metrics_decide(thresholds: list[str], names: list[str]) -> None:
+    own = ("errors", "goodput", "availability", "routes./.errors")
+    metrics = ["max_load", "failover.1.recovery_time", *(f"users.{name}" for name in own)]
+    point = with_checks(make_point({"a.b": "x"}, **dict.fromkeys(metrics, 3)), *thresholds)
+
+    judged = list_judged_metrics(answer(point))
+
+    assert [each.name for each in judged] == names
+    higher_is_better = {"max_load", "users.goodput", "users.availability"}
+    assert all(each.higher_is_worse != (each.name in higher_is_better) for each in judged)
+
+
+def test_points_that_are_each_better_in_one_metric_tie() -> None:
+    def make(name: str, factor: float, errors: float) -> SweepPoint:
+        rates = {f"users.errors{end}": errors for end in ("", ".low", ".high")}
+        return make_point({"a.b": name}, p99_s=scale(factor), **rates)
+
+    assert set(answer(make("x", 0.5, 0.004), make("y", 1, 0.002)).answer.best) == {0, 1}
+
+
+def test_prices_in_different_currencies_leave_the_decision_to_the_size() -> None:
+    found = answer(
+        make_point({"nodes.a.count": "4"}, price_per_h=2, currency="EUR"),
+        make_point({"nodes.a.count": "3"}, price_per_h=9, currency="USD"),
+    ).answer
+
+    assert (found.criterion, found.best) == ("size", (1,))
+
+
+def test_sizes_that_do_not_fit_into_each_other_are_ranked_by_their_metrics() -> None:
+    found = answer(
+        make_point({"services.a.replicas": "2", "services.b.replicas": "9"}, p99_s=scale(0.8)),
+        make_point({"services.a.replicas": "3", "services.b.replicas": "4"}),
+        make_point({"services.a.replicas": "3", "services.b.replicas": "9"}, p99_s=scale(0.5)),
+    ).answer
+
+    assert found.best == (0,)
+
+
+@pytest.mark.parametrize(
+    ("role", "paths"),
+    [
+        ("load", "load load.a.rate load.a.users"),
+        ("condition", "load.a.think_time load.a.response_size operations external.a.rtt seed"),
+        ("size", "nodes.a.cores nodes.a.memory nodes.a.nic.rate services.a.work.threads"),
+        ("size", "services.a.work.workers services.a.resources.limits.cpus"),
+        ("choice", "load.a.timeout services.a.work.cpu nodes.a.nic.mtu"),
+    ],
+)
+def test_role_of_a_parameter_follows_from_its_path(role: str, paths: str) -> None:
+    expected = (role == "load", role in ("load", "condition"), role == "size")
+
+    assert {(is_load(x), is_condition(x), is_size(x)) for x in paths.split()} == {expected}
+
+
+def test_factor_among_rates_counts_with_its_simulated_load() -> None:
+    points = (
+        make_point({"load": load, "variant": name, "a.b": other}, load_rps=rps)
+        for load, name, other, rps in (("2x", "1", "5", 240), ("90/s", "2", "auto", 90))
+    )
+
+    sweep = answer(*points, variants={"1": {}, "2": {}})
+
+    assert [list_numbers(sweep, path) for path in sweep.varied] == [
+        [240, 90],
+        [None] * 2,
+        [None] * 2,
+    ]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 
 import pytest
@@ -12,6 +13,7 @@ from netsim.analysis.sweep.axes import (
     generate_parameter_combinations,
     parse_axis,
 )
+from netsim.analysis.sweep.quantity import to_base_unit
 
 SAMPLED_AXES = {
     "count": parse_axis({"from": 1, "to": 8}),
@@ -34,6 +36,8 @@ def test_grid_lists_all_combinations_in_order() -> None:
         ({"from": 1, "to": 4, "steps": 9}, ("1", "2", "3", "4")),
         ({"from": "1ms", "to": "100ms", "steps": 3, "log": True}, ("1ms", "10ms", "100ms")),
         ({"from": 0.5, "to": 1, "steps": 2}, ("0.5", "1")),
+        ({"from": 1, "to": 2.0, "steps": 3}, ("1", "1.5", "2")),
+        ({"from": 2, "to": 32, "steps": 3, "log": True}, ("2", "8", "32")),
         ({"from": 3, "to": 9, "steps": 1}, ("3",)),
     ],
 )
@@ -88,3 +92,24 @@ def test_sampled_design_depends_only_on_the_seed(design: str) -> None:
 def test_invalid_axis_is_rejected(axis: object) -> None:
     with pytest.raises(AxisError):
         parse_axis(axis)
+
+
+@pytest.mark.parametrize(
+    ("axis", "value", "snapped"),
+    [
+        ({"from": 2, "to": 6}, "3", 0.25),
+        ({"from": 2, "to": 32, "log": True}, "5", math.log(2.5, 16)),
+        (["20ms", "40ms", "0.1s"], "40ms", 0.25),
+        (["rr", "lc", "sh"], "lc", 0.5),
+    ],
+)
+def test_position_snaps_to_that_of_its_value(axis: object, value: str, snapped: float) -> None:
+    parsed = parse_axis(axis)
+
+    assert (parsed.get_value(0.35), parsed.snap_position(0.35)) == (value, pytest.approx(snapped))
+
+
+def test_quantities_are_converted_to_base_units() -> None:
+    texts = ("250ms", "3Mbit", "2KiB", "120/m", "15%", "73/month", "3parsecs")
+
+    assert list(map(to_base_unit, texts)) == pytest.approx([0.25, 3e6, 2048, 2, 0.15, 0.1, None])

@@ -7,16 +7,29 @@ import io
 import os
 import signal
 from collections.abc import Callable
+from functools import cache
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 import netsim
+from netsim.analysis.loading import loads
 from netsim.analysis.sweep.result import SweepPoint
-from netsim.analysis.sweep.worker import flatten_estimates
+from netsim.analysis.sweep.sensitivity import Sensitivity
+from netsim.analysis.sweep.worker import (
+    TRAFFIC_COST_METRIC,
+    PointSettings,
+    flatten_estimates,
+    simulate_point,
+)
 from netsim.cli.main import main
+from netsim.core.stats.intervals import Estimate
 from netsim.report.text.sweep import render_sweep_text
 from netsim.results.schema.base import SampledEstimate
+from netsim.results.schema.summary import Capacity, MonthlyCost, Summary
+from tests.report.text.sample_results import make_matrix_row
+from tests.results.fake_results import SCENARIO_TEXT, make_result
 
 WriteSweep = Callable[..., Path]
 GRID = "vary: {services.web.replicas: [1, 2], load.users.rate: [100/s, 200/s, 300/s]}"
@@ -37,6 +50,8 @@ networks: {net: {}}
 services: {web: {replicas: 2, networks: [net]}}
 faults: [{at: 1s, crash: w-1}]
 """
+
+make_plain_result = cache(make_result)
 
 
 def count_cached(sweep: netsim.Sweep) -> int:
@@ -158,12 +173,13 @@ def test_interrupted_sweep_continues_from_the_cache(write_sweep: WriteSweep) -> 
     assert [point.cached for point in complete.points] == [True, False]
 
 
-@pytest.mark.slow
 def test_rejected_points_have_a_status_and_a_reason(write_sweep: WriteSweep) -> None:
-    sweep = netsim.sweep(write_sweep("vary: {services.web.replicas: [1, -1, 300]}"))
+    file = write_sweep("vary: {services.web.replicas: [-1, 9]}")
 
-    assert [point.status for point in sweep.points] == ["ok", "invalid", "limit"]
-    assert [point.reason is not None for point in sweep.points] == [False, True, True]
+    sweep = netsim.sweep(file, overrides={"networks.n.subnet": "10.9.0.0/29"})
+
+    assert [point.status for point in sweep.points] == ["invalid", "limit"]
+    assert all(point.reason for point in sweep.points)
 
 
 @pytest.mark.slow
@@ -351,3 +367,134 @@ def test_sweep_starts_no_workers_that_do_not_fit_in_memory(
     )
 
     assert [point.status for point in result.points] == ["ok", "ok"]
+
+
+@pytest.fixture
+def settings(monkeypatch: pytest.MonkeyPatch) -> list[PointSettings]:
+    """Keep each point's settings. Its p99 is 1 ms for each req/s, and fails above 250 ms."""
+    seen = []
+
+    def simulate(
+        point: SweepPoint, scenario: netsim.Scenario, own: PointSettings, _: object
+    ) -> SweepPoint:
+        seen.append(own)
+        rps = scenario.load["users"].rate.peak_per_s
+        thresholds = {"p99": "pass" if rps <= 250 else "fail"}
+        metrics = {"users.throughput": 5, "users.latency.p99": rps / 1000}
+        return point.model_copy(
+            update={"status": "ok", "thresholds": thresholds, "metrics": metrics}
+        )
+
+    monkeypatch.setattr("netsim.analysis.sweep.run.simulate_point", simulate)
+    return seen
+
+
+@pytest.mark.parametrize(
+    ("options", "expected"),
+    [
+        ({}, PointSettings(1, 3, "fast", ("max_load",), until_decided=True)),
+        ({"seed": 7, "runs": 4}, PointSettings(7, 4, "fast", ("max_load",), until_decided=False)),
+    ],
+)
+def test_runs_of_the_file_are_a_minimum_and_those_of_the_command_are_exact(
+    write_sweep: WriteSweep, settings: list[PointSettings], options: dict, expected: PointSettings
+) -> None:
+    netsim.sweep(
+        write_sweep("variants: {a: {}}, runs: 3, measure: max_load"), engine="fast", **options
+    )
+
+    assert settings == [expected]
+
+
+@pytest.mark.usefixtures("settings")
+def test_sweep_that_ends_at_its_first_failure_is_saved_and_loaded(
+    write_sweep: WriteSweep, tmp_path: Path
+) -> None:
+    file = write_sweep("vary: {load: [100/s, 400/s, 300/s]}")
+
+    sweep = netsim.sweep(file, fail_fast=True)
+    (tmp_path / "sweep.json").write_text(sweep.to_json())
+
+    assert [point.gate_status for point in sweep.points] == ["inconclusive", "fail", "inconclusive"]
+    assert (sweep.interrupted, sweep.fail_on) == (False, "any")
+    assert netsim.load_result(tmp_path).points == sweep.points
+    assert sweep.frame[["load", "status", "thresholds"]].values.tolist()[:2] == [
+        [100, "not run", ""],
+        [400, "fail", "fail"],
+    ]
+
+
+def test_sensitivity_is_that_of_the_p99_over_the_range(
+    write_sweep: WriteSweep, settings: list[PointSettings]
+) -> None:
+    file = write_sweep("vary: {name: [a, b], load: [100/s, 400/s]}")
+
+    sweep = netsim.sweep(file, sensitivity=Sensitivity("morris", samples=3))
+
+    effects = [(each.path, each.effect) for each in sweep.sensitivity.fields]
+    assert effects == [("load", pytest.approx(0.3)), ("name", 0)]
+    assert (sweep.design, sweep.sensitivity.samples) == ("morris", 3)
+    assert {(each.runs, each.until_decided) for each in settings} == {(2, False)}
+
+
+def simulate_with_summary(
+    monkeypatch: pytest.MonkeyPatch, summary: Summary, measure: tuple[str, ...], extra: str = ""
+) -> tuple[SweepPoint, dict[str, object]]:
+    """Return a point whose result has a summary, and the options of its run."""
+    run = Mock(return_value=make_plain_result().model_copy(update={"summary": summary}))
+    monkeypatch.setattr("netsim.analysis.sweep.worker.run", run)
+    own = PointSettings(7, 4, "fast", measure)
+    scenario = loads(SCENARIO_TEXT + extra)
+    point = simulate_point(SweepPoint(point=0, values={}), scenario, own, netsim.Execution())
+    return point, run.call_args.kwargs
+
+
+@pytest.mark.parametrize(
+    ("measure", "extra", "effort", "has_matrix"),
+    [
+        ((), "", "verdict", False),
+        (("max_load",), "", "quick", False),
+        (("failure_matrix",), "", "quick", True),
+        ((), "thresholds: [failure_matrix.node.failed_requests < 5]", "quick", True),
+    ],
+)
+def test_point_gets_only_the_analysis_that_is_asked_for(
+    measure: tuple[str, ...],
+    extra: str,
+    effort: str,
+    monkeypatch: pytest.MonkeyPatch,
+    *,
+    has_matrix: bool,
+) -> None:
+    _, options = simulate_with_summary(monkeypatch, Summary(), measure, extra)
+
+    assert [options[key] for key in ("effort", "failure_matrix", "seed", "runs")] == [
+        effort,
+        has_matrix,
+        7,
+        4,
+    ]
+
+
+def test_point_has_the_max_load_the_costs_and_the_worst_single_event(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    rows = [
+        make_matrix_row("all", 50, 900, kind="drain", outcome="degraded"),
+        make_matrix_row("app-1", 9, 70),
+        make_matrix_row("app-2", 6, 300),
+    ]
+    capacity = Capacity(factor=Estimate(4), rps=Estimate(400, 380, 430))
+    summary = Summary(capacity=capacity, failure_matrix=rows, monthly_cost=MonthlyCost(traffic=35))
+
+    point, _ = simulate_with_summary(monkeypatch, summary, ())
+
+    assert point.get_estimate("max_load") == capacity.rps
+    assert point.metrics[TRAFFIC_COST_METRIC] == 35
+    keys = ("worst", "outcome", "errors_for", "failed_requests")
+    assert [point.metrics[f"failure_matrix.{x}"] for x in keys] == [
+        "node app-2",
+        "degraded",
+        6,
+        300,
+    ]

@@ -43,3 +43,16 @@ def test_failures_imply_only_harder_points() -> None:
 
 def test_fail_fast_starts_with_the_overloaded_corner() -> None:
     assert list_rounds(0.95, fail_fast=True)[0] == {(1, 180): None}
+
+
+def test_point_implies_nothing_about_another_choice() -> None:
+    choices = [("rr", "2x"), ("rr", "1x"), ("lc", "1x")]
+    points = [
+        SweepPoint(point=n, values={"services.a.ipvs.scheduler": name, "load": load})
+        for n, (name, load) in enumerate(choices)
+    ]
+    sweep = SweepData(scenario="", design="grid", varied=tuple(points[0].values), points=points)
+
+    hard, easy, other = place_points(sweep).values()
+
+    assert (hard.is_at_least(easy), hard.is_at_least(other)) == (True, False)

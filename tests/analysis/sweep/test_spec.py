@@ -11,7 +11,8 @@ import yaml
 
 from netsim.analysis.loading import load
 from netsim.analysis.sweep.json_schema import build_sweep_schema
-from netsim.analysis.sweep.spec import SWEEP_FILE_KEYS, read_sweep_file
+from netsim.analysis.sweep.spec import SWEEP_FILE_KEYS, apply_point, read_sweep_file
+from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from tests.helpers import REPO_ROOT
 
@@ -135,3 +136,25 @@ def test_shipped_sweep_has_only_valid_points_and_current_keys(file: Path) -> Non
     assert matches_schema(file)
     for values in spec.list_parameter_combinations():
         load(spec.scenario, spec.expand_variant(values))
+
+
+@pytest.mark.parametrize(
+    ("settings", "code"),
+    [
+        (f"{VARY}, design: lhs", "MISSING"),
+        (f"{VARY}, points: 5", "BAD_VALUE"),
+        ("variants: {a: {}}, design: lhs, points: 5", "BAD_VALUE"),
+        ("vary: {seed: &x {from: 1, to: 900, steps: 900}, draw: *x}", "TOO_LARGE"),
+    ],
+)
+def test_design_and_points_must_fit_together(
+    write_sweep: WriteSweep, settings: str, code: str
+) -> None:
+    with pytest.raises(ScenarioError) as caught:
+        read_sweep_file(write_sweep(settings))
+
+    assert [problem.code for problem in caught.value.problems] == [code]
+
+
+def test_load_of_a_point_multiplies_that_of_the_command() -> None:
+    assert apply_point(Overrides(load=2), {"load": "3x"}).load == 6

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from unittest.mock import Mock
 
 import pytest
 
@@ -17,6 +18,7 @@ from netsim.analysis.what_if.stages import Action, add_what_if_fault_or_operatio
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.instance_types import load_machine_catalog
 from netsim.scenario.overrides import Overrides
+from netsim.scenario.schema.work import UNLIMITED_WORKERS
 from tests.helpers import REPO_ROOT
 
 QUICKSTART = str(REPO_ROOT / "scenarios" / "quickstart.yaml")
@@ -166,6 +168,45 @@ def test_value_outside_the_controls_is_refused(values: dict[str, float | str | N
 def test_action_on_an_unknown_node_is_refused() -> None:
     with pytest.raises(InvalidChangeError):
         add_what_if_fault_or_operation(QUICKSTART, Overrides(), Action("crash", "worker-9"))
+
+
+def test_setting_without_an_effect_has_no_control() -> None:
+    web = "{mode: global, endpoint_mode: dnsrr, work: {cpu: 2ms}, routes: {/: {}}}"
+
+    scenario = change_small_swarm(web, {})
+
+    kinds = {each.kind for each in list_adjustable_settings(scenario) if each.subject == "web"}
+    assert kinds == {"cpus", "workers", "order", "check_interval_s", "start_period_s"}
+
+
+def test_users_are_scaled_by_a_factor_and_workers_can_be_unlimited() -> None:
+    load = "load: {users: {from: outside, to: 'web:80', users: 6, think_time: 1s}}"
+    values = {"load": 2.5, "services.web.work.workers": None}
+
+    scenario = change_small_swarm("{ports: ['80:80'], work: {workers: 3}}", values, load)
+
+    assert (scenario.load["users"].users, scenario.services["web"].work.workers) == (
+        15,
+        UNLIMITED_WORKERS,
+    )
+
+
+@pytest.mark.parametrize(
+    ("action", "settled_s", "duration_s"),
+    [(Action("deploy", "web"), 43, 70), (Action("crash", "worker-1"), 590, 600)],
+)
+def test_run_with_an_action_ends_20_s_after_the_swarm_has_settled(
+    action: Action, settled_s: float, duration_s: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    result = Mock(timeline=[Mock(t_s=5), Mock(t_s=settled_s)])
+    monkeypatch.setattr("netsim.analysis.what_if.stages.run", Mock(return_value=result))
+
+    scenario = netsim.load(
+        QUICKSTART, add_what_if_fault_or_operation(QUICKSTART, Overrides(), action)
+    )
+
+    (event,) = scenario.operations if action.verb == "deploy" else scenario.faults
+    assert (event.at, scenario.duration) == (5 * PS_PER_S, duration_s * PS_PER_S)
 
 
 @pytest.mark.slow

@@ -1,0 +1,348 @@
+"""How the rows of two failure matrices are paired and judged, and which of them get more runs."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import cache
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+
+from netsim.analysis.compare.diff import compare_results
+from netsim.analysis.compare.matching import Renames, pair_rows
+from netsim.analysis.compare.result import MetricChange
+from netsim.analysis.compare.row_diff import describe_lasting_harm, lacks_figures, list_row_changes
+from netsim.analysis.compare.run import _Gate
+from netsim.analysis.compare.side import Side
+from netsim.core.stats.intervals import Estimate
+from netsim.results.result import ResultData
+from netsim.results.schema.base import SampledEstimate
+from netsim.results.schema.failure_matrix import FailureImpact, Screening
+from netsim.results.schema.summary import Capacity, Summary
+from netsim.results.schema.thresholds import ThresholdResult
+from tests.report.text.sample_results import complete_row
+from tests.results.fake_results import make_result
+from tests.results.made_up import make_cause
+
+ENDLESS = {"outcome": "not_recovered", "is_ongoing": True}
+UNFINISHED = {"outcome": "degraded", "result": "unfinished"}
+
+
+def make_row(
+    target: str = "app-1", failed: Sequence[float] = (100, 110, 90), **fields: Any
+) -> FailureImpact:
+    row = {
+        "kind": "node",
+        "outcome": "recovered",
+        "errors_for_s": SampledEstimate.from_samples([6] * len(failed)),
+        "failed_requests": SampledEstimate.from_samples(failed),
+    }
+    return FailureImpact(target=target, observed_s=60, **complete_row(row | fields))
+
+
+def screen(
+    target: str = "app-1",
+    requests: float = 50,
+    for_s: float = 4,
+    down: tuple[str, ...] = (),
+    **fields: Any,
+) -> FailureImpact:
+    screening = Screening(
+        requests_at_risk=requests,
+        at_risk_for_s=for_s,
+        services_down=down,
+        busiest_resource=None,
+        utilization=0.3,
+        doubts=(),
+    )
+    return make_row(target, **{"method": "screened", "screening": screening} | fields)
+
+
+@cache
+def make_bare_result() -> ResultData:
+    return make_result().model_copy(update={"samples": {}})
+
+
+def with_rows(*rows: FailureImpact, **summary: Any) -> ResultData:
+    update = {"summary": Summary(load_rps=100, failure_matrix=rows, **summary)}
+    return make_bare_result().model_copy(update=update)
+
+
+def index_changes(old: FailureImpact, new: FailureImpact, **after: Any) -> dict[str, MetricChange]:
+    summaries = Summary(load_rps=50), Summary(**{"load_rps": 50} | after)
+    changes = list_row_changes((old, new), *summaries)
+    return {each.metric.removeprefix("failure_matrix."): each for each in changes}
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "verdict"),
+    [
+        ([100, 110, 90, 105], [130, 400, 150, 420], "worse"),  # Four runs lie apart.
+        ([100, 110, 90, 105], [115, 250, 120, 280], "unclear"),  # So do these, but by less than 2x.
+        ([100, 110, 90, 105], [108, 400, 150, 420], "unclear"),
+        ([100, 110, 90], [130, 400, 420], "unclear"),  # Three runs can lie apart by chance...
+        ([100, 110, 90], [250, 220, 280], "worse"),  # ...but not their intervals.
+        ([100, 110, 90], [95, 900, 950], "unclear"),  # One run is no worse.
+        ([100, 110], [170, 180, 160], "unclear"),  # Two pairs are too few for a test.
+        ([500], [100], "better"),
+        ([100], [390], "unclear"),
+        ([2], [12], "same"),  # Less than a quarter of a second of the load is negligible.
+    ],
+)
+def test_failed_requests_must_differ_by_more_with_fewer_runs(
+    before: list[float], after: list[float], verdict: str
+) -> None:
+    change = index_changes(make_row(failed=before), make_row(failed=after))["node.failed_requests"]
+
+    assert (change.verdict, change.runs) == (verdict, len(before))
+
+
+def test_more_failures_at_a_higher_load_are_no_regression() -> None:
+    changes = index_changes(make_row(), make_row(failed=[500, 550, 450]), load_rps=250)
+
+    change = changes["node.failed_requests"]
+    assert (change.a, change.b, change.verdict) == (100, 500, "same")
+
+
+@pytest.mark.parametrize(
+    ("unknowns", "failed", "errors_for_s"),
+    [(("nodes",), 100, 6), (("load",), None, 6), (("load", "nodes"), None, None)],
+)
+def test_figures_that_rest_on_assumed_inputs_are_withheld(
+    unknowns: tuple[str, ...], failed: float | None, errors_for_s: float | None
+) -> None:
+    changes = index_changes(make_row(), make_row(), unknowns=unknowns)
+
+    assert [each.a for each in changes.values()] == [failed, errors_for_s]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "metrics", "is_lacking"),
+    [
+        ({}, {}, ["failed_requests", "errors_for"], False),
+        ({"method": "estimated"}, {"method": "estimated"}, ["failed_requests"], False),
+        ({"method": "estimated"}, {}, [], True),
+        ({"method": "screened"}, {"method": "screened"}, [], True),
+        ({}, {"method": "screened", "outcome": "not_simulated"}, [], False),
+        ({}, UNFINISHED, [], False),
+        (ENDLESS, {"method": "screened"}, [], False),
+    ],
+)
+def test_only_finished_rows_of_the_same_method_have_figures(
+    old: dict[str, Any], new: dict[str, Any], metrics: list[str], *, is_lacking: bool
+) -> None:
+    pair = make_row(**old), make_row(**new)
+
+    assert list(index_changes(*pair)) == [f"node.{name}" for name in metrics]
+    assert lacks_figures(pair) is is_lacking
+
+
+@pytest.mark.parametrize(
+    ("kind", "case", "target"),
+    [
+        ("zone", "zone", "x"),
+        ("update", "update.x", None),
+        ("external", "external.x", None),
+        ("drain", "drain", None),
+    ],
+)
+def test_change_is_named_after_its_event(kind: str, case: str, target: str | None) -> None:
+    row = make_row("x", kind=kind)
+
+    assert index_changes(row, row)[f"{case}.failed_requests"].target == target
+
+
+@pytest.mark.parametrize(
+    ("low_s", "high_s", "verdict"),
+    [(14, 28, "same"), (16, 21, "worse"), (6, 31, "worse"), (10, 13, "better"), (7, 14, "same")],
+)
+def test_downtime_on_assumed_nodes_changes_if_either_end_moves_by_half(
+    low_s: float, high_s: float, verdict: str
+) -> None:
+    old, new = (
+        make_row(
+            "db",
+            method="screened",
+            is_node_assumed=True,
+            errors_for_s=SampledEstimate(None, *ends_s, samples=()),
+        )
+        for ends_s in ((10, 20), (low_s, high_s))
+    )
+
+    (change,) = index_changes(old, new).values()
+
+    assert (change.a, change.b, change.verdict, change.runs) == (20, high_s, verdict, None)
+    assert not lacks_figures((old, new))
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "is_harm"),
+    [
+        ({"method": "screened"}, {"outcome": "degraded"}, False),  # Only runs can show that.
+        ({"method": "screened"}, {"method": "screened", "outcome": "degraded"}, True),
+        ({"method": "screened"}, ENDLESS, True),
+        ({"outcome": "degraded"}, ENDLESS, True),
+        ({}, UNFINISHED, False),
+    ],
+)
+def test_lasting_harm_is_new_only_if_the_old_row_rules_it_out(
+    old: dict[str, Any], new: dict[str, Any], *, is_harm: bool
+) -> None:
+    assert bool(describe_lasting_harm((make_row(**old), make_row(**new)))) is is_harm
+
+
+@pytest.mark.parametrize(("status", "is_harm"), [("inconclusive", False), ("fail", True)])
+def test_threshold_after_an_event_must_fail_clearly(status: str, *, is_harm: bool) -> None:
+    figures = {"text": "p99 < 2s", "value": 3, "low": 1, "high": 4, "limit": 2, "unit": "s"}
+    checks = [ThresholdResult(status=each, **figures) for each in ("pass", status)]
+    cause = make_cause("threshold")
+    new = make_row(outcome="degraded", outcome_cause=cause, thresholds=checks)
+
+    harm = describe_lasting_harm((make_row(), new))
+
+    assert (harm and harm.params["cause"]) == (cause.message if is_harm else None)
+
+
+@pytest.mark.parametrize(
+    ("other", "match"),
+    [
+        ({"has_leader": True}, {"target": "app-2"}),
+        ({"target": "data-1"}, {"target": "app-2", "requests": 900}),
+        ({"services": ("db",)}, {"target": "app-2", "requests": 900}),
+        ({"requests": 9}, {"target": "app-2", "requests": 70}),
+        ({"target": "app-2"}, {}),
+    ],
+)
+def test_row_is_paired_with_the_most_similar_event(
+    other: dict[str, Any], match: dict[str, Any]
+) -> None:
+    new = screen("app-1", requests=50)
+    before = [screen(**other), screen(**match)]
+
+    assert pair_rows(before, [new], Renames({})) == [(before[1], new)]
+
+
+def test_lost_service_matters_more_for_pairing_than_the_node() -> None:
+    before = [screen("app-1"), screen("data-1", down=("db",))]
+    new = screen("app-1", down=("store",))
+
+    assert pair_rows(before, [new], Renames({"services": {"db": "store"}})) == [(before[1], new)]
+
+
+def test_row_of_a_new_event_is_noted() -> None:
+    kept = make_row("web", kind="update"), make_row("mail", kind="external"), make_row("app-1")
+    added = (
+        make_row("db", kind="update"),
+        make_row("pay", kind="external"),
+        make_row("all", kind="drain"),
+    )
+
+    (note,) = compare_results(with_rows(*kept), with_rows(*kept, *added)).notes
+
+    assert note.code == "analysis.rows_not_matched"
+    assert [each.params["target"] for each in note.params["rows"]] == ["db", "pay", "all"]
+
+
+@pytest.mark.parametrize(
+    ("before_s", "after_s", "is_open"), [(4, 5.9, False), (4, 6.1, True), (0.1, 0.3, False)]
+)
+def test_row_without_figures_is_undecided_if_it_has_become_riskier(
+    before_s: float, after_s: float, *, is_open: bool
+) -> None:
+    comparison = compare_results(*(with_rows(screen(for_s=x)) for x in (before_s, after_s)))
+
+    assert [note.code for note in comparison.notes] == ["analysis.rows_not_simulated"]
+    assert [each.code for each in comparison.undecided] == ["analysis.rows_riskier"] * is_open
+
+
+@pytest.mark.parametrize(("old", "is_open"), [({}, True), (UNFINISHED, False), (ENDLESS, False)])
+def test_event_that_no_longer_finishes_is_undecided(old: dict[str, Any], *, is_open: bool) -> None:
+    comparison = compare_results(with_rows(make_row(**old)), with_rows(make_row(**UNFINISHED)))
+
+    assert (comparison.regression, comparison.inconclusive) == (False, is_open)
+
+
+def add_runs(*results: ResultData, has_budget: bool = True, is_saved: bool = False) -> Mock:
+    """Return the second side of a comparison, which records the runs that it was asked for."""
+    first, second = (Mock(Side, result=each, run=True, has_budget=has_budget) for each in results)
+    first.run = not is_saved
+    for side in (first, second):
+        side.calculate_capacity_rps.return_value = None
+    _Gate((first, second), ("a", "b"), may_add_own_runs=True).add_runs()
+    return second
+
+
+@pytest.mark.parametrize(
+    ("is_saved", "targets"),
+    [(False, {"riskier-1", "simulated-1", "worst-1", "web", "web-2"}), (True, {"simulated-1"})],
+)
+def test_rows_are_simulated_if_the_change_can_have_made_them_worse(
+    targets: set[str], *, is_saved: bool
+) -> None:
+    unchanged = [
+        screen("endless-1", 9000, **ENDLESS),
+        screen("web-1", 200, services=("web",)),
+        screen("web-2", 300, services=("web", "db")),
+        screen("worst-1", 800),
+        screen("other-1", 700),
+        screen("web", kind="update"),
+        screen("db", 2000, kind="update"),
+    ]
+    before = with_rows(*unchanged, screen("riskier-1"), screen("simulated-1", method="simulated"))
+    after = with_rows(*unchanged, screen("riskier-1", for_s=9), screen("simulated-1"))
+    inputs = after.inputs | {"services": {"web": after.inputs["services"]["web"] | {"replicas": 9}}}
+
+    side = add_runs(before, after.model_copy(update={"inputs": inputs}), is_saved=is_saved)
+
+    (rows,) = side.simulate_rows.call_args.args
+    assert {row.target for row in rows} == targets
+
+
+@pytest.mark.parametrize(
+    ("new", "has_budget", "totals"),
+    [
+        ({"failed": [140]}, True, []),
+        ({"failed": [160]}, True, [3, 5, 10]),
+        ({"failed": [160]}, False, [3]),
+        ({"failed": [900]}, True, [3]),  # A regression is confirmed once.
+        ({"failed": [100], "outcome": "degraded"}, True, [3]),
+        ({"failed": [100], "method": "estimated"}, True, [1]),
+    ],
+)
+def test_row_that_looks_worse_gets_more_runs(
+    new: dict[str, Any], totals: list[int], *, has_budget: bool
+) -> None:
+    before, after = with_rows(make_row(failed=[100])), with_rows(make_row(**new))
+
+    side = add_runs(before, after, has_budget=has_budget)
+
+    calls = (call.args for call in side.repeat_rows.call_args_list)
+    assert [total for rows, total in calls if rows] == totals
+    side.add_own_runs.assert_not_called()
+
+
+def test_regression_of_a_row_with_three_runs_needs_no_more() -> None:
+    side = add_runs(with_rows(make_row()), with_rows(make_row(failed=[900, 800, 850])))
+
+    assert not any(call.args[0] for call in side.repeat_rows.call_args_list)
+
+
+def test_undecided_max_load_is_tested_between_the_two_estimates() -> None:
+    before, after = (
+        with_rows(capacity=Capacity(factor=Estimate(), rps=Estimate(rps, 500, 1100)))
+        for rps in (900, 625)
+    )
+
+    add_runs(before, after).test_load.assert_called_with(30 * 25)
+
+
+def test_undecided_latency_gets_more_runs_in_each_round() -> None:
+    before, after = (
+        with_rows().model_copy(update={"samples": {"workloads.users.latency_s.p99": values_s}})
+        for values_s in ([0.2, 0.21, 0.19], [0.18, 0.45, 0.3])
+    )
+
+    side = add_runs(before, after)
+
+    assert [call.args for call in side.add_own_runs.call_args_list] == [(5,), (10,), (20,)]

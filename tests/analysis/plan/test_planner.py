@@ -1,0 +1,229 @@
+"""The decisions of the searches for a load, a node count and a month, on made-up evidence."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable
+from dataclasses import replace
+from datetime import date
+from typing import Any
+from unittest.mock import Mock, patch
+
+import pytest
+
+from netsim.analysis.cures.change import change_node_count
+from netsim.analysis.cures.goals import NPlus
+from netsim.analysis.cures.violations import Violations
+from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.experiment import Event, Experiment
+from netsim.analysis.loading import loads
+from netsim.analysis.plan import planner as planner_module
+from netsim.analysis.plan.deficits import CapacityDeficit, InconclusiveMonth
+from netsim.analysis.plan.forecast import Forecaster, _cap
+from netsim.analysis.plan.planner import CapacityPlanner, SearchOptions
+from netsim.analysis.plan.result import Growth, PlanSummary, add_months
+from netsim.core.stats.intervals import Estimate
+from netsim.network.build import build_model
+from tests.analysis.experiment.fake_runner import BASE, TEXT, FakeRunner, make_evidence
+from tests.helpers import split_command
+
+#: The value of a check whose limit is 1.
+Formula = Callable[[Experiment], float]
+
+
+def make_planner(
+    formula: Formula, half_width: float = 0, n_plus: int = 0, **options: Any
+) -> CapacityPlanner:
+    return CapacityPlanner(FakeRunner(formula, half_width), NPlus(n_plus), SearchOptions(**options))
+
+
+def list_notes(planner: CapacityPlanner) -> list[str]:
+    return [note.code for note in planner.notes]
+
+
+def test_max_load_is_found_within_the_tolerance() -> None:
+    planner = make_planner(lambda x: x.load_factor / 3.3, tolerance=0.01)
+
+    summary = planner.find_max_load(BASE, "users")
+
+    assert (planner.status, summary.unit, summary.current) == ("found", "/s", 20)
+    assert summary.low <= 66 <= summary.high <= 1.02 * summary.low  # It is 1% to each side.
+    assert (planner.limiting_point.at, planner.limiting_point.status) == (summary.high, "fail")
+
+
+def test_max_load_is_impossible_if_all_loads_fail() -> None:
+    planner = make_planner(lambda _: 1.4, tolerance=0.3)
+
+    summary = planner.find_max_load(BASE, "users")
+
+    assert (planner.status, summary.value) == ("impossible", None)
+
+
+def test_wide_intervals_leave_the_max_load_inconclusive() -> None:
+    planner = make_planner(lambda x: x.load_factor / 3.3, half_width=0.2, tolerance=0.05)
+
+    summary = planner.find_max_load(BASE, "users")
+
+    assert summary.low <= 0.8 * 66 < 1.2 * 66 <= summary.high
+    assert planner.status == "inconclusive"
+    assert list_notes(planner) == ["analysis.too_few_runs", "analysis.undecided_point"]
+
+
+@pytest.mark.parametrize("safe_rps", [30, 90])
+def test_max_load_is_lowered_until_updates_fail_no_request(
+    safe_rps: float, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def verify_matrix(_: object, variant: Experiment, __: object) -> Evidence:
+        return make_evidence(variant, 3, variant.system.load["users"].rate.peak_per_s / safe_rps)
+
+    monkeypatch.setattr(planner_module, "verify_matrix", verify_matrix)
+    found = PlanSummary(unit="/s", current=20, value=66, low=64, high=68)
+
+    summary = make_planner(lambda _: 0.3).limit_by_updates(BASE, "users", found)
+
+    if safe_rps > 64:
+        assert summary == found
+    else:
+        assert summary.value == summary.low <= 30 <= summary.high <= 1.1 * summary.low
+
+
+def find_min_nodes(
+    monkeypatch: pytest.MonkeyPatch, passes: Callable[[int], bool], n_plus: int = 0
+) -> tuple[CapacityPlanner, PlanSummary]:
+    def verify(_: object, variant: Experiment, *__: object) -> list[Evidence]:
+        return [
+            make_evidence(variant, 3, 0.5 if passes(variant.system.nodes["worker"].count) else 2)
+        ]
+
+    monkeypatch.setattr(planner_module, "verify", verify)
+    planner = make_planner(lambda _: 0, n_plus=n_plus)
+    return planner, planner.find_min_nodes(BASE, "worker")
+
+
+def test_min_nodes_warns_if_twice_as_many_fail(monkeypatch: pytest.MonkeyPatch) -> None:
+    planner, summary = find_min_nodes(monkeypatch, lambda count: 3 <= count <= 5)
+
+    assert summary == PlanSummary(unit="nodes", current=4, value=3, low=3, high=3)
+    assert (planner.limiting_point.at, planner.non_monotonic_pairs) == (2, [(3, 6)])
+    assert list_notes(planner) == ["analysis.not_monotone"]
+
+
+# With spares, the four nodes grow by one for the task, and two for each crash.
+@pytest.mark.parametrize(("n_plus", "most"), [(0, 64 * 4), (3, 4 + 1 + 6)])
+def test_impossible_node_count_is_explained_by_the_largest_swarm(
+    n_plus: int, most: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    planner, summary = find_min_nodes(monkeypatch, lambda _: False, n_plus)
+
+    assert summary == PlanSummary(unit="nodes", current=4)
+    assert (planner.status, planner.limiting_point.at) == ("impossible", most)
+
+
+def run_forecast(formula: Formula, months: int | None, base: Experiment = BASE) -> Forecaster:
+    """Grow the load by 10% a month, in a swarm that no change improves."""
+    forecaster = Forecaster(make_planner(formula), Growth(per_month=0.1), date(2030, 1, 15))
+    with patch.object(Violations, "propose_changes", return_value=[]):
+        forecaster.run(base, months)
+    return forecaster
+
+
+@pytest.mark.parametrize(("limit", "months"), [(2, 12), (5.3, 18)])
+def test_forecast_covers_a_year_and_its_first_limit(limit: float, months: int) -> None:
+    forecaster = run_forecast(lambda x: x.load_factor / limit, None)
+
+    forecast = forecaster.forecast
+    months_left = math.log(limit, 1.1)
+    assert (forecast.months, forecast.today.last_month) == (months, int(months_left))
+    assert forecast.months_left == pytest.approx(months_left, abs=0.3)
+    assert forecaster.planner.status == "inconclusive"
+
+
+@pytest.mark.parametrize(
+    ("limit", "last_month", "status"),
+    [(1.5, 4, "inconclusive"), (2.8, 10, "inconclusive"), (0.5, None, "fail")],
+)
+def test_plain_runs_overrule_the_search_for_the_max_load(
+    limit: float, last_month: int | None, status: str
+) -> None:
+    """The runs of the search, which leave out the scenario's own faults, pass until month 7."""
+    forecaster = run_forecast(lambda x: x.load_factor / (2 if x.length else limit), 12)
+
+    today = forecaster.forecast.today
+    assert (forecaster.planner.status, today.last_month) == (status, last_month)
+    low, high = (0, 1) if last_month is None else (1.1**last_month, 1.1 ** (last_month + 1))
+    factor = today.capacity.factor
+    expected = (low, math.sqrt(low * high), high)
+    assert (factor.low, factor.value, factor.high) == pytest.approx(expected, rel=1e-3)
+
+
+def test_forecast_that_needs_no_change_has_a_cost_and_a_command_for_its_last_month() -> None:
+    text = TEXT.replace("manager}", "manager, price: 0.1/h}").replace("4}", "4, price: 0.2/h}")
+    base = Experiment(loads(text), thresholds=("users.latency.p99 < 2s",))
+
+    forecaster = run_forecast(lambda x: x.load_factor / 9, 2, base)
+
+    (today,) = forecaster.forecast.stages
+    assert (forecaster.planner.status, today.last_month) == ("found", 2)
+    assert today.monthly_cost == pytest.approx(0.9 * 730)
+    assert {"1.21x", 'thresholds=["users.latency.p99 < 2s"]'} <= {*split_command(today.command)}
+
+
+def test_forecast_has_the_max_load_after_the_crash_of_a_worker() -> None:
+    def formula(experiment: Experiment) -> float:
+        return experiment.load_factor / (1.5 if isinstance(experiment.event, Event) else 2)
+
+    def decide(runner: FakeRunner, experiment: Experiment, rule: object = None) -> Evidence:
+        evidence = decide_at_once(runner, experiment, rule)
+        event = experiment.event
+        if isinstance(event, Event) and not event.after:
+            return replace(evidence, case_runs=[Mock(case=event.case, record=evidence.records[0])])
+        return evidence
+
+    decide_at_once = FakeRunner.decide
+    with patch.object(FakeRunner, "decide", decide):
+        down = run_forecast(formula, 2).forecast.today.node_down
+
+    assert down.node.startswith("worker-")
+    assert down.factor.low <= 1.5 <= down.factor.high < 1.7
+    assert down.months.value == pytest.approx(math.log(1.5, 1.1), abs=0.3)
+
+
+def test_max_load_after_a_crash_is_at_most_that_before_it() -> None:
+    assert _cap(Estimate(2.5, 1.8, None), Estimate(2.2, 2, 2.4)) == Estimate(2.2, 1.8, 2.4)
+
+
+@pytest.mark.parametrize(
+    ("value", "is_enough", "passes"), [(0.7, True, True), (0.9, True, False), (1.1, False, False)]
+)
+def test_undecided_run_needs_no_purchase_unless_it_is_the_last_month(
+    value: float, *, is_enough: bool, passes: bool
+) -> None:
+    evidence = [make_evidence(BASE, 3, value, half_width=0.2)]
+
+    assert CapacityDeficit(evidence).is_met is is_enough
+    assert InconclusiveMonth.read(evidence).is_met is passes
+
+
+@pytest.mark.parametrize(
+    ("settings", "replicas"),
+    [("replicas: 6", "8"), ("replicas: 3", None), ("replicas: 6, storage: local", None)],
+)
+def test_service_on_all_nodes_of_a_group_grows_with_it(
+    settings: str, replicas: str | None, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Six tasks on four nodes become 7.5 on five."""
+    placement = "placement: {constraints: [node.role == worker]}"
+    scenario = loads(TEXT.replace("{ports:", f"{{{settings}, {placement}, ports:"))
+    evidence = make_evidence(Experiment(scenario), 3, 2)
+    metrics = replace(evidence.metrics, model=build_model(scenario))
+    more_nodes = change_node_count(scenario, "worker", 5)
+    monkeypatch.setattr(Violations, "propose_changes", lambda _: [more_nodes])
+
+    (change,) = CapacityDeficit([replace(evidence, metrics=metrics)]).propose_changes()
+
+    assert change.cli_overrides.get("services.web.replicas") == replicas
+
+
+def test_months_keep_their_day_and_are_never_negative() -> None:
+    assert add_months(date(2030, 11, 15), 14) == date(2032, 1, 15)
+    assert [Growth(per_month=0.1).count_months(x) for x in (None, 0.5, 1.21)] == [None, 0, 2]
