@@ -97,13 +97,13 @@ def test_calls_fail_only_on_the_blocked_paths(settings: dict[str, Any], failed_t
         assert event["node_down_s"]["value"] is None
 
 
-@pytest.mark.slow
+@pytest.mark.sample("settings2")
 @pytest.mark.parametrize(
     "settings",
     [
         block("esp", "manager-1") | ENCRYPTED,
-        pytest.param(CHECKSUM_BUG, marks=pytest.mark.slow),
-        pytest.param({"nodes.worker.engine": "29.1.3"} | ENCRYPTED, marks=pytest.mark.slow),
+        (CHECKSUM_BUG),
+        ({"nodes.worker.engine": "29.1.3"} | ENCRYPTED),
     ],
 )
 def test_default_pool_does_not_hide_broken_paths(settings: dict[str, Any]) -> None:
@@ -183,7 +183,7 @@ def test_calls_succeed_again_when_the_rule_is_removed() -> None:
     assert users.failed == pytest.approx(20 * 2 / 3, abs=1)
 
 
-@pytest.mark.slow
+@pytest.mark.sample("vip")
 @pytest.mark.parametrize("text", [PROXY, MESH], ids=["vip", "mesh"])
 def test_node_without_ipvs_refuses_vips_and_mesh_ports(text: str) -> None:
     result = run(text, {"nodes.manager.ipvs": False})
@@ -229,21 +229,19 @@ def test_control_plane_notices_only_its_own_traffic(
     assert swarm.views.has_backend(0, task) == keeps_backend
 
 
-@pytest.mark.slow
+@pytest.mark.sample("settings1-3", "settings3-2")
 @pytest.mark.parametrize(
     ("settings", "round_trips"),
     [
         ({"load.users.request_size": "1000B"}, 2),
         ({"load.users.request_size": "2000B"}, 3),
-        pytest.param({"load.users.request_size": "8000B"}, 3, marks=pytest.mark.slow),
+        ({"load.users.request_size": "8000B"}, 3),
         ({"load.users.request_size": "2000B", "outside.clients": 1}, 2),
         (
             {"load.users.request_size": "2000B", "networks": {"d": {"ingress": True, "mtu": 1370}}},
             2,
         ),
-        pytest.param(
-            {"load.users.request_size": "2000B", "underlay": {}}, 2, marks=pytest.mark.slow
-        ),
+        ({"load.users.request_size": "2000B", "underlay": {}}, 2),
     ],
 )
 def test_new_client_pays_a_round_trip_for_the_path_mtu(
@@ -255,7 +253,7 @@ def test_new_client_pays_a_round_trip_for_the_path_mtu(
     assert users.latency_s["p50"].value == pytest.approx(0.1 * round_trips, abs=0.005)
 
 
-@pytest.mark.slow
+@pytest.mark.sample("1400B-100B-errors2")
 @pytest.mark.parametrize(
     ("request_size", "response_size", "errors"),
     [("1300B", "100B", []), ("100B", "30kB", []), ("1400B", "100B", ["mtu"])],
@@ -335,7 +333,6 @@ def test_vpn_costs_the_measured_cpu_time_per_byte(vpn: str, measured_ns: float) 
     assert added_ns == pytest.approx(measured_ns, rel=0.2)
 
 
-@pytest.mark.slow
 def test_bridges_without_nat_fail_as_on_docker_28() -> None:
     option = "com.docker.network.bridge"
     text = f"""

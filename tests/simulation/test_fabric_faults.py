@@ -50,7 +50,7 @@ def list_down_nodes(record: RunRecord) -> list[str]:
     return [str(each["who"]) for each in record.timeline if each["what"] == "node down"]
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize("fault", ["switch_down: spine-2", "link_down: b/spine-2"])
 def test_both_racks_avoid_a_failed_link_after_the_convergence_time(fault: str) -> None:
     record = run(fault)
@@ -97,7 +97,7 @@ def test_repaired_spine_loses_nothing() -> None:
     assert get_error_rate(record, 1) == 0 < get_error_rate(record)
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(("site", "added_s"), [("east", 0.04), ("west", 0.04), ("north", 0)])
 def test_wan_delay_applies_to_both_directions_of_its_site(site: str, added_s: float) -> None:
     log = run(f"link: {site}/wan, delay: 10ms", values=WAN).workloads["x"].log
@@ -107,7 +107,7 @@ def test_wan_delay_applies_to_both_directions_of_its_site(site: str, added_s: fl
     assert latency_s == pytest.approx(0.004 + added_s, abs=0.002)
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(
     ("faults", "values", "down"),
     [
@@ -155,3 +155,16 @@ def test_invalid_fabric_fault_is_an_error(fault: str, key: str, hint: str) -> No
     (problem,) = error.value.problems
     assert (problem.path, problem.line) == (f"faults[0].{key}", RACKS.count("\n") + 2)
     assert hint in (problem.help or "")
+
+
+@pytest.mark.parametrize("site", ["east", "west"])
+def test_loss_on_a_wan_link_combines_with_that_at_the_receiver(site: str) -> None:
+    datagrams = {
+        "duration": "1s",
+        "load.x": "{from: client, to: server, rate: 1000/s, datagram: 99B}",
+    }
+
+    record = run(f"link: {site}/wan, loss: 40%", "link: b-1, loss: 50%", values=WAN | datagrams)
+
+    # The tolerance is three standard errors.
+    assert get_error_rate(record) == pytest.approx(1 - 0.6 * 0.5, abs=0.045)

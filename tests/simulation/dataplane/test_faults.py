@@ -401,7 +401,6 @@ def test_bulk_transfer_finishes_when_last_byte_is_read(tmp_path: Path) -> None:
     assert finish_times_ps[0] > 10 * finish_times_ps[1]
 
 
-@pytest.mark.slow
 def test_idle_connection_does_not_survive_reboot_of_entry_node(tmp_path: Path) -> None:
     """The entry node reboots between two requests, so IPVS answers the old connection with RST."""
     load = "rate: {constant: 1/s}, connection: {pool: 1}, timeout: 500ms"
@@ -427,7 +426,6 @@ def test_idle_connection_does_not_survive_reboot_of_entry_node(tmp_path: Path) -
         assert list_outcomes(get_checked_log(run_to_completion(plane))) == expected
 
 
-@pytest.mark.slow
 def test_retransmission_after_reboot_of_entry_node_is_reset(tmp_path: Path) -> None:
     """A request that arrives during the reboot is retransmitted after 200 ms and gets an RST.
 

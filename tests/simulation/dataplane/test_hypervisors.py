@@ -85,7 +85,6 @@ def test_hypervisor_with_enough_cores_matches_separate_machines(tmp_path: Path) 
     ]
 
 
-@pytest.mark.slow
 def test_failed_node_frees_shared_core(tmp_path: Path) -> None:
     text = TWO_NODES % (1, 1, "hypervisors: {h: {cores: 1, nodes: [a-1, b-1]}}", "100/s", "100/s")
     record = run_scenario(tmp_path, text, [(0, DataPlaneCommand(CommandKind.NODE_DOWN, "b-1"))])

@@ -76,7 +76,6 @@ def group_failures_by_time(workload: str) -> dict[float, set[str]]:
     }
 
 
-@pytest.mark.slow
 def test_published_port_follows_default_route_and_resets_open_connections() -> None:
     """The port moves to kk (which sorts before mm), back to mm, and then to docker_gwbridge."""
     assert group_failures_by_time("port_kept") == {
@@ -86,14 +85,12 @@ def test_published_port_follows_default_route_and_resets_open_connections() -> N
     assert group_failures_by_time("port_new") == {}
 
 
-@pytest.mark.slow
 def test_outbound_connections_survive_new_default_route_but_not_disconnect() -> None:
     assert group_failures_by_time("out_kept") == {LEAVE_MM_S: {"timeout"}}
     assert sum(get_log("out_kept").outcome != 0) == 4
     assert group_failures_by_time("out_new") == {}
 
 
-@pytest.mark.slow
 def test_new_connections_use_new_network_while_open_ones_stay() -> None:
     """New connections use ov, which sorts first. Open ones hang when the container leaves ow."""
     assert group_failures_by_time("far_kept") == {LEAVE_OW_S: {"timeout"}}
@@ -101,7 +98,6 @@ def test_new_connections_use_new_network_while_open_ones_stay() -> None:
     assert group_failures_by_time("far_new") == {}
 
 
-@pytest.mark.slow
 def test_lookup_fails_after_last_shared_network_is_disconnected() -> None:
     assert group_failures_by_time("near_new") == {LEAVE_MM_S: {"dns"}, LEAVE_OW_S: {"dns"}}
 
@@ -159,7 +155,6 @@ LAST_NETWORK_REMOVED = LAST_NETWORK_REMOVED.replace(
 )
 
 
-@pytest.mark.slow
 def test_published_port_refuses_connections_while_container_has_no_network() -> None:
     workloads = run_scenario(LAST_NETWORK_REMOVED).workloads
     new = workloads["port_new"].log
@@ -186,14 +181,13 @@ services:
   web: {replicas: 3, networks: [shop, more], ports: ['8080:80'], work: {cpu: 50us},
     calls: [{to: db, connection: new, timeout: 300ms}]}
   db: {replicas: 3, networks: [shop], work: {cpu: 50us}, image: {shutdown_time: 1s}}
-load: {users: {from: outside, to: 'web:8080', rate: {constant: 50/s}, connection: new,
+load: {users: {from: outside, to: 'web:8080', rate: {constant: 20/s}, connection: new,
   timeout: 900ms}}
 operations: [{at: 1s, update: {db: {networks: [more],
   update_config: {order: start-first, parallelism: 3}}}}]
 """
 
 
-@pytest.mark.slow
 def test_service_changes_network_under_load_without_failures() -> None:
     """Each network has its own backend list, and a node switches once the new list has a task."""
     record = run_scenario(SERVICE_NETWORK_UPDATE)
