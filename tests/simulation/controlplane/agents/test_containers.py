@@ -376,3 +376,25 @@ def test_agent_does_not_start_a_task_again_whose_end_the_managers_have_missed() 
     lab = start("").run(1.1)
     lab.swarm.agents.final_states[lab.tasks()[0]] = TaskState.FAILED
     assert lab.run(2).sent(CommandKind.TASK_CREATED) == []
+
+
+@pytest.mark.parametrize(("test", "checks"), [("pgrep app", 1), ("curl -f localhost", 3)])
+def test_check_that_only_looks_for_the_process_passes_during_the_startup(test, checks) -> None:
+    lab = start(f"image: {{startup_time: 5s}}, healthcheck: {{test: {test}, interval: 2s}}").run(9)
+    # The check itself and the report take a moment.
+    assert lab.times_s("running") == pytest.approx([PROCESS_S + 2 * checks + 0.1], abs=0.1)
+
+
+def test_task_that_is_killed_during_its_last_failing_check_is_not_unhealthy() -> None:
+    lab = ExactSwarm(
+        web(ON_WORKER_1, "healthcheck: {interval: 2s, retries: 1, timeout: 5s}"),
+        faults("at: 0s, unhealthy: web.1, delay: 4s", "at: 3s, kill_task: web.1"),
+    )
+    assert lab.run(7).times_s("unhealthy") == []
+
+
+def test_each_service_that_runs_out_of_memory_is_its_own_event() -> None:
+    greedy = "{memory: {base: 2GiB}, resources: {limits: {memory: 1GiB}}}"
+    lab = ExactSwarm(f"services: {{a: {greedy}, b: {greedy}}}").run(12)
+    events = sorted((each.verb, each.target) for each in lab.swarm.failovers.records)
+    assert events == [("oom_kill", "a"), ("oom_kill", "b")]

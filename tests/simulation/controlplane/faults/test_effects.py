@@ -436,3 +436,68 @@ def test_delay_of_a_spine_counts_on_the_way_up_and_down() -> None:
     events = faults(*(f"at: 1s, link: spine-{n}, delay: 1ms" for n in (1, 2)))
     underlay = ExactSwarm(TWO_RACKS, events).run(2).swarm.underlay
     assert [underlay.get_extra_delay_ps(0, node) for node in (1, 2)] == [0, ps(0.002)]
+
+
+def test_random_crashes_can_target_a_role() -> None:
+    lab = ExactSwarm(
+        "nodes: {boss: {role: manager}, app: {}}",
+        faults("at: 1s, random: manager, mtbf: 2s, mttr: 1h"),
+    )
+    assert {each.subject for each in lab.run(9).sent(CommandKind.NODE_DOWN)} == {"boss-1"}
+
+
+def test_random_target_can_be_a_role_or_the_node_of_a_task() -> None:
+    lab = ExactSwarm("nodes: {boss: {role: manager}, worker: {count: 2}}", web(ON_WORKER_1))
+    targets = [Selector(f"random({name})", random_of=name) for name in ("manager", "web")]
+    assert [list(resolve_nodes(lab.swarm, each)) for each in targets] == [[0], [1]]
+
+
+def test_daemon_that_is_down_cannot_hang() -> None:
+    lab = ExactSwarm(faults("at: 1s, kill_daemon: worker-1", "at: 2s, pause_daemon: worker-1"))
+    assert lab.run(3).times_s("no target") == [2]
+    assert not lab.swarm.underlay.paused.any()
+
+
+def test_hang_of_a_daemon_outlasts_the_crash_of_another_node() -> None:
+    lab = ExactSwarm(faults("at: 1s, pause_daemon: worker-1", "at: 2s, crash: worker-2")).run(3)
+    assert lab.swarm.underlay.paused.tolist() == [False, True, False]
+
+
+@pytest.mark.parametrize(("verb", "exits"), [("restart_daemon", False), ("reboot", True)])
+def test_live_restore_keeps_containers_through_a_restart_but_not_a_reboot(verb, exits) -> None:
+    lab = ExactSwarm(
+        "nodes: {manager: {role: manager}, worker: {live_restore: true}}",
+        web(ON_WORKER_1, "image: {shutdown_time: 0s}"),
+        faults(f"at: 1s, {verb}: worker-1"),
+    )
+    assert bool(lab.run(8).sent(CommandKind.TASK_STOPPING)) == exits
+
+
+def test_bonded_node_is_cut_off_only_while_all_its_cables_are_down() -> None:
+    lab = ExactSwarm(
+        "nodes: {manager: {role: manager}, worker: {nic: {bond: {links: 2}}}}",
+        faults(
+            "at: 1s, link_down: worker-1, cable: 1",
+            "at: 3s, link_down: worker-1, cable: 2, for: 2s",
+        ),
+    )
+    underlay = lab.swarm.underlay
+    for until_s, is_up in ((2, True), (4, False), (6, True)):
+        lab.run(until_s)
+        assert (underlay.tx_up[1], underlay.rx_up[1]) == (is_up, is_up)
+
+
+def test_wan_link_can_flap() -> None:
+    lab = ExactSwarm(TWO_SITES, faults("at: 1s, flap: west/wan, period: 2s, times: 2"))
+    can_connect = lab.swarm.underlay.can_connect
+    states = [lab.run(until_s) and can_connect(0, 2) for until_s in (1.5, 2.5, 3.5, 4.5, 5.5)]
+    assert states == [False, True, False, True, True]
+
+
+def test_degradation_of_an_external_service_reaches_each_of_its_addresses() -> None:
+    lab = ExactSwarm(
+        "external: {pay: {addresses: 2}}",
+        web("calls: [{to: pay}]"),
+        faults("at: 1s, degrade_task: pay, errors: 30%"),
+    )
+    assert len({each.subject for each in lab.run(2).sent(CommandKind.TASK_DEGRADED)}) == 2

@@ -193,3 +193,15 @@ def test_gratuitous_arp_waits_in_the_queue_of_its_node() -> None:
     lab.swarm.underlay.queue_delay_ps[2], lab.swarm.underlay.queue_drop_rate[2] = ps(0.3), 0.88
     lab.run(6).swarm.underlay.queue_drop_rate[2] = 0
     assert list_moves_s(lab.run(11)) == [near(5 + 5 + 0.3), []]
+
+
+def test_script_fails_while_dockerd_hangs_as_if_it_were_down() -> None:
+    hung, killed = (
+        build("track_script: [{script: dockerd}]", f"at: 2s, {verb}: worker-1").run(9)
+        for verb in ("pause_daemon", "kill_daemon")
+    )
+    assert list_moves_s(hung) == list_moves_s(killed) != [[], []]
+
+
+def test_reboot_of_the_backup_leaves_the_vip_alone() -> None:
+    assert list_moves_s(build("", "at: 2s, reboot: worker-2").run(9)) == [[], []]

@@ -73,7 +73,6 @@ def test_manager_with_a_contact_waits_for_no_timer(events: list[str], managers: 
     assert lab.swarm.members.has_consistent_membership(lab.swarm.underlay.live)
 
 
-@pytest.mark.slow
 def test_managers_that_all_restart_at_once_wait_to_be_found() -> None:
     lab = restart("at: 1s, restart_daemon: manager, for: 2s", managers=3).run(100)
     assert lab.times_s("gossip joined") == [pytest.approx(36.5, abs=0.5)] * 3

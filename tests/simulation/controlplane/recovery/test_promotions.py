@@ -16,10 +16,10 @@ TIMES = "failover: 6s, failover_after_exit: 3s, switchover: 1s, announcement: 50
 UPDATE = operations("at: 1s, update: {db1: {image: v2}}")
 
 
-def build(*lines: str, settings: str = TIMES) -> ExactSwarm:
+def build(*lines: str, settings: str = TIMES, keys: str = "") -> ExactSwarm:
     """Return a set whose members db1 to db3 each have their own worker. db1 is the primary."""
     services = ", ".join(
-        f"db{n}: {{image: {{shutdown_time: 0s}}, "
+        f"db{n}: {{{keys}image: {{shutdown_time: 0s}}, "
         f"placement: {{constraints: [node.hostname == worker-{n}]}}}}"
         for n in (1, 2, 3)
     )
@@ -126,3 +126,22 @@ def test_set_is_undecided_during_its_election_and_degraded_without_a_member() ->
         "member_lost",
         "db",
     )
+
+
+@pytest.mark.parametrize(("encrypted", "promoted_s"), [("true", [7]), ("false", [])])
+def test_blocked_esp_separates_only_the_members_on_an_encrypted_overlay(encrypted, promoted_s):
+    network = f"networks: {{data: {{encrypted: {encrypted}}}}}"
+    lab = build(network, faults("at: 1s, block: worker-1, traffic: esp"), keys="networks: [data], ")
+    assert lab.run(8).times_s("promoted") == promoted_s
+
+
+@pytest.mark.parametrize(("mode", "promoted"), [("vip", []), ("dnsrr", ["db2.1"])])
+def test_updated_primary_resumes_only_if_it_keeps_its_address(mode, promoted) -> None:
+    settings = "failover: 9s, switchover: 5s, resumes_after_update: true"
+    lab = build(UPDATE, settings=settings, keys=f"endpoint_mode: {mode}, ")
+    assert lab.run(9).subjects("promoted") == promoted
+
+
+def test_primary_without_named_voters_is_lost_with_its_link() -> None:
+    lab = build(faults("at: 1s, link_down: worker-1"), settings=f"{TIMES}, voters: []")
+    assert lab.run(8).times_s("promoted") == [7]

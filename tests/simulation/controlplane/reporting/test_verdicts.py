@@ -5,7 +5,10 @@ import pytest
 from netsim.core.time_units import PS_PER_S
 from netsim.results.schema.outcome import Outcome
 from netsim.simulation.controlplane.managers.autoscale import ScalingDecision
-from netsim.simulation.controlplane.reporting.outcomes import evaluate_recovery_outcomes
+from netsim.simulation.controlplane.reporting.outcomes import (
+    evaluate_recovery_outcomes,
+    is_swarm_changing,
+)
 from netsim.simulation.controlplane.reporting.repairs import collect_repairs
 from netsim.simulation.controlplane.reporting.service_counters import collect_service_counters
 from netsim.simulation.controlplane.simulate import collect_control_plane_results
@@ -481,3 +484,55 @@ def test_only_the_event_that_took_down_the_leader_waits_for_an_election() -> Non
     events = faults("at: 1s, slow_disk: leader, for: 1s", "at: 3s, kill_daemon: leader, for: 9s")
     outcomes = evaluate_recovery_outcomes(ExactSwarm(events).run(6).swarm)
     assert ["leader_elected_s" in each.missed_milestones for each in outcomes] == [False, True]
+
+
+@pytest.mark.parametrize(
+    ("end", "result"), [("", Outcome.DEGRADED), (", for: 1s", Outcome.RECOVERS)]
+)
+def test_cut_between_workers_degrades_the_swarm_while_it_lasts(end, result) -> None:
+    outcome = judge(3, faults(f"at: 1s, cut: [worker-1, worker-2]{end}"))
+    assert (outcome.result, outcome.cause.code) == (result, "blocked")
+
+
+@pytest.mark.parametrize(
+    ("lines", "until_s", "is_changing"),
+    [
+        ([web(), KILL], 3, True),
+        ([web(), KILL], 9, False),
+        ([web(ON_WORKER_1), operations("at: 1s, drain: worker-1")], 20, False),
+        # The task runs again, but gossip, which is turned off, still lists the lost one.
+        ([ONE_EACH, web(PAIR), CRASH], 19, True),
+    ],
+)
+def test_swarm_changes_until_a_fault_is_detected_and_tasks_run_or_are_stuck(
+    lines, until_s, is_changing
+) -> None:
+    assert is_swarm_changing(ExactSwarm(*lines).run(until_s).swarm) == is_changing
+
+
+def test_lost_node_stays_the_reason_for_missing_tasks_after_a_later_fault() -> None:
+    settings = web(PAIR.replace("]}", "], max_replicas_per_node: 1}"))
+    events = faults("at: 1s, crash: worker-1", "at: 2s, kill_task: web.2")
+    assert judge(19, ONE_EACH, settings, events).result == Outcome.FEWER_REPLICAS
+
+
+def test_short_power_loss_is_repaired_by_its_end_and_the_boot() -> None:
+    events = faults("at: 1s, crash: worker-1, for: 2s")
+    lab = ExactSwarm(web(ON_WORKER_1), events, boot_ps=ps(3)).run(15)
+    fault, boot, *_ = list_steps(lab)
+    assert fault == ("fault", 3, None)
+    assert boot == ("boot", 3 + 3, "nodes.worker.boot_time")
+
+
+def test_each_autoscaled_service_counts_only_its_own_decisions() -> None:
+    rule = "ports: ['%d:80'], autoscale: {target: {requests: 9/s}, min: 1, max: 9}"
+    services = f"services: {{web: {{{rule % 80}}}, api: {{{rule % 81}}}}}"
+    swarm = ExactSwarm("duration: 10s", services, LOAD).swarm
+    swarm.autoscaler.decisions += [
+        ScalingDecision(ps(2), "web", 6),
+        ScalingDecision(ps(5), "api", 3),
+    ]
+    assert collect_service_counters(swarm) == {
+        "web": {"replicas_mean": (2 + 8 * 6) / 10, "replicas_max": 6, "decisions": 1},
+        "api": {"replicas_mean": (5 + 5 * 3) / 10, "replicas_max": 3, "decisions": 1},
+    }

@@ -1,0 +1,1 @@
+"""Tests of what connects the control plane with the data plane."""
