@@ -29,7 +29,8 @@ services:
 load: {users: {from: outside, to: "web:80", rate: 40/s, connection: {pool: 500}}}
 """
 SOCKETS = """netsim: 1
-duration: 5s
+duration: 2s
+warmup: 1s
 nodes: {box: {sysctls: {nf_conntrack_max: 256}}}
 containers: {chat: {node: box-1, ports: ["80:80"]}}
 load: {sockets: {from: outside, to: "chat:80", sessions: 300, client: ws}}

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 import netsim
+from netsim.core.errors import Interrupted
 
 #: The searches end within about 6% on either side, but interpolate far more precisely.
 SEARCH_ERROR = 0.03
@@ -162,14 +163,26 @@ def test_peak_after_the_end_of_the_run_fails_the_verdict(ideal_shop: Path) -> No
 
 
 @pytest.mark.usefixtures("only_max_load", "range_of_guesses")
-def test_range_of_a_guessed_cpu_time_gives_that_of_the_max_load(ideal_shop: Path) -> None:
-    """Four CPUs serve 200 req/s of 20 ms, and 800 req/s of 5 ms."""
-    append(ideal_shop, GUESSED_CPU)
+def test_ranges_of_the_guesses_give_that_of_the_max_load(ideal_shop: Path) -> None:
+    """Two nodes serve 2 * cores / CPU time, whether their tasks have 50 workers or 200."""
+    append(
+        ideal_shop,
+        """assumed:
+  services.web.work.workers: {value: 100, range: [50, 200]}
+  nodes.app.cores: {value: 2, range: [1, 3]}
+  services.web.work.cpu: {value: 10ms, range: [5ms, 20ms]}
+""",
+    )
 
     summary = answer(ideal_shop, values={"thresholds": "[users.errors < 1%]"}).summary
 
     found = summary.range_per_s
-    assert (found.low, found.high) == pytest.approx((200, 800), rel=0.1)
+    assert (found.low, found.high) == pytest.approx((100, 1200), rel=0.1)
+    assert [(x.kind, x.name, (x.at_low_per_s, x.at_high_per_s)) for x in summary.assumptions] == [
+        ("cpu_time", "web", pytest.approx((800, 200), rel=0.1)),
+        ("cores", "app", pytest.approx((200, 600), rel=0.1)),
+        ("other", "web", (None, None)),
+    ]
 
 
 @pytest.mark.usefixtures("range_of_guesses")
@@ -204,6 +217,25 @@ def test_service_with_a_given_cpu_time_gets_its_own_limit(ideal_shop: Path) -> N
     (limit,) = summary.service_limits
     assert (limit.service, limit.is_rps_guessed) == ("db", False)
     assert (limit.rps, limit.max_rps) == pytest.approx((200, 500))
+
+
+def test_runs_are_numbered_from_one(ideal_shop: Path) -> None:
+    with pytest.raises(netsim.EngineError, match="numbered from 1"):
+        netsim.run(ideal_shop, first_run=0)
+
+
+def test_verdict_is_shown_before_the_search_and_survives_an_interruption(ideal_shop: Path) -> None:
+    shown = []
+
+    def show(result: netsim.Result) -> None:
+        shown.append(result.summary.capacity)
+        raise Interrupted
+
+    progress = netsim.ProgressCallbacks(on_partial_result=show)
+    result = netsim.run(ideal_shop, effort="quick", failure_matrix=False, progress=progress)
+
+    assert (shown, result.summary.capacity, result.manifest.interrupted) == ([None], None, True)
+    assert result.thresholds[0].status == "pass"
 
 
 def test_error_limit_gets_runs_until_the_rule_of_three_shows_it(ideal_shop: Path) -> None:

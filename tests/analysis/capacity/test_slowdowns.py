@@ -150,6 +150,7 @@ def test_plan_names_the_latency_limit_before_that_of_the_jobs() -> None:
     assert plan.summary.high < 8 / 0.048
 
 
+@pytest.mark.slow
 def test_core_that_one_thread_keeps_busy_is_not_blamed_on_packets() -> None:
     work = {"services.web.work.threads": 1, "load.users.rate": "49/s"}
     outcome = decide(loads(WEB, overrides=work))
@@ -160,6 +161,7 @@ def test_core_that_one_thread_keeps_busy_is_not_blamed_on_packets() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_busiest_service_of_a_node_includes_the_work_of_routes() -> None:
     api = {"routes": {"/report": {"work": {"cpu": "100ms"}}}}
     web = {"ports": ["80:80"], "work": {"cpu": "5ms"}, "calls": [{"to": "api"}]}

@@ -81,10 +81,10 @@ def solve_rates(capacities: list[float], flows: list[Flow]) -> np.ndarray:
     return read_rates(simulate(np.array(capacities), simultaneous, 0.0))
 
 
-@pytest.mark.slow
-def test_rates_match_naive_progressive_filling() -> None:
+@pytest.mark.parametrize("problems", [40, pytest.param(1000, marks=pytest.mark.slow)])
+def test_rates_match_naive_progressive_filling(problems: int) -> None:
     rng = Random(1)
-    for number in range(1000):
+    for number in range(problems):
         capacities, flows = generate_problem(rng)
         expected = solve_rates_naively(capacities, flows)
         np.testing.assert_allclose(
@@ -148,10 +148,10 @@ def simulate_naively(
     return ends
 
 
-@pytest.mark.full
-def test_end_times_match_solving_from_scratch() -> None:
+@pytest.mark.parametrize("problems", [2, pytest.param(40, marks=pytest.mark.full)])
+def test_end_times_match_solving_from_scratch(problems: int) -> None:
     rng = np.random.default_rng(3)
-    for _ in range(40):
+    for _ in range(problems):
         resources = int(rng.integers(2, 14))
         capacities = rng.choice([1.0, 2.0, 5.0], resources).tolist()
         flows = []
@@ -172,7 +172,6 @@ def test_end_times_match_solving_from_scratch() -> None:
         )
 
 
-@pytest.mark.slow
 def test_busy_time_equals_bytes_times_coefficient() -> None:
     flows = [(float(i), 2.0, ({0: 1.0, 1: 0.5}, INF)) for i in range(5)]
     simulation = simulate(np.array([4.0, 4.0]), build_transfers(flows), 10.0)
@@ -180,19 +179,18 @@ def test_busy_time_equals_bytes_times_coefficient() -> None:
     np.testing.assert_allclose(simulation.ends_s, [0.5, 1.5, 2.5, 3.5, 4.5])
 
 
-@pytest.mark.slow
-def test_slots_grow_with_concurrent_transfers() -> None:
+def test_slots_grow_with_concurrent_transfers(monkeypatch: pytest.MonkeyPatch) -> None:
     """Equal transfers that share one link all end together, when the link has sent their total."""
-    flows = [(0.0, 1.0, ({0: 1.0}, INF)) for _ in range(1200)]
+    monkeypatch.setattr(fluid, "INITIAL_ACTIVE_TRANSFER_CAPACITY", 4)
+    flows = [(0.0, 1.0, ({0: 1.0}, INF)) for _ in range(12)]
     simulation = simulate(np.array([1.0]), build_transfers(flows))
-    assert fluid.INITIAL_ACTIVE_TRANSFER_CAPACITY < 1200
-    np.testing.assert_allclose(simulation.ends_s, 1200.0, rtol=1e-9)
+    np.testing.assert_allclose(simulation.ends_s, 12.0, rtol=1e-9)
 
 
 def test_event_recomputes_only_affected_flows() -> None:
-    """With 100 independent pairs of hosts, a change affects only the four flows of one pair."""
-    flows = [(0.0, 5.0, ({2 * (i % 100): 1.0, 2 * (i % 100) + 1: 1.0}, INF)) for i in range(400)]
-    simulation = simulate(np.full(200, 10.0), build_transfers(flows), 0.0)
+    """With 10 independent pairs of hosts, a change affects only the four flows of one pair."""
+    flows = [(0.0, 5.0, ({2 * (i % 10): 1.0, 2 * (i % 10) + 1: 1.0}, INF)) for i in range(40)]
+    simulation = simulate(np.full(20, 10.0), build_transfers(flows), 0.0)
     assert maxmin.recompute_rates_around_flow(simulation._net, 0) == (2, 4)
 
 

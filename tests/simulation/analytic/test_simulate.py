@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cache
 from typing import NamedTuple
 
 import pytest
@@ -9,11 +10,36 @@ import pytest
 import netsim
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
+from netsim.results.records.run_record import RunRecord
 from netsim.simulation.analytic import simulate as flow_engine
-from tests.helpers import simulate_data_plane
+from tests.helpers import SECOND_PS, simulate_data_plane
 from tests.simulation.analytic.random_scenarios import generate_scenario
 
 TOLERANCE = 0.05
+#: Each transfer has its own nodes and its own limit.
+TRANSFERS = """netsim: 1
+duration: 4s
+warmup: 0s
+fabric: {latency: 1ms}
+nodes:
+  slow: {count: 2, nic: {rate: 100Mbit}}
+  paced: {count: 2, nic: {pps: 5000/s}}
+  fast: {count: 3}
+containers:
+  a: {node: slow-1}
+  b: {node: slow-2, ports: ["80:80"]}
+  c: {node: paced-1}
+  d: {node: paced-2, ports: ["80:80"]}
+  e: {node: fast-1, sysctls: {tcp_wmem_max: 120000}}
+  f: {node: fast-2, ports: ["80:80"]}
+  g: {node: fast-3, links: [h], resources: {limits: {cpus: 0.01}}}
+  h: {node: fast-3}
+load:
+  link: {from: a, to: "slow-2:80", bulk: 20000001B, flows: 2, start: 1s}
+  packets: {from: c, to: "paced-2:80", bulk: 1TB}
+  window: {from: e, to: "fast-2:80", bulk: 1TB}
+  quota: {from: g, to: h, bulk: 1TB}
+"""
 
 
 class EngineComparison(NamedTuple):
@@ -74,6 +100,51 @@ load: {{copy: {{from: outside, to: "web:8080", bulk: 1TiB, flows: {flows}}}}}
     )
     workloads = netsim.run(scenario, engine="flow", runs=1).to_dict()["workloads"]
     assert workloads["copy"]["goodput_bps"]["value"] == pytest.approx(gbps * 1e9, rel=0.05)
+
+
+@cache
+def simulate_transfers() -> RunRecord:
+    scenario = loads(TRANSFERS)
+    return flow_engine.simulate(scenario, build_model(scenario), 1, 0)
+
+
+def measure_goodput_bytes_per_s(workload: str) -> float:
+    return simulate_transfers().workloads[workload].goodput_bytes_in_period / 4
+
+
+def test_transfer_takes_the_time_of_its_frames_on_the_link() -> None:
+    """A frame of 1,538 bytes on the wire has a payload of 1,448."""
+    record = simulate_transfers()
+
+    copy = record.workloads["link"]
+    link = record.resources["slow-1/eth0.tx"]
+    wire_bytes = 20e6 * 1538 / 1448
+    assert (copy.completed_in_measured_period, copy.goodput_bytes_in_period) == (2, 20_000_001)
+    assert link.bytes_sent == pytest.approx(wire_bytes, rel=0.001)
+    assert link.busy_ps == pytest.approx(8 * wire_bytes / 100e6 * SECOND_PS, rel=0.001)
+    # The handshake and slow start add a few round trips of 2 ms.
+    slowest_ps = copy.latency_sum_and_max_by_start_slice[:, -1].max()
+    assert slowest_ps == pytest.approx(link.busy_ps, rel=0.01)
+
+
+def test_goodput_is_limited_by_the_packet_rate() -> None:
+    assert measure_goodput_bytes_per_s("packets") == pytest.approx(5000 * 1448, rel=0.01)
+
+
+def test_goodput_is_limited_by_the_send_buffer() -> None:
+    """The buffer is five sixths full. The hosts add about a tenth to the round trip of 2 ms."""
+    assert 0.85 < measure_goodput_bytes_per_s("window") / (100_000 / 0.002) < 1
+
+
+def test_transfer_within_a_node_is_limited_by_its_cpu_quota_and_gets_a_warning() -> None:
+    record = simulate_transfers()
+
+    cpus = (x for x in record.resources.values() if (x.node, x.kind) == ("fast-3", "cpu"))
+    # The receiver and the kernel work too, but not ten times as much as the sender.
+    assert 0.01 < sum(each.busy_ps for each in cpus) / record.duration_ps < 0.1
+    assert [(each.code, *each.params.values()) for each in record.warnings] == [
+        ("flow.same_node", "fast-3")
+    ]
 
 
 @pytest.mark.slow

@@ -1,0 +1,156 @@
+"""The signs that a default decides an answer, and the comparison with its other value."""
+
+from __future__ import annotations
+
+from typing import Any
+from unittest import mock
+
+import pytest
+
+from netsim.analysis.answer.defaults import table
+from netsim.analysis.answer.defaults.signs import UnwrittenKey
+from netsim.analysis.answer.other_values import OTHER_VALUES
+from netsim.analysis.answer.state import Answer
+from netsim.analysis.experiment.effort import Effort
+from netsim.network.model.entities import Model
+from netsim.results.schema.outcome import Outcome
+from tests.analysis.capacity.trials import judge, make_check, make_trial, make_web, send, spend
+from tests.results.made_up import make_cause, make_model
+
+CHECK_KEY = "outside.load_balancer.healthcheck"
+SIX_NODES = "{node: {role: manager, count: 6}}"
+
+
+def make_row(kind: str = "node", **fields: Any) -> mock.Mock:
+    row = {"method": "simulated", "result": Outcome.RECOVERS, "causes": (), "services": ("db",)}
+    return mock.Mock(kind=kind, target="web", **row | fields)
+
+
+def list_keys(model: Model, *rows: mock.Mock, has_thresholds: bool = False) -> list[str]:
+    uses = table.find_in_matrix(model, rows, has_thresholds=has_thresholds)
+    return [each.path for each in table.describe_uses(uses + uses)]
+
+
+@pytest.mark.parametrize(
+    ("balancer", "code", "where", "share", "keys"),
+    [
+        ("{}", "undetected_node", "node-2", 0.21, [CHECK_KEY]),
+        ("{}", "undetected_node", "node-2", 0.19, []),
+        ("{}", "link_down", "node-2", 0.9, []),
+        ("{}", "undetected_node", "web", 0.9, []),
+        ("{healthcheck: {}}", "undetected_node", "node-2", 0.9, []),
+    ],
+)
+def test_unwritten_check_of_the_balancer_decides_from_a_fifth_of_the_failures(
+    balancer: str, code: str, where: str, share: float, keys: list[str]
+) -> None:
+    cause = make_cause(code, where).model_copy(update={"share": share})
+    model = make_model(outside=f"{{load_balancer: {balancer}}}")
+
+    assert list_keys(model, make_row(causes=[cause])) == keys
+
+
+@pytest.mark.parametrize(
+    ("call", "row", "is_named"),
+    [
+        ("", {}, True),
+        ("", {"services": ("web",)}, False),
+        ("", {"result": Outcome.NO_RECOVERY}, False),
+        ("", {"method": "screened"}, False),
+        ("timeout: 1s", {}, False),
+        ("wait: false", {}, False),
+        ("connection: {pool: 9}", {}, False),
+    ],
+)
+def test_assumed_pool_decides_a_crash_if_its_calls_wait_forever(
+    call: str, row: dict[str, Any], *, is_named: bool
+) -> None:
+    model = make_web(f"calls: [{{to: db, {call}}}]", "db: {}")
+
+    keys = list_keys(model, make_row(**row))
+
+    assert keys == ["services.web.calls[0].connection.min_size"] * is_named
+
+
+def test_rows_after_the_worst_count_only_with_thresholds_on_the_matrix() -> None:
+    model = make_web("calls: [{to: db}]", "db: {}")
+    rows = make_row(services=()), make_row()
+
+    assert [len(list_keys(model, *rows, has_thresholds=x)) for x in (False, True)] == [0, 1]
+
+
+def test_update_rests_on_the_reaction_to_sigterm_and_its_pass_on_the_startup() -> None:
+    model = make_web("image: example/shop")
+    row = make_row("update", is_unaffected=True)
+
+    stop, start = (f"services.web.image.{key}_time" for key in ("shutdown", "startup"))
+    assert list_keys(model, row) == [stop]
+    assert list_keys(model, row, has_thresholds=True) == [start, stop]
+
+
+@pytest.mark.parametrize(
+    ("algorithm", "latency_s", "names"),
+    [("", 0.92, ["balancer_algorithm"]), ("", 0.9, []), ("algorithm: random", 0.92, [])],
+)
+def test_algorithm_of_the_balancer_decides_if_a_burst_exceeds_the_slack(
+    algorithm: str, latency_s: float, names: list[str]
+) -> None:
+    """In strict turns, six requests of 20 ms that arrive 5 ms apart wait for up to 90 ms."""
+    model = make_web(
+        "replicas: 8, work: {io_wait: 20ms, workers: 1}",
+        nodes=SIX_NODES,
+        outside=f"{{load_balancer: {{{algorithm}}}}}",
+        load=send("rate: 200/s"),
+    )
+    checks = [make_check(1 - latency_s), make_check(0.5)]
+
+    uses = table.find_in_own_runs(make_trial(model).metrics, checks, is_load_failing=False)
+
+    assert [each.default.name for each in uses] == names
+
+
+@pytest.mark.parametrize(("cpu_ms", "names"), [(15, ["kept_connections"]), (17, [])])
+def test_kept_connections_decide_a_failure_if_even_balancing_has_room(
+    cpu_ms: int, names: list[str]
+) -> None:
+    """At 16 ms per request, the four CPUs have room for a quarter more load."""
+    model = make_web(
+        f"replicas: 2, work: {{cpu: {cpu_ms}ms}}, calls: [{{to: api, connection: {{pool: 1}}}}]",
+        "api: {replicas: 8}",
+    )
+
+    uses = table.find_in_own_runs(make_trial(model).metrics, is_load_failing=True)
+
+    assert [each.default.name for each in uses] == names
+
+
+@pytest.mark.parametrize(
+    ("p99_s", "margin", "run_s", "statuses"),
+    [
+        (0.052, 0.5, 1, ["pass"]),
+        (0.048, 0.5, 1, []),
+        (0.048, -0.5, 1, ["fail"]),
+        (0.048, 0.5, 4, ["pass"]),  # One run of two cannot clear it.
+        (0.052, 0.5, 7, [None]),  # It is too costly to test.
+    ],
+)
+def test_default_stays_listed_unless_its_other_value_changes_less_than_a_quarter(
+    p99_s: float, margin: float, run_s: float, statuses: list[str | None]
+) -> None:
+    before, after = (
+        judge(make_trial(make_model(), sent=spend({"app.work": time_s})), make_check(each))
+        for time_s, each in ((0.04, 0.5), (p99_s, margin))
+    )
+    (default,) = (each for each in table.DEFAULTS if each.name == "kept_connections")
+    key = UnwrittenKey(("load", "users", "connection", "max_age"), "users")
+    runner = mock.Mock(effort=Effort(cheap_step_s=6), decide=lambda *_: after)
+    answer = Answer(runner, before.experiment, mock.Mock(work_s=run_s), verdict=[before])
+    answer.defaults = [table.DefaultUse(default, (key,), "runs")]
+    answer.update(workload="users")
+
+    OTHER_VALUES.run(answer)
+
+    found = [each.default.result for each in answer.build_summary().assumptions]
+    assert [each and each.status for each in found] == statuses
+    for each in filter(None, found):
+        assert (each.with_default, each.with_alternative) == pytest.approx((0.04, p99_s), rel=0.01)

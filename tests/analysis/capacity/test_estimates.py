@@ -1,0 +1,309 @@
+"""The figures around a search: its bound, interval, range and caveats, on made-up evidence."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import cache
+from unittest import mock
+
+import pytest
+
+from netsim.analysis.capacity import placement_range
+from netsim.analysis.capacity.bisection import SearchResult
+from netsim.analysis.capacity.bound import LoadBound, compute_load_bound
+from netsim.analysis.capacity.caveats import list_capacity_caveats
+from netsim.analysis.capacity.cpu_ceilings import list_cpu_ceilings
+from netsim.analysis.capacity.explain import (
+    explain_failure,
+    list_failing_workloads,
+    predict_capacity,
+)
+from netsim.analysis.capacity.interval import estimate_from_single_runs, estimate_max_load
+from netsim.analysis.capacity.low_end import confirm_low_end
+from netsim.analysis.capacity.ramp import can_ramp
+from netsim.analysis.capacity.result import MaxLoad
+from netsim.analysis.capacity.tester import LoadTester
+from netsim.analysis.capacity.trial import Trial
+from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.core.stats.intervals import Estimate
+from netsim.results.schema.summary import Capacity
+from netsim.scenario.peaks import list_peaks
+from tests.analysis.capacity.trials import (
+    fail,
+    judge,
+    make_candidate,
+    make_check,
+    make_trial,
+    make_web,
+    send,
+)
+from tests.results.made_up import USERS, get_ends, make_cause, make_model, near
+
+#: Ten workers that each hold a request for 10 ms serve five times the load.
+WORKERS = "work: {io_wait: 10ms, workers: 10}"
+AUTOSCALED = f"{WORKERS}, autoscale: {{target: {{workers: 70%}}, max: 3}}"
+SCALING = "[{at: 40s, scale: {web: 3}}]"
+
+
+@cache
+def make_calm_trial(keys: str = "") -> Trial:
+    return make_trial(make_web(keys))
+
+
+def limit_conntrack(entries: int) -> dict[str, str]:
+    """Return the sections in which new connections need 200/s * 120 s = 24,000 entries."""
+    nodes = f"{{node: {{role: manager, sysctls: {{nf_conntrack_max: {entries}}}}}}}"
+    return {"nodes": nodes, "load": send("rate: 200/s")}
+
+
+@pytest.mark.parametrize(
+    ("keys", "sections", "factor", "exhausted"),
+    [
+        (WORKERS, limit_conntrack(48_000), 2, "conntrack"),
+        (WORKERS, limit_conntrack(240_000), 5, None),
+        (AUTOSCALED, limit_conntrack(2_400_000), 15, None),
+        (WORKERS, {"load": send("users: 5, connection: {pool: 5}")}, math.inf, None),
+    ],
+)
+def test_bound_is_the_load_that_fills_a_resource_or_a_table(
+    keys: str, sections: dict[str, str], factor: float, exhausted: str | None
+) -> None:
+    trial = make_trial(make_web(keys, **sections))
+    (peak,) = list_peaks(trial.scenario)
+    length = mock.Mock(pilot=trial.records[0])
+    experiment = Experiment(trial.scenario, event="none", peak=peak, length=length)
+
+    bound = compute_load_bound(Evidence(experiment, [], trial.metrics))
+
+    assert bound.factor == pytest.approx(factor, rel=0.01)
+    assert (bound.exhausted and bound.exhausted.cause_code) == exhausted
+
+
+def estimate(
+    passing: float = 2,
+    failing: float | None = 2.4,
+    crossing: float | None = None,
+    kind: str = "latency",
+    keys: str = "",
+    guess: float = 2.3,
+    tolerance: float = 0.21,
+    **fields: LoadBound,
+) -> tuple[float | None, ...]:
+    """Return a max load and its ends. The tolerance allows 10% on each side."""
+    loads = filter(None, (1.0, passing, failing))
+    trial = make_calm_trial(keys)
+    evidence = {x: judge(trial, make_check(0.5 if x <= passing else -0.5, kind)) for x in loads}
+    peaks = [mock.Mock(scaled_share=1)]
+    tester = LoadTester(None, peaks, None, print, evidence=evidence, **fields)
+    bracket = SearchResult("found", passing, failing, crossing)
+    return get_ends(estimate_max_load(tester, bracket, guess, tolerance))
+
+
+def test_estimate_is_the_crossing_or_else_the_guess_within_the_bracket() -> None:
+    assert estimate(crossing=2.25) == (2.25, 2, 2.4)
+    assert [estimate(guess=guess)[0] for guess in (1, 2.3, 9)] == [2, 2.3, 2.4]
+
+
+def test_low_end_keeps_half_the_tolerance_from_the_estimate_unless_the_load_passes_now() -> None:
+    assert estimate(crossing=2.09) == near((2.09, 1.9, 2.4))
+    assert estimate(1, 1.2, crossing=1.05) == (1.05, 1, 1.2)
+
+
+def test_errors_lower_the_low_end_by_a_tenth_unless_the_interval_is_wide() -> None:
+    assert estimate(crossing=2.34, kind="errors") == near((2.34, 1.8, 2.4))
+    assert estimate(crossing=2.34, kind="errors", tolerance=0.44) == near((2.34, 1.95, 2.4))
+
+
+def test_collapse_is_estimated_below_the_load_that_passed() -> None:
+    keys = "memory: {per_request: 1MB}, resources: {limits: {memory: 1GB}}"
+
+    assert estimate(crossing=2.3, kind="errors", keys=keys) == near((3.6**0.5, 1.8, 2.4))
+    assert estimate(1, 1.2, kind="errors", keys=keys) == near((1, 0.9, 1.2))
+
+
+def test_errors_at_a_load_with_few_requests_leave_no_safe_load() -> None:
+    assert estimate(0.05, 0.06, 0.058, "errors") == (0.058, 0, 0.06)
+    assert estimate(0.05, 0.06, 0.058) == (0.058, 0.05, 0.06)
+
+
+def test_calculated_bound_stands_in_for_a_failing_load() -> None:
+    assert estimate(bound=LoadBound(2.2, make_candidate("ports"))) == (2.2, 2, 2.2)
+    assert estimate(failing=None, bound=LoadBound(5)) == (None, 2, 5)
+    assert estimate(failing=None) == (None, 2, None)
+
+
+@pytest.mark.parametrize(
+    ("passing", "failing", "crossing", "bound", "ends"),
+    [
+        (2, 8, None, LoadBound(), (4, None, None)),
+        (2, 8, 3, LoadBound(), (3, None, None)),
+        (2, 8, 5, LoadBound(), (4, None, None)),
+        (2, 8, None, LoadBound(7, make_candidate("ports")), (7, None, None)),
+        (2, None, None, LoadBound(), (None, 2, None)),
+        (None, 8, None, LoadBound(), (0, None, 8)),
+    ],
+)
+def test_single_runs_give_no_more_than_the_geometric_mean(
+    passing: int, failing: int, crossing: int, bound: LoadBound, ends: tuple[int, ...]
+) -> None:
+    bracket = SearchResult("found", passing, failing, crossing)
+
+    assert get_ends(estimate_from_single_runs(bracket, bound)) == ends
+
+
+def make_max_load(passed: Evidence, low: float = 2) -> MaxLoad:
+    bracket = SearchResult("found", 2, 2.4, 2.2)
+    return MaxLoad(Estimate(2.2, low, 2.4), bracket, [], {1.0: passed, 2: passed})
+
+
+@pytest.mark.parametrize(
+    ("typical", "unlucky", "margin_now", "ends"),
+    [
+        (9, 9, 0.5, (2.2, 2, 2.4)),
+        (9, 1.7, 0.5, (2.2, 1.6, 2.4)),
+        (1.7, 9, 0.5, ((1.6 * 1.8) ** 0.5, 1.6, 1.8)),
+        (9, 0.8, 0.5, (2.2, 1, 2.4)),  # The verdict has shown that the current load passes.
+        (9, 0.8, -0.5, (2.2, 0.7, 2.4)),
+    ],
+)
+def test_low_end_falls_until_the_typical_and_the_unlucky_draw_pass(
+    typical: float, unlucky: float, margin_now: float, ends: tuple[float, ...]
+) -> None:
+    """The loads that are tried are 2, 1.8, 1.6, 1.3, 1 and 0.7."""
+    trial = make_calm_trial()
+
+    def decide(experiment: Experiment, _: object, limit: float = typical) -> Evidence:
+        check = make_check(0.5 if experiment.load_factor < limit else -0.5)
+        return Evidence(experiment, [check], trial.metrics)
+
+    def iter_unlucky(experiment: Experiment, _: object) -> Iterator[Evidence]:
+        yield decide(replace(experiment, draw=mock.Mock()), None, unlucky)
+
+    brief = Experiment(make_web(duration="10s").scenario)
+    found = make_max_load(decide(brief, None))
+    runner = mock.Mock(decide=decide, iter_unlucky=iter_unlucky)
+
+    confirmed = confirm_low_end(runner, found, [judge(trial, make_check(margin_now))])
+
+    assert get_ends(confirmed.factor) == near(ends)
+
+
+def test_rate_of_users_is_that_of_their_runs_and_no_more_than_the_resources_allow() -> None:
+    """At twice their number, they send 200 req/s. One worker serves 230 req/s at most."""
+    model = make_web("work: {io_wait: 4348us, workers: 1}", load=send("users: 50, think_time: 1s"))
+
+    rps = make_max_load(judge(make_trial(model), load=2)).compute_rps(load_rps=777)
+
+    assert get_ends(rps) == pytest.approx((220, 200, 230), rel=0.01)
+
+
+@pytest.mark.parametrize(
+    ("keys", "sections", "low", "notes"),
+    [
+        ("", {}, 2, {}),
+        ("", {}, 0, {"rare_failure": {}}),
+        ("", {"operations": SCALING}, 2, {"before_scaling": {"service": "web", "replicas": 3}}),
+        (AUTOSCALED, {}, 2, {"below_autoscale_max": {"service": "web", "replicas": 1, "max": 3}}),
+        (
+            "",
+            {"load": send("rate: 200/s, measured: {rate: 110/s, p50: 9ms}")},
+            2,
+            {"extrapolated": {"ratio": near(4)}},
+        ),
+    ],
+)
+def test_caveats_of_a_max_load(
+    keys: str, sections: dict[str, str], low: float, notes: dict[str, object]
+) -> None:
+    trial = make_trial(make_web(keys, **sections))
+
+    found = list_capacity_caveats(trial.scenario, make_max_load(judge(trial), low))
+
+    assert {each.code.removeprefix("summary."): each.params for each in found} == notes
+
+
+@pytest.mark.parametrize(
+    ("keys", "sections", "is_possible"),
+    [
+        ("", {"thresholds": "[users.latency.p99 < 50ms]"}, True),
+        ("", {"thresholds": "[users.latency.max < 50ms]"}, False),
+        (WORKERS, {"load": send("users: 5, connection: {pool: 5}")}, False),
+        (AUTOSCALED, {}, False),
+    ],
+)
+def test_ramp_needs_a_swarm_that_follows_the_rate_at_once(
+    keys: str, sections: dict[str, str], *, is_possible: bool
+) -> None:
+    assert can_ramp(make_web(keys, **sections).scenario) == is_possible
+
+
+def test_overloaded_swarm_is_predicted_to_sustain_what_it_serves() -> None:
+    trial = make_trial(make_model(), sent=fail(0.25, "timeout"))
+
+    busy, idle = (
+        judge(trial, make_check(-0.5), load=4, candidates=[make_candidate("cpu", utilization)])
+        for utilization in (1, 0.5)
+    )
+
+    assert (predict_capacity(busy), predict_capacity(idle)) == (near(3), None)
+
+
+@pytest.mark.parametrize(
+    ("connections", "share", "code"),
+    [(80, 0.005, "threshold"), (80, 0.02, "errors"), (20, 0.02, "hard_limit")],
+)
+def test_failure_is_explained_by_its_errors_and_the_limit_behind_them(
+    connections: int, share: float, code: str
+) -> None:
+    db = f"db: {{work: {{connections: {connections}}}}}"
+    model = make_web("calls: [{to: db, connection: {pool: 50}}]", db)
+    trial = make_trial(model, sent=fail(share, "refused"))
+    evidence = judge(trial, make_check(-0.5, place=USERS))
+
+    assert explain_failure(evidence).code == f"overload.{code}"
+    assert list_failing_workloads(evidence) == ["users"]
+    assert list_failing_workloads(judge(trial, make_check(-0.5))) == []
+
+
+@pytest.mark.parametrize(
+    ("code", "factor", "figures"),
+    [
+        ("cpu", 1.5, (150, 300, 0.5)),
+        ("timeout", 1.5, (250, 300, 0)),  # The CPUs matter only once they are full.
+        ("link", 1.5, None),
+    ],
+)
+def test_placement_that_doubles_the_busiest_node_halves_the_max_load(
+    code: str, factor: float, figures: tuple[float, ...] | None
+) -> None:
+    """Each task needs 40% of a node, and the network adds a little."""
+    model = make_web("replicas: 2, work: {cpu: 8ms}")
+    crowded = make_web("replicas: 2, placement: {constraints: [node.hostname == node-1]}")
+    placements = {0: model.placement, 1: crowded.placement}
+    capacity = Capacity(factor=Estimate(factor), rps=Estimate(200 * factor), cause=make_cause(code))
+
+    with mock.patch.object(placement_range, "sample_placements", return_value=placements):
+        found = placement_range.add_placement_range(capacity, model)
+
+    ends = found.placement_range_rps
+    assert (ends and (ends.low, ends.high, found.overloaded_placement_share)) == (
+        figures and pytest.approx(figures, rel=0.03)
+    )
+
+
+def test_cpu_ceiling_is_the_lower_of_the_limit_and_the_threads() -> None:
+    limit = "resources: {limits: {cpus: 2.5}}"
+    model = make_web(
+        f"replicas: 2, {limit}, work: {{threads: 4}}, calls: [{{to: api}}, {{to: free}}]",
+        f"api: {{replicas: 3, {limit}, work: {{threads: 1}}}}, free: {{}}, unused: {{{limit}}}",
+    )
+
+    found = list_cpu_ceilings(model.scenario)
+
+    assert [(x.service, x.kind, x.cpus) for x in found] == [
+        ("api", "threads", 3),
+        ("web", "cpu_limit", 5),
+    ]
