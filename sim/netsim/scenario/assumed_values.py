@@ -227,7 +227,7 @@ def replace_assumed_values(scenario: Scenario, values: Mapping[Assumption, str])
     Returns:
         The changed scenario, or None if one of the assumptions cannot be varied.
     """
-    shares = {each.path: parse_fraction(text) for each, text in values.items() if each.is_share}
+    shares = {each.path: _parse_share(text) for each, text in values.items() if each.is_share}
     by_path: dict[PathTuple, Any] = dict(_fit_shares(scenario, shares))
     for assumption, text in values.items():
         if assumption.is_share:
@@ -247,6 +247,11 @@ def replace_assumed_values(scenario: Scenario, values: Mapping[Assumption, str])
         return replace_values(scenario, by_path)
     except (KeyError, AttributeError, TypeError):
         return None
+
+
+def _parse_share(text: str) -> float:
+    """Convert a share that was written as a percentage or as a plain number."""
+    return parse_fraction(text if text.endswith("%") else float(text))
 
 
 def _fit_shares(

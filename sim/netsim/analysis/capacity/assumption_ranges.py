@@ -261,8 +261,8 @@ def _is_covered_by_utilization_law(assumption: Assumption) -> bool:
 def _get_worst_and_best_values(assumption: Assumption) -> tuple[str, str]:
     """Return the pessimistic and the optimistic end of an assumed input's plausible range."""
     # A longer time is worse, and a higher count of CPUs, workers or connections is better.
-    is_more_worse = assumption.path[0] != "nodes" and not assumption.value.isdigit()
-    if is_more_worse:
+    is_count = assumption.value.isdigit() and not assumption.is_share
+    if assumption.path[0] != "nodes" and not is_count:
         return assumption.high, assumption.low
     return assumption.low, assumption.high
 
