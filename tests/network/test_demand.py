@@ -8,8 +8,11 @@ import pytest
 import netsim
 from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
-from netsim.network.build import build_model
+from netsim.network.build import build_model, build_surviving_model
 from netsim.network.demand import Demand, compute_demand
+from netsim.network.demand.pools import estimate_closed_loop_rps
+from netsim.network.demand.ranking import find_saturations
+from netsim.network.devices.switch import BACKPLANE_RESOURCE_NAME
 from netsim.scenario.load_factor import scale_scenario_load
 from tests.analysis.experiments import hold
 from tools.examples import EXAMPLE_FILES
@@ -47,6 +50,7 @@ EXACT = {
     "workers": ({"web": "work: {io_wait: 20ms, workers: 1}"}, "web.1/workers", 50),
     "cores": ({"web": "work: {cpu: 100ms}"}, "node-1/cpu", 80),
     "threads": ({"web": "replicas: 2, work: {cpu: 50ms, threads: 1}"}, "web.1/threads", 40),
+    "SMT": ({"node": "cores: 4, smt: 0.6", "web": "work: {cpu: 40ms}"}, "node-1/cpu", 60),
     "CPU limit": (
         {"web": "work: {cpu: 10ms}, resources: {limits: {cpus: 0.5}}"},
         "web.1/cpu_limit",
@@ -136,6 +140,11 @@ def test_proxy_that_cancels_requests_does_not_hide_the_bound_behind_it() -> None
             "load": "rate: 10/s, timeout: 2s",
         },
         QUEUE | {"more": "queues: {jobs: {at: broker, size: 5, overflow: drop}}"},
+        QUEUE
+        | {
+            "web": "calls: [{publish: jobs, wait: false}]",
+            "more": "queues: {jobs: {at: broker, size: 5}}",
+        },
         QUEUE | {"services": QUEUE["services"] + "\n  other: {consume: jobs}"},
     ],
 )
@@ -252,3 +261,177 @@ load: {users: {from: web, to: db, rate: 10/s, connection: {pool: 10}}}
     demand = compute_demand(build_model(loads(text)))
 
     assert demand.response_time_s["users"] == pytest.approx(0.02, rel=0.05)
+
+
+def compute_utilizations(keys: dict[str, str], **overrides: str) -> dict[str, float]:
+    model = build_model(loads(TEMPLATE % (DEFAULTS | keys), overrides=overrides))
+    return {each.name: each.utilization for each in compute_demand(model).resources}
+
+
+@pytest.mark.parametrize(
+    ("call", "kind", "expected"),
+    [
+        ("connection: {pool: 4}", "pool", 0.5 / 4),
+        ("connection: {pool: 2, streams: 5, balance: round_robin}", "pool", 0.5 / (2 * 5 * 3)),
+        ("connection: {pool: 4}, discovery: 5s", "pool", 0.5 / (4 * 3)),
+        ("limit: {concurrency: 7}", "concurrency_limit", 0.5 / 7),
+        ("limit: {concurrency: 7, per: backend}, discovery: 5s", "concurrency_limit", 0.5 / 21),
+        ("rate_limit: {rate: 20/s}", "rate_limit", 5 / 20),
+        # Behind the routing mesh, the sources are the four entry nodes.
+        ("rate_limit: {rate: 20/s, per: source}", "rate_limit", 5 / (20 * 4)),
+    ],
+)
+def test_each_caller_has_its_own_pool_and_limits(call: str, kind: str, expected: float) -> None:
+    """Each of two callers makes 5 calls per second to three tasks, and 0.5 are in progress."""
+    keys = {
+        "node": "count: 4",
+        "web": f"replicas: 2, calls: [{{to: tasks.db, {call}}}]",
+        "db": "replicas: 3, work: {io_wait: 100ms}",
+    }
+
+    assert compute_utilizations(keys)[f"web.1/{kind}"] == pytest.approx(expected, rel=0.01)
+
+
+def test_rate_limit_per_source_behind_a_host_port_applies_to_each_external_client() -> None:
+    keys = {"web": "calls: [{to: db, rate_limit: {rate: 20/s, per: source}}]"}
+    port = {"services.web.ports": "[{published: 80, target: 80, mode: host}]"}
+
+    used = compute_utilizations(keys | {"more": "outside: {clients: 7}"}, **port)
+
+    assert used["web.1/rate_limit"] == pytest.approx(10 / (20 * 7))
+
+
+def test_senders_of_a_workload_split_its_pool_and_round_up() -> None:
+    inside = "{from: web, to: db, rate: 10/s, connection: {pool: 4}}"
+
+    used = compute_utilizations({"web": "replicas: 3"}, **{"load.users": inside})
+
+    assert used["users/pool"] == pytest.approx(10 * 0.1 / (3 * 2), rel=0.01)
+
+
+@pytest.mark.parametrize(("scheduler", "shares"), [("wrr", [3 / 5, 2 / 5]), ("rr", [0.5, 0.5])])
+def test_only_a_weighted_scheduler_splits_the_load_by_weight(
+    scheduler: str, shares: list[float]
+) -> None:
+    web = f"mode: global, {SLOW}, ipvs: {{scheduler: {scheduler}, weights: cores}}"
+
+    used = compute_utilizations({"web": web}, nodes="{a: {role: manager, cores: 3}, b: {cores: 2}}")
+
+    assert [2 * used[f"web.{k}/workers"] for k in (1, 2)] == pytest.approx(shares, rel=0.01)
+
+
+def test_workloads_that_peak_at_different_times_count_at_the_busiest_moment() -> None:
+    keys = {
+        "web": "work: {io_wait: 20ms, workers: 2}",
+        "load": "rate: {poisson: [[0s, 30/s], [10s, 0/s]]}",
+        "more": '  late: {from: outside, to: "web:80", rate: {poisson: [[0s, 0/s], [10s, 20/s]]}}',
+    }
+
+    assert compute_utilizations(keys)["web.1/workers"] == pytest.approx(30 * 0.02 / 2, rel=0.01)
+
+
+def test_bulk_transfer_has_no_request_rate() -> None:
+    keys = {"more": '  copy: {from: outside, to: "web:80", bulk: 1GB}'}
+
+    assert compute_demand(build_model(load(keys))).rps_by_workload == {"users": 10}
+
+
+@pytest.mark.parametrize(("rate", "low", "high"), [(10, 0.9, 1), (1000, 0, 0.001)])
+def test_wakeups_cost_cpu_time_at_light_load_but_not_at_saturation(
+    rate: int, low: float, high: float
+) -> None:
+    """Two tasks are saturated at 1,000 req/s. At 10 req/s, nearly every request finds one idle."""
+
+    def compute(wakeup: str) -> Demand:
+        web = f"replicas: 2, work: {{cpu: 2ms, threads: 1, wakeup_cpu: {wakeup}}}"
+        return compute_demand(build_model(load({"web": web, "load": f"rate: {rate}/s"})))
+
+    cold, warm = compute("500us"), compute("0s")
+
+    assert low <= (cold.cpus["web"] - warm.cpus["web"]) / (rate * 0.0005) <= high
+    assert cold.max_load_factor == warm.max_load_factor
+
+
+def test_backplane_carries_only_the_traffic_between_nodes() -> None:
+    """A third of the callers share the node of db. Overlay frames are a tenth headers."""
+    keys = {"node": "count: 3", "web": "mode: global", "more": "fabric: {rate: 100Mbit}"}
+    inside = "{from: web, to: db, rate: 15/s, request_size: 100B, response_size: 100kB}"
+
+    used = compute_utilizations(keys, **{"load.users": inside})
+
+    assert used[BACKPLANE_RESOURCE_NAME] == pytest.approx(10 * 0.8 * 1.1 / 100, rel=0.02)
+
+
+def test_guests_of_a_hypervisor_share_its_nic() -> None:
+    """The estimate counts the headers of an overlay, which add a tenth, on every link."""
+    keys = {
+        "node": "count: 2",
+        "load": "rate: 10/s, response_size: 100kB",
+        "more": "hypervisors: {big: {cores: 8, nodes: [node-*], nic: {rate: 40Mbit}}}",
+    }
+
+    used = compute_utilizations(keys)
+
+    assert used["big/eth0.tx"] == pytest.approx(8 * 1.1 / 40, rel=0.02)
+
+
+@pytest.mark.parametrize(
+    ("fault", "spines"),
+    [
+        ("switch_down: spine-1", 2),
+        ("link_down: a/spine-1", 2),
+        ("switch_down: spine-1, for: 1s", 3),
+    ],
+)
+def test_survivors_use_only_the_spines_that_stay_up(fault: str, spines: int) -> None:
+    text = f"""netsim: 1
+nodes: {{node: {{role: manager, count: 2, labels: {{rack: [a, b]}}}}}}
+fabric: {{leaf_spine: {{spines: 3}}}}
+containers:
+  client: {{node: node-1, networks: [host]}}
+  server: {{node: node-2, networks: [host]}}
+load: {{users: {{from: client, to: server, rate: 10/s, request_size: 100kB}}}}
+faults: [{{at: 1s, {fault}}}]
+"""
+    model = build_model(loads(text))
+
+    before, after = (
+        {each.name: each.utilization for each in compute_demand(swarm).resources}["switch/a.up3"]
+        for swarm in (model, build_surviving_model(model, {}))
+    )
+
+    assert after / before == pytest.approx(3 / spines)
+
+
+@pytest.mark.parametrize(("users", "rps"), [(4, 4 / 1.14), (50, 20)])
+def test_users_send_no_more_than_the_busiest_resource_serves(users: int, rps: float) -> None:
+    model = build_model(load({"web": SLOW, "load": f"users: {users}, think_time: 1s"}))
+
+    assert estimate_closed_loop_rps(model, "users") == pytest.approx(rps, rel=0.01)
+
+
+def test_saturated_node_names_the_service_whose_tasks_together_use_most_of_it() -> None:
+    web = "replicas: 3, work: {cpu: 30ms}, calls: [{to: db}]"
+    model = build_model(load({"node": "cores: 2", "web": web, "db": "work: {cpu: 20ms}"}))
+
+    saturation = find_saturations(model, model)["cpu", "node"]
+
+    assert saturation == (pytest.approx(2 / (10 * 0.05), rel=0.01), "node-1/cpu", "web")
+
+
+def test_links_between_switches_saturate_as_spine_and_wan() -> None:
+    """The calls send 8.8 Mbit/s, with headers."""
+    keys = {
+        "node": "count: 2, labels: {rack: [a, b], site: [east, west]}",
+        "web": "placement: {constraints: [node.labels.rack == a]}, "
+        "calls: [{to: db, request_size: 100kB}]",
+        "load": "rate: 10/s, response_size: 100B",
+        "db": "placement: {constraints: [node.labels.rack == b]}",
+        "more": "fabric: {leaf_spine: {spines: 2, uplink: 44Mbit}, "
+        "wan: {rate: 44Mbit, latency: 1ms}}",
+    }
+    model = build_model(load(keys))
+
+    found = find_saturations(model, model)
+
+    assert [found["link", x].factor for x in ("wan", "spine")] == pytest.approx([5, 10], rel=0.03)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
+
 import pytest
 
 from netsim.analysis.loading import loads
@@ -21,7 +23,7 @@ from netsim.network.model.subnets import (
     find_free_subnet,
     list_subnet_overlaps,
 )
-from netsim.scenario.problems import Problem
+from netsim.scenario.problems import Problem, ScenarioError
 from tests.network.limits.edges import ONE_NODE, build, managers
 
 PUBLISHED = "services: {web: {ports: ['80:80']}}\n"
@@ -269,3 +271,63 @@ def test_packets_that_fit_exactly_are_neither_fragmented_nor_refused() -> None:
     model = build_model(loads("netsim: 1\n" + managers(2, "kernel: 5.4") + OVERLAY % ""))
 
     assert not list(iter_packets_needing_fragmentation(model))
+
+
+def test_dynamic_port_skips_the_numbers_that_services_ask_for() -> None:
+    services = "services: {a: {ports: [{target: 80}]}, b: {ports: ['30000:80']}}"
+
+    assert [port.published for port in build(ONE_NODE + services).ports] == [30001, 30000]
+
+
+@pytest.mark.parametrize("driver", ["bridge", "macvlan, parent: eth0"])
+def test_driver_option_sets_the_mtu_of_a_local_network(driver: str) -> None:
+    options = "options: {com.docker.network.driver.mtu: 1300}"
+
+    network = build(ONE_NODE + f"networks: {{n: {{driver: {driver}, {options}}}}}").networks["n"]
+
+    assert network.driver.mtu(network.spec, 1500) == 1300
+
+
+def test_full_subnet_of_an_implicit_network_points_to_the_size_of_the_pool() -> None:
+    services = "services: {web: {replicas: 20, ports: ['80:80']}}\n"
+
+    with pytest.raises(ModelError) as error:
+        build_model(
+            loads(f"netsim: 1\n{ONE_NODE}{services}swarm: {{default_addr_pool_mask_length: 28}}")
+        )
+
+    problems = {(each.code, each.path) for each in error.value.problems}
+    assert problems == {("SUBNET_FULL", "swarm.default_addr_pool_mask_length")}
+
+
+@pytest.mark.parametrize(("connect_s", "is_valid"), [(3, True), (1, False)])
+def test_static_address_is_free_once_its_holder_has_disconnected(
+    connect_s: int, *, is_valid: bool
+) -> None:
+    address = "{lan: {ipv4_address: 10.7.0.9}}"
+    text = f"""netsim: 1
+{ONE_NODE}networks: {{lan: {{driver: bridge, subnet: 10.7.0.0/24}}}}
+containers: {{old: {{node: m-1, networks: {address}}}, new: {{node: m-1}}}}
+operations:
+  - {{at: 2s, disconnect: {{old: lan}}}}
+  - {{at: {connect_s}s, connect: {{new: {address}}}}}
+"""
+
+    with nullcontext() if is_valid else pytest.raises(ScenarioError, match="STATIC_ADDRESS"):
+        loads(text)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "services: {web: {ipvs: {scheduler: wlcc}}}",
+        "services: {web: {}}\noperations: [{at: 1s, update: {web: {ipvs: {scheduler: wlcc}}}}]",
+    ],
+)
+def test_unknown_scheduler_is_rejected_with_the_nearest_name(text: str) -> None:
+    with pytest.raises(ScenarioError) as error:
+        loads(f"netsim: 1\n{ONE_NODE}{text}")
+
+    (problem,) = error.value.problems
+    assert problem.path.endswith("web.ipvs.scheduler")
+    assert "wlc" in problem.help

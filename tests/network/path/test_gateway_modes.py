@@ -8,8 +8,14 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
+from netsim.network.drivers.bridge import GATEWAY_MODE_OPTION, MASQUERADE_OPTION
 from netsim.network.model.entities import Model
-from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
+from netsim.network.path.blockages import list_traffic_blockages
+from netsim.network.path.reachability import (
+    UnreachableError,
+    determine_how_target_is_reached,
+    uses_node_address,
+)
 from netsim.network.path.trace import trace
 from netsim.scenario.schema.targets import Target
 
@@ -106,3 +112,44 @@ def test_dual_stack_network_provides_the_default_route(networks: str, gateway: s
     """
 
     assert build_model(loads(text)).tasks["c"].gateway_network == gateway
+
+
+def test_gateway_mode_that_the_engine_lacks_is_dropped_without_the_other_options() -> None:
+    both = f"{ROUTED}, com.docker.network.bridge.{NO_MASQUERADE}"
+
+    assert list(build("26.1", both).networks["tested"].spec.options) == [MASQUERADE_OPTION]
+
+
+@pytest.mark.parametrize(
+    ("option", "source", "target", "repaired"),
+    [
+        (NO_MASQUERADE, "server", "outside", "routed"),
+        (ROUTED, "outside", "n-1:8080", "nat"),
+    ],
+)
+def test_blocked_bridge_is_repaired_by_another_gateway_mode(
+    option: str, source: str, target: str, repaired: str
+) -> None:
+    load = f"load: {{x: {{from: {source}, to: '{target}', rate: 1/s}}}}"
+
+    (blockage,) = list_traffic_blockages(build_model(loads(SCENARIO % ("28.5", option) + load)))
+
+    assert blockage.key_path == ("networks", "tested", "options")
+    assert blockage.repairs[0].values[blockage.key_path][GATEWAY_MODE_OPTION] == repaired
+
+
+def test_external_load_needs_no_published_port_on_an_unprotected_bridge() -> None:
+    load = "load: {x: {from: outside, to: hidden, rate: 1/s}}"
+
+    model = build_model(loads(SCENARIO % ("28.5", UNPROTECTED) + load))
+
+    reach = determine_how_target_is_reached(model, "outside", Target.parse("hidden"))
+    assert (reach.uses_container_address, uses_node_address(model, reach)) == (True, False)
+
+
+def test_driver_option_isolates_the_containers_of_a_bridge() -> None:
+    outcomes = [
+        connect(build("28.5", f"enable_icc: {x}"), "hidden", "server") for x in ("true", "false")
+    ]
+
+    assert outcomes == ["ok", "timeout"]
