@@ -83,3 +83,24 @@ def list_entry_points(scenario: Scenario) -> set[str]:
     """Return the user's services that get requests from outside the stack."""
     behind = {to for name, to in list_edges(scenario) if name == "outer-proxy"}
     return ({each.to.name for each in scenario.load.values()} | behind) - {"outer-proxy"}
+
+
+def parse_services(*services: str, rest: str = "", **variables: str) -> Stack:
+    """Parse a stack with one service on each line and no files around it."""
+    text = "\n  ".join(["services:", *services]) + f"\n{rest}\n"
+    return parse_stack([("stack.yml", text)], variables)
+
+
+def read_services_with_files(
+    folder: Path, files: dict[str, str], *services: str, rest: str = ""
+) -> Stack:
+    """Write files and a stack with one service on each line, and read the stack."""
+    for name, text in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(text)
+    return read_stack([str(write_services(folder, *services, rest=rest))], {})
+
+
+def constrain(*constraints: str, deploy: str = "") -> str:
+    """Return a service's `deploy` key with placement constraints and the other keys `deploy`."""
+    return f"deploy: {{placement: {{constraints: {list(constraints)}}}, {deploy}}}"

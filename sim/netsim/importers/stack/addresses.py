@@ -9,7 +9,10 @@ _HOSTNAME_PATTERN = r"[A-Za-z0-9][A-Za-z0-9_.-]*"
 _URL_PATTERN = re.compile(
     r"[a-z][a-z0-9+.-]*:(?://)+(?:[^/@\s,]*@)?([^/?#\s\"'`;|)]+)", re.IGNORECASE
 )
-_HOST_AFTER_CREDENTIALS_PATTERN = re.compile(rf"@(?:[a-z]+)?\(?({_HOSTNAME_PATTERN}(?::\d+)?)\)?")
+#: As in `user@tcp(db)`, `user:password@db` and `user@db:1521`, but not in an email address.
+_HOST_AFTER_CREDENTIALS_PATTERN = re.compile(
+    rf"(?:@[a-z]*\(|:[^\s@:]*@(?![a-z]*\()|@(?=[\w.-]+:\d))({_HOSTNAME_PATTERN}(?::\d+)?)"
+)
 _HOST_AND_PORT_PATTERN = re.compile(rf"(?<![\w.@/:-])({_HOSTNAME_PATTERN}):(\d{{2,5}})(?![\w.])")
 _HOST_CLI_OPTION_PATTERN = re.compile(
     rf"(?:^|\s)(?:-h|-H|--host|--hostname|--server)[= ]\s*({_HOSTNAME_PATTERN})(?::(\d+))?(?=\s|$)"
