@@ -28,6 +28,7 @@ from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.overlay_options import MTU_OPTION, to_mtu_option_bytes
 from netsim.importers.stack.programs import identify_service, read_service_options
 from netsim.importers.stack.service import StackService
+from netsim.importers.stack.several_stacks import get_network_name
 from netsim.importers.stack.translate import sanitize_network_name
 from netsim.scenario.schema.placement import parse_constraint
 from netsim.scenario.schema.sysctls import format_sysctl
@@ -221,12 +222,10 @@ class StackEditor:
         stacks = self.stack.parts or {"": self.stack}
         for stack_name, stack in stacks.items():
             for own_name in dict.fromkeys([*stack.resources_by_section["networks"], "default"]):
-                if stack_name:
-                    external_name = stack.get_external_name("networks", own_name)
-                    candidates = [f"{stack_name}_{own_name}", external_name]
-                else:
-                    candidates = [own_name]
-                if name in map(sanitize_network_name, candidates):
+                full_name = (
+                    get_network_name(stack_name, stack, own_name) if stack_name else own_name
+                )
+                if name == sanitize_network_name(full_name):
                     yield stack, own_name
 
     def _attach(self, stack: Stack, root: KeyPath, name: str) -> None:

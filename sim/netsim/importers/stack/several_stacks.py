@@ -31,7 +31,7 @@ def combine_stacks(stacks: Mapping[str, Stack]) -> Stack:
             renamed = _rename_service(prefix, stack, service)
             services[renamed.name], origins[renamed.name] = renamed, stack
             for key, attachment in service.networks.items():
-                name = _get_network_name(prefix, stack, key)
+                name = get_network_name(prefix, stack, key)
                 empty = attachment.with_value(None)
                 # The stack that creates a network has its settings.
                 if name not in networks or not stack.is_external("networks", key):
@@ -56,7 +56,8 @@ def combine_stacks(stacks: Mapping[str, Stack]) -> Stack:
     )
 
 
-def _get_network_name(prefix: str, stack: Stack, key: str) -> str:
+def get_network_name(prefix: str, stack: Stack, key: str) -> str:
+    """Return Docker's name for the network `key` of the stack that is deployed as `prefix`."""
     entry = stack.resources_by_section["networks"].get(key)
     is_named = stack.is_external("networks", key) or (entry and entry.value.get_child("name"))
     return stack.get_external_name("networks", key) if is_named else f"{prefix}_{key}"
@@ -70,7 +71,7 @@ def _rename_service(prefix: str, stack: Stack, service: StackService) -> StackSe
         settings = get_mapping_entries(entry.value) | {
             "aliases": entry.with_value([*aliases, short_name])
         }
-        networks[_get_network_name(prefix, stack, key)] = entry.with_value(settings)
+        networks[get_network_name(prefix, stack, key)] = entry.with_value(settings)
     entries = get_mapping_entries(service.node) | {"networks": service.entry.with_value(networks)}
     for key in entries.keys() & {"depends_on", "links"}:
         names = service.get_scalars_at_path(key)
