@@ -8,9 +8,12 @@ from typing import Any
 import pytest
 
 import netsim
+from netsim.importers.stack.call_graph import list_proxies
+from netsim.importers.stack.loader import parse_stack
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from netsim.scenario.overrides import Overrides
+from tests.importers.proxies.helpers import format_settings, list_unmodeled, read_proxy
 
 HAPROXY = """resolvers docker
   nameserver dns 127.0.0.11:53
@@ -86,6 +89,7 @@ def test_haproxy_loses_its_backends_at_the_31st_task(
     assert (get_status(scenario, "dns-answer") == "exceeded") == is_exceeded
 
 
+@pytest.mark.sample("nginx:1.31--1MiB-False", "nginx:1.31--{exponential: {mean: 300kB}}-True")
 @pytest.mark.parametrize(
     ("image", "directive", "size", "is_exceeded"),
     [
@@ -106,6 +110,9 @@ def test_request_must_fit_the_body_limit(
     assert (get_status(scenario, "message-size") == "exceeded") == is_exceeded
 
 
+@pytest.mark.sample(
+    "up-request_size-1000B-False", "up-request_size-1001B-True", "down-response_size-1001B-True"
+)
 @pytest.mark.parametrize(
     ("middlewares", "key", "size", "is_exceeded"),
     [
@@ -145,10 +152,10 @@ def test_body_must_fit_each_buffering_middleware_of_its_router(
 def test_directive_is_listed_only_if_its_value_can_matter(
     tmp_path: Path, image: str, directive: str, setting: str | None
 ) -> None:
-    findings = load(tmp_path, image, directive, {}).not_modeled
+    target, config = CONFIGS[image]
+    proxy = read_proxy(tmp_path, image, {target: config.format(directive).replace("web:", "a:")})
 
-    listed = [each.detail.params["setting"] for each in findings if each.code == "proxy-setting"]
-    assert listed == ([setting] if setting else [])
+    assert list_unmodeled(proxy) == ({setting} if setting else set())
 
 
 @pytest.mark.slow
@@ -159,3 +166,11 @@ def test_tasks_beyond_the_slots_cannot_carry_a_pass(tmp_path: Path, cpu: str, st
     result = netsim.run(load(tmp_path, "haproxy:3.2", "", values), effort="verdict", runs=2)
 
     assert result.status == status
+
+
+@pytest.mark.parametrize(
+    ("middlewares", "size"), [("up,wide", "1000B"), ("wide,free,up", "1000B"), ("free", None)]
+)
+def test_smallest_body_limit_of_a_router_applies(middlewares: str, size: str | None) -> None:
+    proxy = list_proxies(parse_stack([("stack.yml", TRAEFIK.format(middlewares))], {}))["lb"]
+    assert format_settings(proxy) == {f"max_request_size={size}"}

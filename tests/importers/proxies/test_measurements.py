@@ -10,7 +10,8 @@ import pytest
 import netsim
 from netsim.network.build import build_model
 from netsim.simulation.run import simulate
-from tests.importers.proxies.test_readers import SITE, ZONE, import_proxy
+from tests.importers.proxies.helpers import SITE
+from tests.importers.proxies.test_readers import ZONE, import_proxy
 from validation.clients.proxy_configs import Row, build_scenario, load_rows, predict
 
 pytestmark = pytest.mark.slow

@@ -10,12 +10,21 @@ import pytest
 import yaml
 
 import netsim
-from netsim.importers.stack.importer import ImportedStack, import_stack
+from netsim.importers.stack.importer import ImportedStack, import_parsed_stack, import_stack
 from netsim.scenario.schema.targets import list_targets
+from tests.importers.proxies.helpers import (
+    CADDYFILE,
+    HAPROXY,
+    INI,
+    MAIN,
+    SITE,
+    TOML,
+    format_settings,
+    list_unmodeled,
+    read_proxy,
+)
+from tests.importers.stack.helpers import read_services_with_files
 
-SITE, MAIN = "/etc/nginx/conf.d/default.conf", "/etc/nginx/nginx.conf"
-CADDYFILE, HAPROXY = "/etc/caddy/Caddyfile", "/usr/local/etc/haproxy/haproxy.cfg"
-INI, TOML = "/etc/pgbouncer/pgbouncer.ini", "/etc/traefik/traefik.toml"
 ZONE = "limit_req_zone $binary_remote_addr zone=z:1m rate=20r/s;\n"
 
 
@@ -116,7 +125,6 @@ def test_nginx_keep_alive(tag: str, pool: str, location: str, idle: Any, tmp_pat
     assert settings["a"].get("connection.max_idle") == idle
 
 
-@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(
     ("options", "burst", "delay"),
     [("burst=10", 1, "500ms"), ("burst=10 nodelay", 11, "0s"), ("burst=10 delay=4", 5, "300ms")],
@@ -124,9 +132,9 @@ def test_nginx_keep_alive(tag: str, pool: str, location: str, idle: Any, tmp_pat
 def test_nginx_burst(options: str, burst: int, delay: str, tmp_path: Path) -> None:
     text = f"{ZONE} limit_req zone=z {options}; location / {{ proxy_pass http://a; }}"
 
-    settings = get_settings(import_proxy(tmp_path, "nginx", {SITE: text}))["a"]
+    settings = format_settings(read_proxy(tmp_path, "nginx", {SITE: text}))
 
-    assert (settings["rate_limit.burst"], settings["rate_limit.max_delay"]) == (burst, delay)
+    assert settings >= {f"rate_limit.burst={burst}", f"rate_limit.max_delay={delay}"}
 
 
 @pytest.mark.sample(every=4)
@@ -160,7 +168,6 @@ def test_strictest_nginx_limit_is_applied(tmp_path: Path) -> None:
     assert list_omitted(imported) == {"limit_req"}
 
 
-@pytest.mark.sample(every=3)
 @pytest.mark.parametrize(
     ("image", "path", "text", "expected"),
     [
@@ -201,9 +208,8 @@ def test_strictest_nginx_limit_is_applied(tmp_path: Path) -> None:
 def test_directives_become_keys(
     image: str, path: str, text: str, expected: str, tmp_path: Path
 ) -> None:
-    settings = get_settings(import_proxy(tmp_path, image, {path: text}))["a"]
 
-    assert set(expected.split()) <= {f"{key}={value}" for key, value in settings.items()}
+    assert set(expected.split()) <= format_settings(read_proxy(tmp_path, image, {path: text}))
 
 
 def test_caddy_snippets_variables_and_matchers(tmp_path: Path) -> None:
@@ -300,7 +306,6 @@ def test_pgbouncer_pool(files: dict[str, str], environment: str, tmp_path: Path)
     assert "s3cr3t" not in json.dumps([imported.to_dict(), imported.to_yaml()])
 
 
-@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(
     ("image", "path", "text"),
     [
@@ -308,16 +313,19 @@ def test_pgbouncer_pool(files: dict[str, str], environment: str, tmp_path: Path)
         ("nginx", SITE, "gzip on;\n" + "location / {" * 30 + "}" * 30),
         ("caddy", CADDYFILE, ':80\nrespond "s3cr3t'),
         ("caddy", CADDYFILE, "(x) {\nimport x\n}\nimport x"),
+        ("caddy", CADDYFILE, "\n:80 {\nrespond s3cr3t"),
+        ("caddy", CADDYFILE, ":80\nimport s3cr3t"),
         ("haproxy", HAPROXY, "defaults\nstats auth 's3cr3t"),
         ("traefik", TOML, "[api]\ns3cr3t\n"),
         ("x/pgbouncer", INI, "[pgbouncer]\ns3cr3t"),
     ],
 )
 def test_unparsable_file_gives_a_note(image: str, path: str, text: str, tmp_path: Path) -> None:
-    imported = import_proxy(tmp_path, image, {path: text})
+    mounted = f"proxy: {{image: {image}, volumes: ['./file:{path}']}}"
+    imported = import_parsed_stack(read_services_with_files(tmp_path, {"file": text}, mounted))
 
     (note,) = (each for each in imported.findings if each.code == "unread-file")
-    assert (Path(note.file).name, note.line) == (Path(path).name, 2)
+    assert (Path(note.file).name, note.line) == ("file", 2)
     assert "s3cr3t" not in json.dumps(imported.to_dict())
 
 
@@ -339,16 +347,15 @@ def test_configuration_that_is_not_read_is_listed(image: str, tmp_path: Path) ->
     assert [each.code for each in imported.split_findings()[1]] == ["proxy-setting"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("handler", "is_listed"), [("respond x", False), ("reverse_proxy b", True)]
 )
 def test_caddy_fallback_is_not_modeled(handler: str, tmp_path: Path, *, is_listed: bool) -> None:
     text = f":80 {{\nreverse_proxy a\nhandle_errors {{\n{handler}\n}}\n}}"
 
-    imported = import_proxy(tmp_path, "caddy", {CADDYFILE: text})
+    proxy = read_proxy(tmp_path, "caddy", {CADDYFILE: text})
 
-    assert ("handle_errors" in str(list_omitted(imported))) == is_listed
+    assert ("handle_errors" in list_unmodeled(proxy)) == is_listed
 
 
 @pytest.mark.parametrize(
@@ -382,7 +389,7 @@ def test_caddy_fallback_is_not_modeled(handler: str, tmp_path: Path, *, is_liste
 def test_servers_that_get_the_usual_requests(
     tmp_path: Path, image: str, files: dict[str, str], pools: list[str]
 ) -> None:
-    assert list(get_settings(import_proxy(tmp_path, image, files))) == pools
+    assert [" ".join(x.servers) for x in read_proxy(tmp_path, image, files).calls] == pools
 
 
 @pytest.mark.parametrize(
@@ -395,4 +402,27 @@ def test_server_that_is_down_or_a_backup_gets_no_requests(
     upstream = f"upstream u {{ server a:1; server b:1 {parameters}; }}\n"
     text = upstream + "server { location / { proxy_pass http://u; } }"
 
-    assert list(get_settings(import_proxy(tmp_path, "nginx", {SITE: text}))) == [pool]
+    (call,) = read_proxy(tmp_path, "nginx", {SITE: text}).calls
+    assert " ".join(call.servers) == pool
+
+
+@pytest.mark.parametrize(
+    ("call", "targets", "discovery_ps"),
+    [
+        ("to: a", ["tasks.a"], 5 * 10**12),
+        ("to: [tasks.a, b]", ["tasks.a", "b"], 5 * 10**12),
+        ("to: tasks.a, discovery: 9s", ["tasks.a"], 9 * 10**12),
+    ],
+)
+def test_written_call_gets_the_keys_that_it_omits(
+    call: str, targets: list[str], discovery_ps: int, tmp_path: Path
+) -> None:
+    text = "resolver 127.0.0.11 valid=5s; proxy_read_timeout 7; set $to tasks.a; proxy_pass $to;"
+    read_proxy(tmp_path, "nginx", {SITE: text})
+    (path := tmp_path / "swarm.yaml").write_text(
+        "netsim: 1\nstack: stack.yml\nnodes: {node: {role: manager}}\n"
+        f"services: {{proxy: {{calls: [{{{call}}}]}}}}"
+    )
+    (found,) = netsim.load(path).services["proxy"].calls
+    assert list(map(str, list_targets(found.to))) == targets
+    assert (found.discovery, found.timeout) == (discovery_ps, 7 * 10**12)

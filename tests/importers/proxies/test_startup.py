@@ -10,43 +10,57 @@ from pathlib import Path
 import pytest
 
 import netsim
+from netsim.importers.stack.call_graph import list_proxies
 from netsim.scenario.safety import can_add_copies
-from tests.importers.stack.helpers import write_services
+from tests.importers.stack.helpers import parse_services, write_services
 
 SWARM_MODE = "command: [--providers.docker.swarmMode=true]"
 ROUTER = "deploy: {labels: ['traefik.http.routers.a.rule=Host(`a`)']}"
+CASES = [
+    (":v3.3", SWARM_MODE, False),
+    ("", SWARM_MODE, False),
+    (":v3", "environment: [TRAEFIK_PROVIDERS_DOCKER_SWARMMODE=true]", False),
+    (":v3", "command: [--docker, --docker.swarmmode]", False),
+    (":v3", "command: [--ping], healthcheck: {test: traefik healthcheck}", False),
+    (":v3", "command: [--ping], healthcheck: {test: traefik healthcheck --ping}", True),
+    (":v3", "environment: [TRAEFIK_PING=true], healthcheck: {test: traefik healthcheck}", True),
+    (":v2.11", SWARM_MODE, True),
+    (":1.7", "command: [--docker, --docker.swarmmode]", True),
+    (":latest@sha256:00", SWARM_MODE, True),
+    (":v2.11", "command: [--providers.swarm]", False),
+    (":v3", "command: [--providers.swarm]", True),
+    (":v3", "healthcheck: {test: wget localhost:8080/ping}", False),
+    (":v3", "command: [--ping], healthcheck: {test: wget localhost:8080/ping}", True),
+    (":v3", "healthcheck: {test: nc -z localhost 80}", True),
+    (":1.7", "healthcheck: {test: traefik healthcheck}", True),
+]
 
 
-@pytest.mark.sample(every=10)
-@pytest.mark.parametrize(
-    ("tag", "settings", "starts"),
-    [
-        (":v3.3", SWARM_MODE, False),
-        ("", SWARM_MODE, False),
-        (":v3", "environment: [TRAEFIK_PROVIDERS_DOCKER_SWARMMODE=true]", False),
-        (":v3", "command: [--docker, --docker.swarmmode]", False),
-        (":v3", "command: [--ping], healthcheck: {test: traefik healthcheck}", False),
-        (":v3", "command: [--ping], healthcheck: {test: traefik healthcheck --ping}", True),
-        (":v3", "environment: [TRAEFIK_PING=true], healthcheck: {test: traefik healthcheck}", True),
-        (":v2.11", SWARM_MODE, True),
-        (":1.7", "command: [--docker, --docker.swarmmode]", True),
-        (":latest@sha256:00", SWARM_MODE, True),
-    ],
-)
+@pytest.mark.parametrize(("tag", "settings", "starts"), CASES)
+def test_release_and_options_decide_whether_traefik_starts(
+    tag: str, settings: str, *, starts: bool
+) -> None:
+    proxy = list_proxies(parse_services(f"lb: {{image: 'traefik{tag}', {settings}}}"))["lb"]
+    assert proxy.can_serve == starts
+    assert ("proxy-cannot-start" in {each.code for each in proxy.findings}) != starts
+
+
+@pytest.mark.sample(every=len(CASES))
+@pytest.mark.parametrize(("tag", "settings", "starts"), CASES)
 def test_traefik_that_cannot_start_has_no_tasks(
     tag: str, settings: str, tmp_path: Path, *, starts: bool
 ) -> None:
     stack = write_services(tmp_path, f"lb: {{image: 'traefik{tag}', ports: ['80:80'], {settings}}}")
 
-    report = netsim.check(stack)
+    scenario = netsim.load(stack)
+    report = netsim.check(scenario)
 
     assert report.tasks == starts
     assert report.valid == starts
-    assert can_add_copies(netsim.load(stack), "lb") == starts
+    assert can_add_copies(scenario, "lb") == starts
     assert ("proxy-cannot-start" in {each.code for each in report.findings}) != starts
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("directive", "fronts"), [("", ["lb"]), ("set_real_ip_from 10.0.0.0/8;", [])]
 )
@@ -64,6 +78,8 @@ def test_limit_behind_a_proxy_sees_its_address(
         "app: {image: a}",
     )
 
-    findings = [each for each in netsim.check(stack).findings if each.code == "shared-client-limit"]
+    findings = [
+        each for each in netsim.import_stack(stack).findings if each.code == "shared-client-limit"
+    ]
 
     assert [each.detail.params["front"] for each in findings] == fronts

@@ -9,7 +9,12 @@ import pytest
 
 from netsim.importers.stack.call_graph import infer_calls
 from tests.helpers import REPO_ROOT
-from tests.importers.stack.helpers import read_stack, write_services
+from tests.importers.stack.helpers import (
+    parse_services,
+    read_services_with_files,
+    read_stack,
+    write_services,
+)
 
 DATA = REPO_ROOT / "tests" / "data" / "stack"
 
@@ -87,3 +92,168 @@ def test_dependency_that_runs_once_gets_no_calls(tmp_path: Path) -> None:
     calls = infer_calls(read_stack([str(file)], {}))
 
     assert [(each.source, each.to) for each in calls] == [("web", "billing")]
+
+
+DB = "db: {image: postgres}"
+#: With a second backend, a data store without a client could belong to either.
+API = "api: {image: a}"
+GRAFANA, PROMETHEUS = "grafana: {image: grafana/grafana}", "prom: {image: prom/prometheus}"
+JOBS = "jobs: {image: a, command: celery -A shop worker}"
+
+
+def list_callees(*services: str) -> str:
+    """Return the services that the first one calls, in alphabetical order."""
+    stack = parse_services(*services, rest="networks: {back: {}}")
+    first = next(iter(stack.services))
+    return " ".join(sorted(call.to for call in infer_calls(stack) if call.source == first))
+
+
+def depend(image: str, names: str, settings: str = "") -> str:
+    return f"first: {{image: {image}, depends_on: [{names}], {settings}}}"
+
+
+@pytest.mark.parametrize(
+    ("services", "callees"),
+    [
+        ([depend("a", "db, absent"), API, DB], "db"),
+        (["web: {image: a, links: ['db:sql', absent]}", API, DB], "db"),
+        ([depend("a", "api, db"), "api: {image: a, environment: {DB_HOST: db}}", DB], "api"),
+        ([depend("a", "db", "environment: [DB_HOST=pg]"), API, DB, "pg: {image: postgres}"], "pg"),
+        ([depend("a", "api"), "api: {image: a, environment: {URL: 'http://first'}}"], ""),
+        ([depend("a", "api"), API, "web: {image: a, environment: {URL: 'http://api'}}"], ""),
+        ([depend("a", "jobs, trace"), JOBS, "trace: {image: jaegertracing/jaeger}"], "trace"),
+        ([depend("redis", "db"), DB], ""),
+        ([depend("nginx", "api, db, jobs, prom"), API, DB, JOBS, PROMETHEUS], "api"),
+        ([depend("nginx", "api, grafana"), API, GRAFANA], "api grafana"),
+        ([depend("dockercloud/haproxy", "db"), DB], "db"),
+        ([depend("prom/prometheus", "api, db"), API, DB], "api"),
+        ([depend("grafana/grafana", "db, jobs"), DB, JOBS], "db"),
+        ([depend("adminer", "api"), API], ""),
+    ],
+)
+def test_dependency_is_a_call_only_if_the_roles_fit(services: list[str], callees: str) -> None:
+    assert list_callees(*services) == callees
+
+
+@pytest.mark.parametrize(
+    ("services", "callees"),
+    [
+        ([GRAFANA, PROMETHEUS, API], "prom"),
+        ([GRAFANA, PROMETHEUS, "spare: {image: prom/prometheus}"], ""),
+        ([GRAFANA, "prom: {image: prom/prometheus, networks: [back]}"], ""),
+        ([PROMETHEUS, "a: {image: x/node-exporter}", "b: {image: x/cadvisor}", API], "a b"),
+        (["blog: {image: wordpress}", API, DB], "db"),
+        (["tunnel: {image: cloudflare/cloudflared}", API, "lb: {image: nginx}"], "lb"),
+        (["tunnel: {image: cloudflare/cloudflared}", "lb: {image: nginx, networks: [back]}"], ""),
+    ],
+)
+def test_known_image_calls_what_it_normally_does(services: list[str], callees: str) -> None:
+    assert list_callees(*services) == callees
+
+
+@pytest.mark.parametrize(
+    ("stores", "callees"),
+    [
+        (["blog-bus: {image: kafka}", "shop-bus: {image: kafka}"], "shop-bus"),
+        (["bus: {image: kafka, networks: [back]}"], ""),
+        (["bus: {image: kafka, deploy: {replicas: 0}}"], ""),
+        (["bus: {image: rabbitmq}"], ""),
+    ],
+)
+def test_variable_named_after_a_product_calls_the_nearest_such_store(
+    stores: list[str], callees: str
+) -> None:
+    assert list_callees("shop: {image: a, environment: {KAFKA_TOPIC: x}}", *stores) == callees
+
+
+@pytest.mark.parametrize(
+    ("other", "callees"),
+    [
+        ("frontend: {image: a}", "db"),
+        ("telegram-bot: {image: a}", "db"),
+        ("stats: {image: x/postgres-exporter, environment: {DB_HOST: db}}", "db"),
+        ("billing: {image: a, networks: [back]}", "db"),
+        ("billing: {image: a}", ""),
+        ("jobs: {image: a, environment: {DB_HOST: db}}", ""),
+    ],
+)
+def test_store_without_a_client_is_called_by_its_only_backend(other: str, callees: str) -> None:
+    assert list_callees(API, DB, other) == callees
+
+
+def test_proxy_without_routes_calls_the_applications_that_nothing_else_exposes() -> None:
+    callees = list_callees(
+        depend("nginx", "grafana"),
+        GRAFANA,
+        API,
+        "shop: {image: a, environment: {URL: 'http://api'}}",
+        "public: {image: a, ports: ['81:80']}",
+        "apart: {image: a, networks: [back]}",
+        "stopped: {image: a, deploy: {replicas: 0}}",
+        "telegram-bot: {image: a}",
+        JOBS,
+    )
+    assert callees == "api grafana shop"
+
+
+@pytest.mark.parametrize(
+    ("script", "callees"),
+    [("echo $$PEER > a.conf; serve", ""), ("echo $$PEER; serve $$PEER", "api")],
+)
+def test_address_that_a_script_only_writes_to_a_file_is_no_call(script: str, callees: str) -> None:
+    web = f"web: {{image: a, environment: {{PEER: 'api:80'}}, command: [sh, -c, '{script}']}}"
+    assert list_callees(web, API) == callees
+
+
+def test_no_request_waits_for_a_queue_or_for_monitoring() -> None:
+    stack = parse_services(
+        "web: {image: a, environment: [DB_HOST=db, MQ_HOST=mq, A_HOST=trace, B_HOST=prom]}",
+        "stats: {image: x/postgres-exporter, environment: {DB_HOST: db}}",
+        "grafana: {image: grafana/grafana, environment: {DB_HOST: db}}",
+        "mq: {image: rabbitmq}",
+        "trace: {image: jaegertracing/jaeger}",
+        DB,
+        PROMETHEUS,
+    )
+    assert {f"{x.source} {x.to}": (x.kind, x.confidence) for x in infer_calls(stack)} == {
+        "web db": ("request", "explicit"),
+        "web mq": ("queue", "explicit"),
+        "web trace": ("background", "explicit"),
+        "web prom": ("background", "explicit"),
+        "stats db": ("background", "explicit"),
+        "grafana db": ("request", "explicit"),
+        "grafana prom": ("background", "assumed"),
+        "prom stats": ("background", "assumed"),
+    }
+
+
+def test_call_keeps_a_name_that_several_services_share() -> None:
+    alias = "{image: a, networks: {default: {aliases: [api]}}}"
+    stack = parse_services(
+        "web: {image: a, command: --url=http://api}", f"a: {alias}", f"b: {alias}"
+    )
+    assert [(x.source, x.shared_name) for x in infer_calls(stack)] == [("web", "api")]
+
+
+TO_A, TO_B = "A_URL=http://a\n", "# The other one\nexport B_URL=http://b\n"
+
+
+@pytest.mark.parametrize(
+    ("settings", "files", "callees"),
+    [
+        ("env_file: web.env", {"web.env.sample": TO_A, ".env.example": TO_B}, ["a"]),
+        ("env_file: web.env", {"web.env": "", "web.env.sample": TO_A}, []),
+        ("env_file: .env", {"env.dist": TO_A, ".env.prod.example": TO_B}, ["b"]),
+        ("env_file: .env", {".env.example": "VITE_" + TO_A + TO_B}, ["b"]),
+        ("env_file: .env, environment: [A_URL=none]", {".env.example": TO_A + TO_B}, ["b"]),
+        ("environment: [A_URL]", {".env.example": TO_A + TO_B}, ["a"]),
+        ("init: true", {"web/.env.example": TO_B}, ["b"]),
+        ("env_file: .env, networks: [back]", {".env.example": TO_A}, []),
+    ],
+)
+def test_template_stands_in_for_the_variables_that_are_missing(
+    settings: str, files: dict[str, str], callees: list[str], tmp_path: Path
+) -> None:
+    services = (f"web: {{image: x, {settings}}}", "a: {image: x}", "b: {image: x}")
+    calls = infer_calls(read_services_with_files(tmp_path, files, *services))
+    assert [call.to for call in calls if call.source == "web"] == callees

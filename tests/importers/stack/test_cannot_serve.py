@@ -19,11 +19,12 @@ from netsim.importers.stack.listeners import list_listeners
 from netsim.importers.stack.loader import Stack, parse_stack
 from tests.helpers import REPO_ROOT
 from tests.importers.repository.helpers import read_repository
-from tests.importers.stack.helpers import read_stack, write_services
+from tests.importers.stack.helpers import parse_services, read_stack, write_services
 from tools.stacks.generator import generate_stack
 
 LOOPBACK, WRONG_PORT = "loopback-only", "wrong-port"
 SITE = "/etc/nginx/conf.d/default.conf"
+PORT_LABEL = "traefik.http.services.web.loadbalancer.server.port=81"
 ETCD = "image: quay.io/coreos/etcd:v3.6.5, environment: [ETCD_INITIAL_CLUSTER=a=http://a:2380]"
 
 
@@ -225,6 +226,10 @@ def test_url_of_a_caller_names_the_port(port: int, codes: list[str], tmp_path: P
         ({"image": "nginx", "ports": ["80:80"], "volumes": [f"./8080.conf:{SITE}"]}, None),
         ({"image": "php:8-apache", "ports": ["80:9000"]}, None),
         ({"command": "uvicorn a:b --host 0.0.0.0", "ports": ["80:80", "81:8000"]}, 8000),
+        ({"command": "uvicorn a:b", "ports": ["80:8000"]}, None),
+        ({"image": "node", "ports": [], "deploy": {"labels": [PORT_LABEL]}}, 81),
+        ({"image": "node", "ports": [], "labels": [PORT_LABEL]}, 81),
+        ({"image": "postgres", "ports": ["15432:5432"]}, 5432),
         ({"image": "node", "ports": ["80:3000"], "environment": ["PORT=3000"]}, 3000),
         ({"image": "node", "ports": ["80:3000"], "environment": ["PORT=4000"]}, None),
     ],
@@ -303,3 +308,28 @@ def test_proxy_cannot_reach_a_backend_through_network_mode(
     stopped = [each.subjects for each in find_loopback_upstreams(stack) if each.stops_service]
 
     assert stopped == [("proxy",)] * is_broken
+
+
+@pytest.mark.parametrize("settings", ["hostname: web", "deploy: {replicas: 0}"])
+def test_own_name_in_a_health_check_is_harmless_without_dns(settings: str) -> None:
+    stack = parse_services(f"web: {{healthcheck: {{test: 'nc -z web 80'}}, {settings}}}")
+    assert list(find_health_check_cycles(stack)) == []
+
+
+@pytest.mark.parametrize(
+    ("steps", "settings", "codes"),
+    [
+        ("", {}, [WRONG_PORT]),
+        ("RUN sed -i s/81/80/ /etc/nginx/conf.d/default.conf", {}, []),
+        ('CMD ["sh", "-c", "nginx"]', {}, []),
+        ("", {"env_file": "absent.env"}, []),
+    ],
+)
+def test_port_of_a_proxy_is_unknown_if_something_may_rewrite_it(
+    steps: str, settings: dict[str, Any], codes: list[str], tmp_path: Path
+) -> None:
+    files = {
+        "Dockerfile": f"FROM nginx\nCOPY site {SITE}\n{steps}",
+        "site": "server { listen 81; }",
+    }
+    assert list_codes(read_repository(tmp_path, files, build=".", **settings)) == codes

@@ -137,13 +137,15 @@ def test_mtu_option_is_that_between_the_nodes(
     """Docker subtracts 50 bytes for VXLAN. IPsec takes 26 more, and needs a multiple of 4."""
     options = {"com.docker.network.driver.mtu": str(option), "encrypted": encrypted}
 
-    network = netsim.load(write_network(tmp_path, f"driver_opts: {options}")).networks["back"]
+    file = write_network(tmp_path, f"driver_opts: {options}")
+    network = NetworkSpec(**netsim.import_stack(file).networks["back"])
 
     assert (network.mtu, network.encrypted) == (mtu, encrypted != "false")
     given_as_option = NetworkSpec(options=options)
     assert get_network_driver("back", given_as_option).mtu(given_as_option, 1500) == mtu
 
 
+@pytest.mark.sample("{encrypted: ''}-1476")
 @pytest.mark.parametrize(("options", "written"), [("{}", 1450), ("{encrypted: ''}", 1476)])
 def test_patch_adds_the_headers_to_the_mtu_of_the_containers(
     tmp_path: Path, options: str, written: int
@@ -173,4 +175,31 @@ def test_patch_adds_the_headers_to_the_mtu_of_the_containers(
 def test_settings_that_docker_refuses(tmp_path: Path, settings: str, *, is_refused: bool) -> None:
     file = write_services(tmp_path, f"web: {{image: example/web, {settings}}}")
 
-    assert bool(list_refusals(netsim.check(file))) == is_refused
+    assert bool(list_refusals(netsim.import_stack(file))) == is_refused
+
+
+def test_empty_value_in_a_later_file_replaces_only_a_label(tmp_path: Path) -> None:
+    web = merge(
+        tmp_path,
+        "user: www, tty: true, command: [serve], labels: {a: b}, deploy: {replicas: 2}",
+        "user: '', tty: false, command: [], labels: {a: ''}, deploy: {replicas: null}",
+    )
+    assert (web["user"], web["tty"], web["command"]) == ("www", True, ["serve"])
+    assert (web["labels"], web["deploy"]) == ({"a": ""}, {"replicas": 2})
+
+
+def test_later_file_replaces_aliases_durations_and_configs_of_the_same_name(tmp_path: Path) -> None:
+    template = (
+        "networks: {a: {aliases: [%s]}}, healthcheck: {interval: %s}, configs: [{source: c, "
+        "target: %s}], entrypoint: [%s]"
+    )
+    later = template % ("new", "7s", "/new", "new")
+    web = merge(tmp_path, template % ("old", "5s", "/old", "old"), later)
+    assert web == yaml.safe_load(f"{{image: example/web, {later}}}")
+
+
+@pytest.mark.parametrize(("driver", "kept"), [("syslog", ["a", "b"]), ("gelf", ["b"])])
+def test_another_logging_driver_drops_the_options(tmp_path: Path, driver: str, kept: list) -> None:
+    template = "logging: {driver: %s, options: {%s: x}}"
+    web = merge(tmp_path, template % ("syslog", "a"), template % (driver, "b"))
+    assert list(web["logging"]["options"]) == kept

@@ -100,7 +100,9 @@ def test_overlapping_tasks_share_only_a_volume_that_exists(volumes: str, tmp_pat
     deploy = "deploy: {update_config: {order: start-first}}"
     stack = write_services(tmp_path, f"store: {{image: redis, volumes: {volumes}, {deploy}}}")
 
-    (finding,) = (each for each in netsim.load(stack).findings if each.code == "update-overlap")
+    (finding,) = (
+        each for each in netsim.import_stack(stack).findings if each.code == "update-overlap"
+    )
 
     assert finding.detail.params["is_on_volume"] == (volumes != "[]")
 
@@ -109,7 +111,7 @@ def test_kubernetes_manifest_is_no_unread_file(tmp_path: Path) -> None:
     (tmp_path / "Dockerfile").write_text("FROM node\n")
     (tmp_path / "web.yaml").write_text("# See the Dockerfile.\napiVersion: v1\n---\nkind: Pod\n")
 
-    findings = netsim.load(write_services(tmp_path, WEB)).findings
+    findings = netsim.import_stack(write_services(tmp_path, WEB)).findings
 
     assert "unread-file" not in {each.code for each in findings}
 

@@ -95,7 +95,7 @@ def test_seed_decides_the_stack() -> None:
 
 
 @pytest.mark.parametrize(
-    "seed", [*range(3), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(3, 25))]
+    "seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 25))]
 )
 def test_generated_stack_passes_check(seed: int, tmp_path: Path) -> None:
     outcome = run_command("check", generate_stack(seed).write(tmp_path), "--verbose")

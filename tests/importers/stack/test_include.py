@@ -116,3 +116,15 @@ def test_misspelled_service_name_gets_a_suggestion(tmp_path: Path) -> None:
         finding for finding in scenario.findings if finding.code == "service-not-in-stack"
     ]
     assert finding.remedy.params == {"name": "web"}
+
+
+def test_scenario_changes_only_the_values_that_it_names(tmp_path: Path) -> None:
+    (tmp_path / "prod.yml").write_text("services: {web: {deploy: {replicas: 5}}}")
+    scenario = SCENARIO.replace("stack.yml", "[stack.yml, prod.yml]").replace(
+        "replicas: 2", "replicas: 5, image: 'nginx:1.29', resources: null"
+    )
+    loaded = netsim.load(write_files(tmp_path, scenario))
+    web = loaded.services["web"]
+    assert (web.replicas, web.image.name, web.resources.limits.cpus) == (5, "nginx:1.29", 0.5)
+    overridden = [x.detail.params["path"] for x in loaded.findings if x.code == "overridden-value"]
+    assert overridden == ["services.web.image.name"]

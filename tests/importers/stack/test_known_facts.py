@@ -10,6 +10,9 @@ import yaml
 import netsim
 from netsim.analysis.failures.by_service import list_rows_by_service
 from netsim.core.harm_levels import HarmLevel
+from netsim.importers.stack.call_graph import infer_calls
+from netsim.importers.stack.entry_points import describe_request_path
+from netsim.importers.stack.lint import collect_findings
 from netsim.network.build import build_model
 from netsim.scenario.findings import Finding
 from netsim.scenario.safety import can_leave_data_behind
@@ -20,6 +23,16 @@ from tests.importers.stack.helpers import read_stack
 CASES = REPO_ROOT / "tests/data/first_screen"
 WEB = {"image": "example/web:1", "ports": ["80:8000"]}
 START_FIRST = {"update_config": {"order": "start-first"}}
+
+
+def lint(file: Path) -> dict[str, Finding]:
+    """Return the findings that need no scenario, which takes much longer to build."""
+    stack = read_stack([str(file)], {})
+    return {each.code: each for each in collect_findings(stack, infer_calls(stack), stack.findings)}
+
+
+def check_scenario(scenario: netsim.Scenario) -> dict[str, Finding]:
+    return {each.code: each for each in netsim.check(scenario).findings}
 
 
 def check(file: Path, **options: object) -> dict[str, Finding]:
@@ -40,10 +53,10 @@ def test_lost_data_comes_before_every_outage() -> None:
 
 
 def test_label_of_one_replica_means_one_node() -> None:
-    file = CASES / "named-nodes.yml"
+    scenario = netsim.load(CASES / "named-nodes.yml")
 
-    findings = check(file)
-    labels = [node.labels.get("machine") for node in build_model(netsim.load(file)).nodes.values()]
+    findings = check_scenario(scenario)
+    labels = [node.labels.get("machine") for node in build_model(scenario).nodes.values()]
 
     assert findings["pinned-service"].subjects == ("portal", "files")
     assert findings["pinned-data"].subjects == ("db",)
@@ -59,7 +72,7 @@ def test_service_without_requests_gets_no_finding_about_them(case: str, worker: 
 
 
 def test_cache_volume_is_no_obstacle_to_a_second_copy() -> None:
-    findings = check(CASES / "cache-volume.yml")
+    findings = lint(CASES / "cache-volume.yml")
 
     assert not any(each.harm is HarmLevel.DATA_LOSS for each in findings.values())
     assert findings["single-replica"].remedy.params["stateless"] == ("web",)
@@ -82,11 +95,12 @@ def test_only_a_known_data_store_has_data(
         tmp_path, web=web, store={"image": image, "volumes": ["files:/var/lib/postgresql/data"]}
     )
 
-    rows = list_rows_by_service(netsim.load(file))
+    scenario = netsim.load(file)
+    rows = list_rows_by_service(scenario)
 
-    assert check(file)[code].harm is harm
+    assert check_scenario(scenario)[code].harm is harm
     assert [row.lost_data for row in rows if row.lost_data] == [("store",)] * (code == "local-data")
-    assert can_leave_data_behind(netsim.load(file)) == (code == "local-data")
+    assert can_leave_data_behind(scenario) == (code == "local-data")
 
 
 def test_port_that_docker_cannot_publish_is_one_warning() -> None:
@@ -115,12 +129,14 @@ def test_docker_rejects_only_what_no_variable_can_cure(
 
 
 def test_proxy_that_netsim_added_is_in_no_finding() -> None:
-    file = CASES / "managed-database.yml"
+    scenario = netsim.load(CASES / "managed-database.yml")
 
     assert not [
-        x for x in check(file).values() if x.is_risk and "outer-proxy" in str(x.detail.params)
+        x
+        for x in check_scenario(scenario).values()
+        if x.is_risk and "outer-proxy" in str(x.detail.params)
     ]
-    assert [row.services for row in list_rows_by_service(netsim.load(file))] == [("api",)]
+    assert [row.services for row in list_rows_by_service(scenario)] == [("api",)]
 
 
 @pytest.mark.parametrize(
@@ -213,9 +229,10 @@ def test_volume_must_be_where_the_image_keeps_its_data(
 ) -> None:
     file = write(tmp_path, db={"image": image, "volumes": [f"files:{target}"]} | settings)
 
-    assert check(file).keys() & {"local-data", "wrong-data-mount"} == set(code.split())
+    assert lint(file).keys() & {"local-data", "wrong-data-mount"} == set(code.split())
 
 
+@pytest.mark.sample("shop:1-True", "acme/shop-False")
 @pytest.mark.parametrize(
     ("image", "is_local"),
     [
@@ -235,7 +252,7 @@ def test_built_image_without_a_registry_is_a_condition_of_the_recovery(
 
     (row,) = list_rows_by_service(netsim.load(file))
 
-    assert ("local-image" in check(file)) == row.cause.message.params["has_local_image"] == is_local
+    assert ("local-image" in lint(file)) == row.cause.message.params["has_local_image"] == is_local
 
 
 @pytest.mark.parametrize(
@@ -255,7 +272,7 @@ def test_service_moves_only_to_a_node_of_its_role(
 def test_service_without_replicas_has_no_failing_task(tmp_path: Path) -> None:
     idle = {"image": "node:22", "volumes": ["./:/app"], "deploy": {"replicas": 0}}
 
-    assert "relative-bind-mount" not in check(write(tmp_path, web=WEB, node=idle))
+    assert "relative-bind-mount" not in lint(write(tmp_path, web=WEB, node=idle))
 
 
 @pytest.mark.parametrize(
@@ -268,7 +285,7 @@ def test_docker_provider_gives_no_route_from_deploy_labels(
     labels = {"labels": ["traefik.http.routers.web.rule=Host(`a.example`)"]}
     web = {"image": "example/web:1"} | ({"deploy": labels} if is_on_service else labels)
 
-    assert check(write(tmp_path, proxy=proxy, web=web))["traefik-local-tasks"].harm is harm
+    assert lint(write(tmp_path, proxy=proxy, web=web))["traefik-local-tasks"].harm is harm
 
 
 def test_public_image_does_not_share_the_dockerfile_of_a_synonym(tmp_path: Path) -> None:
@@ -289,11 +306,12 @@ def test_nothing_follows_from_what_an_override_file_lacks(tmp_path: Path) -> Non
         (tmp_path / name).write_text(base)
     file = write(tmp_path / "deploy", web={"ports": ["80:8000"]})
 
-    findings = check(file)
+    scenario = netsim.load(file)
+    findings = check_scenario(scenario)
 
     assert findings["override-file"].detail.params["base"] == "docker-compose.yml"
     assert {code for code, x in findings.items() if x.is_risk} == {"stack-rejected", "deploy-error"}
-    assert list_rows_by_service(netsim.load(file)) == []
+    assert list_rows_by_service(scenario) == []
 
 
 def test_service_behind_the_docker_provider_does_not_survive_on_another_node(
@@ -312,7 +330,7 @@ def test_pinned_worker_is_a_risk_without_requests(tmp_path: Path) -> None:
     deploy = {"placement": {"constraints": ["node.hostname == a"]}}
     file = write(tmp_path, web=WEB, worker={"image": "example/worker:1", "deploy": deploy})
 
-    assert check(file)["pinned-service"].subjects == ("worker",)
+    assert lint(file)["pinned-service"].subjects == ("worker",)
     assert list_rows_by_service(netsim.load(file))[0].target == "worker"
 
 
@@ -325,7 +343,7 @@ def test_worker_with_the_only_web_port_gets_the_requests(tmp_path: Path) -> None
 def test_key_of_deploy_is_not_taken_for_a_misspelling(tmp_path: Path) -> None:
     file = write(tmp_path, web=WEB | {"restart_policy": {"condition": "any"}})
 
-    assert check(file)["stack-rejected"].remedy.code == "stack_fix.move_under_deploy"
+    assert lint(file)["stack-rejected"].remedy.code == "stack_fix.move_under_deploy"
 
 
 def test_lost_jobs_are_not_counted_from_the_cpus_of_assumed_nodes(tmp_path: Path) -> None:
@@ -352,7 +370,7 @@ def test_host_path_is_local_only_on_condition(
 ) -> None:
     file = write(tmp_path, db={"image": "mysql:8", "volumes": [f"{source}:/var/lib/mysql"]})
 
-    finding = check(file).get("local-data")
+    finding = lint(file).get("local-data")
 
     assert (finding and {key: finding.detail.params[key] for key in params}) == params
 
@@ -371,7 +389,7 @@ def test_crash_loop_uses_up_the_attempts_of_a_window(
 ) -> None:
     file = write(tmp_path, web=WEB | {"deploy": {"restart_policy": policy}})
 
-    assert ("restart-window" in check(file)) == gives_up
+    assert ("restart-window" in lint(file)) == gives_up
 
 
 def test_script_without_a_push_says_nothing_about_an_image_with_an_owner(tmp_path: Path) -> None:
@@ -379,7 +397,7 @@ def test_script_without_a_push_says_nothing_about_an_image_with_an_owner(tmp_pat
     script = "docker build -t acme/shop .\ndocker stack deploy -c stack.yml shop\n"
     (tmp_path / "deploy.sh").write_text(script)
 
-    assert "local-image" not in check(write(tmp_path, web=WEB | {"image": "acme/shop"}))
+    assert "local-image" not in lint(write(tmp_path, web=WEB | {"image": "acme/shop"}))
 
 
 def test_stock_include_of_nginx_does_not_hide_a_wrong_port(tmp_path: Path) -> None:
@@ -387,7 +405,7 @@ def test_stock_include_of_nginx_does_not_hide_a_wrong_port(tmp_path: Path) -> No
     mount = "./site.conf:/etc/nginx/conf.d/default.conf"
     file = write(tmp_path, web={"image": "nginx:1.27", "ports": ["80:8080"], "volumes": [mount]})
 
-    assert "wrong-port" in check(file)
+    assert "wrong-port" in lint(file)
 
 
 @pytest.mark.parametrize(
@@ -400,9 +418,11 @@ def test_stock_include_of_nginx_does_not_hide_a_wrong_port(tmp_path: Path) -> No
     ],
 )
 def test_invalid_choice_is_one_finding_among_the_others(deploy: dict, tmp_path: Path) -> None:
-    findings = check(write(tmp_path, web=WEB | {"deploy": deploy}, db={"image": "postgres:17"}))
+    file = write(tmp_path, web=WEB | {"deploy": deploy}, db={"image": "postgres:17"})
+    imported = netsim.import_stack(file)
 
-    assert {"stack-rejected", "no-data-volume"} <= findings.keys()
+    assert {"stack-rejected", "no-data-volume"} <= {each.code for each in imported.findings}
+    assert not any(map(imported.services["web"].get, deploy))
 
 
 @pytest.mark.parametrize(("constraints", "is_split"), [([], True), (["node.labels.a == b"], False)])
@@ -410,7 +430,7 @@ def test_global_store_splits_its_data(constraints: list, tmp_path: Path, *, is_s
     deploy = {"mode": "global", "placement": {"constraints": constraints}}
     web = WEB | {"environment": {"REDIS_HOST": "redis"}}
 
-    findings = check(write(tmp_path, web=web, redis={"image": "redis:8", "deploy": deploy}))
+    findings = lint(write(tmp_path, web=web, redis={"image": "redis:8", "deploy": deploy}))
 
     assert ("unreplicated-data" in findings) == is_split
 
@@ -422,17 +442,17 @@ def test_global_store_splits_its_data(constraints: list, tmp_path: Path, *, is_s
 def test_image_that_only_starts_like_a_database_has_no_data(
     image: str, tmp_path: Path, *, has_data: bool
 ) -> None:
-    assert ("no-data-volume" in check(write(tmp_path, other={"image": image}))) == has_data
+    assert ("no-data-volume" in lint(write(tmp_path, other={"image": image}))) == has_data
 
 
 def test_default_of_a_variable_for_replicas_is_named(tmp_path: Path) -> None:
     web = WEB | {"deploy": {"replicas": "${COUNT:-2}"}, "environment": {"A": "${MODE:-a}"}}
 
-    assert check(write(tmp_path, web=web))["not-checked"].detail.params["defaults"] == ("COUNT",)
+    assert lint(write(tmp_path, web=web))["not-checked"].detail.params["defaults"] == ("COUNT",)
 
 
 def test_build_without_an_image_cannot_be_deployed(tmp_path: Path) -> None:
-    findings = check(
+    findings = lint(
         write(tmp_path, web={"build": ".", "ports": ["80:80"]}, other=WEB | {"ports": []})
     )
 
@@ -441,7 +461,7 @@ def test_build_without_an_image_cannot_be_deployed(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("settings", [{}, {"hostname": "broker"}])
 def test_rabbitmq_needs_a_hostname_to_find_its_data(settings: dict, tmp_path: Path) -> None:
-    finding = check(write(tmp_path, queue={"image": "rabbitmq:4"} | settings))["no-data-volume"]
+    finding = lint(write(tmp_path, queue={"image": "rabbitmq:4"} | settings))["no-data-volume"]
 
     assert (finding.remedy is None) == bool(settings)
 
@@ -466,20 +486,22 @@ def test_website_in_a_file_may_be_for_browsers(
     file = tmp_path / "stack.yml"
     file.write_text(yaml.safe_dump({"services": services, "networks": {"front": {}}}))
 
-    assert ("no-common-network" in check(file)) == is_reported
+    assert ("no-common-network" in lint(file)) == is_reported
 
 
 @pytest.mark.parametrize("mode", ["global", "replicated"])
 def test_docker_rejects_replicas_of_a_global_service(mode: str, tmp_path: Path) -> None:
-    findings = check(write(tmp_path, web=WEB | {"deploy": {"mode": mode, "replicas": 1}}))
+    imported = netsim.import_stack(
+        write(tmp_path, web=WEB | {"deploy": {"mode": mode, "replicas": 1}})
+    )
 
-    assert ("stack-rejected" in findings) == (mode == "global")
+    assert ("stack-rejected" in {x.code for x in imported.findings}) == (mode == "global")
 
 
 def test_global_store_gets_no_advice_to_add_replicas(tmp_path: Path) -> None:
     file = write(tmp_path, web=WEB, redis={"image": "redis:8", "deploy": {"mode": "global"}})
 
-    assert check(file)["unreplicated-data"].remedy.code == "stack_fix.not_global"
+    assert lint(file)["unreplicated-data"].remedy.code == "stack_fix.not_global"
 
 
 @pytest.mark.parametrize(("seed", "storage"), [("one", "replicated"), ("two", None)])
@@ -489,13 +511,15 @@ def test_stores_with_a_common_seed_form_a_cluster(
     one = {"image": "cassandra:5"}
     two = one | {"environment": {"CASSANDRA_SEEDS": seed}}
 
-    services = netsim.load(write(tmp_path, web=WEB, one=one, two=two)).services
+    services = netsim.import_stack(write(tmp_path, web=WEB, one=one, two=two)).services
 
-    assert services["one"].storage == services["two"].storage == storage
+    assert services["one"].get("storage") == services["two"].get("storage") == storage
 
 
 def test_equal_split_of_a_proxy_is_named(tmp_path: Path) -> None:
     proxy = {"image": "nginx:1.27", "ports": ["80:80"], "depends_on": ["site", "api"]}
     file = write(tmp_path, proxy=proxy, site={"image": "a/site:1"}, api={"image": "a/api:1"})
 
-    assert list(check(file)["request-path"].detail.params["splitters"]) == ["proxy"]
+    stack = read_stack([str(file)], {})
+    note = describe_request_path(stack, infer_calls(stack))
+    assert list(note.detail.params["splitters"]) == ["proxy"]

@@ -209,3 +209,16 @@ def test_every_output_names_the_logging_driver_of_an_included_stack(
     assert (entry["code"], entry["file"], entry["line"]) == ("logging-driver", "stack.yml", 6)
     assert "loki" in entry["text"]
     assert netsim.load_result("out").summary.not_modeled[0].subjects == ("web",)
+
+
+def test_variable_of_a_pooler_is_listed_only_if_no_call_uses_it() -> None:
+    text = """services:
+  db: {image: postgres}
+  pool:
+    image: edoburu/pgbouncer
+    environment:
+      DB_HOST: db
+      DEFAULT_POOL_SIZE: 5
+      RESERVE_POOL_SIZE: 2
+"""
+    assert [line for code, _, line in list_entries(text) if code == "runtime-setting"] == [8]

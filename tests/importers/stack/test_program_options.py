@@ -202,7 +202,9 @@ def test_keepalive_timeout_of_an_upstream_is_not_that_of_nginx(tmp_path: Path) -
 def test_run_fails_if_docker_rejects_the_file(
     settings: str, failed: list[str], tmp_path: Path
 ) -> None:
-    result = netsim.run(load_service(tmp_path, settings), effort="verdict")
+    load_service(tmp_path, settings)
+    scenario = netsim.load(tmp_path / "scenario.yaml", {"duration": "2s", "runs": 1})
+    result = netsim.run(scenario, effort="verdict")
 
     assert [each.text for each in result.thresholds if each.status == "fail"] == failed
     assert (describe_verdict(result).word == "FAIL") == bool(failed)

@@ -9,11 +9,13 @@ import pytest
 
 import netsim
 from netsim.importers.live.api_models import parse_services_response
+from netsim.importers.stack.container_facts import iter_container_guesses, list_container_facts
 from netsim.importers.stack.loader import parse_stack
-from netsim.importers.stack.programs import identify_service
+from netsim.importers.stack.programs import identify_service, read_service_options
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import UNLIMITED_WORKERS as MANY
+from tests.importers.stack.helpers import parse_services, read_services_with_files
 
 #: A service's settings, then the requests in progress and the CPUs that they imply on 4-core nodes.
 CONCURRENCY_CASES = [
@@ -333,3 +335,68 @@ def test_capacity_matches_arithmetic(settings: str, cpus: int, tmp_path: Path) -
     assert capacity is not None
     assert capacity.rps is not None
     assert capacity.rps.value == pytest.approx(cpus / 0.010, rel=0.1)
+
+
+@pytest.mark.parametrize(
+    ("settings", "files", "workers"),
+    [
+        ("command: gunicorn -w 2 a -w 5", {}, 5),
+        ("command: gunicorn -w 2 a", {"gunicorn.conf.py": "workers = 5"}, 2),
+        ("command: gunicorn a", {"gunicorn.conf.py": "workers = 2\nworkers = 5"}, 5),
+        ("command: gunicorn -c python:own.g a", {"own/g.py": "workers = 5"}, 5),
+        ("command: gunicorn a", {}, 3),
+        ("command: [sh, -c, 'gunicorn -w $${N:-5} a']", {}, 5),
+        ("command: sh -c 'gunicorn -w $$(nproc) a'", {}, "auto"),
+        ("command: gunicorn -w 2 a, x-netsim: {software_options: {workers: 5}}", {}, "5"),
+    ],
+)
+def test_flag_overrides_a_file_which_overrides_a_variable(
+    settings: str, files: dict[str, str], workers: object, tmp_path: Path
+) -> None:
+    common = "working_dir: /app, volumes: ['.:/app'], environment: [WEB_CONCURRENCY=3]"
+    stack = read_services_with_files(tmp_path, files, f"web: {{image: a, {common}, {settings}}}")
+    assert read_service_options(stack, stack.services["web"]).values == {"workers": workers}
+
+
+def test_variables_identify_only_an_unknown_program_or_a_store_of_the_same_kind() -> None:
+    variables = "environment: [GUNICORN_WORKERS=3, PATRONI_NAME=a]"
+    stack = parse_services(
+        "web: {image: a, environment: [GUNICORN_WORKERS=3]}",
+        *(f"{image}: {{image: {image}, {variables}}}" for image in ("tomcat", "postgres", "redis")),
+    )
+    names = [identify_service(each).name for each in stack.services.values()]
+    assert names == ["gunicorn", "tomcat", "patroni", "redis"]
+
+
+@pytest.mark.parametrize(("directive", "name"), [("root /a", "static"), ("proxy_pass a", "nginx")])
+def test_nginx_is_a_proxy_only_if_it_forwards(directive: str, name: str, tmp_path: Path) -> None:
+    dockerfile = "FROM nginx\nCOPY a.conf /etc/nginx/conf.d/\nCOPY dist /usr/share/nginx/html"
+    files = {"Dockerfile": dockerfile, "a.conf": f"{directive};", "dist/index.html": ""}
+    stack = read_services_with_files(tmp_path, files, "web: {image: a, build: .}")
+    assert identify_service(stack.services["web"]).name == name
+
+
+def test_facts_of_a_built_image_have_their_lines(tmp_path: Path) -> None:
+    lines = ["FROM python", "ENV WEB_CONCURRENCY=3", 'CMD ["gunicorn", "a"]', "HEALTHCHECK NONE"]
+    web = "web: {image: a, build: ., init: true, stop_signal: SIGINT}"
+    stack = read_services_with_files(tmp_path, {"Dockerfile": "\n".join(lines)}, web)
+    assert list_container_facts(stack, stack.services["web"]) == [
+        ("dockerfile", "Dockerfile", "stack.yml", 2),
+        ("program", "gunicorn", "Dockerfile", 3),
+        ("workers", 3, "Dockerfile", 2),
+        ("pid_1", "tini", "stack.yml", 2),
+        ("stop_signal", "SIGINT", "stack.yml", 2),
+        ("healthcheck", "off", "Dockerfile", 4),
+    ]
+
+
+def test_only_an_unreadable_health_check_of_an_application_is_a_guess() -> None:
+    stack = parse_services(
+        "web: {image: a, healthcheck: {test: ./check.sh}}",
+        "api: {image: a, healthcheck: {test: curl localhost}}",
+        "db: {image: postgres, healthcheck: {test: ./check.sh}}",
+    )
+    guesses = [
+        x for n, each in stack.services.items() for x in iter_container_guesses(stack, each, n)
+    ]
+    assert [(each.kind, each.subject) for each in guesses] == [("check", "web")]

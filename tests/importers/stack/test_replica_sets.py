@@ -13,6 +13,7 @@ import netsim
 from netsim.importers.live.anonymize import anonymize_swarm
 from netsim.importers.live.api_models import RecordedSwarm, parse_services_response
 from netsim.importers.live.as_stack import convert_swarm_to_stack
+from netsim.importers.stack.call_graph import list_replica_sets
 from netsim.importers.stack.importer import import_parsed_stack
 from netsim.importers.stack.loader import parse_stack
 from netsim.network.build import build_model
@@ -31,7 +32,8 @@ def make_service(image: str, command: object = None, **environment: object) -> d
 
 def find_sets(services: dict[str, Any]) -> dict[str, Any]:
     stack = parse_stack([("stack.yml", json.dumps({"services": services}))], {})
-    return import_parsed_stack(stack).draft.replica_sets
+    names = {name: name for name in services}
+    return {each.name: each.to_settings(names) for each in list_replica_sets(stack)}
 
 
 CASES = {
@@ -135,7 +137,6 @@ CASES = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
 def test_replica_set_is_recognized(name: str) -> None:
     services, expected = CASES[name]
@@ -145,7 +146,6 @@ def test_replica_set_is_recognized(name: str) -> None:
     assert {key: found.get(key) for key in expected} == expected
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "services",
     [
@@ -153,8 +153,11 @@ def test_replica_set_is_recognized(name: str) -> None:
         {"a": MONGO, "b": MONGO | {"command": "mongod --replSet rs1"}},
         {"a": make_service("redis"), "b": make_service("redis", "redis-server --replicaof a 6379")},
         dict.fromkeys("ab", make_service("rabbitmq")),
+        {"a": MONGO, "b": MONGO | {"networks": ["back"]}},
+        {"a": MONGO, "b": MONGO | {"deploy": {"mode": "replicated-job"}}},
+        {"a": MONGO, "arbiter": MONGO},
     ],
-    ids=["one member", "two set names", "no sentinel", "no cluster"],
+    ids=["one member", "two set names", "no sentinel", "no cluster", "apart", "job", "arbiter"],
 )
 def test_services_that_cannot_fail_over_are_no_replica_set(services: dict[str, Any]) -> None:
     assert find_sets(services) == {}
@@ -245,3 +248,28 @@ def test_set_is_recognized_in_the_recording_of_a_swarm(*, is_anonymous: bool) ->
 
     assert (len(found["members"]), len(found["voters"])) == (2, 1)
     assert ("secret" in repr(swarm)) != is_anonymous
+
+
+def test_each_set_has_a_name_that_no_service_has() -> None:
+    other = {"image": "mongo:8", "command": "mongod --replSet rs1", "deploy": {"mode": "global"}}
+    found = find_sets({"rs0": MONGO, "a": MONGO, "b": other})
+    assert {name: x["members"] for name, x in found.items()} == {
+        "rs0-set": ["rs0", "a"],
+        "rs1": ["b"],
+    }
+
+
+def test_client_has_one_call_to_the_set_whose_members_cost_the_same() -> None:
+    uri = "mongodb://m2,m1/db?replicaSet=rs0&maxpoolsize=9&socketTimeoutMS=0"
+    api = make_service("api", URL=uri, OTHER="mongodb://x?maxPoolSize=1") | {"ports": ["80:80"]}
+    services = {"api": api, "m1": MONGO | {"environment": {"PEER_HOST": "m2"}}, "m2": MONGO}
+    stack = parse_stack([("stack.yml", json.dumps({"services": services}))], {})
+
+    imported = import_parsed_stack(stack)
+
+    call, replication = imported.service_calls
+    assert (call.to, call.kind, call.client_options) == ("m1", "request", {"maxPoolSize": "9"})
+    assert (replication.to, replication.kind) == ("m2", "background")
+    assert imported.draft.services["m2"]["work"] == imported.draft.services["m1"]["work"]
+    assert "m2" in {each.subject for each in imported.assumptions}
+    assert {x.subjects for x in imported.findings if x.is_risk} == {("api",)}

@@ -8,8 +8,12 @@ import pytest
 
 import netsim
 from netsim.importers.stack.assumed_load import compute_request_rate_by_service
+from netsim.importers.stack.call_graph import infer_calls
+from netsim.importers.stack.entry_points import describe_request_path
+from netsim.importers.stack.programs import infer_service_role
+from netsim.importers.stack.request_path import find_auxiliary_services
 from netsim.scenario.safety import get_storage
-from tests.importers.stack.helpers import write_services
+from tests.importers.stack.helpers import parse_services, write_services
 
 ROUTER = "deploy: {labels: ['traefik.http.routers.a.rule=Host(`a`)']}"
 SOCKET = "volumes: ['/var/run/docker.sock:/var/run/docker.sock']"
@@ -149,10 +153,10 @@ def test_finished_migration_has_no_task_to_lose(
 ) -> None:
     service = f"{name}: {{image: a, deploy: {{restart_policy: {{condition: {condition}}}}}}}"
 
-    assert netsim.load(write_services(tmp_path, WEB, service)).services[name].replicas == replicas
+    imported = netsim.import_stack(write_services(tmp_path, WEB, service))
+    assert imported.services[name].get("replicas", 1) == replicas
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("blog_settings", "chains"),
     [
@@ -160,15 +164,13 @@ def test_finished_migration_has_no_task_to_lose(
         ("depends_on: [db], ", ((("lb",), ("shop", "blog"), ("db",)),)),
     ],
 )
-def test_path_shows_only_calls_that_exist(
-    blog_settings: str, chains: object, tmp_path: Path
-) -> None:
+def test_path_shows_only_calls_that_exist(blog_settings: str, chains: object) -> None:
     shop = SHOP.replace("deploy", "environment: {DB_HOST: db}, deploy")
     blog = f"blog: {{image: b, {blog_settings}{ROUTER}}}"
 
-    scenario = netsim.load(write_services(tmp_path, TRAEFIK, shop, blog, "db: {image: postgres}"))
+    stack = parse_services(TRAEFIK, shop, blog, "db: {image: postgres}")
 
-    (note,) = (each for each in scenario.findings if each.code == "request-path")
+    note = describe_request_path(stack, infer_calls(stack))
     assert note.detail.params["chains"] == chains
 
 
@@ -198,3 +200,46 @@ def test_gateway_behind_a_proxy_forwards_to_published_services(tmp_path: Path) -
     rates = compute_rates(tmp_path, TRAEFIK, gateway, "api: {image: b, ports: ['8081:8081']}")
 
     assert rates == {"lb": 50, "gateway": 50, "api": 50}
+
+
+def test_strongest_evidence_takes_a_service_off_the_path() -> None:
+    stack = parse_services(
+        "web: {image: a, environment: [A_HOST=console]}",
+        "console: {image: a}",
+        f"api: {{image: a, {SOCKET}}}",
+        "blog: {image: a, x-netsim: {role: tool}}",
+        "stats: {image: gcr.io/cadvisor/cadvisor}",
+        f"ci: {{image: a, environment: [A_HOST=deployer], {SOCKET}}}",
+        "kafka-ui: {image: a, environment: [A_HOST=deployer]}",
+        "deployer: {image: a}",
+    )
+    assert find_auxiliary_services(stack, infer_calls(stack)) == {
+        "blog": "role",
+        "stats": "image",
+        "ci": "mount",
+        "kafka-ui": "name",
+        "deployer": "name",
+    }
+
+
+@pytest.mark.parametrize(("is_external", "evidence"), [(False, "backends"), (True, None)])
+def test_proxy_of_tools_serves_users_only_on_a_shared_network(
+    evidence: str | None, *, is_external: bool
+) -> None:
+    rest = f"networks: {{default: {{external: {is_external}}}}}"
+    stack = parse_services(TRAEFIK, f"grafana: {{image: grafana/grafana, {ROUTER}}}", rest=rest)
+    assert find_auxiliary_services(stack, infer_calls(stack)).get("lb") == evidence
+
+
+def test_name_of_a_store_needs_other_evidence() -> None:
+    stack = parse_services(
+        "postgres-consumer: {image: x/kafka-consumer, volumes: ['data:/data']}",
+        "orders: {image: x/kafka-api}",
+        "db: {image: x/store, ports: ['5432:5432']}",
+        "database: {image: x/store, volumes: ['data:/data']}",
+        "sql: {image: x/store, volumes: ['data:/data:ro']}",
+        "tidy: {image: redis, command: redis-cli ping, volumes: ['data:/data:ro']}",
+        "kv: {image: redis, command: sh -c 'redis-cli ping; redis-server'}",
+    )
+    roles = [infer_service_role(each) for each in stack.services.values()]
+    assert roles == ["worker", "app", "database", "database", "app", "tool", "cache"]

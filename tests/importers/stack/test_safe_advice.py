@@ -103,7 +103,7 @@ def test_predefined_network_need_not_be_created(
     rest = f"networks: {{outer: {{external: true, name: {name}}}}}"
     stack = write_services(tmp_path, "web: {image: a, networks: [outer]}", rest=rest)
 
-    codes = {each.code for each in netsim.check(netsim.load(stack)).findings}
+    codes = {each.code for each in netsim.import_stack(stack).findings}
 
     assert ("external-resource" in codes) == is_reported
 
@@ -117,7 +117,7 @@ def test_only_lasting_services_are_told_to_finish_requests(tmp_path: Path) -> No
         f"spare: {{{shell}, deploy: {{replicas: 0}}}}",
     )
 
-    findings = netsim.check(netsim.load(stack)).findings
+    findings = netsim.import_stack(stack).findings
 
     assert [each.line for each in findings if each.code == "stop-signal"] == [2]
 

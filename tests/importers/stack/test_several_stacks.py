@@ -9,8 +9,11 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
+from netsim.importers.stack.call_graph import infer_calls
+from netsim.importers.stack.several_stacks import combine_stacks
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.targets import list_targets
+from tests.importers.stack.helpers import parse_services
 
 STACK = """services:
   web:
@@ -149,3 +152,9 @@ def test_each_reconnection_of_a_channel_picks_a_service_again() -> None:
     settings = {"load.queries.connection": {"streams": 10, "requests": 1}}
 
     assert measure_share_of_second_database(settings) == pytest.approx(1 / 2, abs=0.075)
+
+
+def test_dependency_names_a_service_of_the_same_stack() -> None:
+    stack = parse_services("web: {image: a, depends_on: [api]}", "api: {image: a}")
+    calls = infer_calls(combine_stacks({"blog": stack, "shop": stack}))
+    assert [(x.source, x.to) for x in calls] == [("blog_web", "blog_api"), ("shop_web", "shop_api")]

@@ -32,6 +32,6 @@ def test_only_a_required_label_keeps_a_database_with_its_volume(
     db = f"db: {{image: 'postgres:16', volumes: ['data:/var/lib/postgresql/data'], {deploy}}}"
     file = write_services(tmp_path, db, rest="volumes: {data: {}}")
 
-    codes = {each.code for each in netsim.check(file).findings}
+    codes = {each.code for each in netsim.import_stack(file).findings}
 
     assert codes & {"pinned-data", "local-data"} == {code}

@@ -9,15 +9,19 @@ import pytest
 import netsim
 from netsim.analysis.compare.alignment import _align_assumed_clients
 from netsim.analysis.loading import loads
+from netsim.importers.stack.call_graph import infer_calls
+from netsim.importers.stack.entry_points import build_call_tree
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER
-from tests.importers.stack.helpers import list_entry_points, write_services
+from tests.importers.stack.helpers import list_entry_points, parse_services, write_services
 
 WEB = "web: {image: example/web, ports: ['80:8000']}"
 ROUTER = "deploy: {labels: ['traefik.http.routers.a.rule=Host(`a`)']}"
 API = "api: {image: a, ports: ['81:80']}"
+JOBS = "jobs: {image: a, ports: ['81:80']}"
+DEBUG = "billing: {image: a, ports: ['82:80']}"
+DB = "db: {image: postgres, ports: ['5432:5432']}"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("services", "expected"),
     [
@@ -29,12 +33,35 @@ API = "api: {image: a, ports: ['81:80']}"
         (["shop: {image: a}", "migrate: {image: a}", "discord-bot: {image: a}"], "shop"),
         ([WEB, "rooms: {image: example/hotel-consulting, ports: ['81:80']}"], "web rooms"),
         (["box: {image: a, ports: ['2222:22']}"], ""),
+        (
+            [WEB, "jobs-api: {image: a, ports: ['81:80']}", "jobs: {ports: ['82:80']}"],
+            "web jobs-api",
+        ),
+        ([WEB.replace("ports", "environment: [VITE_JOBS_URL=/], ports"), JOBS], "web jobs"),
+        ([WEB.replace("ports", "environment: [OUR_JOBS_URL=/], ports"), JOBS], "web"),
+        ([WEB.replace("ports", "environment: [A_HOST=api], ports"), API], "web"),
+        ([WEB.replace("ports", "depends_on: [api], ports"), API], "web api"),
+        ([WEB, "shop: {image: a, x-netsim: {role: app}}"], "web shop"),
+        ([WEB, "shop: {ports: ['81:80'], deploy: {mode: replicated-job}}"], "web"),
+        ([WEB, f"shop: {{labels: [traefik.enable=false], {ROUTER}}}"], "web"),
+        # Next to a proxy with known routes, a port counts only for a site or an API.
+        ([f"shop: {{{ROUTER}}}", DEBUG, "docs: {ports: ['83:80']}"], "shop docs"),
+        (["lb: {image: traefik, ports: ['80:80']}", f"shop: {{{ROUTER}}}", DEBUG], "lb"),
+        (["lb: {image: traefik, ports: ['90:80']}", f"shop: {{{ROUTER}}}", DEBUG], "lb billing"),
+        # Without a published port, a platform's proxy is assumed.
+        (["a: {image: a}", "b: {image: a, networks: [public]}"], "b"),
+        (["a: {image: a}", "b: {image: a, expose: [80]}", "docs: {image: a}"], "b docs"),
+        (["a: {}", "b: {environment: [PORT=80]}", "c: {healthcheck: {test: 'http://x'}}"], "b c"),
+        (["web: {environment: [A_HOST=api]}", "api: {image: a}"], "web"),
+        # A data store is public only if the stack has no client of it.
+        ([DB, "stats: {image: x/postgres-exporter, environment: [DB_HOST=db]}"], "db"),
+        ([DB, "jobs: {image: a, environment: [DB_HOST=db]}"], ""),
     ],
 )
-def test_entry_points(services: list[str], expected: str, tmp_path: Path) -> None:
-    assert list_entry_points(netsim.load(write_services(tmp_path, *services))) == set(
-        expected.split()
-    )
+def test_entry_points(services: list[str], expected: str) -> None:
+    stack = parse_services(*services, rest="networks: {public: {external: true}}")
+    tree = build_call_tree(stack, infer_calls(stack), ())
+    assert [each.service for each in tree.entry_points] == expected.split()
 
 
 def test_env_template_shows_calls_but_no_secrets(tmp_path: Path) -> None:

@@ -1,0 +1,144 @@
+"""The cluster that is assumed for the constraints and reservations of a stack."""
+
+from __future__ import annotations
+
+import pytest
+
+from netsim.importers.stack.nodes import (
+    AssumedNodes,
+    estimate_cluster_nodes,
+    parse_cluster_size,
+    parse_manager_count,
+)
+from tests.importers.stack.helpers import constrain, parse_services
+
+WORKER = constrain("node.role == worker")
+
+
+def estimate(
+    *settings: str, size: tuple[int, int] | None = None, managers: int | None = None
+) -> AssumedNodes:
+    """Return the nodes for the services s0, s1 and so on, which have these settings."""
+    services = (f"s{index}: {{image: a, {each}}}" for index, each in enumerate(settings))
+    return estimate_cluster_nodes(parse_services(*services), size, managers)
+
+
+def count_roles(nodes: AssumedNodes) -> tuple[int, ...]:
+    """Return the numbers of managers and workers."""
+    groups = nodes.groups.values()
+    return tuple(sum(x["count"] for x in groups if x.get("role") == r) for r in ("manager", None))
+
+
+def reserve(cpus: float, replicas: int = 1) -> str:
+    return f"replicas: {replicas}, resources: {{reservations: {{cpus: '{cpus}'}}}}"
+
+
+def bind_host_port(port: int, deploy: str) -> str:
+    return f"ports: [{{target: 80, published: {port}, mode: host}}], deploy: {{{deploy}}}"
+
+
+@pytest.mark.parametrize(
+    ("text", "size", "managers"),
+    [("5x8", (5, 8), None), (" 5 X 8:3", (5, 8), 3), ("0x8", None, None), ("5x0", None, None)],
+)
+def test_cluster_size_is_nodes_then_cpus(text: str, size: object, managers: int | None) -> None:
+    assert (parse_cluster_size(text), parse_manager_count(text)) == (size, managers)
+
+
+@pytest.mark.parametrize(
+    ("settings", "count", "managers", "roles"),
+    [
+        ("", 9, None, (7, 2)),
+        ("", 9, 3, (3, 6)),
+        (WORKER, 4, None, (1, 3)),
+        (WORKER, 5, None, (3, 2)),
+        (WORKER, 5, 2, (2, 3)),
+        (bind_host_port(80, "replicas: 6"), 2, None, (2, 0)),
+    ],
+)
+def test_given_nodes_are_managers_unless_the_stack_needs_workers(
+    settings: str, count: int, managers: int | None, roles: tuple[int, int]
+) -> None:
+    assert count_roles(estimate(settings, size=(count, 2), managers=managers)) == roles
+
+
+@pytest.mark.parametrize(
+    ("settings", "roles"),
+    [
+        ([""], (3, 0)),
+        ([constrain("node.role != manager")], (3, 2)),
+        ([constrain("node.role != worker")], (3, 0)),
+        (["deploy: {replicas: 9, placement: {max_replicas_per_node: 2}}"], (5, 0)),
+        ([bind_host_port(80, "replicas: 9")], (7, 2)),
+        ([bind_host_port(80, "replicas: 2")] * 2, (4, 0)),
+        ([bind_host_port(port, "replicas: 2") for port in (80, 81)], (3, 0)),
+        ([constrain(f"node.labels.slot == {n}") for n in range(4)], (4, 0)),
+        ([constrain(f"node.hostname == host{n}", "node.role == worker") for n in "abc"], (3, 3)),
+        ([constrain("node.role == worker", deploy="replicas: 0")], (3, 0)),
+    ],
+)
+def test_assumed_cluster_grows_until_every_task_fits(
+    settings: list[str], roles: tuple[int, int]
+) -> None:
+    assert count_roles(estimate(*settings)) == roles
+
+
+@pytest.mark.parametrize(
+    ("settings", "count", "cores", "min_cores"),
+    [
+        # 20 CPUs and a quarter more need 7 nodes. The last task finds 18 / 7 CPUs taken on each.
+        ([constrain(deploy=reserve(2, 10))], 7, 5, 5),
+        ([constrain(deploy=reserve(5.5))], 3, 6, 6),
+        ([constrain("node.hostname == a", deploy=reserve(n)) for n in (2, 3)], 3, 5, 5),
+        ([constrain(f"node.hostname == h{n}", deploy=reserve(n)) for n in (2, 3)], 3, 4, 3),
+    ],
+)
+def test_assumed_nodes_have_room_for_the_reservations(
+    settings: list[str], count: int, cores: int, min_cores: int
+) -> None:
+    nodes = estimate(*settings)
+    group = nodes.groups["node"]
+    assert (group["count"], group["cores"], nodes.min_cores) == (count, cores, min_cores)
+
+
+def test_given_cpus_are_kept_even_if_the_reservations_need_more() -> None:
+    nodes = estimate(constrain(deploy=reserve(6)), size=(5, 2))
+    assert nodes.groups == {"node": {"count": 5, "role": "manager", "cores": 2}}
+
+
+def test_constraints_that_no_node_can_meet_make_a_service_unschedulable() -> None:
+    nodes = estimate(
+        constrain("node.labels.a == x", "node.labels.a == y"),
+        constrain("node.labels.a == x", "node.labels.a != X"),
+        constrain("node.role == manager", "node.role != manager"),
+        constrain("node.platform.arch == amd64"),
+        constrain("node.labels.a == x", "node.labels.a != y", "node.platform.arch == x86_64"),
+    )
+    assert nodes.unschedulable_services == ["s0", "s1", "s2", "s3"]
+
+
+def test_services_on_one_host_give_it_all_their_labels() -> None:
+    nodes = estimate(
+        constrain("node.hostname == ant", "node.labels.disk == ssd"),
+        constrain("node.hostname == ant", "node.labels.gpu == yes"),
+        constrain("node.id == x_1"),
+    )
+    group = nodes.groups["node"]
+    assert group["hostnames"] == ["ant", "node-with-id-x-1"]
+    assert group["labels"] == {"disk": ["ssd", "other", "other"], "gpu": ["yes", "other", "other"]}
+
+
+def test_label_of_replicas_is_on_every_node_that_may_have_it() -> None:
+    replicated = constrain("node.labels.tier == web", deploy="replicas: 2")
+    nodes = estimate(replicated)
+    assert nodes.groups["node"]["labels"] == {"tier": "web"}
+    assert nodes.label_choices == {
+        ("nodes", "node", "labels", "tier"): ["web", ["web", "other", "other"]]
+    }
+    labels = estimate(replicated, constrain("node.labels.tier != web")).groups["node"]["labels"]
+    assert sorted(labels["tier"]) == ["other", "web", "web"]
+
+
+def test_nodes_with_other_engine_labels_form_another_group() -> None:
+    groups = estimate(constrain("engine.labels.os == a")).groups.values()
+    assert [(x["count"], x.get("engine_labels")) for x in groups] == [(1, {"os": "a"}), (2, None)]
