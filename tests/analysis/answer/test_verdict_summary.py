@@ -67,11 +67,11 @@ def test_redundancy_has_the_status_of_its_worst_crash(last: dict[str, Any], stat
     with mock.patch.object(redundancy, "iter_n_plus", return_value=crashes) as iter_n_plus:
         redundancy.REDUNDANCY.run(answer)
 
+    (check,) = answer.redundancy_checks
+    assert not check.reason or check.reason.params["is_certain"] == (status == "fail")
     _, spares, *_ = iter_n_plus.call_args.args
     assert spares == redundancy.NPlus(2, ())
-    assert [(x.metric, x.status) for x in answer.redundancy_checks] == [
-        ("redundancy.nodes", status)
-    ]
+    assert (check.metric, check.status) == ("redundancy.nodes", status)
 
 
 @pytest.mark.parametrize(

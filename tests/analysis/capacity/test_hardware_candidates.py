@@ -106,7 +106,7 @@ def test_background_threads_are_blamed_if_they_need_more_than_the_requests(
     ("rates", "used_cpus", "utilization"),
     [
         ((100, 100), 0.1, 0.5),  # 100/s * 4 ms / 0.8 CPUs.
-        ((50, 200), 0.1, 0.99),  # The busier rate, less two standard errors of 1/s.
+        ((50, 800), 0.1, 3.98),  # The busier rate, less two standard errors of 2/s.
         ((100, 100), 0.7, 0.75),  # The measurement, less 0.1 CPUs for waking up.
     ],
 )

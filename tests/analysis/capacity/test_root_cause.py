@@ -21,6 +21,8 @@ from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.core.stats.intervals import Estimate
+from netsim.results.records.accounts import ConnectionUsage
+from netsim.results.schema.place import Place
 from netsim.results.schema.summary import Summary
 from tests.analysis.capacity.trials import (
     STEADY,
@@ -315,3 +317,45 @@ def test_balancing_is_the_cause_if_it_fills_one_task_while_the_mean_is_low(
 
     assert cause.to_cause().code == ("imbalance" if is_uneven else "workers")
     assert not is_uneven or cause.imbalance.even_factor == pytest.approx(5, rel=0.01)
+
+
+@cache
+def make_uneven_shop() -> Trial:
+    """Return a trial in which one task of db gets most of the calls, which are large."""
+    model = make_web(
+        "calls: [{to: db, response_size: 1MB}, {to: ads}]", "db: {replicas: 2}, ads: {}"
+    )
+    call = Place.of_call(model.scenario, "web", model.scenario.services["web"].calls[0])
+    connections = connect() | {call: ConnectionUsage("db", "vip", 20_000, 4, {})}
+    endpoints = make_endpoints(db=[make_task(9000), make_task(1000)])
+    return make_trial(model, connections=connections, endpoints=endpoints)
+
+
+@pytest.mark.parametrize(
+    ("limit", "services", "callees", "uneven"),
+    [
+        (make_candidate("workers"), ["web"], ["web"], None),
+        (make_candidate("cpu", owner="node", top_service="db"), ["db"], ["db"], "db"),
+        (make_candidate("link", owner="node", node="node-1"), ["db"], ["db"], "db"),
+        (make_candidate("slow_start", services=["db", "ads"]), ["db", "ads"], ["ads", "db"], None),
+        (make_candidate("client_pool"), ["web"], ["ads", "db"], "db"),
+        (make_candidate("dns", calls=[("services", "web", "calls", 1)]), ["web"], ["ads"], None),
+    ],
+)
+def test_diagnosis_names_the_services_and_calls_that_a_limit_concerns(
+    limit: BottleneckCandidate, services: list[str], callees: list[str], uneven: str | None
+) -> None:
+    diagnosis = Diagnosis.of_bottleneck(make_uneven_shop(), limit)
+
+    imbalance = diagnosis.find_imbalance()
+    assert list(diagnosis.services) == services
+    assert sorted(each.to.name for each in diagnosis.calls.values()) == callees
+    assert (imbalance and imbalance.where) == uneven
+
+
+def test_overload_that_gets_tasks_killed_is_blamed_instead_of_their_health_check() -> None:
+    endpoints = make_endpoints(web=[make_task(unhealthy_count=1)])
+    trial = make_trial(make_busy_trial().model, endpoints=endpoints)
+    trial.bottleneck_candidates = list_candidates({"health_check": 0.9, "cpu": 0.8, "workers": 0.3})
+
+    assert [x.cause_code for x in root_cause.rank_bottleneck_candidates(trial)] == ["workers"]
