@@ -10,6 +10,7 @@ from netsim.analysis.cures.goals import (
     NPlus,
     explain_outcome,
     iter_crashes,
+    iter_thresholds,
     list_nodes_down,
     list_redundancy_caveats,
     must_survive_spine,
@@ -39,7 +40,7 @@ PINNED = "placement: {constraints: [node.hostname == app-2]}"
 
 
 class CrashRunner(Runner):
-    """Everything passes, except that the crash of app-2 leaves `damage` behind, if it is given."""
+    """Everything passes, but a crash that hits `api` leaves any `damage` behind."""
 
     def __init__(self, damage: Cause | None) -> None:
         super().__init__()
@@ -50,7 +51,7 @@ class CrashRunner(Runner):
         assert isinstance(event, Event)
         if event.after:
             return make_evidence(experiment, 1, 0.5)
-        damage = self.damage if "app-2" in event.case.nodes else None
+        damage = self.damage if "api" in event.case.description.services else None
         outcome = RecoveryOutcome(Outcome.NO_RECOVERY if damage else Outcome.RECOVERS, damage)
         impact = Mock(spec=ClientImpact, outcome=outcome, problem=damage)
         run = CaseRun(experiment.system, made_up.make_run(), impact, event.case)
@@ -58,9 +59,11 @@ class CrashRunner(Runner):
         return Evidence(experiment, checks, case_runs=[run])
 
 
-def list_failures(goal: NPlus, api: str, damage: Cause | None = None) -> list[Evidence]:
+def list_failures(
+    goal: NPlus, api: str, damage: Cause | None = None, nodes: str = NODES
+) -> list[Evidence]:
     length = Mock(pilot=made_up.make_run())
-    peak = Experiment(make_swarm(WEB, api=api, nodes=NODES), event="none", length=length)
+    peak = Experiment(make_swarm(WEB, api=api, nodes=nodes), event="none", length=length)
     return [x for x in iter_crashes(CrashRunner(damage), goal, peak, PROBE) if x.status != "pass"]
 
 
@@ -139,3 +142,21 @@ def test_caveat_names_the_local_data_that_is_not_accepted() -> None:
     data, _ = list_redundancy_caveats(scenario, ["web"])
 
     assert data.params == {"services": ("api",)}
+
+
+@pytest.mark.parametrize(("code", "failures"), [("no_suitable_node", 0), ("restart_policy", 1)])
+def test_accepted_service_excuses_only_its_own_lack_of_a_node(code: str, failures: int) -> None:
+    api = "placement: {constraints: [node.role == worker, node.labels.rack == b]}"
+    nodes = NODES.replace("count: 2", "count: 4")
+
+    found = list_failures(NPlus(1, ["api"]), api, made_up.make_cause(code, "api"), nodes)
+
+    assert len(found) == failures
+
+
+def test_tasks_that_fit_on_no_node_fail_the_thresholds_without_a_run() -> None:
+    base = Experiment(make_swarm("replicas: 6, placement: {max_replicas_per_node: 1}"))
+
+    (evidence,) = iter_thresholds(Mock(), base, PROBE)
+
+    assert (evidence.status, evidence.obstacles) == ("fail", [("no_suitable_node", "web")])

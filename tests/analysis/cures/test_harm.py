@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from itertools import islice
 from typing import Any
 from unittest.mock import Mock
 
@@ -16,12 +17,20 @@ from netsim.analysis.cures.event_causes import (
     iter_phase_settings,
     list_main_causes,
 )
+from netsim.analysis.cures.final_state import judge_final_state, try_forced_update
 from netsim.analysis.cures.harm import (
     EventImpact,
     find_harmful_faults_and_operations,
+    follow_recovery,
     iter_event_fixes,
+    recommend,
 )
-from netsim.analysis.cures.matrix_fixes import RowProblem, explain_lack_of_fix, list_row_problems
+from netsim.analysis.cures.matrix_fixes import (
+    RowProblem,
+    explain_lack_of_fix,
+    iter_row_fixes,
+    list_row_problems,
+)
 from netsim.analysis.cures.performance import (
     extrapolate_outage,
     find_common_period_s,
@@ -42,6 +51,7 @@ from netsim.core.cause import Cause
 from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate
 from netsim.network.build import build_model
+from netsim.network.model.entities import PlacedService
 from netsim.results.impact.harm import Harm
 from netsim.results.impact.outcome import ClientImpact
 from netsim.results.records.run_record import RecoveryOutcome
@@ -53,7 +63,7 @@ from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.phases import LongestPhase
 from netsim.results.schema.summary import Performance
 from tests.analysis.cures.remedies import propose
-from tests.analysis.cures.small_swarm import CRASH, UPDATE, make_swarm, read_settings
+from tests.analysis.cures.small_swarm import CRASH, ON_WORKERS, UPDATE, make_swarm, read_settings
 from tests.analysis.experiment.fake_runner import make_evidence
 from tests.results import made_up
 from tests.results.made_up import USERS, S
@@ -483,3 +493,160 @@ def test_row_without_a_fix_has_the_reason_of_a_major_cause(
     problem = RowProblem(0, series, parse_cause("timeout"))
 
     assert explain_lack_of_fix(problem, [message("change.assume")]).code == reason
+
+
+def test_rolled_back_update_leaves_no_damage_that_must_be_cured_first() -> None:
+    event = make_event(9, "not_ready", outcome="degraded", lasting="exit_code", rolled_back=True)
+
+    causes = assess(event, cause="exit_code").list_causes()
+
+    assert [each.code for each in causes] == ["exit_code", "not_ready"]
+
+
+def test_callers_wait_for_a_restart_only_if_an_update_must_be_lossless() -> None:
+    base = Experiment(make_swarm(api="storage: local", operations=UPDATE))
+    update = Case(FailureCase(kind="update", target="api"), "api")
+
+    def has_retries(experiment: Experiment) -> bool:
+        evidence = observe(make_event(9, "single_replica api"), base=experiment)
+        changes = EventImpact(Mock(), evidence).propose_changes()
+        return any("web.calls[0].retries" in read_settings(each) for each in changes)
+
+    assert has_retries(base.during(update, is_lossless=True))
+    assert not has_retries(base.during(update))
+
+
+@pytest.mark.parametrize(("cheap_runs", "runs"), [(5, None), (1, 3), (0, 2)])
+def test_comparison_gets_all_runs_or_three_or_those_it_has(
+    cheap_runs: int, runs: int | None
+) -> None:
+    runner = ScriptedRunner(lambda experiment, n: observe(base=experiment, runs=n))
+    runner.is_cheap_to_repeat = lambda known, runs=None: (runs or known.runs) <= cheap_runs
+
+    fix = recommend(runner, observe(runs=5), change_replicas("web", 1, 2), observe(runs=2), None)
+
+    assert fix.runs == runs
+
+
+def test_run_that_ends_during_a_recovery_is_extended() -> None:
+    runner = ScriptedRunner(lambda experiment, runs: observe(base=experiment, runs=runs))
+    evidence = observe(make_event(), make_event(), runs=2)
+    evidence.records[0].outcomes[1] = RecoveryOutcome(None)
+
+    longer = follow_recovery(runner, evidence, 1)
+
+    assert (longer.experiment.period.duration_ps, longer.runs) == (
+        evidence.scenario.duration + 60 * S,
+        2,
+    )
+    assert follow_recovery(runner, evidence, 0) is evidence
+
+
+@pytest.mark.parametrize(
+    ("kind", "errors", "count"), [("node", 0.5, 1), ("node", 2, 0), ("external", 0.5, 0)]
+)
+def test_fix_of_a_row_must_not_break_the_swarm_without_the_event(
+    kind: str, errors: float, count: int
+) -> None:
+    def script(experiment: Experiment, runs: int) -> Evidence:
+        is_changed = experiment.system.services["web"].replicas == 2
+        if experiment.event == "none":
+            return observe(base=experiment, runs=runs, value=errors if is_changed else 0.5)
+        return observe(
+            make_event(8 if is_changed else 300, "single_replica"), base=experiment, runs=runs
+        )
+
+    series = make_row(kind)
+    series.during = script(series.peak, 1)
+    series.peak = replace(series.peak, event="none")
+    problem = RowProblem(4, series, parse_cause("single_replica"))
+
+    fixes = iter_row_fixes(ScriptedRunner(script), problem, ATTEMPT)
+
+    places = [(x.goal, x.failure_matrix_index, x.failover_index) for x in fixes]
+    assert places == [("failure_matrix", 4, None)] * count
+
+
+def test_row_that_leaves_a_threshold_missed_gets_a_cure_for_that_state() -> None:
+    def script(experiment: Experiment, runs: int) -> Evidence:
+        value = 0.5 if experiment.system.services["web"].work.backlog > 8 else 3
+        return observe(make_event(9, "backlog"), base=experiment, runs=runs, value=value)
+
+    peak = Experiment(make_swarm("work: {backlog: 8}"))
+    series = Mock(peak=peak, runs=[], during=None, final_state=script(peak, 1))
+
+    fix = next(
+        iter_row_fixes(
+            ScriptedRunner(script), RowProblem(2, series, parse_cause("threshold")), ATTEMPT
+        )
+    )
+
+    assert fix.set == {"services.web.work.backlog": "4096"}
+    assert [each.thresholds[0].value for each in (fix.before, fix.after)] == [3, 0.5]
+
+
+@pytest.mark.parametrize(
+    ("outcome", "misses", "is_fixed"),
+    [("recovered", [], True), ("degraded", [], False), ("recovered", ["p99"], False)],
+)
+def test_overload_of_a_row_gets_the_cores_with_which_it_fits_and_recovers(
+    outcome: str, misses: list[str], *, is_fixed: bool
+) -> None:
+    """100 req/s of 30 ms need three cores on the node that is left."""
+
+    def script(experiment: Experiment, runs: int) -> Evidence:
+        state = outcome if experiment.changes else "recovered"
+        return observe(make_event(9, "unexplained", outcome=state), base=experiment, runs=runs)
+
+    web = f"mode: global, {ON_WORKERS}, work: {{cpu: 30ms, workers: 99}}"
+    series = make_row(outcome="degraded")
+    series.peak = Experiment(make_swarm(web, app="count: 2, cores: 2"))
+    series.during = script(series.peak, 1)
+    series.case = Case(FailureCase(kind="node", target="app-2"), "app-2")
+    series.prediction.overload = parse_cause("overload app-1/cpu")
+    series.list_new_misses.return_value = misses
+
+    fixes = iter_row_fixes(
+        ScriptedRunner(script), RowProblem(0, series, parse_cause("unexplained")), ATTEMPT
+    )
+
+    found = [(x.set, x.before.outcome, x.after.outcome) for x in islice(fixes, 1)]
+    assert found == [({"nodes.app.cores": "4"}, "degraded", "recovered")] * is_fixed
+
+
+@pytest.mark.parametrize(("value", "is_recommended"), [(0.5, True), (2.9, False)])
+def test_forced_update_is_recommended_if_it_helps_the_state_after_the_events(
+    value: float, *, is_recommended: bool
+) -> None:
+    def script(experiment: Experiment, runs: int) -> Evidence:
+        system = experiment.system
+        assert all(each.at < 0 for each in (*system.faults, *system.operations))
+        return observe(base=experiment, runs=runs, value=value if system.operations else 3)
+
+    scenario = make_swarm(
+        f"replicas: 2, {ON_WORKERS}", app="count: 2", faults="[{at: 1s, crash: app-1, for: 9s}]"
+    )
+    original = observe(base=Experiment(scenario))
+    final = {"web": PlacedService(scenario.services["web"], ("app-2", "app-2"))}
+    original.records[0] = replace(
+        original.records[0], final_services=final, failovers=[made_up.make_event(1)]
+    )
+    runner = ScriptedRunner(script)
+    runner.list_peaks = lambda base, _: base.list_peaks()
+
+    fix = try_forced_update(runner, original, judge_final_state(runner, original), None)
+
+    assert (fix and (fix.goal, list(fix.set))) == (
+        ("final_state", ["operations"]) if is_recommended else None
+    )
+
+
+def test_miss_after_a_crash_gets_the_remedies_of_its_cause_and_of_an_overload() -> None:
+    crash = Case(FailureCase(kind="node", target="app-1"), "app-1")
+    base = Experiment(make_swarm()).during(crash)
+    evidence = observe(make_event(9, "grace_period"), base=base, value=2)
+
+    changes = list(map(read_settings, Violations([evidence]).propose_changes()))
+
+    assert {"web.stop_grace_period": "60s"} in changes
+    assert {"nodes.app.count": 5} in changes

@@ -339,3 +339,10 @@ def test_forced_update_follows_the_last_event_and_takes_its_batches_in_turn() ->
     assert find_settling_time_ps(metrics) == 49 * S
     batch_s = estimate_replacement_s(spec) + 7
     assert estimate_forced_update_ps(metrics) == math.ceil(1.5 * 3 * batch_s) * S
+
+
+def test_new_node_joins_a_group_on_which_the_service_may_run() -> None:
+    web = "placement: {constraints: [node.role == manager]}"
+
+    assert propose("nodes", web, faults=CRASH) == [{"nodes.manager.count": 3}]
+    assert not propose("nodes", "placement: {constraints: [node.labels.gpu == yes]}")

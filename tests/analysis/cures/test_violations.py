@@ -9,17 +9,19 @@ from unittest.mock import Mock
 import pytest
 
 from netsim.analysis.capacity.result import MaxLoad
-from netsim.analysis.cures.gain import choose_higher_load
+from netsim.analysis.cures.change import change_replicas
+from netsim.analysis.cures.gain import choose_higher_load, find_higher_max_load
 from netsim.analysis.cures.recommendations import CapacityLimit
-from netsim.analysis.cures.violations import Misses, Violations
+from netsim.analysis.cures.violations import Misses, Violations, create_goal
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.judging import reject
+from netsim.analysis.experiment.stopping import PROBE
 from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate
 from netsim.results.records.run_record import RunRecord
 from tests.analysis.cures.small_swarm import make_swarm, read_settings
-from tests.analysis.experiment.fake_runner import BASE, make_evidence
+from tests.analysis.experiment.fake_runner import BASE, FakeRunner, make_evidence
 from tests.results import made_up
 
 
@@ -181,3 +183,38 @@ def test_max_load_does_not_apply_once_its_bottleneck_is_scaled(
     )
 
     assert limit.is_exceeded == is_exceeded
+
+
+@pytest.mark.parametrize(
+    ("capacity", "is_low_precision", "is_higher"),
+    [(2.1, False, False), (2.8, False, True), (2.8, True, False), (4, True, True)],
+)
+def test_max_load_must_rise_by_a_tenth_and_with_single_runs_beyond_its_interval(
+    capacity: float, *, is_low_precision: bool, is_higher: bool
+) -> None:
+    runner = FakeRunner(lambda experiment: experiment.load_factor / capacity)
+    peaks = runner.list_peaks(BASE)
+    before = MaxLoad(Estimate(2, 1.5, 3), Mock(), peaks, {}, is_low_precision=is_low_precision)
+
+    assert (find_higher_max_load(runner, before, peaks, 1.1) is not None) == is_higher
+
+
+def test_change_whose_tasks_fit_on_no_node_misses_its_goal_without_a_run() -> None:
+    base = Experiment(make_swarm("placement: {max_replicas_per_node: 1}"))
+    runner = FakeRunner(lambda _: 0.5)
+
+    misses = create_goal(runner, [base], PROBE).assess(
+        base.with_changes([change_replicas("web", 1, 6)])
+    )
+
+    assert (misses.is_met, runner.asked) == (False, [])
+
+
+def test_backlog_that_may_be_sampling_error_shows_no_gain() -> None:
+    def measure(value: float, status: str) -> Violations:
+        evidence = make_evidence(BASE, 3, value)
+        checks = [evidence.checks[0].model_copy(update={"kind": "backlog", "status": status})]
+        return Violations([replace(evidence, checks=checks)])
+
+    assert measure(2, "fail").improves_on(measure(8, "fail"))
+    assert not measure(2, "inconclusive").improves_on(measure(8, "inconclusive"))

@@ -19,7 +19,7 @@ from netsim.analysis.experiment.judging import reject
 from netsim.analysis.experiment.stopping import PROBE
 from netsim.analysis.fix.goals import iter_event_goals, iter_setting_goals
 from netsim.analysis.fix.result import Alternative, GoalFigures, GoalName, GoalResult
-from netsim.analysis.fix.run import check_against_matrix
+from netsim.analysis.fix.run import check_against_matrix, warn_of_unchecked_starts
 from netsim.core.errors import EngineError, Interrupted
 from netsim.core.messages import message
 from netsim.results.schema.failure_matrix import FailureCase
@@ -328,3 +328,25 @@ def test_only_a_simulated_update_in_the_matrix_gives_its_loss(
     row = Mock(kind=kind, target="web", method=method, failed=Mock(value=2.5))
 
     assert check_against_matrix(goal, [row]).after.failed_requests == failed
+
+
+@pytest.mark.parametrize(("status", "is_named"), [("pass", True), ("fail", False)])
+def test_start_without_a_check_is_noted_only_for_an_update_that_passed(
+    status: str, *, is_named: bool
+) -> None:
+    after = GoalFigures(status=status)
+    goal = GoalResult(kind="update", target="web", is_required=True, before=after, after=after)
+
+    assert (
+        bool(warn_of_unchecked_starts([goal], make_swarm("image: {startup_time: 2s}"))) == is_named
+    )
+
+
+def test_required_update_that_passed_in_few_runs_gets_a_note(fix: Fix) -> None:
+    result = fix(
+        write_swarm(),
+        require("update web", bool, ""),
+        require("update api", bool, "", is_required=False),
+    )
+
+    assert [(x.code, x.params["services"]) for x in result.notes] == [("fix.few_runs", ("web",))]
