@@ -14,9 +14,9 @@ from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RequestOutcome, RunRecord
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.run import simulate
+from netsim.simulation.run import SimulationRun, simulate
 from tests.helpers import simulate_with_log
-from tools.consistency.leaks import find_leaks
+from tools.consistency.leaks import list_resources_in_use
 
 Keys = dict[str, Any]
 MS_PS = 10**9
@@ -40,9 +40,15 @@ def make_scenario(services: Keys, users: Keys, **keys: Any) -> Scenario:
 
 
 def run(services: Keys, users: Keys | None = None, **keys: Any) -> RunRecord:
-    scenario = make_scenario(services, users or {}, **keys)
-    assert find_leaks(scenario) == []
-    return simulate_with_log(scenario)
+    """Simulate the scenario, and check that nothing is still in use a minute after its end."""
+    model = build_model(make_scenario(services, users or {}, **keys))
+    simulation = SimulationRun(model, 1, 0, keep_requests=True, may_lag=True, is_trial=True)
+    record = simulation.run()
+    plane = simulation.data_plane
+    assert plane is not None
+    plane.advance(plane.now_ps + 60_000 * MS_PS)
+    assert list_resources_in_use(plane.memory) == []
+    return record
 
 
 def get_busy_ms(record: RunRecord, service: str) -> float:
@@ -91,7 +97,6 @@ def test_cancel_on_disconnect_overrides_the_preset(*, is_set: bool, reaction: st
     assert make_scenario({"web": web}, {}).services["web"].work.on_disconnect == reaction
 
 
-@pytest.mark.sample(every=3)
 @pytest.mark.parametrize(
     "call",
     [

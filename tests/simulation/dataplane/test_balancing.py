@@ -116,7 +116,7 @@ def test_first_free_connections_follow_erlangs_loss_formula(tmp_path: Path) -> N
     assert counts[:3] / counts.sum() == pytest.approx(-np.diff([1, 2 / 3, 2 / 5, 4 / 19]), abs=0.03)
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("order", ["fifo", "lifo", "first_free"])
 def test_request_connects_if_the_server_has_closed_all_connections(
     order: str, tmp_path: Path

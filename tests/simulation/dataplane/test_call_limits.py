@@ -19,7 +19,16 @@ from netsim.results.records.run_record import RequestLog, RequestOutcome, RunRec
 from netsim.results.schema.place import Place
 from netsim.scenario import Scenario
 from netsim.scenario.problems import ScenarioError
+from netsim.simulation.dataplane.commands import CommandKind
 from tests.helpers import simulate_data_plane
+from tests.simulation.dataplane.scripts import (
+    Ending,
+    at,
+    count_by_task,
+    degrade,
+    list_endings,
+    run_script,
+)
 from tools.consistency.leaks import find_leaks
 from tools.consistency.scenarios import generate_scenario
 
@@ -27,6 +36,7 @@ Keys = dict[str, Any]
 EXPONENTIAL = {"work": {"io_wait": {"exponential": {"mean": "1s"}}}}
 TASKS = {"to": "tasks.app", "discovery": "once"}
 HOST_PORT = {"ports": [{"published": 80, "target": 80, "mode": "host"}]}
+FULL, LIMITED = ("concurrency_limit", 0), ("rate_limit", 0)
 PER_SOURCE = {"rate_limit": {"rate": "5/s", "burst": 2, "per": "source"}}
 
 
@@ -184,7 +194,7 @@ def test_overlapping_degradations_add_up_and_end() -> None:
     assert np.mean(log.outcome[log.start_ps > 16 * PS_PER_S] > 0) == pytest.approx(0.3, abs=0.05)
 
 
-@pytest.mark.sample(every=4)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("check", "effect", "low_s", "high_s"),
     [
@@ -218,6 +228,7 @@ def test_new_backend_is_ejected_by_its_first_failed_probe() -> None:
     assert 0 < np.sum(log.outcome > 0) <= 10 + 1
 
 
+@pytest.mark.slow
 def test_each_backend_is_tried_once() -> None:
     call = {**TASKS, "timeout": "1s", "retries": {"try_all_backends": True}}
     faults = [{"at": "1s", "degrade_task": f"app.{slot}", "delay": "2s"} for slot in (1, 2)]
@@ -225,6 +236,7 @@ def test_each_backend_is_tried_once() -> None:
     assert not run_log(call, app={"replicas": 3}, faults=faults).outcome.any()
 
 
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(("eject_single", "outage_s"), [(False, 1), (True, 10)])
 def test_vip_is_ejected_only_on_request(*, eject_single: bool, outage_s: int) -> None:
     call = {"passive_check": {"eject_single": eject_single, "recovery": "full"}}
@@ -305,6 +317,7 @@ def test_limit_per_task_is_shared_by_sources_that_another_limit_tells_apart() ->
     assert np.sum(log.outcome == RequestOutcome.COMPLETED) == pytest.approx(20, abs=1)
 
 
+@pytest.mark.slow
 def test_wait_at_a_limit_is_the_cause_of_a_timeout() -> None:
     call = {"limit": {"concurrency": 1, "queue": 1000}}
     keys = {"app": {"work": {"io_wait": "200ms"}}, "users": {"timeout": "1s"}}
@@ -312,3 +325,98 @@ def test_wait_at_a_limit_is_the_cause_of_a_timeout() -> None:
     result = netsim.run(build(call, "10/s", **keys), runs=1, effort="verdict")
 
     assert result.summary.causes[0].code == "concurrency_limit"
+
+
+def list_counters(record: RunRecord) -> list[tuple[int, int, int]]:
+    return [(each.calls, each.delayed, each.rejected) for each in record.call_limits]
+
+
+@pytest.mark.parametrize(
+    ("limit", "endings", "counters"),
+    [
+        ("concurrency: 2", [500, 500, FULL, FULL, 500], (5, 0, 2)),
+        ("concurrency: 2, queue: 1", [500, 500, 800, FULL, 500], (5, 1, 1)),
+        ("concurrency: 1, queue: 1, per: backend", [500, 500, 800, FULL, 500], (5, 1, 1)),
+        # The place is free at 600 and 1100 ms.
+        (
+            "concurrency: 1, queue_timeout: 650ms",
+            [500, 900, ("concurrency_limit", 650), ("concurrency_limit", 650), 850],
+            (5, 4, 2),
+        ),
+    ],
+)
+def test_calls_beyond_the_concurrency_wait_in_order_or_are_rejected(
+    limit: str, endings: list[Ending], counters: tuple[int, int, int]
+) -> None:
+    call = f"{{to: tasks.api, discovery: once, retries: 2, limit: {{{limit}}}}}"
+
+    record = run_script(call, "replicas: 2, work: {io_wait: 500ms}", [100, 200, 300, 400, 750])
+
+    assert (list_endings(record), list_counters(record)) == (endings, [counters])
+
+
+def test_round_robin_skips_a_backend_that_is_at_its_limit() -> None:
+    call = "{to: tasks.api, discovery: once, limit: {concurrency: 2, per: backend}}"
+
+    record = run_script(call, "replicas: 2", range(100, 901, 100), degrade(delay_ms=2000))
+
+    assert count_by_task(record) == [2, 7]
+
+
+def test_call_does_not_wait_for_a_place_if_all_backends_are_ejected() -> None:
+    limit = "{concurrency: 1, per: backend, queue_timeout: 1s}"
+    call = f"{{to: api, limit: {limit}, passive_check: {{eject_single: true}}}}"
+
+    record = run_script(call, "", [100, 200], degrade(refuses=True))
+
+    assert list_endings(record) == [("refused", 0), ("no_backend", 0)]
+
+
+def test_call_waits_for_a_token_up_to_the_max_delay() -> None:
+    """The calls find 2, 1.2, 0.4, -0.4, 0.4 and 1.8 tokens, and 0.2 more arrive every 100 ms."""
+    call = "{to: api, retries: 2, rate_limit: {rate: 2/s, burst: 2, max_delay: 350ms}}"
+
+    record = run_script(call, "", [100, 200, 300, 400, 800, 2000])
+
+    assert list_endings(record) == [0, 0, 300, LIMITED, 300, 0]
+    assert list_counters(record) == [(6, 2, 1)]
+
+
+@pytest.mark.parametrize(
+    "limit",
+    ["limit: {concurrency: 2, per: source}", "rate_limit: {rate: 1/s, burst: 2, per: source}"],
+)
+def test_each_of_60_sources_has_its_own_limit(limit: str) -> None:
+    """Each client sends three requests within 180 ms."""
+    settings = {"services.web.ports": HOST_PORT["ports"], "outside.clients": 60}
+    call = f"{{to: api, connection: {{pool: 1000}}, {limit}}}"
+
+    record = run_script(call, "work: {io_wait: 1s}", range(1, 181), settings=settings)
+
+    assert list_counters(record) == [(180, 0, 60)]
+
+
+def test_place_that_a_connection_holds_is_free_when_it_closes() -> None:
+    """Two clients take turns, and each closes its connection after two requests."""
+    call = "{to: api, limit: {concurrency: 1, hold: connection}}"
+    settings = {"load.users.connection": "{pool: 2, requests: 2}"}
+
+    record = run_script(call, "", [100, 200, 300, 400], settings=settings)
+
+    assert list_endings(record) == [0, FULL, 0, 0]
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        "limit: {concurrency: 1, queue: 5}",
+        "rate_limit: {rate: 2/s, max_delay: 1s}",
+        "limit: {concurrency: 1}, timeout: 50ms, retries: {max: 1, backoff: 300ms}",
+    ],
+)
+def test_task_that_exits_does_not_send_its_waiting_calls(keys: str) -> None:
+    exit_ = at(300, CommandKind.TASK_EXITED, "web.1")
+
+    record = run_script(f"{{to: api, {keys}}}", "work: {io_wait: 500ms}", [100, 200], [exit_])
+
+    assert count_by_task(record) == [1]

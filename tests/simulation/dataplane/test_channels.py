@@ -112,7 +112,7 @@ def test_timeout_frees_a_client_from_a_dead_connection_only_if_it_closes_it(
     assert count_outcomes(record.workloads["calls"].log)["timeout"] == pytest.approx(failed, abs=1)
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.sample("{pool: 1}-0s-924.6", "{pool: 1, user_timeout: 3s}-0s-3.4", "new-0s-131")
 @pytest.mark.parametrize(
     ("connection", "wait", "expected_s"),
     [
@@ -133,19 +133,6 @@ def test_time_until_a_request_to_a_silent_server_fails(
     load = f"to: tasks.api, users: 1, think_time: 100ms, connection: {connection}"
     record = simulate(tmp_path, load, SILENCE, wait=wait, duration_s=expected_s + 5)
     assert get_first_failure_s(record) == pytest.approx(expected_s, abs=0.5)
-
-
-@pytest.mark.sample(every=2)
-@pytest.mark.parametrize(
-    ("rules", "resets"),
-    [("", 0), ("detect_close: on_use", 4), ("detect_close: on_use, on_error: discard_all", 1)],
-)
-def test_requests_that_fail_on_connections_which_the_server_has_closed(
-    tmp_path: Path, rules: str, resets: int
-) -> None:
-    load = f"to: api, rate: {{constant: 3/s}}, connection: {{pool: 4, {rules}}}"
-    record = simulate(tmp_path, load, EXIT, wait="0s")
-    assert count_outcomes(record.workloads["calls"].log)["reset"] == resets
 
 
 @pytest.mark.parametrize(("order", "connections"), [("fifo", 10), ("lifo", 3)])

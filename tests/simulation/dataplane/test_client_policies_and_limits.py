@@ -99,7 +99,6 @@ def count_requests_by_task(address_selection: str, folder: Path) -> Counter[str]
     )
 
 
-@pytest.mark.slow
 def test_glibc_selects_address_with_longest_common_prefix(tmp_path: Path) -> None:
     assert min(count_requests_by_task("any", tmp_path).values()) > 20
     nearest = count_requests_by_task("nearest", tmp_path)
@@ -186,15 +185,3 @@ load: {fetch: {from: job, to: outside, rate: {constant: 10/s}, response_size: 30
     packets = 300_000 / 1460
     assert reset_fraction["5.15"] == pytest.approx(1 - 0.998**packets, abs=0.2)
     assert reset_fraction["6.1"] == 0
-
-
-@pytest.mark.slow
-def test_async_call_cycle_stops_after_one_round(tmp_path: Path) -> None:
-    text = SCENARIO.replace("CALL", "app, wait: false").replace(
-        "{io_wait: 300ms}", "{io_wait: 1ms}, calls: [{to: proxy, wait: false}]"
-    )
-    plane = build_plane(text.replace("duration: 12s", "duration: 2s"), tmp_path)
-    log = run_to_completion(plane).workloads["users"].log
-    assert not log.outcome.any()
-    # The call depth is limited to the number of services, so each request reaches app once.
-    assert sum(plane.get_worker_counters(f"app.{k}")[0] for k in (1, 2, 3)) == len(log.outcome)

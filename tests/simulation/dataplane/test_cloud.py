@@ -13,6 +13,7 @@ from netsim.network.build import build_model
 from netsim.network.limits import Limit, check_limits
 from netsim.results.records.run_record import RequestOutcome
 from tests.helpers import simulate_with_log
+from tests.simulation.dataplane.scripts import run_script
 
 SCENARIO = """
 netsim: 1
@@ -89,7 +90,6 @@ def test_private_service_bypasses_the_gateway() -> None:
     assert "gateway-ports" not in limits
 
 
-@pytest.mark.sample(every=3)
 @pytest.mark.parametrize(
     ("overrides", "outcome", "share"),
     [
@@ -131,6 +131,7 @@ def test_connection_that_is_not_idle_for_too_long_works(overrides: dict) -> None
     assert "gateway-idle" not in limits or limits["gateway-idle"].usage < 1
 
 
+@pytest.mark.slow
 def test_external_connection_limit_refuses_by_erlangs_formula() -> None:
     api = "{rtt: 10us, response_time: 20ms, connections: 2, addresses: 3}"
 
@@ -143,10 +144,13 @@ def test_external_connection_limit_refuses_by_erlangs_formula() -> None:
 
 def test_external_rate_limit_is_shared_by_callers_and_addresses() -> None:
     outcomes, causes, limits = simulate(
-        {"external.api": "{rate_limit: {rate: 40/s}, addresses: 2}"}
+        {
+            "external.api": "{rate_limit: {rate: 4/s}, addresses: 2}",
+            "load.users.rate.constant": "10/s",
+        }
     )
 
-    assert np.mean(outcomes == RequestOutcome.RATE_LIMIT) == pytest.approx(0.6, abs=0.001)
+    assert np.mean(outcomes == RequestOutcome.RATE_LIMIT) == pytest.approx(0.6, abs=1 / 200)
     assert causes == {"rate_limit"}
     assert limits["external-rate"].usage == 2.5
 
@@ -264,3 +268,29 @@ def test_gateway_that_uneven_load_fills_is_shown_as_full(tmp_path: Path) -> None
     result.save(tmp_path)
 
     assert "ports 100%" in (tmp_path / "report.html").read_text(encoding="utf-8")
+
+
+@pytest.mark.parametrize(
+    ("api", "gateway", "served"),
+    [
+        ("connections: 3, addresses: 2", "null", 3),
+        ("rate_limit: {rate: 2/s, burst: 5}", "null", 5),
+        ("rate_limit: {rate: 2/s}", "null", 2),
+        ("", "{ports: 3}", 3),
+        ("", "{ports_per_node: 3}", 6),
+        ("private: true", "{ports: 3}", 8),
+    ],
+)
+def test_simultaneous_calls_from_two_nodes_that_an_external_service_gets(
+    api: str, gateway: str, served: int
+) -> None:
+    settings = {
+        "external": f"{{bank: {{rtt: 1ms, response_time: 500ms, {api}}}}}",
+        GATEWAY: gateway,
+        "services.web.replicas": 2,
+        "services.web.placement": "{max_replicas_per_node: 1}",
+    }
+
+    record = run_script("{to: bank, timeout: 900ms}", "", range(10, 81, 10), settings=settings)
+
+    assert np.sum(record.workloads["users"].log.outcome == RequestOutcome.COMPLETED) == served

@@ -58,7 +58,7 @@ def test_blocked_worker_kills_each_task_after_its_retries() -> None:
     assert record.endpoints["web"].tasks["web.1"].timed_out_checks == 3
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=3)
 @pytest.mark.parametrize("setting", ["test: pgrep app", "disable: true", "calls_service: false"])
 def test_check_that_does_not_call_the_service_ignores_its_queue(setting: str) -> None:
     record = create_run(f"{BLOCKED}, healthcheck: {{{CHECK}, {setting}}}").run()

@@ -98,7 +98,7 @@ OVERLOADED = (
 )
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("overflow", ["reject", "block", "drop"])
 def test_full_queue_applies_overflow_policy(overflow: str, tmp_path: Path) -> None:
     """The publisher sends 300 messages per second, and the four workers process 200."""
@@ -120,13 +120,15 @@ def test_full_queue_applies_overflow_policy(overflow: str, tmp_path: Path) -> No
 
 
 def test_broker_failure_loses_queued_messages(tmp_path: Path) -> None:
-    text = OVERLOADED + "faults: [{at: 10s, kill_task: broker.1}]\n"
+    text = OVERLOADED.replace("300/s", "30/s").replace("{exponential: {mean: 20ms}}", "200ms")
+    text += "faults: [{at: 10s, kill_task: broker.1}]\n"
     queue = run_with_control_plane(text, tmp_path).queues["orders"]
-    # The backlog has grown by 100 messages per second since the start of the warm-up.
-    assert queue.lost == pytest.approx(10 * 100 + 5 * 100, rel=0.1)
-    assert queue.published > 300 * 12  # The replacement task accepts messages again.
+    # The backlog has grown by 10 messages per second since the start of the warm-up.
+    assert queue.lost == pytest.approx(10 * 10 + 5 * 10, abs=5)
+    assert queue.published > 30 * 12  # The replacement task accepts messages again.
 
 
+@pytest.mark.slow
 def test_consumer_failure_loses_no_messages(tmp_path: Path) -> None:
     text = OVERLOADED.replace("300/s", "150/s") + "faults: [{at: 10s, kill_task: packer.1}]\n"
     queue = run_with_control_plane(text, tmp_path).queues["orders"]

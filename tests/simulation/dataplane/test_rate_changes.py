@@ -56,7 +56,7 @@ def make_link_rate_command(at_s: float, rate_bps: int | None) -> DataPlaneComman
     )
 
 
-@pytest.mark.sample(every=5)
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(
     ("commands", "expected_s"),
     [
@@ -82,7 +82,6 @@ def test_cpu_steal_slows_remaining_work(
     assert record.resources["node-1/cpu0"].busy_ps <= record.duration_ps
 
 
-@pytest.mark.slow
 def test_link_rate_change_applies_to_remaining_bytes(tmp_path: Path) -> None:
     full_rate_s, _ = measure_first_request(tmp_path, "0s", "10MB")
     halved_s, _ = measure_first_request(

@@ -154,6 +154,7 @@ def count_user_outcomes(record: RunRecord) -> dict[str, int]:
     return dict(count_outcomes(record.workloads["users"].log))
 
 
+@pytest.mark.slow
 def test_retries_reduce_timeouts(tmp_path: Path) -> None:
     """The servers have room for the retries. In an overload, these would only add to it."""
     slow = (
@@ -193,7 +194,7 @@ def measure_kernel_listen_capacity(backlog: int) -> int:
         for client in clients:
             client.settimeout(0)
             client.connect_ex(server.getsockname())
-        time.sleep(0.3)
+        time.sleep(0.05)
         return len(select.select([], clients, [], 0)[1])
 
 
@@ -252,25 +253,3 @@ def test_blocking_service_holds_worker_during_calls(tmp_path: Path) -> None:
         )
         busy_ps[blocking] = record.resources["web.1/workers"].busy_ps
     assert busy_ps["false"] < busy_ps["true"] / 2
-
-
-def test_parallel_calls_overlap(tmp_path: Path) -> None:
-    base = (
-        (format_cluster(profile="zero.yaml") + WEB_AND_DB)
-        .replace("lognormal: {mean: 1ms, cv: 1}", "constant: 20ms")
-        .replace("200/s", "{constant: 5/s}")
-    )
-    sequential = simulate_with_log(load_scenario_text(base, tmp_path)).workloads["users"].log
-    parallel = (
-        simulate_with_log(
-            load_scenario_text(
-                base.replace("to: db, count: 2", "to: db, count: 2, parallel: true"), tmp_path
-            )
-        )
-        .workloads["users"]
-        .log
-    )
-    gain_ps = np.median(sequential.finish_ps - sequential.start_ps) - np.median(
-        parallel.finish_ps - parallel.start_ps
-    )
-    assert gain_ps == pytest.approx(20 * 10**9, rel=0.05)

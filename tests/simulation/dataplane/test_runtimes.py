@@ -204,22 +204,23 @@ def test_failed_optional_call_costs_its_timeout_and_the_request_goes_on(
         ("{share: 50%, calls: [{to: a}]}, {share: 50%, calls: [{to: b}]}", [0.25] * 4),
     ],
 )
-@pytest.mark.sample(every=4)
+@pytest.mark.sample(every=2)
 def test_calls_of_a_group_happen_together(
     calls: str, fractions: list[float], tmp_path: Path
 ) -> None:
     """The latency tells which calls a request made: none, a, b or both."""
     record = run(
         tmp_path,
-        150,
+        4,
         web=f"routes: {{/page: {{calls: [{calls}]}}}}",
         a="work: {io_wait: 10ms}",
         b="work: {io_wait: 20ms}",
-        users="rate: 100/s",
+        users="rate: 400/s",
     )
 
     made = np.bincount((get_latencies_ms(record) // 10).astype(int), minlength=4)
-    assert made / made.sum() == pytest.approx(fractions, abs=0.02)
+    # Three standard errors for 1,600 requests.
+    assert made / made.sum() == pytest.approx(fractions, abs=0.0375)
     assert [n == 0 for n in made] == [fraction == 0 for fraction in fractions]
 
 

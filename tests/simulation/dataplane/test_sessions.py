@@ -47,7 +47,7 @@ def count_by_task(result: netsim.Result, service: str) -> list[int]:
 
 
 def test_undisturbed_sessions_pass_and_occupy_every_hop() -> None:
-    result = run(PROXIED)
+    result = run(PROXIED | {"duration": "10s"})
 
     assert (count_by_task(result, "proxy"), count_by_task(result, "chat")) == ([120], [40] * 3)
     assert [(each.metric, each.status) for each in result.thresholds] == [

@@ -38,7 +38,7 @@ operations:
 """
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("second_call", "rps"),
     [
