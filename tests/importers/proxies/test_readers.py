@@ -426,3 +426,16 @@ def test_written_call_gets_the_keys_that_it_omits(
     (found,) = netsim.load(path).services["proxy"].calls
     assert list(map(str, list_targets(found.to))) == targets
     assert (found.discovery, found.timeout) == (discovery_ps, 7 * 10**12)
+
+
+def test_call_to_one_vip_of_a_pool_discovers_no_tasks(tmp_path: Path) -> None:
+    pool = "upstream u { server tasks.a resolve; server b; }"
+    read_proxy(
+        tmp_path, "nginx", {SITE: pool + "resolver 127.0.0.11 valid=5s; proxy_pass http://u;"}
+    )
+    (path := tmp_path / "swarm.yaml").write_text(
+        "netsim: 1\nstack: stack.yml\nnodes: {node: {role: manager}}\n"
+        "services: {proxy: {calls: [{to: b}]}}"
+    )
+    (call,) = netsim.load(path).services["proxy"].calls
+    assert (str(call.to), call.discovery) == ("b", None)

@@ -119,6 +119,8 @@ def depend(image: str, names: str, settings: str = "") -> str:
         (["web: {image: a, links: ['db:sql', absent]}", API, DB], "db"),
         ([depend("a", "api, db"), "api: {image: a, environment: {DB_HOST: db}}", DB], "api"),
         ([depend("a", "db", "environment: [DB_HOST=pg]"), API, DB, "pg: {image: postgres}"], "pg"),
+        ([depend("a", "db", "environment: [A_HOST=kv]"), API, DB, "kv: {image: redis}"], "db kv"),
+        ([depend("a", "api, db"), API, DB], "api db"),
         ([depend("a", "api"), "api: {image: a, environment: {URL: 'http://first'}}"], ""),
         ([depend("a", "api"), API, "web: {image: a, environment: {URL: 'http://api'}}"], ""),
         ([depend("a", "jobs, trace"), JOBS, "trace: {image: jaegertracing/jaeger}"], "trace"),
@@ -127,7 +129,7 @@ def depend(image: str, names: str, settings: str = "") -> str:
         ([depend("nginx", "api, grafana"), API, GRAFANA], "api grafana"),
         ([depend("dockercloud/haproxy", "db"), DB], "db"),
         ([depend("prom/prometheus", "api, db"), API, DB], "api"),
-        ([depend("grafana/grafana", "db, jobs"), DB, JOBS], "db"),
+        ([depend("grafana/grafana", "api, db, jobs"), API, DB, JOBS], "api db"),
         ([depend("adminer", "api"), API], ""),
     ],
 )

@@ -38,6 +38,7 @@ DB = "db: {image: postgres, ports: ['5432:5432']}"
             "web jobs-api",
         ),
         ([WEB.replace("ports", "environment: [VITE_JOBS_URL=/], ports"), JOBS], "web jobs"),
+        ([WEB.replace("ports", "environment: [VITE_MAPS_URL=/], ports"), JOBS], "web"),
         ([WEB.replace("ports", "environment: [OUR_JOBS_URL=/], ports"), JOBS], "web"),
         ([WEB.replace("ports", "environment: [A_HOST=api], ports"), API], "web"),
         ([WEB.replace("ports", "depends_on: [api], ports"), API], "web api"),
@@ -46,10 +47,12 @@ DB = "db: {image: postgres, ports: ['5432:5432']}"
         ([WEB, f"shop: {{labels: [traefik.enable=false], {ROUTER}}}"], "web"),
         # Next to a proxy with known routes, a port counts only for a site or an API.
         ([f"shop: {{{ROUTER}}}", DEBUG, "docs: {ports: ['83:80']}"], "shop docs"),
-        (["lb: {image: traefik, ports: ['80:80']}", f"shop: {{{ROUTER}}}", DEBUG], "lb"),
+        (["lb: {image: traefik, ports: [81, '443:443']}", f"shop: {{{ROUTER}}}", DEBUG], "lb"),
         (["lb: {image: traefik, ports: ['90:80']}", f"shop: {{{ROUTER}}}", DEBUG], "lb billing"),
+        (["lb: {image: nginx, ports: ['80:80']}", "shop: {}", DEBUG], "lb billing"),
+        ([f"shop: {{{ROUTER}}}", "a: {ports: ['82:80'], x-netsim: {role: app}}"], "shop a"),
         # Without a published port, a platform's proxy is assumed.
-        (["a: {image: a}", "b: {image: a, networks: [public]}"], "b"),
+        (["a: {}", "b: {networks: [public]}", "c: {networks: [public]}"], "b c"),
         (["a: {image: a}", "b: {image: a, expose: [80]}", "docs: {image: a}"], "b docs"),
         (["a: {}", "b: {environment: [PORT=80]}", "c: {healthcheck: {test: 'http://x'}}"], "b c"),
         (["web: {environment: [A_HOST=api]}", "api: {image: a}"], "web"),

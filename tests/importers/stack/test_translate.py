@@ -78,6 +78,24 @@ def test_setting_becomes_these_keys_and_no_others(settings: str, expected: str) 
     assert (services["web"], codes) == (usual | yaml.safe_load(expected), [])
 
 
+@pytest.mark.parametrize(
+    ("settings", "expected"),
+    [
+        # A process that a signal ends exits with 128 plus its number.
+        ("command: gunicorn a, stop_signal: SIGKILL",
+         {"shutdown_time": "0s", "stop_exit_code": 137}),
+        ("command: node a.js, init: true", {"shutdown_time": "0s", "stop_exit_code": 143}),
+        ("command: uvicorn a, init: true", {"stop_exit_code": 143}),
+        ("command: gunicorn a, stop_signal: SIGINT", {"shutdown_time": "0s"}),
+        ("command: gunicorn a, init: true", {}),
+        ("command: node a.js, init: false", {}),
+    ],
+)  # fmt: skip
+def test_signal_and_init_decide_how_a_container_stops(settings: str, expected: dict) -> None:
+    services, _, _ = translate(f"web: {{image: a, {settings}}}")
+    assert services["web"]["image"] == {"name": "a", **expected}
+
+
 def test_restart_no_is_ignored_by_swarm() -> None:
     services, _, codes = translate("web: {image: a, restart: 'no'}")
     assert ("restart_policy" in services["web"], codes) == (False, ["stack.ignored_restart"])
