@@ -215,3 +215,12 @@ def test_full_task_beside_idle_ones_is_an_imbalance(replicas: int, code: str) ->
     record = run_script(call, api, range(10, 3001, 10))
 
     assert list_causes(record) == {(code, "api")}
+
+
+def test_wait_for_a_stream_is_blamed_on_the_pool() -> None:
+    call = "{to: api, connection: {streams: 2}}"
+    settings = {"load.users.timeout": "250ms"}
+
+    record = run_script(call, "work: {io_wait: 50ms}", range(10, 301, 10), settings=settings)
+
+    assert list_causes(record) == {("client_pool", "web")}

@@ -165,3 +165,9 @@ def test_proxy_closes_a_session_whose_pings_are_further_apart_than_its_timeout(
     )
 
     assert list_outages(record) == outages
+
+
+def test_task_that_starts_to_refuse_resets_its_sessions() -> None:
+    record = run_sessions(degrade("api.1", 1000, 1200, refuses=True))
+
+    assert list_outages(record) == [[1000, 1000, 1250]]

@@ -20,6 +20,7 @@ from netsim.simulation.dataplane.tables.sessions import SessionRow, SessionState
 COMMANDS_THAT_AFFECT_SESSIONS = frozenset(
     {
         CommandKind.TASK_EXITED,
+        CommandKind.TASK_DEGRADED,
         CommandKind.SANDBOX_REMOVED,
         CommandKind.NODE_DOWN,
         CommandKind.LINK_STATE,

@@ -83,6 +83,9 @@ def send_next_queued_request(run: RunState, channel: ConnectionManager) -> None:
         primitives.append_queue_entry(
             run, conn.app.streams, attempt_id
         )  # It takes over the reference.
+        # The first requests of a connection have waited for the network, later ones for a stream.
+        if conn.app.request_count > channel.max_streams:
+            run.pool_slots[run.attempts[attempt_id].slot_id].taken_at_ps = run.now_ps
         timeout_queue.restart_suspended_timeout(run, attempt_id)
         write_request(run, attempt_id)
     if queue.head != NULL_ROW_INDEX:
