@@ -11,6 +11,7 @@ import pytest
 from netsim.analysis.loading import loads
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import PathTuple, Problem, ScenarioError
+from netsim.scenario.schema.root import Scenario
 from tests.helpers import REPO_ROOT
 from tools.examples import EXAMPLE_FILES
 
@@ -50,3 +51,21 @@ def copy_with_value(data: Any, path: PathTuple, value: Any) -> Any:
         parent = parent[key]
     parent[path[-1]] = value
     return result
+
+
+def write_scenario(*services: str, load: str = "rate: 20/s", rest: str = "") -> str:
+    """Return a scenario with one service on each line, followed by the top-level keys `rest`.
+
+    The workload `users` has the keys `load`. It goes to the first service, which gets a port.
+    """
+    name, _, settings = services[0].partition(": {")
+    lines = "\n  ".join([f"{name}: {{ports: ['80:80'], {settings}", *services[1:]])
+    return (
+        "netsim: 1\nnodes: {node: {count: 3, role: manager, cores: 4}}\n"
+        f"services:\n  {lines}\nload:\n  users: {{from: outside, to: '{name}:80', {load}}}\n{rest}"
+    )
+
+
+def load_services(*services: str, **parts: str) -> Scenario:
+    """Load the scenario of `write_scenario`."""
+    return loads(write_scenario(*services, **parts))

@@ -11,11 +11,14 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.importers.stack.importer import import_stack
+from netsim.scenario import measurement_fit, unknowns
 from netsim.scenario.assumed_values import replace_assumed_values
+from netsim.scenario.measurement_fit import MeasurementFit
 from netsim.scenario.overrides import Overrides
+from netsim.scenario.schema.distributions import Distribution
 from tests.helpers import REPO_ROOT
 from tests.importers.stack.test_importing import FILES
-from tests.scenario.helpers import collect_problems
+from tests.scenario.helpers import collect_problems, load_services
 
 SCENARIO = """\
 netsim: 1
@@ -158,3 +161,94 @@ def test_second_import_keeps_a_deleted_entry_and_adds_those_of_a_new_service(
     scenario = loads(second, source=str(tmp_path / "scenario.yaml"))
     assert kept == ["load"]
     assert {each.subject for each in scenario.assumptions} == {"node", "web", "api"}
+
+
+@pytest.mark.parametrize(
+    ("varied", "shares"),
+    [
+        ({"/b": "25%"}, [0.2, 0.2, None]),
+        ({"/b": "10%", "/c": "30%"}, [0.2, 0.2, 0.6]),  # Together, they get all that is left.
+    ],
+)
+def test_varied_share_of_a_route_is_a_part_of_what_the_stated_routes_leave(
+    varied: dict[str, str], shares: list[float | None]
+) -> None:
+    entries = [f"services.web.routes.{x}.share: {{value: 50%}}" for x in ("/b", "/c")]
+    scenario = load_services(
+        "web: {routes: {/a: {share: 20%}, /b: {}, /c: {}}}",
+        rest=f"assumed: {{{', '.join(entries)}}}",
+    )
+    values = {x: varied[x.path[3]] for x in scenario.assumptions if x.path[3] in varied}
+
+    routes = replace_assumed_values(scenario, values).services["web"].routes
+
+    assert [each.share for each in routes.values()] == pytest.approx(shares)
+
+
+def test_varied_counts_shares_and_waits_reach_their_keys_and_the_routes() -> None:
+    scenario = load_services(
+        "web: {work: {io_wait: 10ms, workers: 4}, calls: [{to: db}, {to: db, share: 50%}], "
+        "routes: {/a: {work: {io_wait: 30ms}}, /b: {}}}",
+        "db: {}",
+        rest="assumed: {services.web.work.io_wait: {value: 10ms}, "
+        "services.web.work.workers: {value: 4}, 'services.web.calls[1].share': {value: 50%}}",
+    )
+    values = dict(zip(scenario.assumptions, ("20%", "20ms", "9"), strict=True))
+
+    web = replace_assumed_values(scenario, values).services["web"]
+
+    assert ([each.share for each in web.calls], web.work.workers) == ([1, 0.2], 9)
+    assert (web.work.io_wait.mean, web.routes["/a"].work.io_wait.mean) == (20 * 10**9, 60 * 10**9)
+
+
+@pytest.mark.parametrize(
+    ("db", "is_fitted", "is_unknown"),
+    [("0s", False, True), ("0s", True, False), ("1ms", False, False)],
+)
+def test_cpu_times_are_unknown_until_one_on_the_path_is_given_or_fitted(
+    db: str, *, is_fitted: bool, is_unknown: bool
+) -> None:
+    scenario = load_services(
+        "web: {work: {cpu: 5ms}, calls: [{to: db}]}",
+        f"db: {{work: {{cpu: {db}}}}}",
+        "unused: {work: {cpu: 1ms}}",
+        rest=f"assumed: {{services.web.work.cpu: {{value: 5ms, fitted: {is_fitted}}}, "
+        "nodes.node.count: {value: 3}}",
+    )
+
+    options = ("--set", "nodes.node.count=3", *("--cpu", "web=5ms") * is_unknown)
+    assert unknowns.list_missing_options(scenario) == options
+
+
+@pytest.mark.parametrize("is_fitted", [False, True])
+def test_given_cpu_time_describes_the_measured_system_while_its_wait_is_open(
+    *, is_fitted: bool
+) -> None:
+    entry = f"services.web.work.io_wait: {{value: 9ms, fitted: {is_fitted}}}"
+    scenario = load_services("web: {work: {io_wait: 9ms}}", rest=f"assumed: {{{entry}}}")
+    files, times = {"stack": "a.yml"}, {"services.web.work.cpu": "2ms"}
+    changes = {"services.web.work.workers": 2, "services.new.work.cpu": "1ms"}
+
+    facts = measurement_fit.select_facts(scenario, Overrides(files | times | changes, load=3))
+
+    assert facts == Overrides(files if is_fitted else files | times)
+
+
+@pytest.mark.parametrize("keys", ["", "p50: 9ms", "capacity: 9/s", "routes: {/a: {p50: 9ms}}"])
+def test_measured_rate_alone_leaves_nothing_to_reproduce(keys: str) -> None:
+    load = f"rate: 5/s, measured: {{rate: 5/s, {keys}}}"
+
+    scenario = load_services("web: {routes: {/a: {}}}", load=load)
+
+    assert measurement_fit.has_measured_limits(scenario) == bool(keys)
+
+
+def test_fit_replaces_the_values_and_estimates_that_a_scenario_has() -> None:
+    scenario = loads(add_entries("services.web.work.cpu: {value: 10ms}"))
+    time = Distribution("constant", 7 * 10**9)
+    estimate = scenario.assumptions[0]._replace(value="7ms")
+    values = {("services", name, "work", "cpu"): time for name in ("gone", "web")}
+
+    fitted = MeasurementFit(values, (estimate,)).apply_to(scenario)
+
+    assert (fitted.services["web"].work.cpu, fitted.assumptions) == (time, (estimate,))

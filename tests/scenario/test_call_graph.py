@@ -5,10 +5,15 @@ from __future__ import annotations
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.scenario.call_graph import resolve_target_to_endpoint
+from netsim.scenario import fan_out, open_load
+from netsim.scenario.call_graph import (
+    count_calls_per_request,
+    iter_calls,
+    resolve_target_to_endpoint,
+)
 from netsim.scenario.fan_out import count_requests_by_endpoint
 from netsim.scenario.schema.targets import Target
-from tests.scenario.helpers import collect_codes_and_paths
+from tests.scenario.helpers import collect_codes_and_paths, load_services
 
 TEXT = """
 netsim: 1
@@ -91,3 +96,77 @@ def test_invalid_call_is_reported_at_its_key(call: str, code: str, path: str) ->
     problems = collect_codes_and_paths(TEXT, {"services.web.calls": f"[{call}]"})
 
     assert problems == [(code, f"services.web.calls[0].{path}")]
+
+
+def test_shares_of_a_route_and_of_nested_groups_multiply() -> None:
+    calls = "[{share: 50%, calls: [{share: 20%, calls: [{to: db, count: 3}]}]}]"
+    scenario = load_services(
+        f"web: {{routes: {{/a: {{share: 40%, calls: {calls}}}, /b: {{}}}}}}", "db: {}"
+    )
+    web = scenario.services["web"]
+
+    ((path, _),) = iter_calls(web)
+
+    assert count_calls_per_request(web, path) == pytest.approx(0.4 * 0.5 * 0.2 * 3)
+
+
+def test_only_awaited_calls_that_must_succeed_make_a_service_required() -> None:
+    scenario = load_services(
+        "web: {routes: {/a: {}, /never: {share: 0%, calls: []}}, calls: [{to: api}, "
+        "{to: rare, share: 50%}, {to: ads, optional: true}, {to: log, wait: false}, "
+        "{to: [a, b]}, {publish: jobs}]}",
+        "api: {routes: {/a: {calls: [{to: db}, {to: search}]}, /b: {calls: [{to: db}]}}}",
+        *(f"{name}: {{}}" for name in ("db", "search", "rare", "ads", "log", "a", "b", "broker")),
+        "worker: {consume: jobs}",
+        rest="queues: {jobs: {at: broker}}",
+    )
+    always = ["web", "api", "db", "broker"]
+
+    assert fan_out.list_indispensable_endpoints(scenario, scenario.load["users"]) == always
+    assert fan_out.find_required_endpoints(scenario) - {"a", "b"} == {*always, "search", "rare"}
+    awaited = open_load.list_awaited_endpoints(scenario, "users")
+    assert scenario.services.keys() - awaited == {"log", "worker"}
+
+
+@pytest.mark.parametrize(("overflow", "is_blocking"), [("block", True), ("reject", False)])
+def test_load_of_a_closed_loop_is_open_behind_what_it_does_not_wait_for(
+    overflow: str, *, is_blocking: bool
+) -> None:
+    scenario = load_services(
+        "web: {calls: [{to: log, wait: false}, {publish: jobs}]}",
+        "log: {}",
+        "broker: {}",
+        "worker: {consume: jobs}",
+        "batch: {work: {background_threads: 1}}",
+        load="users: 5",
+        rest=f"queues: {{jobs: {{at: broker, size: 9, overflow: {overflow}}}}}",
+    )
+    held = {"worker"} if is_blocking else set()
+
+    groups = open_load.split_endpoints_by_load(scenario)
+
+    assert groups == ({"log", "worker"} - held, {"web", "broker", "batch"} | held)
+    assert (
+        open_load.list_awaited_endpoints(scenario, "users") == {"outside", "web", "broker"} | held
+    )
+
+
+def test_least_connections_balance_only_services_without_another_caller() -> None:
+    calls = [f"{{to: [{x}], algorithm: least-connections}}" for x in ("a, b", "c, d")]
+    scenario = load_services(
+        f"web: {{calls: [{', '.join(calls)}, {{to: d}}, {{to: [e, f]}}]}}",
+        *(f"{name}: {{}}" for name in "abcdef"),
+    )
+
+    assert open_load.list_least_loaded_groups(scenario) == [{"a", "b"}]
+
+
+def test_voters_of_a_used_replica_set_are_not_unreached() -> None:
+    scenario = load_services(
+        "web: {calls: [{to: used}]}",
+        *(f"{name}: {{}}" for name in ("a", "b", "voter", "c", "d")),
+        rest="replica_sets: {used: {members: [a, b], voters: [voter], failover: 1s}, "
+        "idle: {members: [c, d], failover: 1s}}",
+    )
+
+    assert fan_out.list_unreached_services(scenario) == ["c", "d"]

@@ -8,7 +8,8 @@ import netsim
 from netsim.analysis.experiment.run_length import estimate_pool_cycle_s
 from netsim.analysis.loading import loads
 from netsim.core.time_units import NEVER_PS, PS_PER_S
-from netsim.scenario.time_scales import compute_response_deadline_ps
+from netsim.scenario.time_scales import compute_response_deadline_ps, count_requests_for_sizes
+from tests.scenario.helpers import load_services
 
 SCENARIO = """
 netsim: 1
@@ -70,3 +71,22 @@ def test_retries_that_outlast_an_outage_lose_no_request(duration: str) -> None:
     assert result.status == "pass"
     assert result.workload_metrics["hooks"].error_rate.value == 0
     assert [each.failed_requests for each in result.failovers] == [0]
+
+
+def test_deadline_is_twice_the_slowest_work_and_the_wait_for_a_limit() -> None:
+    scenario = load_services(
+        "web: {work: {cpu: 0s}, calls: [{to: db, count: 2, "
+        "limit: {concurrency: 5, queue_timeout: 7s}}]}",
+        "db: {work: {cpu: 3s, io_wait: {uniform: {low: 2s, high: 10s}}}}",
+    )
+
+    assert compute_response_deadline_ps(scenario) == 2 * (2 * (3 + 10) + 7) * 10**12
+
+
+def test_varying_sizes_need_requests_for_an_error_of_5_percent() -> None:
+    """Four exponential sizes have a relative standard deviation of 1/2, which is 10 times 5%."""
+    call = "{to: db, count: 4, response_size: {exponential: {mean: 100MB}}}"
+
+    scenario = load_services(f"web: {{calls: [{call}]}}", "db: {}")
+
+    assert count_requests_for_sizes(scenario, "users") == pytest.approx(100, rel=0.001)

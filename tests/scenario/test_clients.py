@@ -9,8 +9,10 @@ from netsim.analysis.loading import loads
 from netsim.core.messages import message
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
+from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.root import Scenario
 from tests.helpers import SECOND_PS
+from tests.scenario.helpers import load_services
 
 SCENARIO = """
 netsim: 1
@@ -99,3 +101,49 @@ def test_pool_that_is_raised_twice_is_compared_with_its_first_size() -> None:
         for old, new in ((1, 8), (8, 16))
     )
     assert first.combine(second).title.params == {"old": 1, "new": 16}
+
+
+@pytest.mark.parametrize(
+    ("call", "api", "is_reported"),
+    [
+        ("to: api, algorithm: least-connections", "", True),
+        ("to: tasks.api, discovery: once, algorithm: least-connections", "", False),
+        ("to: api", "endpoint_mode: dnsrr, ipvs: {scheduler: sh}", True),
+        ("to: api", "endpoint_mode: dnsrr", False),
+        ("to: api, connection: {pool: 9, new_share: 10%}", "ipvs: {scheduler: lc}", False),
+    ],
+)
+def test_balancing_that_cannot_apply_is_reported(call: str, api: str, *, is_reported: bool) -> None:
+    scenario = load_services(f"web: {{calls: [{{{call}}}]}}", f"api: {{{api}}}")
+
+    assert ("scheduler-ineffective" in {each.code for each in scenario.findings}) == is_reported
+
+
+@pytest.mark.parametrize(
+    ("keys", "kept", "connects"),
+    [
+        ({"max_idle": 90}, 40, 0),
+        ({"max_idle": 7}, 7, 0),
+        ({"new_share": "25%", "requests": 5}, 30, 0.25 + 0.75 / 5),
+    ],
+)
+def test_pool_keeps_and_opens_connections(
+    keys: dict[str, object], kept: int, connects: float
+) -> None:
+    policy = ConnectionPolicy.model_validate({"pool": 40} | keys)
+
+    assert (policy.max_kept_connections, policy.connects_per_request) == (kept, connects)
+
+
+@pytest.mark.parametrize(
+    ("load", "pool"),
+    [
+        ("rate: 50/s, connection: {reuse_interval: 4s}", 200),
+        ("rate: 50/s, connection: {reuse_interval: 4s, pool: 70}", 70),
+        ("users: 90, connection: {reuse_interval: 4s}", 90),
+    ],
+)
+def test_pool_with_a_reuse_interval_has_a_connection_for_each_user(load: str, pool: int) -> None:
+    policy = load_services("web: {}", load=load).load["users"].connection
+
+    assert (policy.pool, policy.is_pool_assumed) == (pool, False)

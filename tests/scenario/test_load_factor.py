@@ -6,7 +6,10 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.scenario import Scenario, ScenarioError
-from netsim.scenario.load_factor import scale_scenario_load
+from netsim.scenario.load_factor import compute_load_factor_for_rate, scale_scenario_load
+from netsim.scenario.overrides import Overrides, parse_load_option
+from netsim.scenario.service_loads import compute_service_rps, resolve_service_loads
+from tests.scenario.helpers import load_services, write_scenario
 
 TEXT = """
 netsim: 1
@@ -77,3 +80,52 @@ def test_scaled_value_above_maximum_is_reported_at_its_line(scenario: Scenario) 
 def test_factor_must_be_positive_and_finite(scenario: Scenario, factor: float) -> None:
     with pytest.raises(ValueError, match="positive"):
         scale_scenario_load(scenario, factor)
+
+
+def test_factor_scales_sessions() -> None:
+    scenario = load_services("web: {}", load="sessions: 40")
+
+    assert scale_scenario_load(scenario, 2.5).workloads["users"].sessions == 100
+
+
+@pytest.mark.parametrize(("pool", "scaled"), [(100, 50), (30, 20), (10, 10)])
+def test_smaller_load_shrinks_a_pool_down_to_the_users(pool: int, scaled: int) -> None:
+    scenario = load_services("web: {}", load=f"users: 40, connection: {{pool: {pool}}}")
+
+    assert scale_scenario_load(scenario, 0.5).load["users"].connection.pool == scaled
+
+
+def test_rate_cannot_replace_a_closed_loop(scenario: Scenario) -> None:
+    with pytest.raises(ScenarioError):
+        compute_load_factor_for_rate(scenario, 50)
+
+
+def test_load_option_is_a_positive_factor_or_rate() -> None:
+    texts = "2.5x", "3", "120/m", "0x", "0/s"
+
+    assert list(map(parse_load_option, texts)) == [(2.5, None), (3, None), (1, 2), None, None]
+
+
+def test_later_options_win_but_load_factors_multiply() -> None:
+    first = Overrides({"a": 1, "b": 2}, {"c": 3}, 2, 10, "3x4", ("a",), {"web": 5, "db": 6})
+    second = Overrides({"b": 4}, {"c": 5}, 3, 20, "5x2", ("b",), {"db": 7})
+
+    merged = Overrides({"a": 1, "b": 4}, {"c": 5}, 6, 20, "5x2", ("a", "b"), {"web": 5, "db": 7})
+    assert (first.merge(second), first.merge(Overrides())) == (merged, first)
+
+
+def test_load_of_a_service_sets_its_workload_or_its_call_and_the_others_share_the_rest() -> None:
+    text = write_scenario(
+        "web: {calls: [{to: db, count: 2, share: 25%}]}",
+        "db: {}",
+        "a: {ports: ['81:80']}",
+        "b: {ports: ['82:80']}",
+        rest="  a: {from: outside, to: 'a:81', rate: 10/s}\n"
+        "  b: {from: outside, to: 'b:82', rate: 30/s}",
+    )
+    given = Overrides(load=2, load_rps=100, service_rps={"web": 40, "db": 140})
+
+    overrides = resolve_service_loads(lambda each: loads(text, overrides=each), given)
+
+    rates = compute_service_rps(loads(text, overrides=overrides))
+    assert rates == pytest.approx({"web": 80, "db": 280, "a": 30, "b": 90})

@@ -12,9 +12,14 @@ from netsim.scenario import Scenario
 from netsim.scenario.programs import identify_program, merge_program_files
 from netsim.scenario.schema.events import apply_service_update
 from netsim.scenario.schema.software import list_presets
-from netsim.scenario.software_presets import UNLIMITED_DRAIN_TIMEOUT, compute_preset_values
+from netsim.scenario.software_presets import (
+    UNLIMITED_DRAIN_TIMEOUT,
+    apply_connection_limits,
+    compute_preset_values,
+)
 from tests.scenario.helpers import (
     collect_problems,
+    load_services,
 )
 
 TEXT = """
@@ -207,3 +212,66 @@ configs: {{site: {{file: ./site.conf}}}}
     (call,) = load(tmp_path / "stack.yml", overrides).services["edge"].calls
 
     assert (call.connection.kind != "new") == is_reused
+
+
+def test_worker_count_can_follow_the_cores() -> None:
+    scenario = load_services("web: {software: gunicorn, software_options: {workers: 2*auto+3}}")
+
+    assert scenario.services["web"].work.workers == 2 * 4 + 3
+
+
+@pytest.mark.parametrize(
+    ("keys", "timeout_s"), [(", timeout: 90s", 30), (", timeout: 20s", 20), ("", 30)]
+)
+def test_server_that_ends_slow_requests_caps_the_timeout_of_its_clients(
+    keys: str, timeout_s: int
+) -> None:
+    """Gunicorn replaces a worker after 30 s."""
+    web = "web: {software: gunicorn, work: {io_wait: 40s}}"
+
+    assert load_services(web, load=f"rate: 1/m{keys}").load["users"].timeout == timeout_s * PS_PER_S
+
+
+@pytest.mark.parametrize(
+    ("old", "expected"),
+    [
+        ("{shutdown_time: never}", {"shutdown_time": None}),
+        ("{shutdown_time: 0s, stop_exit_code: 143}", {"shutdown_time": 0, "stop_exit_code": 143}),
+        ("{shutdown_time: 2s, drain_timeout: 7s}", {"drain_timeout": 7 * PS_PER_S}),
+        ("{}", {"drain_timeout": 30 * PS_PER_S}),
+    ],
+)
+def test_image_of_an_update_stops_like_the_old_one(old: str, expected: dict[str, object]) -> None:
+    scenario = load_services(
+        f"web: {{software: gunicorn, image: {old}}}",
+        rest="operations: [{at: 1s, update: {web: {image: {name: 'a:2'}}}}]",
+    )
+
+    image = apply_service_update(
+        scenario.services["web"], scenario.operations[0].update["web"]
+    ).image
+
+    assert {key: getattr(image, key) for key in expected} == expected
+
+
+def test_update_keeps_the_work_and_resources_that_it_does_not_name() -> None:
+    old = "web: {work: {workers: 3, backlog: 5}, resources: {limits: {cpus: 2, memory: 1GiB}}}"
+    update = {"work": {"workers": 7}, "resources": {"limits": {"cpus": 3}}, "force": True}
+
+    web = apply_service_update(load_services(old).services["web"], update)
+
+    limits = web.resources.limits
+    assert (web.work.workers, web.work.backlog, limits.cpus, limits.memory) == (7, 5, 3, 2**30)
+
+
+def test_connection_limit_of_a_database_applies_once_the_pools_are_given() -> None:
+    db = "db: {software: postgres}"
+    assumed = load_services("web: {calls: [{to: db}]}", db)
+    given = load_services("web: {calls: [{to: db, connection: {pool: 5}}]}", db)
+    changed = assumed.model_copy(
+        update={"services": assumed.services | {"web": given.services["web"]}}
+    )
+
+    limit = given.services["db"].work.connections
+    assert limit != assumed.services["db"].work.connections
+    assert apply_connection_limits(changed).services["db"].work.connections == limit

@@ -4,7 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.scenario.thresholds import ThresholdSyntaxError, parse_threshold
+from netsim.scenario.goals import Goals, read_goals
+from netsim.scenario.thresholds import (
+    ThresholdSyntaxError,
+    parse_scenario_threshold,
+    parse_threshold,
+)
+from tests.scenario.helpers import load_services
 
 WORKLOADS = ["users", "backup"]
 NODES = ["worker-1", "manager-1"]
@@ -75,3 +81,35 @@ def test_syntax_error_points_to_the_offending_column(text: str, column: int) -> 
         parse_threshold(text, WORKLOADS, NODES)
 
     assert caught.value.column == column
+
+
+@pytest.mark.parametrize(
+    ("text", "code"),
+    [
+        ("failure_matrix.update.failed_requests > 0", "BAD_EXPECTATION"),
+        ("users.availability < 99%", "BAD_EXPECTATION"),
+        ("users.availability > 99%", "MISSING"),
+        ("redundancy.spines >= 1", "MISSING"),
+        ("redundancy.nodes >= 1 except db", "UNKNOWN_SERVICE"),
+        ("bottleneck.utilization.max < 80%", "BAD_THRESHOLD"),
+    ],
+)
+def test_threshold_that_cannot_be_judged_is_refused(text: str, code: str) -> None:
+    with pytest.raises(ThresholdSyntaxError) as caught:
+        parse_scenario_threshold(load_services("web: {}"), text)
+
+    assert caught.value.code == code
+
+
+@pytest.mark.parametrize(
+    ("text", "goals"),
+    [
+        ("failure_matrix.update.failed_requests <= 0", Goals(zero_downtime=True)),
+        ("failure_matrix.update.failed_requests <= 5", None),
+        ("redundancy.nodes >= 2 except web", Goals(n_plus=2, accept=("web",))),
+    ],
+)
+def test_goals_stand_for_thresholds_on_the_failure_matrix(text: str, goals: Goals | None) -> None:
+    threshold = parse_scenario_threshold(load_services("web: {}"), text)
+
+    assert (read_goals(threshold), threshold.needs_matrix) == (goals, True)

@@ -9,8 +9,6 @@ import pytest
 import netsim
 from tests.helpers import load_scenario_text
 
-pytestmark = pytest.mark.slow
-
 NGINX = """events {}
 http {
   upstream apps { server a:8000; server b:8000; }
@@ -35,6 +33,7 @@ load: {users: {from: outside, to: "proxy:80", rate: 50/s}}
 """
 
 
+@pytest.mark.parametrize("is_run", [False, pytest.param(True, marks=pytest.mark.slow)])
 @pytest.mark.parametrize(
     ("overrides", "uncalled", "status"),
     [
@@ -45,13 +44,21 @@ load: {users: {from: outside, to: "proxy:80", rate: 50/s}}
     ],
 )
 def test_uncalled_upstreams_are_reported(
-    overrides: dict[str, str], uncalled: list[tuple[str, ...]], status: str, tmp_path: Path
+    overrides: dict[str, str],
+    uncalled: list[tuple[str, ...]],
+    status: str,
+    tmp_path: Path,
+    *,
+    is_run: bool,
 ) -> None:
     (tmp_path / "nginx.conf").write_text(NGINX)
     (tmp_path / "stack.yml").write_text(STACK)
     scenario = load_scenario_text(SCENARIO, tmp_path, overrides)
 
-    found = [x for x in netsim.check(scenario).findings if x.code == "upstream-never-called"]
+    findings = netsim.check(scenario).findings if is_run else scenario.findings
 
+    found = [x for x in findings if x.code == "upstream-never-called"]
     assert [each.detail.params["services"] for each in found] == uncalled
-    assert netsim.run(scenario, effort="verdict").status == status
+    assert any(each.proxy_without_calls for each in found) == (status == "inconclusive")
+    if is_run:
+        assert netsim.run(scenario, effort="verdict").status == status

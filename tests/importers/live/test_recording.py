@@ -11,7 +11,8 @@ import yaml
 
 import netsim
 from netsim.cli.main import main
-from netsim.importers.live.recording import read_recording
+from netsim.importers.live.load import find_recorded_load
+from netsim.importers.live.recording import SwarmRecording, read_recording
 from tests.importers.live.fake_daemons import (
     SECRET,
     host_options,
@@ -19,6 +20,7 @@ from tests.importers.live.fake_daemons import (
     plant_secrets,
     serve_daemons,
 )
+from tests.importers.live.made_up import build_swarm, build_traffic
 
 RATE = 40.0
 
@@ -180,3 +182,43 @@ def test_anonymized_recording_has_no_names_and_same_structure(tmp_path: Path) ->
     assert [item.replicas for item in plain.services.values()] == [
         item.replicas for item in hidden.services.values()
     ]
+
+
+@pytest.mark.parametrize(
+    ("counts", "start_s", "mean_rps", "load_rps", "outside"),
+    [
+        ([5] * 20 + [30] * 100 + [7] * 10, 980, 30, 30, 170),
+        ([10] * 75 + [50] * 25, 1000, 20, 50, 0),
+        ([30] * 50, 1050, 30, 30, 0),
+        ([30] * 49, 1051, None, 30, 0),  # The log covers less than half of the samples.
+        ([30] * 100 + [2] * 3500 + [80] * 3600, 1000, 30, 80, 295_000),  # The busiest hour counts.
+    ],
+)
+def test_load_is_the_highest_rate_between_the_samples_of_a_recording(
+    counts: list[int], start_s: int, mean_rps: float | None, load_rps: float, outside: int
+) -> None:
+    """The CPU usage is sampled from 1,000 s to 1,100 s."""
+    recording = SwarmRecording(build_swarm({"app": 0.4}), build_traffic(counts, start_s))
+
+    assert (recording.compute_rps(), find_recorded_load(recording)[0]) == (mean_rps, load_rps)
+    assert recording.count_requests_outside_period() == outside
+
+
+@pytest.mark.parametrize(
+    ("share", "later", "has_p99"),
+    [(0.25, 0, True), (0.24, 0, False), (1, 666, True), (1, 667, False)],
+)
+def test_p99_needs_500_requests_and_few_from_outside_the_recording(
+    share: float, later: int, *, has_p99: bool
+) -> None:
+    recording = SwarmRecording(build_swarm({"app": 0.4}), build_traffic([*[20] * 100, later]))
+
+    assert recording.list_reliable_percentiles(share) == ["p50", "p90", "p99"][: 2 + has_p99]
+
+
+def test_recording_is_read_as_it_was_written(tmp_path: Path) -> None:
+    recording = SwarmRecording(build_swarm({"app": 0.4}), build_traffic([3, 4], response_bytes=5.0))
+    for name, text in recording.serialize_files().items():
+        (tmp_path / name).write_text(text)
+
+    assert read_recording(tmp_path) == recording

@@ -8,11 +8,13 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 import netsim
 from netsim.cli.main import main
+from netsim.importers.logs.load_test_summaries import parse_k6_time
 from netsim.importers.logs.saturation import LoadLevel, find_saturation
 from netsim.importers.logs.sources import read_traffic
 from netsim.importers.logs.traffic import Traffic
@@ -81,6 +83,7 @@ def test_one_level_of_load_shows_no_capacity(file: Path) -> None:
         ([(10, 0.2, 0), (20, 1.01, 0)], 20),
         ([(20, 0.2, 0), (20, 2, 0)], None),  # The same load, in a slow moment.
         ([(5, 0.2, 0), (10, 9, 0), (40, 0.2, 0)], None),  # An outage.
+        ([(20, 0.2, 4), (20, 0.2, 100)], None),  # The additional users only think.
     ],
 )
 def test_saturation_needs_more_load_that_only_queues(
@@ -111,6 +114,7 @@ def test_cpu_time_that_cannot_explain_a_measured_capacity_gets_no_pass(tmp_path:
     assert finding.detail.params["measured_rps"] == pytest.approx(6.67, rel=0.01)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["k6-stress.csv.gz", "k6-stress-dropped.csv.gz"])
 def test_load_of_a_stress_test_is_its_plateau(name: str) -> None:
     rates = read_traffic(FILES / name).compute_rates()
@@ -216,3 +220,108 @@ def test_totals_of_locust_give_the_rate_and_latency_of_each_level(tmp_path: Path
 
     assert (first.rps, first.latency_s["mean"], first.users) == pytest.approx((100, 0.1, 10))
     assert (last.rps, last.latency_s["mean"], last.users) == pytest.approx((180, 0.2, 40))
+
+
+def read_summary(folder: Path, seconds: float, **metrics: Any) -> Traffic:
+    """Read a k6 summary of 1,000 requests, of which 7 failed. The slowest took 800 ms."""
+    metrics = {
+        "http_reqs": {"count": 1000, "rate": 1000 / seconds},
+        "http_req_failed": {"passes": 7},
+        "http_req_duration": {"avg": 300, "med": 200, "p(90)": 500, "p(99)": 800, "min": 1},
+        "iterations": {"count": 500},
+        **metrics,
+    }
+    (folder / "k6.json").write_text(json.dumps({"metrics": metrics}))
+    return read_traffic(folder / "k6.json")
+
+
+@pytest.mark.parametrize(("seconds", "sending_s"), [(50.7, 50), (53.7, 53), (50.9, 50.9)])
+def test_wait_for_the_last_response_is_not_part_of_a_test(
+    tmp_path: Path, seconds: float, sending_s: float
+) -> None:
+    traffic = read_summary(tmp_path, seconds)
+
+    assert traffic.compute_rates().sustained_rps == pytest.approx(1000 / sending_s)
+    assert traffic.latency_s == {"mean": 0.3, "p50": 0.2, "p90": 0.5, "p99": 0.8}
+    assert traffic.levels[0].rps == pytest.approx(993 / seconds)
+
+
+@pytest.mark.parametrize(
+    ("seconds", "users", "allocated", "expected"),
+    [
+        (50, (10, 10, 10), 10, (1000, 7, 50, False)),
+        (50, (2, 12, 9), 12, (1000, 7, 50, False)),
+        (50, (2, 13, 9), 13, (1000, 7, 50, True)),  # Fewer than 80% of the users are busy.
+        (50, (2, 13, 9), 40, (1000, 7, 50, False)),  # They are taken from a larger pool.
+        (50, (0, 13, 9), 40, (1000, 7, 50, True)),  # None was active during setup().
+        (50, (2, 34, 33), 40, (1000, 7, 50, False)),
+        (50, (2, 34, 34), 40, (1034, 41, 20, True)),  # Over 3 * (10 + 1) users hang for 30 s.
+        (25, (2, 70, 70), 80, (1000, 7, 25, False)),  # That is too short for a graceful stop.
+    ],
+)
+def test_idle_or_hung_users_make_the_rate_of_a_summary_uncertain(
+    tmp_path: Path, seconds: int, users: tuple[int, ...], allocated: int, expected: object
+) -> None:
+    """In 50 s, 500 iterations of 1 s keep 10 users busy."""
+    vus = dict(zip(("min", "max", "value"), users, strict=True))
+
+    test = read_summary(
+        tmp_path, seconds, vus=vus, vus_max={"max": allocated}, iteration_duration={"avg": 1000}
+    )
+
+    assert (test.requests, test.errors, test.duration_s, bool(test.rate_caveat)) == expected
+
+
+@pytest.mark.parametrize("text", ["1700000002500", "1700000002500000", "2023-11-14T22:13:22.5Z"])
+def test_each_time_format_of_k6_gives_the_same_time(text: str) -> None:
+    assert parse_k6_time(text) == 1_700_000_002.5
+
+
+def test_points_of_k6_include_dropped_iterations_but_not_the_setup(tmp_path: Path) -> None:
+    """An iteration has two requests. In the middle 10 s, k6 sends 2 req/s and drops 8 req/s."""
+    points = [("http_req_duration", -20, 5, "::setup"), ("dropped_iterations", 29, 900, "")]
+    for second in range(30):
+        points += [("http_req_duration", second, 0, "")] * 2 + [("iterations", second, 1, "")]
+        points += [("dropped_iterations", second, 1, "")] * 4 * (10 <= second < 20)
+    lines = [f"{name},{1_700_000_000 + s},{n},{group},200,/" for name, s, n, group in points]
+    file = tmp_path / "k6.csv"
+    file.write_text("\n".join(["metric_name,timestamp,metric_value,group,status,url", *lines]))
+
+    traffic = read_traffic(file)
+
+    assert (traffic.requests, traffic.dropped) == (60, 80)
+    assert traffic.compute_rates()[:2] == (10, 10)
+
+
+def test_rows_of_locust_that_differ_in_an_id_are_one_route(tmp_path: Path) -> None:
+    file = tmp_path / "test_stats.csv"
+    file.write_text(
+        "Type,Name,Request Count,Failure Count,Average Content Size,Requests/s,50%,99%\n"
+        "GET,/,200,4,900,4,30,70\n"
+        "GET,/item/1,600,2,100,12,10,20\n"
+        "GET,/item/2?x=y,200,3,500,4,10,20\n"
+        ",Aggregated,1000,9,340,20,10,60\n"
+    )
+
+    traffic = read_traffic(file)
+
+    assert traffic.routes == {
+        "/item/*": {"share": 0.8, "size": 200, "latency": None, "errors": 5},
+        "/": {"share": 0.2, "size": 900, "latency": {"p50": 0.03, "p99": 0.07}, "errors": 4},
+    }
+    assert (traffic.errors, traffic.duration_s, traffic.response_bytes) == (9, 50, 340)
+
+
+def test_locust_counts_from_its_reset_and_only_the_totals(tmp_path: Path) -> None:
+    lines = [
+        "Timestamp,User Count,Type,Name,Total Request Count,Total Failure Count,"
+        "Total Average Response Time,Total Average Content Size"
+    ]
+    for second, count in enumerate([10, 50, 90, 20, 40, 60, 80]):
+        lines += [f"{second},5,GET,/a,{count // 2},0,9,9", f"{second},5,,Aggregated,{count},0,9,9"]
+    file = tmp_path / "test_stats_history.csv"
+    file.write_text("\n".join(lines))
+
+    traffic = read_traffic(file)
+
+    assert (traffic.counts, traffic.compute_rates().sustained_rps) == ([20] * 3, 20)

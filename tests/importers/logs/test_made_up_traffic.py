@@ -13,10 +13,12 @@ from netsim.importers.live.load import apply_traffic
 from netsim.importers.live.routes import format_shares
 from netsim.importers.live.service_times import compute_elapsed_s_under_cpu_limit
 from netsim.importers.live.waits import ResponseTimes
+from netsim.importers.logs.saturation import LoadLevel
 from netsim.importers.logs.sources import read_traffic
 from netsim.importers.logs.traffic import RequestGroup, Traffic
 from netsim.importers.stack.importer import import_stack
 from netsim.scenario.measurement_fit import MeasurementFit
+from tests.importers.live.made_up import to_ms
 from tests.importers.logs.test_load_tests import write_summary
 from tests.importers.stack.helpers import write_services
 
@@ -137,3 +139,60 @@ def test_quarter_of_a_cpu_works_for_25_ms_in_each_period(
     work_s: float, start_s: float, elapsed_s: float
 ) -> None:
     assert compute_elapsed_s_under_cpu_limit(work_s, start_s, 0.25) == pytest.approx(elapsed_s)
+
+
+def test_each_entry_point_gets_the_rate_and_time_of_its_host(tmp_path: Path) -> None:
+    traffic = make_traffic(backends={"shop.example": 1200}, are_backends_hosts=True)
+    traffic.busiest["wiki.example"] = RequestGroup(400, np.full(400, 0.3))
+    sites = [
+        f"{name}: {{image: own/{name}, ports: ['{port}:80']}}"
+        for port, name in enumerate(("shop", "wiki", "blog"), 8080)
+    ]
+
+    load = import_traffic(tmp_path, traffic, *sites)["load"].values()
+
+    assert {x["to"]: (x["rate"], x["measured"]["rate"], x["measured"]["p50"]) for x in load} == {
+        "shop:8080": ("15/s", "15/s", "50ms"),
+        "wiki:8081": ("5/s", "5/s", "300ms"),
+    }
+
+
+def test_fast_and_slow_requests_share_the_cpu_time_in_proportion(tmp_path: Path) -> None:
+    traffic = make_traffic()
+    traffic.busiest[""] = RequestGroup(2000, np.repeat([0.01, 0.46], [1600, 400]))  # 100 ms.
+
+    web = import_traffic(tmp_path, traffic, WEB)["services"]["web"]
+
+    mean_ms, *class_ms = (
+        to_ms(each["work"]["cpu"]["exponential"]["mean"]) for each in (web, *web["routes"].values())
+    )
+    assert [each["share"] for each in web["routes"].values()] == ["80%", "20%"]
+    assert class_ms == pytest.approx([0.1 * mean_ms, 4.6 * mean_ms], rel=0.005)
+
+
+def test_summary_whose_mean_is_below_its_median_has_some_instant_responses() -> None:
+    times = ResponseTimes.of_summary({"mean": 0.0602, "p50": 0.1})
+
+    assert np.ravel([*times.classes.values()]) == pytest.approx([0.4, 0.0005, 0.6, 0.1])
+
+
+def test_uncertain_rate_of_a_load_test_is_an_assumption(tmp_path: Path) -> None:
+    traffic = make_traffic(rate_caveat="it has a ramp", is_client_side=True, step_s=10)
+
+    scenario = import_traffic(tmp_path, traffic, WEB, rps=2)
+
+    assert {"load.users.rate", "outside.rtt"} <= scenario["assumed"].keys()
+    assert scenario["duration"] == "250s"  # That gives 500 requests.
+
+
+@pytest.mark.parametrize(("light_s", "is_cpu_bound"), [(0.091, True), (0.089, False)])
+def test_cpu_is_the_bottleneck_only_if_light_responses_take_as_long(
+    tmp_path: Path, light_s: float, *, is_cpu_bound: bool
+) -> None:
+    """One CPU serves 10 req/s with 100 ms each, and the rate may be 10% too high."""
+    levels = [LoadLevel(rps, {"mean": s, "p50": s}) for rps, s in ((2, light_s), (10, 3))]
+
+    scenario = import_traffic(tmp_path, make_traffic(levels=levels), WEB)
+
+    cpu_ms = to_ms(scenario["services"]["web"]["work"]["cpu"]["exponential"]["mean"])
+    assert (cpu_ms == 100) == is_cpu_bound

@@ -51,7 +51,14 @@ INCLUDE = "include: [{name: blog, dir: a}, {name: shop, dir: b}]"
             3,
         ),
         ("x.sh", "docker build -t shop:2 a\ndocker build -t shop:1 b", 2),
-        ("compose.yml", "services:\n  web: {build: b}", 2),
+        (
+            ".gitlab-ci.yml",
+            "x:\n parallel: {matrix: [{N: shop, D: [b]}]}\n script: docker build -t $N $D",
+            3,
+        ),
+        (CI, "steps:\n- run: docker build -t shop ${{ inputs.dir || 'b' }}", 2),
+        ("x.sh", "docker build -t $P-blog a\ndocker build -t $P-shop b", 2),
+        ("compose.yml", "services:\n  web: {build: b}\n  jobs: {build: a}", 2),
         ("compose.yml", "services:\n  x: {build: {context: b}, image: acme/shop}", 2),
     ],
 )
@@ -73,6 +80,10 @@ def test_build_links_the_image(name: str, text: str, line: int, tmp_path: Path) 
         {"Dockerfile": "FROM wrong AS web\nFROM right\nCOPY --from=web /a /a"},
         {"Dockerfile": "FROM right AS prod\nFROM wrong AS dev"},
         {"frontend/Dockerfile": RIGHT, "backend/Dockerfile": WRONG},
+        {"frontend/Dockerfile": WRONG, "Dockerfile": RIGHT},
+        {"old-shop/Dockerfile": RIGHT, "blog/Dockerfile": WRONG},
+        {"shop/python/Dockerfile": RIGHT, "blog/python/Dockerfile": WRONG},
+        {"Dockerfile": "FROM wrong AS prod\nFROM right AS final"},
     ],
 )
 def test_names_link_the_image(files: dict[str, str], tmp_path: Path) -> None:
@@ -115,3 +126,19 @@ def test_only_the_recipes_of_a_makefile_build_an_image(tmp_path: Path) -> None:
     text = "define OLD\ndocker build -t shop:1 a\nendef\nall:\n\tdocker build -t shop b"
 
     assert read_repository(tmp_path, TWO | {"Makefile": text}).services["web"].base_image == "right"
+
+
+@pytest.mark.parametrize("image", ["acme/shop-billing", "${BILLING_IMAGE}", "acme/shop:billing"])
+def test_any_part_of_a_reference_can_name_the_dockerfile(image: str, tmp_path: Path) -> None:
+    files = GIT | {"billing/Dockerfile": RIGHT, "blog/Dockerfile": WRONG}
+
+    assert read_repository(tmp_path, files, image=image).services["web"].base_image == "right"
+
+
+def test_stage_and_arguments_of_a_build_command_are_used(tmp_path: Path) -> None:
+    files = {
+        "Dockerfile": "ARG BASE=wrong\nFROM $BASE AS first\nFROM wrong",
+        "x.sh": "docker build --target first --build-arg BASE=right -t acme/shop .",
+    }
+
+    assert read_repository(tmp_path, GIT | files).services["web"].base_image == "right"

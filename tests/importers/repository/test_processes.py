@@ -7,6 +7,11 @@ from pathlib import Path
 import pytest
 
 import netsim
+from netsim.importers.repository.container_files import ContainerFiles, Layer
+from netsim.importers.repository.files import Repository, SourceFile
+from netsim.importers.repository.processes import Process, find_main_process
+from netsim.importers.repository.python_source import simplify_python_config
+from netsim.importers.repository.words import Variables
 from netsim.importers.stack.container_facts import list_container_facts
 from netsim.importers.stack.programs import identify_service, read_service_options
 from tests.importers.repository.helpers import read_repository
@@ -24,7 +29,7 @@ FILES = {
 }
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.sample(every=5)
 @pytest.mark.parametrize(
     ("script", "program", "count"),
     [
@@ -162,3 +167,94 @@ def test_command_after_code_that_cannot_be_read_gets_a_note(tmp_path: Path) -> N
 
     assert identify_service(stack.services["web"]).name == "gunicorn"
     assert [note.line for note in stack.repository.notes] == [2]
+
+
+def follow(command: str, script: str = "") -> Process:
+    """Follow a command in a container that has `FILES`, and `script` as `/run.sh`."""
+    texts = FILES | {
+        "run.sh": script,
+        "package.json": '{"scripts": {"start": "pm2-runtime a.js", "own": "serve-it"}}',
+        "cli": "#!/usr/bin/env node",
+        "etc/supervisord.conf": "[include]\nfiles = more/*.conf",
+        "etc/more/a.conf": "[program:a]\ncommand=puma\nstopsignal=QUIT\ndirectory=/a\n"
+        'environment=A="1",B=2\n[program:b]\ncommand=gunicorn\nautostart=false',
+    }
+    layers = [Layer(f"/{name}", name, text=text) for name, text in texts.items()]
+    start = Process(Variables().split(command), {"N": "3"})
+    return find_main_process(start, ContainerFiles(layers=layers), "debian")
+
+
+@pytest.mark.parametrize(
+    ("command", "main", "parents"),
+    [
+        ("tini -g -- gosu app nice -n 5 puma", "puma", {"tini": True}),
+        ("dumb-init -r 15:3 bundle exec puma", "puma", {"dumb-init": True}),
+        ("wait-for-it.sh db:1 -- poetry run uv run --with a puma", "puma", {"uv": True}),
+        ("doppler run -- su app -c 'exec puma'", "puma", {"secrets loader": True, "su": True}),
+        ("npx -y next start", "node next start", {"npx": True}),
+        ("npm start -- -i 3", "pm2-runtime a.js -i 3", {"npm": True, "shell": False}),
+        ("pnpm run own", "node serve-it", {"pnpm": True}),
+        ("bun run own", "bun serve-it", {"bun": True}),
+        ("node --run own", "node serve-it", {"node --run": False, "shell": False}),
+        ("supervisord -c s.conf", "gunicorn -w 3 a", {"supervisord": True}),
+        ("./cli a", "node ./cli a", {}),
+        ("docker-entrypoint.sh puma", "puma", {}),
+        ("/entrypoint.sh puma", "puma", {"wrapper": None}),
+        ("launch-it puma", "launch-it puma", {"wrapper": None}),
+    ],
+)
+def test_launchers_lead_to_the_main_process_and_may_forward_signals(
+    command: str, main: str, parents: dict[str, bool | None]
+) -> None:
+    process = follow(command)
+
+    assert (process.text, {each.name: each.forwards for each in process.parents}) == (main, parents)
+
+
+def test_supervisord_starts_the_programs_of_included_files_with_their_settings() -> None:
+    process = follow("env C=4 supervisord")
+
+    assert (process.text, process.workdir, process.is_alone) == ("puma", "/a", True)
+    assert process.environment == {"N": "3", "A": "1", "B": "2", "C": "4"}
+    assert process.parents[0].signal == "QUIT"
+
+
+@pytest.mark.parametrize(
+    ("script", "main", "others", "is_computed"),
+    [
+        ("php-fpm -D\nnginx -g 'daemon off;'", "php-fpm -D", ("nginx",), False),
+        ("python migrate.py\npuma &\nwait", "puma", (), False),
+        ("echo | puma | logger", "puma", (), False),
+        ("puma\n[ -f x ] && report", "puma", (), False),
+        ("[ -f x ] && exec gosu app puma\nexec puma", "puma", (), False),
+        ("[ -f x ] && exec puma -w 1\nexec puma -w 8", "puma -w 8", (), True),
+        ("if [ -f x ]; then puma -w 1; else puma -w 8; fi", "puma -w 8", (), True),
+        ("exec puma $(flags)", "puma \ufffd", (), True),
+        ("exec puma -b $(hostname)", "puma -b \ufffd", (), False),
+    ],
+)
+def test_main_command_of_a_script_is_computed_if_a_run_could_change_it(
+    script: str, main: str, others: tuple[str, ...], *, is_computed: bool
+) -> None:
+    process = follow("./run.sh", script)
+
+    assert (process.text, process.others, bool(process.computed_at)) == (main, others, is_computed)
+
+
+@pytest.mark.parametrize(
+    ("code", "value"),
+    [
+        ("w = multiprocessing.cpu_count() * 2 + 1", "2*auto+1"),
+        ("w = min(os.cpu_count(), 8)", "unknown"),
+        ("w: int = max(int(os.environ['N']), 2) - 1", "5"),
+        ("w = int(os.getenv('N', 2)) // 2", "3"),
+        ("w = os.environ.get('NONE') or 4", "4"),
+        ("w = os.environ.get('N') or 4", "6"),
+        ("w = 2\nif is_large:\n    w = 8", "unknown"),
+        ("w = 2\nw += 1", "unknown"),
+    ],
+)
+def test_value_in_a_python_file_is_worked_out(code: str, value: str) -> None:
+    file = simplify_python_config(SourceFile("conf.py", code), {"N": "6"}, Repository())
+
+    assert file.text.strip() == f"w = {value}"

@@ -8,7 +8,11 @@ from pathlib import Path
 import pytest
 
 import netsim
+from netsim.importers.repository.dockerfile import Setting
+from netsim.importers.repository.processes import Process
+from netsim.importers.repository.stopping import find_exit_code, find_stop_behavior
 from netsim.importers.stack.programs import identify_service
+from netsim.scenario.programs import identify_program
 from netsim.scenario.schema.lifecycle import Image
 from tests.importers.repository.helpers import read_repository
 
@@ -75,3 +79,44 @@ def test_shell_replaces_itself_as_measured(row: dict, tmp_path: Path) -> None:
         )
         process = stack.services["web"].process
         assert (process.arguments[0], not process.parents) == ("uvicorn", row[shell])
+
+
+#: Whether each parent forwards the signal, and the one that it sends instead.
+PARENTS = dict.fromkeys(("tini", "npm", "pnpm"), (True, "")) | {
+    "shell": (False, ""),
+    "wrapper": (None, ""),
+    "supervisord": (True, "QUIT"),
+}
+
+
+@pytest.mark.parametrize(
+    ("parents", "signal", "has_handler", "stop", "exit_code"),
+    [
+        ("tini", "", True, None, 7),
+        ("", "", False, None, 7),
+        ("shell", "", True, ("ignores", "parent"), 7),
+        ("shell", "9", True, ("cuts", "signal"), 128 + 9),
+        ("tini shell", "", True, ("cuts", "parent"), 128 + 15),
+        ("tini", "int", False, ("cuts", "no_handler"), 128 + 2),
+        ("npm", "", False, ("cuts", "no_handler"), 1),
+        ("tini npm", "", False, ("cuts", "no_handler"), 128 + 15),
+        ("pnpm", "", True, None, 143),
+        ("", "SIGQUIT", True, ("cuts", "signal"), 7),  # That is Gunicorn's quick shutdown.
+        ("supervisord", "", True, ("cuts", "signal"), 0),
+        ("", "SIGUSR1", True, ("unknown", "signal"), 7),
+        ("wrapper", "", True, ("unknown", "parent"), 7),
+    ],
+)
+def test_stop_signal_goes_down_and_the_exit_code_up_through_the_parents(
+    parents: str, signal: str, stop: object, exit_code: int, *, has_handler: bool
+) -> None:
+    process = Process()
+    for name in parents.split():
+        forwards, sent = PARENTS[name]
+        process = process.below(name, forwards=forwards, signal=sent)
+    setting = Setting([signal], ("", 0)) if signal else None
+    program = identify_program("", software="gunicorn")
+
+    found = find_stop_behavior(process, program, setting, has_handler=has_handler)
+
+    assert (found and found[:2], find_exit_code(process, found, setting, 7)) == (stop, exit_code)

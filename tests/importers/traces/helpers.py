@@ -9,7 +9,9 @@ from pathlib import Path
 from typing import Any
 
 from netsim.importers.stack.importer import ImportedStack
+from netsim.importers.traces.application import TracedApplication, read_traces
 from netsim.importers.traces.importer import import_traces
+from netsim.importers.traces.naming import build_service_namer
 from tests.helpers import REPO_ROOT
 
 RECORDINGS = REPO_ROOT / "tests/data/traces"
@@ -17,9 +19,9 @@ INTERNAL, SERVER, CLIENT, PRODUCER, CONSUMER = range(1, 6)
 Node = dict[str, Any]
 
 
-def import_files(*paths: Path, base: ImportedStack | None = None) -> ImportedStack:
+def import_files(*paths: Path, base: ImportedStack | None = None, **options: Any) -> ImportedStack:
     """Import traces, with the codes of the notes in place of their text."""
-    return import_traces(paths, base, render=lambda message: message.code)
+    return import_traces(paths, base, render=lambda message: message.code, **options)
 
 
 @cache
@@ -54,6 +56,29 @@ def server(service: str, route: str, times_ms: tuple[float, float], *children: N
     return span(SERVER, f"GET {route}", times_ms, *children, **keys)
 
 
+def get(target: str, times_ms: tuple[float, float], **keys: object) -> Node:
+    """Describe a call to a target such as `api/items`, with its server span."""
+    service, _, route = target.partition("/")
+    callee = server(service, f"/{route}", times_ms)
+    return span(CLIENT, "GET", times_ms, callee, http_url=f"http://{target}", **keys)
+
+
+def query(times_ms: tuple[float, float], *children: Node, **keys: object) -> Node:
+    """Describe a query to MySQL."""
+    return span(CLIENT, "SELECT", times_ms, *children, **{"db_system": "mysql", **keys})
+
+
+def queue_calls(count: int) -> Node:
+    """Describe a request whose calls keep five workers in two containers busy, while some wait."""
+    calls = []
+    for number in range(5 + count):
+        start_ms = 10 * (number // 5) + number % 5
+        times_ms = start_ms, start_ms + 10
+        callee = span(SERVER, "GET /a", times_ms, service="api", container_id=number % 2)
+        calls.append(span(CLIENT, "GET", (0, times_ms[1]), callee))
+    return server("web", "/", (0, 90), *calls)
+
+
 def write_traces(path: Path, roots: list[Node]) -> Path:
     """Write one trace for each root as OTLP JSON lines. The traces start one second apart."""
     ids = count(1)
@@ -66,7 +91,7 @@ def write_traces(path: Path, roots: list[Node]) -> Path:
         fields = {
             "traceId": f"{trace:032x}",
             "spanId": span_id,
-            "parentSpanId": parent_id,
+            "parentSpanId": keys.pop("parent", parent_id),
             "name": node["name"],
             "kind": node["kind"],
             "traceState": keys.pop("state", ""),
@@ -91,3 +116,8 @@ def write_traces(path: Path, roots: list[Node]) -> Path:
     ]
     path.write_text("".join(reversed(lines)))
     return path
+
+
+def read_roots(folder: Path, roots: list[Node]) -> TracedApplication:
+    """Analyze one trace for each root, without building a scenario."""
+    return read_traces([write_traces(folder / "traces.jsonl", roots)], build_service_namer(None))

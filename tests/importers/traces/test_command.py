@@ -33,7 +33,6 @@ def write_shop_traces(path: Path) -> Path:
     return write_traces(path, [server("storefront", "/", (0, 10), query, cart, ads)] * 3)
 
 
-@pytest.mark.slow
 def test_traces_replace_the_calls_of_a_stack_and_keep_its_proxy(tmp_path: Path) -> None:
     (stack := tmp_path / "stack.yml").write_text(STACK)
     traces = write_shop_traces(tmp_path / "traces.jsonl")
@@ -50,6 +49,8 @@ def test_traces_replace_the_calls_of_a_stack_and_keep_its_proxy(tmp_path: Path) 
     assert str(scenario.load["users"].to) == "proxy:80"
     assert "rate: 40/s" in out.read_text()
     assert set(scenario.services["cart"].networks) == {"other", "traced"}
+    assert set(scenario.services["ads"].networks) == {"traced"}
+    assert set(scenario.services["db"].networks) == {"private"}
 
 
 @pytest.mark.slow

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from pathlib import Path
 
 import pytest
 
 from netsim.analysis.loading import loads
 from netsim.importers.stack.importer import ImportedStack, import_stack
-from netsim.importers.traces.routes import normalize_route_template
+from netsim.importers.traces.requests import Endpoint
+from netsim.importers.traces.routes import RouteInference, normalize_route_template
 from tests.importers.traces.helpers import (
     CLIENT,
     CONSUMER,
@@ -17,8 +19,11 @@ from tests.importers.traces.helpers import (
     SERVER,
     Node,
     count_calls,
+    get,
     get_route,
     import_files,
+    query,
+    read_roots,
     server,
     span,
     write_traces,
@@ -31,17 +36,6 @@ def import_roots(tmp_path: Path, roots: list[Node]) -> ImportedStack:
     return imported
 
 
-def get(target: str, times_ms: tuple[float, float], **keys: object) -> Node:
-    service, _, route = target.partition("/")
-    callee = server(service, f"/{route}", times_ms)
-    return span(CLIENT, "GET", times_ms, callee, http_url=f"http://{target}", **keys)
-
-
-def query(times_ms: tuple[float, float], *children: Node, **keys: object) -> Node:
-    return span(CLIENT, "SELECT", times_ms, *children, **{"db_system": "mysql", **keys})
-
-
-@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(
     ("children", "expected"),
     [
@@ -79,12 +73,50 @@ def query(times_ms: tuple[float, float], *children: Node, **keys: object) -> Nod
             {"mysql": 1, "mysql-2": 1},
             id="two databases",
         ),
+        pytest.param(
+            [query((1, 4), scope="orm"), query((2, 3), scope="driver")],
+            {"mysql": 1},
+            id="instrumented twice",
+        ),
+        pytest.param(
+            [query(ms, db_operation="pipeline") for ms in ((1, 3), (2, 4), (3, 5), (6, 7))],
+            {"mysql": 2},
+            id="two pipelines",
+        ),
+        pytest.param(
+            [query((1, 2), failed=1), query((3, 4), http_resend__count=1)],
+            {"mysql": 1},
+            id="marked retry",
+        ),
+        pytest.param([query((1, 2), failed=1), query((3, 4))], {"mysql": 2}, id="next query"),
+        pytest.param(
+            [get("api/a", (1, 4), failed=1), get("api/a", (2, 5))], {"api/a": 2}, id="overlap"
+        ),
+        pytest.param(
+            [get("api/a", (1, 2), http_status__code=404, failed=1), get("api/a", (3, 4))],
+            {"api/a": 2},
+            id="404 is not retried",
+        ),
+        pytest.param(
+            [span(CLIENT, "pg.connect", (1, 4), query((2, 3)))], {}, id="connection setup"
+        ),
+        pytest.param(
+            [
+                query((1, 2), peer_service="orders", server_address="db"),
+                query((3, 4), service="kv"),
+            ],
+            {"orders": 1, "kv": 1},
+            id="named databases",
+        ),
     ],
 )
 def test_spans_are_counted_as_calls(tmp_path: Path, children: list[Node], expected: object) -> None:
-    imported = import_roots(tmp_path, [server("web", "/", (0, 10), *children)])
+    app = read_roots(tmp_path, [server("web", "/", (0, 10), *children)])
 
-    assert count_calls(imported)["web/"] == expected
+    counts: Counter[str] = Counter()
+    for ((to, is_traced, _), _), totals in app.routes[Endpoint("web", "/", "GET")].steps.items():
+        counts[to.service + to.route * is_traced] += totals.call_count
+    assert counts == expected
 
 
 def test_repeated_spans_count_once(tmp_path: Path) -> None:
@@ -207,3 +239,20 @@ def test_repetition_of_an_optional_call_is_a_share_of_the_requests_with_it(tmp_p
     (group,) = get_route(imported, "web", "/a")["calls"]
     assert group["share"] == "50%"
     assert [each.get("share") for each in group["calls"]] == [None, "50%"]
+
+
+@pytest.mark.parametrize(
+    ("prefix", "count", "is_variable"),
+    [("/shop", 12, False), ("/shop", 13, True), ("", 40, False), ("", 41, True)],
+)
+def test_segment_with_many_values_is_a_variable_except_for_frequent_ones(
+    prefix: str, count: int, *, is_variable: bool
+) -> None:
+    routes = RouteInference()
+    requests = {"x" * n: 3 for n in range(1, count - 1)} | {"some": 29, "me": 30}
+    for name in Counter(requests).elements():
+        routes.observe(f"{prefix}/{name}")
+
+    found = [routes.find_route(f"{prefix}/{name}") for name in ("some", "me")]
+
+    assert found == [prefix + ("/{id}" if is_variable else "/some"), f"{prefix}/me"]
