@@ -6,14 +6,18 @@ import json
 import os
 import re
 from pathlib import Path
+from unittest.mock import patch
 
 import jsonschema
 import pytest
 import yaml
 
 import netsim
+from netsim.importers.live.recording import read_recording
+from tests.analysis.sample_results import make_verification
 from tests.cli.helpers import invoke, invoke_json
 from tests.helpers import REPO_ROOT
+from tests.importers.live.made_up import build_swarm
 
 #: Constant arrivals of 10 ms requests make the single core 80% busy at just under 80 req/s.
 ONE_CORE = """netsim: 1
@@ -180,3 +184,48 @@ def test_init_does_not_overwrite_a_file() -> None:
     invoke("init one.yaml")
 
     assert Path("one.yaml").read_text() == ONE_CORE
+
+
+def test_import_applies_its_options_and_overwrites_only_its_own_files() -> None:
+    Path("stack.yml").write_text(
+        "services: {web: {image: a/web, ports: ['80:80'], deploy: {replicas: $N}}}"
+    )
+    Path("values.env").write_text("N=6")
+    command = "import stack.yml --env-file values.env --nodes 5x4 --managers 3 --cpu web=9ms -q"
+
+    invoke(f"{command} --load 40/s -o new.yaml")
+    refused = invoke(f"{command} -o one.yaml")
+
+    scenario = netsim.load("new.yaml")
+    web = scenario.services["web"]
+    assert (web.replicas, web.work.cpu.mean) == (6, 9 * 10**9)
+    assert [(group.role, group.count) for group in scenario.nodes.values()] == [
+        ("manager", 3),
+        ("worker", 2),
+    ]
+    assert [load.rate.peak_per_s for load in scenario.load.values()] == [40]
+    assert (refused.exit_code, Path("one.yaml").read_text()) == (2, ONE_CORE)
+
+
+def test_sweep_without_a_valid_point_exits_3() -> None:
+    assert invoke("sweep invalid.yaml -q").exit_code == 3
+
+
+@pytest.mark.parametrize(("tolerance", "exit_code"), [(0.2, 99), (20, 0)])
+def test_exit_code_of_verify_follows_its_mismatches(tolerance: float, exit_code: int) -> None:
+    verification = make_verification().model_copy(update={"tolerance": tolerance})
+
+    with (
+        patch("netsim.importers.live.recording.read_recording"),
+        patch("netsim.analysis.verify.verify", return_value=verification),
+    ):
+        assert invoke("verify one.yaml --against friday -q").exit_code == exit_code
+
+
+@pytest.mark.parametrize("option", ["", "--hide-names"])
+def test_record_hides_names_on_request(option: str) -> None:
+    with patch("netsim.importers.live.docker_client.record_swarm") as record:
+        record.return_value = build_swarm({"payroll": 0.5})
+        invoke(f"record friday {option}")
+
+    assert list(read_recording("friday").swarm.services) == ["service-1" if option else "payroll"]
