@@ -100,6 +100,11 @@ EXACT = {
         "node-1/cpu_credits",
         40,
     ),
+    "blocking queue": (
+        QUEUE | {"more": "queues: {jobs: {at: broker, size: 5}}"},
+        "db.1/workers",
+        20,
+    ),
     "conntrack": ({}, "node-1/conntrack", CONNTRACK_RPS),
 }
 
@@ -435,3 +440,43 @@ def test_links_between_switches_saturate_as_spine_and_wan() -> None:
     found = find_saturations(model, model)
 
     assert [found["link", x].factor for x in ("wan", "spine")] == pytest.approx([5, 10], rel=0.03)
+
+
+def test_choice_of_services_bounds_nothing_because_either_can_take_the_calls() -> None:
+    keys = {"web": "calls: [{to: [db, spare]}]", "services": "spare: {}"}
+
+    demand = compute_demand(build_model(load(keys)))
+
+    assert not {each.name for each in demand.limiting} & {"db.1/workers"}
+
+
+def test_cpu_time_before_a_cancellation_still_bounds_the_load() -> None:
+    keys = {
+        "web": "work: {cpu: 100ms, cancel_on_disconnect: true}",
+        "load": "rate: 9/s, timeout: 2s",
+    }
+
+    assert get_max_rps(compute_demand(build_model(load(keys)))) == pytest.approx(8 / 0.1)
+
+
+def test_burstable_nic_counts_with_its_baseline() -> None:
+    nic = "nic: {rate: 1Gbit, burst: {baseline: 40Mbit, credit: 1GB}}"
+
+    used = compute_utilizations({"node": nic, "load": "rate: 10/s, response_size: 100kB"})
+
+    assert used["node-1/eth0.tx"] == pytest.approx(8 * 1.1 / 40, rel=0.02)
+
+
+def test_wan_delay_counts_the_crossings_in_both_directions() -> None:
+    """Both services have a third of their tasks at the far site, so 4 of 9 calls cross the WAN."""
+    keys = {
+        "node": "count: 3, labels: {site: [near, near, far]}",
+        "web": "mode: global",
+        "db": "mode: global",
+        "more": "fabric: {wan: {rate: 1Gbit, latency: 45ms}}",
+    }
+    inside = {"load.users": "{from: web, to: db, rate: 10/s, connection: {pool: 9}}"}
+
+    demand = compute_demand(build_model(loads(TEMPLATE % (DEFAULTS | keys), overrides=inside)))
+
+    assert demand.response_time_s["users"] == pytest.approx(4 / 9 * 2 * 0.045, rel=0.02)

@@ -102,3 +102,32 @@ def test_zone_with_most_tasks_of_a_service_is_exposed_without_an_outage() -> Non
 
     assert (exposed.service, exposed.lost, exposed.tasks) == ("web", 3, 5)
     assert find_exposed_placement(model, zones, only_outages=True) is None
+
+
+def test_unlucky_task_adds_its_extra_cpu_time_to_that_of_its_node() -> None:
+    """Each of four nodes has a quarter of 4 CPUs of work. The unlucky task gets three quarters."""
+    text = (CALLERS % "connection: {pool: 2}").replace("io_wait: 20ms, workers: 1", "cpu: 40ms")
+
+    shared = find_shared_task(build(text.replace("cores: 8", "count: 4, cores: 5")))
+
+    assert shared.utilization == pytest.approx(3 / 5, rel=0.02)
+
+
+@pytest.mark.parametrize(
+    ("scheduler", "connection", "choices"),
+    [
+        ("mh", "{pool: 2, streams: 9}", 4),
+        ("rr", "{pool: 2, streams: 9}", None),
+        ("mh", "{pool: 2}", None),
+    ],
+)
+def test_behind_a_vip_only_channels_with_a_hashing_scheduler_can_meet(
+    scheduler: str, connection: str, choices: int | None
+) -> None:
+    text = (CALLERS % f"connection: {connection}").replace("tasks.api", "api")
+
+    shared = find_shared_task(
+        build(text.replace("api: {", f"api: {{ipvs: {{scheduler: {scheduler}}}, "))
+    )
+
+    assert (shared and shared.choices) == choices

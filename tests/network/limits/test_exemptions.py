@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.network.limits.edges import ONE_NODE, amounts, find, managers, used
+from netsim.network.limits import check_limits
+from tests.network.limits.edges import ONE_NODE, amounts, build, find, managers, used
 
 USERS = "load: {users: {from: outside, to: 'web:80', rate: 9/s}}\n"
 
@@ -87,3 +88,47 @@ def test_proxy_that_discovers_the_tasks_has_a_channel_to_each(keys: str, count: 
     text = call_api(f"connection: {{streams: 9}}, {keys}", "").replace("to: api", "to: tasks.api")
 
     assert len(find(text, "uneven-balancing")) == count
+
+
+def test_global_update_is_stuck_if_any_one_node_lacks_room() -> None:
+    text = """nodes: {big: {role: manager, cores: 8}, small: {cores: 4}}
+services:
+  web: {mode: global, resources: {reservations: {cpus: 3}}, update_config: {order: start-first}}
+"""
+
+    assert amounts(text, "update-stuck") == [(3, 2, "exceeded")]
+
+
+@pytest.mark.parametrize(("members", "count"), [("", 2), ("members: [a, b]", 0)])
+def test_member_of_a_replica_set_may_be_pinned_to_its_node(members: str, count: int) -> None:
+    pinned = "{replicas: 2, placement: {constraints: [node.hostname == m-%d]}}"
+    text = f"{managers(3)}services: {{a: {pinned % 1}, b: {pinned % 2}}}\n"
+    text += members and f"replica_sets: {{db: {{{members}, failover: 5s}}}}"
+
+    limits = [each for each in check_limits(build(text)) if each.path.startswith("services.")]
+
+    assert len({each.path.split(".")[1] for each in limits if "single-point" in each.id}) == count
+
+
+def test_sessions_count_only_against_the_limit_of_their_own_server() -> None:
+    text = """services:
+  chat: {ports: ['80:80'], work: {connections: 500}}
+  feed: {ports: ['81:80'], work: {connections: 500}}
+load:
+  talk: {from: outside, to: 'chat:80', sessions: 300}
+  read: {from: outside, to: 'feed:81', sessions: 70}
+"""
+
+    assert sorted(used(ONE_NODE + text, "connections")) == [70, 300]
+
+
+@pytest.mark.parametrize(
+    ("keys", "count"), [("replicas: 2", 1), ("mode: replicated-job, image: {job_duration: 1m}", 0)]
+)
+def test_only_servers_are_at_risk_from_an_update_that_ignores_failures(
+    keys: str, count: int
+) -> None:
+    update = "update_config: {order: start-first, failure_action: continue}"
+    text = f"services: {{web: {{{keys}, healthcheck: {{interval: 5s}}, {update}}}}}"
+
+    assert len(find(ONE_NODE + text, "update-ignores-failures")) == count

@@ -331,3 +331,14 @@ def test_unknown_scheduler_is_rejected_with_the_nearest_name(text: str) -> None:
     (problem,) = error.value.problems
     assert problem.path.endswith("web.ipvs.scheduler")
     assert "wlc" in problem.help
+
+
+def test_containers_on_different_nodes_can_have_the_same_address_on_a_bridge() -> None:
+    fixed = "networks: {lan: {ipv4_address: 10.7.0.9}}"
+    text = f"""networks: {{lan: {{driver: bridge, subnet: 10.7.0.0/24}}}}
+containers: {{a: {{node: m-1, {fixed}}}, b: {{node: m-2, {fixed}}}}}
+"""
+
+    containers = build(managers(2) + text).containers.values()
+
+    assert [each.addresses["lan"] for each in containers] == ["10.7.0.9"] * 2

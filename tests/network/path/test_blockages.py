@@ -6,6 +6,7 @@ import pytest
 
 from netsim.network.path.blockages import list_traffic_blockages
 from netsim.network.path.unreachable_tasks import list_unreachable_tasks
+from netsim.network.traffic import DropRule, TrafficKind
 from tests.network.limits.edges import build
 
 #: The caller is on `edge-1`, and api has a task on each of the three nodes.
@@ -85,3 +86,12 @@ def test_tasks_on_a_node_that_the_swarm_abandons_do_not_stay_unreachable() -> No
     rules = (f"{{at: 1s, block: back-1, traffic: {kind}}}" for kind in ("vxlan", "gossip"))
 
     assert list_unreachable_tasks(build(format_swarm(more=f"faults: [{', '.join(rules)}]"))) == []
+
+
+def test_checksum_bug_is_repaired_by_turning_off_only_that_offload() -> None:
+    nic = "nic: {vxlan_checksum_bug: true, offloads: [gro, tx-checksum]}"
+
+    (blockage,) = list_traffic_blockages(build(format_swarm(back=nic)))
+
+    assert blockage.repairs[0].values == {("nodes", "back", "nic", "offloads"): ("gro",)}
+    assert blockage.rules == [DropRule(TrafficKind.VXLAN, frozenset({1, 2}), frozenset({0, 1, 2}))]

@@ -7,6 +7,7 @@ from contextlib import nullcontext
 import pytest
 
 from netsim.network.devices.vpn import VPN_STAGE
+from netsim.network.linux.cpu_speed import STAGES_WITHOUT_CPU_TIME
 from netsim.network.linux.flow_hash import HashInput
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.network.path.routes import build_request_packet_path
@@ -110,3 +111,60 @@ def test_vlan_is_reachable_from_outside_only_through_its_gateway(
 
     with nullcontext() if is_reachable else pytest.raises(UnreachableError):
         determine_how_target_is_reached(model, "outside", Target.parse("b"))
+
+
+def test_cpu_model_scales_each_cost_of_a_stage_but_no_wait() -> None:
+    usual, slow = (
+        build(managers(1, keys)).nodes["m-1"].profile for keys in ("", "cpu_model: cortex-a72")
+    )
+
+    for name, cost in usual.stages.items():
+        factor = 1 if name in STAGES_WITHOUT_CPU_TIME else 1 / 0.32
+        for field in (
+            "fixed_ps",
+            "per_packet_ps",
+            "per_byte_fs",
+            "cold_start_ps",
+            "split_write_ps",
+        ):
+            expected = factor * getattr(cost, field)
+            assert getattr(slow.cost(name), field) == pytest.approx(expected, abs=1), name
+    assert "irq.moderation" in STAGES_WITHOUT_CPU_TIME
+
+
+def test_vpn_takes_whole_buffers_unless_they_are_in_a_tunnel() -> None:
+    plain, tunneled = (
+        find_stage(build_path(network=name, more="underlay: {vpn: wireguard-go}"), VPN_STAGE)
+        for name in ("host", "ov")
+    )
+
+    assert plain.fixed_ps > tunneled.fixed_ps == 0
+    assert tunneled.per_packet_ps == plain.fixed_ps + plain.per_packet_ps
+
+
+def test_small_mtu_of_the_callers_bridge_limits_segments_to_a_published_port() -> None:
+    text = """networks: {small: {driver: bridge, mtu: 1300}}
+containers: {a: {node: m-1, networks: [small]}, b: {node: m-2, ports: ['81:80']}}
+"""
+    model = build(managers(2) + text)
+    reach = determine_how_target_is_reached(model, "a", Target.parse("m-2:81"))
+
+    assert build_request_packet_path(model, reach, "a", "b", None).mss_bytes == 1300 - 52
+
+
+@pytest.mark.parametrize(
+    ("keys", "candidates"),
+    [("networks: [ip]", ("a", "b")), ("networks: [host], ports: ['80:80']", ("a",))],
+)
+def test_own_address_is_reachable_on_any_node_but_a_port_only_on_entry_nodes(
+    keys: str, candidates: tuple[str, ...]
+) -> None:
+    text = f"""networks: {{ip: {{driver: ipvlan, parent: eth0}}}}
+outside: {{load_balancer: {{nodes: [m-1]}}}}
+containers: {{a: {{node: m-1, {keys}}}, b: {{node: m-2, {keys}}}}}
+"""
+    model = build(managers(2) + text)
+
+    found = (determine_how_target_is_reached(model, "outside", Target.parse(x)) for x in "ab")
+
+    assert sum((each.candidates for each in found), ()) == candidates

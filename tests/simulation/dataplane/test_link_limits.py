@@ -184,3 +184,21 @@ def test_port_keeps_the_head_of_a_window_that_overflows_it(
     assert (log.outcome.tolist(), port.drops > 0) == ([0, 0, 0], has_drops)
     assert 3 * 10 * 1538 <= port.bytes_sent < 3 * 12 * 1538
     assert all(1.2e9 < each < 20e9 for each in log.finish_ps - log.start_ps)
+
+
+@pytest.mark.parametrize(("congestion", "low", "high"), [("bbr", 0.7, 1), ("cubic", 0.1, 0.55)])
+def test_only_bbr_fills_a_link_with_random_loss(
+    congestion: str, low: float, high: float, tmp_path: Path
+) -> None:
+    """The path holds 32 packets. At 2% loss, Mathis's formula gives a window of about 9."""
+    settings = FROM_OUTSIDE | {
+        "duration": "2s",
+        "outside": {"rtt": "20ms", "rate": "20Mbit", "loss": "2%"},
+        "load.copy.connection": {"pool": 1, "congestion": congestion},
+    }
+
+    record = simulate_with_log(load_scenario_text(TRANSFER, tmp_path, settings))
+
+    assert (
+        low < record.workloads["copy"].goodput_bytes_in_period / (2 * 2.5e6 * 1448 / 1538) <= high
+    )

@@ -28,7 +28,6 @@ HERE = Path(__file__).parent
 TRACE_DIR = HERE.parents[2] / "data" / "ipvs"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "choices"),
     [

@@ -398,3 +398,17 @@ def test_each_service_that_runs_out_of_memory_is_its_own_event() -> None:
     lab = ExactSwarm(f"services: {{a: {greedy}, b: {greedy}}}").run(12)
     events = sorted((each.verb, each.target) for each in lab.swarm.failovers.records)
     assert events == [("oom_kill", "a"), ("oom_kill", "b")]
+
+
+def test_health_checks_rest_while_dockerd_hangs() -> None:
+    """Without the hang, the second failed check would come before 5 s."""
+    lab = ExactSwarm(
+        web(ON_WORKER_1, "healthcheck: {interval: 2s, retries: 2}"),
+        faults("at: 0s, unhealthy: web.1", "at: 500ms, pause_daemon: worker-1, for: 6s"),
+    )
+    (unhealthy_s,) = lab.run(12).times_s("unhealthy")
+    assert 6.5 + 2 <= unhealthy_s <= 6.5 + 2 * 2
+
+
+def test_task_with_a_cpu_limit_above_its_nodes_cores_is_rejected_for_that_reason() -> None:
+    assert get_cause(start("resources: {limits: {cpus: 5}}").run(2)).code == "cpu_limit"

@@ -501,3 +501,57 @@ def test_degradation_of_an_external_service_reaches_each_of_its_addresses() -> N
         faults("at: 1s, degrade_task: pay, errors: 30%"),
     )
     assert len({each.subject for each in lab.run(2).sent(CommandKind.TASK_DEGRADED)}) == 2
+
+
+@pytest.mark.parametrize(
+    ("fault", "recovered_s"),
+    [
+        ("link_down: b/spine-1", 0.5),
+        ("link_down: b/spine-1, for: 3s", 0.5),
+        ("link_down: b/spine-1, for: 200ms", 0.2),
+        ("link_down: b/spine-1, for: 3s, silent: true", 3),
+        ("cut: [worker-1, worker-2], for: 3s", 3),
+    ],
+)
+def test_fault_that_isolates_no_node_is_over_when_it_ends_or_routes_avoid_it(fault, recovered_s):
+    lab = ExactSwarm(TWO_RACKS, faults(f"at: 1s, {fault}"), gossip=True).run(9)
+    assert lab.swarm.failovers.records[0].fault_ended_at_ps == ps(1 + recovered_s)
+    assert lab.milestone_s("recovered_s")[0] >= recovered_s
+
+
+def test_rack_avoids_all_of_its_failed_uplinks() -> None:
+    events = faults("at: 1s, link_down: b/spine-1", "at: 1s, link_down: b/spine-3")
+    lab = ExactSwarm(TWO_RACKS.replace("spines: 2", "spines: 3"), events).run(2)
+    assert lab.swarm.underlay.unused_spine_masks.tolist() == [0, 0b101]
+
+
+def test_loss_on_the_uplinks_of_a_rack_spares_the_other_racks() -> None:
+    racks = TWO_RACKS.replace("[a, b]", "[b, c]")
+    lab = ExactSwarm(racks, faults(*(f"at: 1s, link: b/spine-{n}, loss: 30%" for n in (1, 2))))
+    get_loss_rate = lab.run(2).swarm.underlay.get_loss_rate
+    assert [get_loss_rate(0, node, 1) for node in (1, 2)] == pytest.approx([0.3, 0])
+
+
+@pytest.mark.parametrize(("target", "event"), [("worker-1", "crash"), ("web", "kill_task")])
+def test_each_random_failure_is_an_event_of_its_own(target, event) -> None:
+    repair = ", mttr: 1h" if event == "crash" else ""
+    lab = ExactSwarm(
+        web(),
+        faults(f"at: 1s, random: {target}, mtbf: 2s{repair}"),
+        draws={"mtbf": DRAW_OF_THE_MEAN},
+    )
+    assert [(x.verb, x.at_ps) for x in lab.run(4).swarm.failovers.records] == [(event, ps(3))]
+
+
+@pytest.mark.parametrize(("options", "failed"), [("", set()), (", for: 30s", {1})])
+def test_only_a_long_restart_of_the_vpn_fails_its_node(options, failed) -> None:
+    lab = ExactSwarm(
+        "underlay: {vpn: wireguard}", faults(f"at: 1s, restart_vpn: worker-1{options}")
+    )
+    assert get_failed_nodes(lab.run(2)) == [failed]
+    assert lab.swarm.failovers.records[0].blocked_traffic_cause is None
+
+
+def test_promotion_of_a_manager_does_not_demote_it() -> None:
+    lab = ExactSwarm(operations("at: 1s, promote: manager-2"), managers=3).run(3)
+    assert list(lab.swarm.raft.peers) == [0, 1, 2]
