@@ -62,7 +62,7 @@ def test_single_flow_uses_one_link_of_bond(tmp_path: Path) -> None:
     assert sorted(used)[:3] == [0, 0, 0]
 
 
-@pytest.mark.slow
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(("mode", "share"), [("balance", 0.5), ("active-backup", 1.0)])
 def test_link_failure_delays_connections_until_next_miimon_check(
     tmp_path: Path, mode: str, share: float

@@ -36,7 +36,7 @@ def test_each_source_reaches_what_it_did_on_real_daemons(row: Row) -> None:
     assert_agreement(predict.compare_pairs(row))
 
 
-@pytest.mark.slow
+@pytest.mark.sample("topologies-1")
 @pytest.mark.parametrize("row", [each for each in TOPOLOGIES if each.values[0].get("kept")])
 def test_connect_and_disconnect_break_the_same_connections(row: Row) -> None:
     assert_agreement(predict.compare_kept_connections(row))
@@ -47,7 +47,7 @@ def test_check_rejects_the_subnets_on_which_tasks_did_not_start(row: Row) -> Non
     assert_agreement(predict.compare_subnets(row))
 
 
-@pytest.mark.sample(every=12)
+@pytest.mark.sample("transfers-2", every=12)
 @pytest.mark.parametrize("row", list_rows("transfers"))
 def test_the_same_transfers_hang_on_a_small_mtu(row: Row) -> None:
     assert_agreement([predict.compare_transfer(row)])

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers import load_scenario_text, simulate_with_log
+from tests.helpers import SECOND_PS, load_scenario_text, simulate_with_log
 from tests.simulation.dataplane.planes import count_outcomes
 
 PAIR = """netsim: 1
@@ -85,3 +85,49 @@ def test_source_hash_sends_each_client_to_one_entry_node(
     resources = simulate_with_log(load_scenario_text(MESH, tmp_path, settings)).resources
 
     assert sum(resources[f"switch/m-{k}"].arrived > 0 for k in (1, 2, 3)) == nodes
+
+
+REMOVED_VIP = """netsim: 1
+duration: 18s
+warmup: 1s
+nodes: {m: {role: manager}}
+networks: {net: {}}
+services: {app: {networks: [net]}, db: {networks: [net], image: {shutdown_time: 0s}}}
+operations: [{at: 0s, scale: {db: 0}}]
+load: {x: {from: app, to: db, rate: {constant: 2/s}, connection: new, dns: {cache: true}}}
+"""
+
+
+def test_connects_to_a_removed_vip_hang_until_arp_fails_and_then_fail_every_3_s(
+    tmp_path: Path,
+) -> None:
+    """The VIP goes at 3 to 4 s. Its neighbor entry lasts 8 s, and each round of ARP takes 3 s."""
+    log = simulate_with_log(load_scenario_text(REMOVED_VIP, tmp_path)).workloads["x"].log
+
+    ends_s = sorted({round(each / SECOND_PS, 1) for each in log.finish_ps[log.start_ps > 5e12]})
+
+    assert 3 + 8 + 3 <= ends_s[0] <= 4 + 8 + 3
+    assert ends_s[:3] == pytest.approx([ends_s[0] + 3 * k for k in range(3)])
+    assert count_outcomes(log).keys() == {"completed", "no_backend"}
+
+
+def test_udp_flow_that_began_before_its_service_had_a_task_never_reaches_one(
+    tmp_path: Path,
+) -> None:
+    """Each datagram refreshes the conntrack entry that has no NAT (moby#35135)."""
+    flow = "from: outside, to: 'logs:514', rate: {constant: 5/s}, datagram: 99B"
+    text = f"""netsim: 1
+duration: 5s
+warmup: 0s
+nodes: {{m: {{role: manager}}}}
+services: {{logs: {{replicas: 0, ports: ['514:514/udp']}}}}
+operations: [{{at: 1s, scale: {{logs: 1}}}}]
+load: {{early: {{{flow}}}, late: {{{flow}, start: 3s}}}}
+"""
+
+    workloads = simulate_with_log(load_scenario_text(text, tmp_path)).workloads
+
+    assert [set(count_outcomes(workloads[x].log)) for x in ("early", "late")] == [
+        {"no_backend"},
+        {"completed"},
+    ]
