@@ -53,12 +53,10 @@ def test_a_cached_address_is_silent_while_gossip_has_dropped_its_node() -> None:
     assert 100 < max(failure.counts) < 720
 
 
-@pytest.mark.slow
 def test_a_task_still_answers_a_dropped_caller_that_it_knows() -> None:
     assert not find_missing_entries(CALLER_DROPPED)
 
 
-@pytest.mark.slow
 def test_a_task_cannot_answer_a_dropped_caller_that_starts_later() -> None:
     faults = "[{block: worker-1, traffic: gossip}]"
     failures = find_missing_entries({"faults": faults, "load.calls.start": "8s"})

@@ -11,7 +11,7 @@ from netsim.network.build import build_model
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology
-from tests.helpers import SECOND_PS, load_scenario_text
+from tests.helpers import SECOND_PS, load_scenario_text, simulate_with_log
 from tests.simulation.dataplane.late_tasks import create_task_like
 
 SCENARIO = """netsim: 1
@@ -127,3 +127,22 @@ def test_dockerd_cpu_time_is_separate_from_workload(tmp_path: Path) -> None:
     )
     (saturated,) = sample_cpu_at(text, tmp_path, 1050, with_dockerd=True)
     assert saturated[WORKER, RUNNABLE] == 7
+
+
+@pytest.mark.parametrize(("users", "speed"), [(2, 1), (8, 0.6)])
+def test_threads_slow_down_only_when_their_smt_siblings_are_busy(
+    users: int, speed: float, tmp_path: Path
+) -> None:
+    text = f"""netsim: 1
+duration: 600ms
+warmup: 100ms
+nodes: {{m: {{role: manager, cores: 4, smt: 0.6, profile: zero.yaml}}}}
+outside: {{rtt: 10us}}
+services: {{web: {{ports: ['80:80'], work: {{cpu: 10ms}}}}}}
+load: {{x: {{from: outside, to: 'web:80', users: {users}, connection: {{pool: {users}}}}}}}
+"""
+
+    log = simulate_with_log(load_scenario_text(text, tmp_path)).workloads["x"].log
+
+    # Each user has one request in progress at either end of the run.
+    assert len(log.outcome) == pytest.approx(min(users, 4) * speed * 0.6 / 0.01, abs=users)

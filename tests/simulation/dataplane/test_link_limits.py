@@ -145,6 +145,7 @@ FROM_OUTSIDE = {"load.copy.from": "outside", "load.copy.to": "web:80"}
     ("settings", "bytes_per_s"),
     [
         ({"nodes.m.nic.pps": "5000/s"}, 5000 * 1448),
+        ({"nodes.m.nic.flow_rate": "80Mbit"}, 1e7 * 1448 / 1538),
         ({"outside.rate": "40Mbit", "outside.buffer": "30kB"} | FROM_OUTSIDE, 5e6 * 1448 / 1538),
     ],
 )
@@ -153,8 +154,9 @@ def test_bulk_transfer_fills_the_tightest_limit(
 ) -> None:
     record = simulate_with_log(load_scenario_text(TRANSFER, tmp_path, settings))
 
-    # Slow start and the recovery from its losses take a few of the 400 round trips.
-    assert 0.9 < record.workloads["copy"].goodput_bytes_in_period / (0.4 * bytes_per_s) <= 1
+    # Slow start and the recovery from its losses take a few of the 400 round trips. A limit
+    # delays only what follows the first buffer, which is less than 1% of the data.
+    assert 0.9 < record.workloads["copy"].goodput_bytes_in_period / (0.4 * bytes_per_s) < 1.01
 
 
 DOWNLOADS = """netsim: 1

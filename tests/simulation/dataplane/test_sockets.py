@@ -180,7 +180,6 @@ def test_later_data_reveals_a_loss_and_waits_for_its_repair(established: Socket)
     assert [arguments[0] for arguments in established.arguments] == [OWNER, OWNER + 1]
 
 
-@pytest.mark.slow
 def test_lossy_link_delivers_each_message_once_and_in_order(established: Socket) -> None:
     established.uplink.loss_probability = PROBABILITY_FIXED_POINT_SCALE // 10
     owners = list(range(OWNER, OWNER + 10))
