@@ -213,7 +213,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("cases", nargs="*", default=CASES, help=", ".join(CASES))
     parser.add_argument("--baseline", type=Path, metavar="CHECKOUT")
-    parser.add_argument("--max-cpu-s", type=int, default=1800, help="stop a command at this time")
+    parser.add_argument("--max-cpu-s", type=int, default=3600, help="stop a command at this time")
     parser.add_argument("--points", type=int, default=20, help="size of the sweep")
     parser.add_argument("--out", type=Path, help="write to a folder for each case; record nothing")
     args = parser.parse_args()

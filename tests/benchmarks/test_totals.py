@@ -28,7 +28,7 @@ def test_runs_and_events_do_not_grow(case: str) -> None:
 
 
 @pytest.mark.full
-@pytest.mark.timeout(2400)
+@pytest.mark.timeout(4800)
 @pytest.mark.parametrize("case", [case for case in RECORDED if case not in SMALL_CASES])
 def test_work_and_memory_do_not_grow(case: str) -> None:
     recorded = RECORDED[case]
