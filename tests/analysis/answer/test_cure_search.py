@@ -18,7 +18,7 @@ from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import message
 from netsim.results.schema.summary import Problem, Recommendation
 from tests.analysis.capacity.trials import judge, make_check, make_trial
-from tests.results.made_up import make_cause, make_model
+from tests.results.made_up import USERS, make_cause, make_model
 
 NO_CURE = message("summary.low_precision")
 UNTESTED = message("summary.rare_failure")
@@ -246,3 +246,139 @@ def test_final_placement_is_judged_from_80_percent_of_the_utilization_at_the_max
     )
 
     assert present_problems.FINAL_STATE.is_needed(answer) == is_judged
+
+
+@pytest.mark.parametrize(("margin", "cures"), [(-0.5, [(0,)]), (0.5, [])])
+def test_final_placement_that_misses_a_threshold_gets_a_forced_update(
+    margin: float, cures: list[tuple[int]]
+) -> None:
+    answer = start_answer()
+    state = judge(make_trial(make_model()), make_check(margin), make_check(0.5, "errors"))
+    answer.verdict = [state]
+
+    with mock.patch.multiple(
+        present_problems,
+        judge_final_state=lambda *_: state,
+        try_forced_update=lambda *_: make_fix("operations", goal="final_state"),
+    ):
+        present_problems.FINAL_STATE.run(answer)
+
+    assert [each.cures for each in answer.summary.problems] == cures
+    assert answer.summary.missed_in_final_state == tuple(state.missed)
+
+
+@pytest.mark.parametrize("is_helpful", [True, False])
+def test_retry_storm_takes_the_place_of_the_overload_that_it_causes(*, is_helpful: bool) -> None:
+    answer = start_answer()
+    answer.verdict = [mock.Mock(checks=[], metrics=mock.Mock(failovers=[mock.Mock()]))]
+    fix = make_fix("seed", before=None, after=None)
+
+    with mock.patch.multiple(
+        present_problems,
+        find_harmful_faults_and_operations=lambda _: {make_cause("overload"): 0},
+        may_have_retry_storm=lambda _: True,
+        find_retry_storm=lambda *_: (make_cause("retry_storm"), fix),
+        is_worth_recommending=lambda *_: is_helpful,
+    ):
+        present_problems.PRESENT_PROBLEMS.run(answer)
+
+    assert [each.code for each in answer.summary.causes] == ["retry_storm"]
+    assert [(x.cause, bool(x.cures)) for x in answer.summary.problems] == [
+        ("retry_storm", is_helpful)
+    ]
+
+
+@pytest.mark.parametrize(
+    ("goal", "sought"), [("thresholds", ["jobs_lost"]), ("final_state", ["not_ready", "jobs_lost"])]
+)
+def test_cure_of_the_verdict_covers_the_requests_of_all_events_but_not_their_jobs(
+    goal: str, sought: list[str]
+) -> None:
+    answer = start_answer()
+    answer.verdict = [mock.Mock(checks=[], metrics=mock.Mock(failovers=[mock.Mock()]))]
+    answer.update(recommendations=(make_fix("seed", goal=goal),))
+    harmful = {make_cause(code): 0 for code in ("not_ready", "jobs_lost")}
+
+    with mock.patch.multiple(
+        present_problems,
+        find_harmful_faults_and_operations=lambda _: harmful,
+        may_have_retry_storm=lambda _: False,
+        iter_event_fixes=lambda *_, **__: [make_fix("runs")],
+    ):
+        present_problems.PRESENT_PROBLEMS.run(answer)
+
+    assert [each.cause for each in answer.summary.problems] == sought
+
+
+@pytest.mark.parametrize(("place", "cause"), [(USERS, "link"), (None, "")])
+def test_slow_workload_without_a_known_cause_gets_one_before_its_cure(
+    place: Any, cause: str
+) -> None:
+    answer = start_answer()
+    answer.verdict = [judge(make_trial(make_model()), make_check(-0.5, place=place))]
+
+    with mock.patch.multiple(
+        present_problems,
+        find_cause_of_failure=lambda *_: mock.Mock(to_cause=lambda: make_cause("link")),
+        may_have_retry_storm=lambda _: False,
+        iter_verdict_fixes=lambda *_: [make_fix("runs")],
+    ):
+        present_problems.PRESENT_PROBLEMS.run(answer)
+
+    assert [(x.source, x.cause, x.is_present) for x in answer.summary.problems] == [
+        ("thresholds", cause, True)
+    ]
+
+
+@pytest.mark.parametrize(
+    ("kind", "low", "summary", "is_sought"),
+    [
+        ("zone", 1.9, {}, True),
+        ("zone", 2.1, {}, False),
+        ("node", 1.9, {}, False),
+        ("zone", 1.9, {"fails_by_guess": True}, False),
+        ("zone", 1.9, {"recommendations": (SimpleNamespace(goal="thresholds", set={}),)}, False),
+    ],
+)
+def test_headroom_is_sought_for_a_swarm_that_is_too_small_without_a_zone(
+    kind: str, low: float, summary: dict[str, Any], *, is_sought: bool
+) -> None:
+    """The loss of the zone doubles the utilization, from 45% to 90%."""
+    series = mock.Mock()
+    series.case.description.kind = kind
+    series.prediction.screening.configure_mock(utilization=0.9, doubts=["utilization"])
+    series.screener.peaks.peak_before = 0.45
+    limit = mock.Mock(is_exceeded=False, is_outdated=False, summary=mock.Mock(load_status="ok"))
+    limit.found.configure_mock(sustained=2.2, factor=mock.Mock(low=low))
+    limit.suspects = [mock.Mock(cause_code="cpu", owner_name="node")]
+    answer = start_answer()
+    answer.matrix = mock.Mock(series=[series], list_rows=lambda: [(0, mock.Mock())])
+    answer.limits = [limit]
+    answer.update(**summary)
+
+    with mock.patch.multiple(
+        possible_problems,
+        list_row_problems=lambda _: [],
+        iter_headroom_fixes=lambda *_: [make_fix("runs")],
+        MAX_LOAD=mock.Mock(estimate_work_s=lambda _: 1),
+    ):
+        possible_problems.POSSIBLE_PROBLEMS.run(answer)
+
+    assert [each.source for each in answer.summary.problems] == ["capacity"] * is_sought
+
+
+def test_rows_get_no_search_while_users_suffer_with_all_nodes_up() -> None:
+    answer = start_answer()
+    worst = mock.Mock(**{"calm.for_users.status": "fail"})
+    answer.matrix = mock.Mock(list_rows=lambda: [(0, worst)])
+
+    with mock.patch.object(possible_problems, "list_row_problems") as list_problems:
+        possible_problems.POSSIBLE_PROBLEMS.run(answer)
+
+    assert not list_problems.called
+
+
+def test_first_step_does_not_count_as_one_of_the_cures() -> None:
+    fixes = [make_fix("seed", is_first_step=True), make_fix("runs"), make_fix("duration")]
+
+    assert seek(start_answer(), lambda _: fixes, "fault").cures == (0, 1)

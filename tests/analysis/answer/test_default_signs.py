@@ -8,6 +8,7 @@ from unittest import mock
 import pytest
 
 from netsim.analysis.answer.defaults import table
+from netsim.analysis.answer.defaults.alternatives import compare_runs
 from netsim.analysis.answer.defaults.signs import UnwrittenKey
 from netsim.analysis.answer.other_values import OTHER_VALUES
 from netsim.analysis.answer.state import Answer
@@ -154,3 +155,113 @@ def test_default_stays_listed_unless_its_other_value_changes_less_than_a_quarter
     assert [each and each.status for each in found] == statuses
     for each in filter(None, found):
         assert (each.with_default, each.with_alternative) == pytest.approx((0.04, p99_s), rel=0.01)
+
+
+def list_own_keys(model: Model, **event: Any) -> list[str]:
+    events = [mock.Mock(causes=(), **{"services": ("web", "db"), "nodes": ()} | event)]
+    metrics = mock.Mock(model=model, failovers=events, workloads={})
+    uses = table.find_in_own_runs(metrics, is_load_failing=False)
+    return [path for each in table.describe_uses(uses) for path in each.default.paths]
+
+
+def test_own_events_rest_on_the_defaults_of_the_tasks_that_they_stop_or_crash() -> None:
+    model = make_web(
+        "image: example/shop, replicas: 2, calls: [{to: db}]",
+        "db: {image: example/store, replicas: 2}",
+        operations="[{at: 9s, scale: {web: 3, db: 4}}, {at: 2s, scale: {web: 4, db: 3}}]",
+    )
+
+    web, db = (f"services.{name}.image.shutdown_time" for name in ("web", "db"))
+    for kind in ("update", "rollback", "drain"):
+        assert list_own_keys(model, kind=kind, services=("db",)) == [db]
+    assert list_own_keys(model, kind="scale") == [web]  # Only web ever loses a task.
+    assert list_own_keys(model, kind="crash") == []
+    assert list_own_keys(model, kind="crash", nodes=("node-1",)) == [
+        "services.web.calls[0].connection.min_size"
+    ]
+
+
+def test_exit_at_once_is_the_first_alternative_to_a_guessed_stop() -> None:
+    uses = table.find_in_matrix(
+        make_web("image: example/shop"), [make_row("update")], has_thresholds=False
+    )
+
+    (stop,) = table.describe_uses(uses)
+    assert (stop.default.subjects, stop.default.alternatives[0]) == (("web",), "0s")
+    assert {stop.value, *stop.default.alternatives} == {"never", "drain", "0s"}
+
+
+def test_startup_decides_no_update_that_fails_anyway() -> None:
+    row = make_row("update", is_unaffected=False)
+
+    keys = list_keys(make_web("image: example/shop"), row, has_thresholds=True)
+
+    assert keys == ["services.web.image.shutdown_time"]
+
+
+@pytest.mark.parametrize(
+    ("sections", "keys"),
+    [
+        ({}, [CHECK_KEY]),
+        ({"outside": "{load_balancer: {nodes: [node-2]}}"}, []),
+        ({"load": "{users: {from: web, to: db, rate: 9/s}}"}, []),
+    ],
+)
+def test_check_of_the_balancer_needs_outside_users_and_a_choice_of_nodes(
+    sections: dict[str, str], keys: list[str]
+) -> None:
+    causes = [make_cause("undetected_node", "node-2").model_copy(update={"share": 0.11})] * 2
+
+    assert (
+        list_keys(make_web("", "db: {}", **sections), make_row(causes=causes, services=())) == keys
+    )
+
+
+@pytest.mark.parametrize(("wake_s", "groups"), [(0.0011, ["a"]), (0.0009, [])])
+def test_unwritten_profile_decides_if_idle_hosts_add_a_fifth_of_the_latency(
+    wake_s: float, groups: list[str]
+) -> None:
+    model = make_model(nodes="{a: {role: manager}, b: {profile: stock}}")
+    times_s = {"app.work": 0.008, "irq.moderation": 0.001, "core.wake": wake_s}
+    metrics = make_trial(model, sent=spend(times_s)).metrics
+
+    uses = table.find_in_own_runs(metrics, is_load_failing=False)
+
+    assert [key for each in uses for key in each.keys] == [
+        UnwrittenKey(("nodes", name, "profile"), "users") for name in groups
+    ]
+
+
+@pytest.mark.parametrize(("factor", "decides"), [(2, ["max_load"]), (3.5, []), (0, [])])
+def test_kept_connections_decide_a_max_load_that_is_far_below_that_of_the_cpus(
+    factor: float, decides: list[str]
+) -> None:
+    """The CPUs allow four times the load, which is a quarter more than 3.2 times."""
+    model = make_web(
+        "replicas: 2, work: {cpu: 5ms}, calls: [{to: api, connection: {pool: 1}}]",
+        "api: {replicas: 8}",
+    )
+    found = mock.Mock(evidence={1.0: mock.Mock(metrics=mock.Mock(model=model))}, sustained=factor)
+    found.configure_mock(factor=mock.Mock(value=factor), lowest_failure=None)
+
+    assert [each.decides for each in table.find_in_max_load(found)] == decides
+
+
+def test_other_value_of_an_event_is_compared_by_the_failed_requests_of_all_events() -> None:
+    before, after = (
+        mock.Mock(runs=2, status="pass", metrics=mock.Mock(failovers=[]), experiment=mock.Mock())
+        for _ in range(2)
+    )
+    before.metrics.failovers += [mock.Mock(failed_requests=x) for x in (3, 4)]
+    after.metrics.failovers += [mock.Mock(failed_requests=x) for x in (50, 60)]
+    (default,) = (each for each in table.DEFAULTS if each.name == "open_connections")
+    path = ("services", "web", "calls", 0, "connection", "min_size")
+    use = table.DefaultUse(default, (UnwrittenKey(path, "web"),), "runs")
+
+    result = compare_runs(mock.Mock(decide=lambda *_: after), use, before, 2, "users").result
+
+    assert (result.figure, result.with_default, result.with_alternative) == (
+        "failed_requests",
+        7,
+        110,
+    )

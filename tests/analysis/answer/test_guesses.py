@@ -9,8 +9,11 @@ import pytest
 from netsim.analysis.answer.guesses import GUESSES
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.capacity import assumption_ranges
+from netsim.analysis.loading import loads
+from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.scenario.assumptions import Assumption
+from netsim.scenario.schema.root import Scenario
 from tests.analysis.capacity.trials import judge, make_check, make_trial, make_web
 
 
@@ -24,10 +27,10 @@ def make_shop() -> Model:
     )
 
 
-def weigh_guesses(margin: float, margin_at_best: float = 0.5) -> Answer:
-    trial = make_trial(make_shop())
+def weigh_guesses(margin: float, model: Model | None = None) -> Answer:
+    trial = make_trial(model or make_shop())
     original = judge(trial, make_check(margin), make_check(0.5, "errors"))
-    runner = mock.Mock(**{"decide.return_value": judge(trial, make_check(margin_at_best))})
+    runner = mock.Mock(**{"decide.return_value": judge(trial, make_check(0.5))})
     answer = Answer(runner, original.experiment, mock.Mock(), verdict=[original])
     assert GUESSES.is_needed(answer)
     GUESSES.run(answer)
@@ -73,3 +76,80 @@ def test_failure_that_the_best_guesses_remove_names_the_options_that_settle_it()
         {"service": "api", "value": 40, "is_rate": True},
         {"count": 2},
     ]
+
+
+def make_chain() -> Model:
+    """Return a swarm whose services need 0.4, 0.2 and 1 of its four CPUs, all by a guess."""
+    return make_web(
+        "replicas: 2, work: {cpu: 2ms}, calls: [{to: api}, {to: db}]",
+        "api: {replicas: 2, work: {cpu: 1ms}}, db: {replicas: 2, work: {cpu: 5ms}}",
+        assumed="{services.web.work.cpu: {value: 2ms, range: [1ms, 40ms]}, "
+        "services.api.work.cpu: {value: 1ms, range: [0.9ms, 12ms]}, "
+        "services.db.work.cpu: {value: 5ms, range: [1ms, 40ms]}}",
+    )
+
+
+def test_conditions_of_a_pass_start_with_the_guess_that_has_the_least_room() -> None:
+    """The 2.4 idle CPUs allow 12 ms more, less the kernel's part. The api needs at most 11 more."""
+    conditions = weigh_guesses(0.5, make_chain()).summary.conditions
+
+    assert [(x.params["service"], x.params["limit"]) for x in conditions] == [
+        ("db", pytest.approx(0.017, abs=0.001)),
+        ("web", pytest.approx(0.014, abs=0.001)),
+    ]
+
+
+def test_withdrawn_failure_names_the_guesses_that_relieve_the_nodes_most() -> None:
+    answer = weigh_guesses(-0.5, make_chain())
+
+    reason = answer.original.checks[0].reason.params
+    assert list(reason["options"]) == ["`--cpu db=TIME`", "`--cpu web=TIME`"]
+    assert [each.params["value"] for each in reason["conditions"]] == [0.005, 0.002]
+
+
+@pytest.mark.parametrize(
+    ("assumed", "limits"),
+    [
+        ("", {"db": 1000, "web": 500, "api": 800}),
+        ("nodes.node.count: {value: 2}, ", {"web": 640}),
+    ],
+    ids=["given-count", "assumed-count"],
+)
+def test_service_is_limited_by_the_cpus_of_its_nodes_unless_they_are_assumed(
+    assumed: str, limits: dict[str, float]
+) -> None:
+    """Four CPUs serve 500 req/s of 8 ms, and 16 workers 640 of 8 + 5 + 12 ms."""
+    model = make_web(
+        "replicas: 2, work: {cpu: 8ms, workers: 8}, calls: [{to: api}, {to: db, count: 3}]",
+        "api: {mode: global, work: {cpu: 5ms}}, db: {mode: global, work: {cpu: 4ms}}, "
+        "mail: {work: {cpu: 3ms}}",
+        assumed=f"{{{assumed}services.mail.work.cpu: {{value: 3ms, range: [1ms, 9ms]}}}}",
+    )
+
+    found = {
+        each.service: each.max_rps for each in weigh_guesses(0.5, model).summary.service_limits
+    }
+
+    assert list(found) == list(limits)
+    assert found == pytest.approx(limits, rel=0.05)  # The calls cross the network.
+
+
+def test_total_load_names_the_entry_point_that_could_not_take_all_of_it() -> None:
+    """Two workers of 25 ms serve 80 req/s, and get half of 120 req/s only by a guess."""
+    text = """netsim: 1
+nodes: {node: {role: manager, cores: 8}}
+services:
+  web: {ports: ['80:80'], work: {cpu: 1ms}}
+  api: {ports: ['81:80'], work: {cpu: 1ms, io_wait: 24ms, workers: 2}}
+load:
+  users: {from: outside, to: 'web:80', rate: 60/s}
+  apps: {from: outside, to: 'api:81', rate: 60/s}
+"""
+
+    with mock.patch.object(Scenario, "stated_load_rps", 120):
+        summary = weigh_guesses(0.5, build_model(loads(text))).summary
+
+    assert [each.params for each in summary.conditions] == [
+        {"service": "api", "limit": pytest.approx(80, rel=0.01), "is_rate": True}
+    ]
+    assert [each.is_rps_guessed for each in summary.service_limits] == [True, True]

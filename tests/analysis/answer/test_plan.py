@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import fields
 from functools import cache
 from typing import Any
+from unittest import mock
 
 import pytest
 
@@ -13,9 +14,11 @@ from netsim.analysis.answer.plan import STEPS, select_steps
 from netsim.analysis.experiment.effort import EFFORTS, Effort, get_effort
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.loading import loads
+from netsim.analysis.run import open_run
 from netsim.report.presentation import build_run_view
 from tests.analysis.experiments import set_effort
 from tests.analysis.failures.scenarios import SHOP
+from tests.results.made_up import make_model
 
 NODE_THRESHOLD = {"thresholds": "['failure_matrix.node.errors_for < 10m']"}
 
@@ -171,3 +174,38 @@ def test_max_load_is_shown_before_the_matrix_starts() -> None:
     assert partial[-1].manifest.totals.runs < result.manifest.totals.runs
     assert fractions == sorted(fractions)
     assert fractions[-1] == 1
+
+
+@pytest.mark.parametrize(
+    ("sections", "is_single"),
+    [
+        ({}, True),
+        ({"runs": "3"}, False),
+        ({"thresholds": "[users.errors < 1%]"}, False),
+        ({"faults": "[{at: 1s, crash: node-2}]"}, False),
+        ({"assumed": "{load.users.rate: {value: 200/s}}"}, False),
+    ],
+)
+def test_scenario_whose_load_and_cpu_times_are_guesses_gets_one_run_unless_it_asks_for_more(
+    sections: dict[str, str], *, is_single: bool
+) -> None:
+    assumed = "{load.users.rate: {value: 200/s}, services.web.work.cpu: {value: 1ms}}"
+    model = make_model(**{"assumed": assumed} | sections)
+    estimates = []
+    progress = netsim.ProgressCallbacks(on_estimate=estimates.append)
+
+    with open_run(model, effort="quick", engine="reference", progress=progress) as opened:
+        assert (opened.answer.rule.runs == 1) == is_single
+
+    assert len(estimates) == ("assumed" in sections)  # It needs the CPU times.
+
+
+def test_baseline_can_be_the_path_of_a_result() -> None:
+    with (
+        mock.patch("netsim.analysis.run.load_result") as load_result,
+        open_run(make_model(), engine="reference", baseline="before.json", first_run=4) as opened,
+    ):
+        base = opened.answer.base
+
+    load_result.assert_called_once_with("before.json")
+    assert (base.baseline, base.first_run) == (load_result.return_value, 3)

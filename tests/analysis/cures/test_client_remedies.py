@@ -376,3 +376,89 @@ def test_other_sessions_reconnect_at_a_random_time() -> None:
     settings, _ = explain("reconnect_jitter", where="users", users="sessions: 9, client: ws")
 
     assert list(settings.values()) == [{"uniform": {"low": "0s", "high": "10s"}}]
+
+
+def test_timeout_of_the_users_is_found_behind_two_calls() -> None:
+    services = "{web: {ports: ['80:80'], calls: [{to: api}]}, api: {calls: [{to: db}]}, db: {}}"
+
+    changes = propose(
+        "timeout", "", "db", "timeout", services=services, users="rate: 9/s, timeout: 3s"
+    )
+
+    assert changes == [{"load.users.timeout": "12s"}, {"load.users.timeout": "48s"}]
+
+
+def test_limit_for_all_clients_is_raised_without_a_note_even_behind_a_proxy() -> None:
+    services = """{web: {ports: ['80:80'], software: nginx, calls: [{to: api}]}, app: {},
+        api: {ports: ['81:80'], calls: [{to: app, rate_limit: {rate: 40/s}}]}}"""
+    cause = {"where": "api", "code": "rate_limit", "services": services}
+
+    (change,) = list_changes("call_limit", **cause)
+
+    assert (change.title.params["rate"], change.notes) == (80, ())
+    assert not propose("real_address", **cause)
+
+
+def test_pools_of_several_callers_share_the_quota() -> None:
+    call = "{to: bank, connection: {pool: 50}}"
+    services = f"""{{web: {{replicas: 3, ports: ['80:80'], calls: [{{to: api}}, {call}]}},
+        api: {{replicas: 4, calls: [{call}]}}}}"""
+
+    values = list_values(
+        "smaller_pools", "", "bank", services=services, external="{bank: {connections: 77}}"
+    )
+
+    assert values == [11, 11]
+
+
+def test_full_workers_get_connection_reuse_for_the_calls_that_they_wait_for() -> None:
+    parts = {
+        "call": "connection: {pool: 9, requests: 2}",
+        "api": "work: {cpu: 4ms, connect_cpu: 0s}",
+    }
+
+    assert propose("reuse_connections", code="workers", **parts) == [{f"{WEB_CALL}.requests": 1000}]
+
+
+def test_instructions_for_connections_name_the_client_and_its_settings() -> None:
+    _, call = explain("keep_alive", where="api", call="connection: new")
+    _, users = explain("keep_alive", users="rate: 9/s, connection: new")
+    _, streams = explain("pool", where="api", call="connection: {pool: 2, streams: 60}")
+
+    assert call == {"client": "web", "callee": "api", "settings": ("pool: 20",)}
+    assert users == {"workload": "users", "settings": ("pool: 200",)}
+    assert streams == {"client": "web", "old": 60, "new": 120}
+
+
+def test_probes_against_ipvs_are_for_the_server_even_behind_a_gateway() -> None:
+    outside = "{nat_gateway: {idle_timeout: 350s}}"
+
+    changes = propose("tcp_keepalive", where="api", code="ipvs_timeout", outside=outside)
+
+    assert changes == [{"api.sysctls.tcp_keepalive_time": 600}]
+
+
+def test_only_a_service_that_finishes_abandoned_work_and_stores_no_data_cancels_it() -> None:
+    parts = {"where": "api", "users": "rate: 9/s, timeout: 6s", "faults": CRASH}
+
+    assert list_values("cancel", **parts) == ["cancel"]
+    assert not propose("cancel", api="work: {on_disconnect: skip-queued}", **parts)
+    assert not propose("cancel", api="software: postgres, work: {on_disconnect: finish}", **parts)
+
+
+def test_only_a_channel_from_within_the_swarm_is_spread_over_the_tasks() -> None:
+    def count_changes(source: str) -> int:
+        load = f"{{users: {{from: {source}, to: 'web:80', rate: 9/s, {CHANNEL}}}}}"
+        return len(propose("round_robin", load=load))
+
+    assert (count_changes("api"), count_changes("outside")) == (1, 0)
+
+
+def test_faster_polling_has_the_note_for_its_proxy() -> None:
+    (traefik,) = list_changes("poll_faster", "software: traefik", "api")
+    (nginx,) = list_changes("poll_faster", "software: nginx", "api", call="discovery: 9s")
+
+    assert [each.notes[0].code for each in (traefik, nginx)] == [
+        "change.traefik_refresh",
+        "change.dns_refresh",
+    ]

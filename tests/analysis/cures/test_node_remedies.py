@@ -346,3 +346,41 @@ def test_new_node_joins_a_group_on_which_the_service_may_run() -> None:
 
     assert propose("nodes", web, faults=CRASH) == [{"nodes.manager.count": 3}]
     assert not propose("nodes", "placement: {constraints: [node.labels.gpu == yes]}")
+
+
+def test_forced_update_waits_for_the_end_of_a_long_fault() -> None:
+    model = build_model(make_swarm(faults="[{at: 31s, crash: app-1, for: 40s}]"))
+
+    assert find_settling_time_ps(compute_run_metrics(model, [make_busy_run()])) == (71 + 5) * S
+
+
+def test_hostname_goes_before_a_narrower_label_and_that_before_a_wider_one() -> None:
+    pins = ["node.labels.zone == a", "node.labels.disk == ssd", "node.hostname != app-4"]
+    app = "count: 4, labels: {zone: [a, a, a, b], disk: [ssd, hdd, hdd, hdd]}"
+    web = f"placement: {{constraints: [{', '.join(pins)}]}}"
+
+    values = list_values("remove_constraints", web, code="no_suitable_node", app=app)
+
+    assert values == [pins[:2], pins[:1], []]
+
+
+def test_only_a_replicated_service_on_a_busy_manager_moves_to_the_workers() -> None:
+    on_manager = {"node": "manager-1", "top_service": "web"}
+    nodes = "{manager: {role: manager, cores: 2}, app: {count: 4, cores: 2}}"
+
+    assert propose("to_workers", nodes=nodes, limit=on_manager)
+    assert not propose("to_workers", "mode: global", nodes=nodes, limit=on_manager)
+    assert not propose("to_workers", nodes=nodes, **BUSY_NODE)
+
+
+def test_end_of_a_call_that_leaves_fewer_peers_behind_changes_its_site() -> None:
+    """If web moved, it would leave its users and a cache. The api leaves only its database."""
+    near, far = (f"placement: {{constraints: [node.labels.site == {x}]}}" for x in ("near", "far"))
+    services = f"""{{web: {{ports: ['80:80'], {near}, calls: [{{to: api}}, {{to: cache}}]}},
+        api: {{{far}, calls: [{{to: db}}]}}, cache: {{{near}}}, db: {{{far}}}}}"""
+    nodes = "{near: {role: manager, labels: {site: near}}, far: {labels: {site: far}}}"
+    fabric = "{wan: {latency: 50ms, rate: 1Gbit}}"
+
+    changes = propose("same_site", where="api", services=services, nodes=nodes, fabric=fabric)
+
+    assert changes == [{"api.placement.constraints": ["node.labels.site == near"]}]

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
-from unittest.mock import Mock
+from unittest.mock import Mock, patch
 
 import pytest
 
 import netsim
+from netsim.analysis.cures.harm import EventImpact
 from netsim.analysis.cures.search import Goal
 from netsim.analysis.cures.violations import Violations
 from netsim.analysis.experiment.case import Case
@@ -17,15 +18,26 @@ from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.judging import reject
 from netsim.analysis.experiment.stopping import PROBE
-from netsim.analysis.fix.goals import iter_event_goals, iter_setting_goals
+from netsim.analysis.fix.goals import (
+    describe_assessment,
+    iter_alternatives,
+    iter_event_goals,
+    iter_setting_goals,
+)
 from netsim.analysis.fix.result import Alternative, GoalFigures, GoalName, GoalResult
 from netsim.analysis.fix.run import check_against_matrix, warn_of_unchecked_starts
 from netsim.core.errors import EngineError, Interrupted
 from netsim.core.messages import message
+from netsim.network.build import build_model
 from netsim.results.schema.failure_matrix import FailureCase
 from netsim.results.schema.summary import Summary
+from netsim.scenario.assumptions import Guess
 from netsim.scenario.goals import Goals
+from netsim.scenario.guesses import list_guesses
+from netsim.scenario.schema.root import Scenario
+from tests.analysis.capacity.trials import judge, make_trial
 from tests.analysis.cures.small_swarm import make_swarm, write_swarm
+from tests.results.made_up import make_cause
 
 Fix = Callable[..., Any]
 Aim = tuple[GoalName, Goal[Violations] | None, bool]
@@ -350,3 +362,112 @@ def test_required_update_that_passed_in_few_runs_gets_a_note(fix: Fix) -> None:
     )
 
     assert [(x.code, x.params["services"]) for x in result.notes] == [("fix.few_runs", ("web",))]
+
+
+def test_unknown_service_cannot_be_accepted(fix: Fix) -> None:
+    with pytest.raises(EngineError, match="wbe"):
+        fix(write_swarm(), accept=["wbe"])
+
+
+def test_zero_downtime_names_the_services_that_get_no_requests(fix: Fix) -> None:
+    text = write_swarm(services="{web: {ports: ['80:80']}, mail: {}}")
+
+    result = fix(text, zero_downtime=True)
+
+    assert [(x.code, x.params["services"]) for x in result.notes] == [("fix.unreached", ("mail",))]
+    assert result.load_rps == 100
+
+
+@pytest.mark.parametrize(("cpu_ms", "utilizations"), [(7, []), (9, [0.9])])
+def test_patch_that_leaves_a_resource_nearly_full_names_it(
+    fix: Fix, monkeypatch: pytest.MonkeyPatch, cpu_ms: int, utilizations: list[float]
+) -> None:
+    web = f"work: {{cpu: {cpu_ms}ms, threads: 1}}"
+    original = judge(make_trial(build_model(make_swarm(web))))
+    monkeypatch.setattr("netsim.analysis.fix.fixer.Fixer.original", original)
+
+    notes = [each for each in fix(write_swarm(web)).notes if each.code == "fix.next_limit"]
+
+    assert [x.params["utilization"] for x in notes] == pytest.approx(utilizations, rel=0.03)
+
+
+@pytest.fixture
+def guessed_stop(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Give each scenario the one guess that `web` does not exit at once."""
+    guess = Guess("stop", (("services", "web", "image", "shutdown_time"),), ("never", "0s"))
+    monkeypatch.setattr(Scenario, "guesses", (guess,))
+
+
+@pytest.mark.usefixtures("guessed_stop")
+def test_change_for_another_value_of_a_guess_says_so_and_meets_the_goal(fix: Fix) -> None:
+
+    def holds(base: Experiment) -> bool:
+        return has_replicas(base) or base.system.services["web"].image.shutdown_time != 0
+
+    result = fix(write_swarm(), require("update web", holds, "single_replica web"))
+
+    (change,) = result.changes
+    assert (result.status, change.goal.target) == ("pass", "web")
+    assert "fix.for_alternative" in [each.code for each in change.notes]
+
+
+@pytest.mark.usefixtures("guessed_stop")
+def test_goal_that_fails_only_with_another_value_of_a_guess_gets_a_manual_step(fix: Fix) -> None:
+    def holds(base: Experiment) -> bool:
+        web = base.system.services["web"]
+        return web.work.backlog > 8 or web.image.shutdown_time != 0
+
+    goal = require("update web", holds, "backlog web")
+
+    result = fix(write_swarm("work: {backlog: 8}"), goal)
+
+    assert [(x.before.status, x.after.status) for x in result.manual_steps] == [("fail", "pass")]
+    assert result.status == "inconclusive"
+
+
+def test_hardware_names_the_assumed_sizes_on_which_it_rests(fix: Fix) -> None:
+    assumed = "{nodes.app.cores: {value: 2}, services.api.work.cpu: {value: 3ms}}"
+    text = write_swarm(api="work: {cpu: 3ms}", assumed=assumed)
+
+    (change,) = fix(text, require("n_plus 1", has_managers, "no_majority")).changes
+
+    assert change.assumptions == ("nodes.app.cores",)
+
+
+def test_guess_about_a_stop_matters_only_to_the_goals_that_stop_its_service() -> None:
+    scenario = make_swarm("image: example/shop")
+    guesses = [x for x in list_guesses(scenario, ()) if x.subject == "web"]
+
+    def list_kinds(stopped: tuple[str, ...] | None) -> set[str]:
+        with patch.object(Scenario, "guesses", guesses):
+            choices = list(iter_alternatives(Goal(Mock(), Violations, PROBE, stopped), scenario))
+        return {guesses[index].kind for choice, _ in choices for index, _ in choice}
+
+    assert list_kinds(None) == list_kinds(("web",))
+    assert list_kinds(None) - list_kinds(("api",)) == {"stop", "startup"}
+
+
+@pytest.mark.parametrize("is_met", [False, True])
+def test_figures_of_an_event_have_its_losses_and_their_causes(*, is_met: bool) -> None:
+    causes = [make_cause("not_ready", "api"), make_cause("task_stopped", "web")]
+    status, outcome = ("pass", "recovered") if is_met else ("fail", "not_recovered")
+    impact = Mock(EventImpact, is_met=is_met, harm=12.5, list_causes=lambda: causes)
+    impact.evidence = Mock(status=status, runs=3, reason=None)
+    impact.impact = Mock(outcome=outcome)
+
+    assert describe_assessment(impact) == GoalFigures(
+        status=status,
+        failed_requests=12.5,
+        has_recovered=is_met,
+        reason=None if is_met else causes[0].message,
+        services=() if is_met else ("api", "web"),
+        runs=3,
+    )
+
+
+def test_loss_in_the_matrix_does_not_replace_that_of_a_missed_goal() -> None:
+    missed = GoalFigures(status="fail", failed_requests=7)
+    goal = GoalResult(kind="update", target="web", is_required=True, before=missed, after=missed)
+    row = Mock(kind="update", target="web", method="simulated", failed=Mock(value=2.5))
+
+    assert check_against_matrix(goal, [row]) == goal
