@@ -6,8 +6,10 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
+from netsim.analysis.plan.result import PlanCandidate
 from tests.analysis.sample_results import make_plan
 from tests.report.simulated_results import simulate
+from tests.report.text.sample_results import make_near_capacity
 
 SHOP = """
 netsim: 1
@@ -99,3 +101,26 @@ def test_plan_has_a_row_for_each_point() -> None:
     plan = netsim.Plan.wrap(make_plan())
 
     assert plan.frame[["at", "status"]].values.tolist() == [[p.at, p.status] for p in plan.points]
+
+
+def test_row_of_the_failure_matrix_has_its_figures_and_cause() -> None:
+    row = netsim.Result.wrap(make_near_capacity()).table("failure_matrix").loc[0]
+
+    assert row[["kind", "target", "equivalent"]].tolist() == ["node", "worker-3", "worker-4"]
+    assert row[["outcome", "is_ongoing", "cause"]].tolist() == [
+        "recovered",
+        False,
+        "dead_connection",
+    ]
+    figures = ["failed_requests", "errors_for_s", "errors_for_s_low", "errors_for_s_high"]
+    assert row[figures].tolist() == [5129, 35, 28, 42]
+
+
+def test_plan_for_machines_has_a_row_for_each_candidate() -> None:
+    plan = make_plan()
+    candidate = PlanCandidate(**dict(plan.points[0]), machine="small", count=3, monthly_cost=21)
+
+    (row,) = plan.model_copy(update={"candidates": (candidate,)}).frame.to_dict("records")
+
+    keys = "machine", "count", "monthly_cost", "threshold_limit", "threshold_value"
+    assert [row[key] for key in keys] == ["small", 3, 21, 0.05, 4.6 / 200]

@@ -232,3 +232,24 @@ def test_run_ignores_a_hard_limit_on_request() -> None:
     (model,), _ = capture("api.run.run", f"run tiny.yaml {too_many} --ignore-limits")
 
     assert model.scenario.ignores_limits
+
+
+def test_accepted_service_is_left_out_of_the_zero_downtime_goal() -> None:
+    (model,), _ = capture("api.run.run", "run tiny.yaml --zero-downtime --accept web")
+
+    goals = Goals(zero_downtime=True, accept=["web"])
+    assert [*model.scenario.thresholds] == [*goals.list_thresholds()]
+
+
+def test_precision_of_the_scenario_is_enough_for_max_runs() -> None:
+    _, given = capture("api.run.run", "run tiny.yaml --add precision=5% --max-runs 9")
+
+    assert given["stopping"].max_runs == 9
+
+
+def test_plan_takes_a_margin_of_zero_and_a_yearly_growth() -> None:
+    command = "plan tiny.yaml --cheapest worker --margin 0 --growth 50%/year"
+
+    (_, asked), _ = capture("analysis.plan.search.plan", command)
+
+    assert (asked.margin, (1 + asked.growth.per_month) ** 12) == (0, pytest.approx(1.5))

@@ -10,6 +10,7 @@ from netsim.core.formatting import (
     format_signed_percent,
     join_with_conjunction,
 )
+from netsim.core.prices import format_monthly_cost
 
 
 @pytest.mark.parametrize(
@@ -46,3 +47,16 @@ def test_count_agrees_with_rounded_number() -> None:
 
 def test_list_counts_items_beyond_limit() -> None:
     assert join_with_conjunction("abcde", limit=2) == "a, b and 3 more"
+
+
+def test_each_unit_starts_at_its_size() -> None:
+    durations = {3e-9: "3 ns", 3e-6: "3 µs", 1799: "1,799 s", 1800: "30 min"}
+    rates = {3: "3 bit/s", 3e3: "3 kbit/s", 3e6: "3 Mbit/s", 3e12: "3 Tbit/s"}
+    sizes = {1000: "1,000 B", 3 << 20: "3 MiB", 3 << 30: "3 GiB", 3 << 40: "3 TiB"}
+
+    for unit, texts in {"s": durations, "bit/s": rates, "B": sizes, "": {None: "-"}}.items():
+        assert {value: format_quantity(value, unit) for value in texts} == texts
+
+
+def test_month_has_730_hours_and_small_costs_have_cents() -> None:
+    assert [format_monthly_cost(0.01, "EUR"), format_monthly_cost(2)] == ["7.30 EUR", "1,460"]

@@ -423,3 +423,11 @@ def test_lists_of_the_same_length_are_compared_item_by_item(
     )
 
     assert [change.path for change in compare_results(before, after).inputs] == [path]
+
+
+def test_change_is_negligible_only_if_both_ends_of_its_interval_are(baseline: ResultData) -> None:
+    """The means move by 1% with a half-width of 1.2%, so one end of the interval is near 0."""
+    for factors in ([1.005, 1.01, 1.015], [0.995, 0.99, 0.985]):
+        comparison = compare_results(baseline, scale_samples(baseline, {P99: factors}))
+
+        assert index_changes(comparison)["users.latency.p99"].verdict == "unclear"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from functools import cache
 from typing import Any
-from unittest.mock import Mock
+from unittest.mock import Mock, patch
 
 import pytest
 
@@ -13,8 +13,9 @@ from netsim.analysis.compare.diff import compare_results
 from netsim.analysis.compare.matching import Renames, pair_rows
 from netsim.analysis.compare.result import MetricChange
 from netsim.analysis.compare.row_diff import describe_lasting_harm, lacks_figures, list_row_changes
-from netsim.analysis.compare.run import _Gate
+from netsim.analysis.compare.run import _compare_saved, _Gate
 from netsim.analysis.compare.side import Side
+from netsim.api.compare import Comparison
 from netsim.core.stats.intervals import Estimate
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
@@ -346,3 +347,58 @@ def test_undecided_latency_gets_more_runs_in_each_round() -> None:
     side = add_runs(before, after)
 
     assert [call.args for call in side.add_own_runs.call_args_list] == [(5,), (10,), (20,)]
+
+
+def test_exact_number_of_runs_is_kept_even_if_a_latency_is_undecided() -> None:
+    sides = [
+        Mock(Side, run=True, has_budget=True, calculate_capacity_rps=lambda: None) for _ in "ab"
+    ]
+    for side, values_s in zip(sides, ([0.2, 0.21, 0.19], [0.18, 0.45, 0.3]), strict=True):
+        samples = {"workloads.users.latency_s.p99": values_s}
+        side.result = with_rows().model_copy(update={"samples": samples})
+    gate = _Gate(tuple(sides), ("a", "b"), may_add_own_runs=False)
+
+    gate.add_runs()
+
+    assert gate.compare().inconclusive
+    sides[1].add_own_runs.assert_not_called()
+
+
+def test_side_simulates_and_repeats_only_the_rows_that_it_is_asked_for() -> None:
+    rows = screen("app-1"), screen("app-2"), screen("app-2", kind="update")
+    run = Mock(**{"answer.matrix.series": [Mock(row=row) for row in rows]})
+    wanted = run.answer.matrix.series[1]
+    first, second = Side(with_rows(*rows), run), Side(with_rows(*rows), run)
+
+    with (
+        patch("netsim.analysis.compare.side.simulate_all") as simulate_all,
+        patch("netsim.analysis.compare.side.repeat") as repeat,
+    ):
+        first.simulate_rows([screen("app-2")])
+        second.repeat_rows([screen("app-2")], 5)
+
+    assert (simulate_all.call_args.args[1], repeat.call_args.args[1]) == ([wanted], {wanted: 5})
+    assert first.result is second.result is run.build.return_value
+
+
+def test_saved_results_of_a_reordered_file_differ_only_by_chance() -> None:
+    before, after = with_rows(make_row()), with_rows(make_row(failed=[900, 800, 850]))
+    inputs = after.inputs | {"nodes": dict(reversed(after.inputs["nodes"].items()))}
+    reordered = after.model_copy(update={"inputs": inputs})
+    changed = after.model_copy(update={"inputs": inputs | {"duration": "20s"}})
+
+    same, other = (_compare_saved(before, each, ("a", "b")) for each in (reordered, changed))
+
+    assert (same.regression, other.regression) == (False, True)
+    row = Comparison.wrap(other).frame.loc["failure_matrix.node.failed_requests"]
+    assert row[["a", "b", "difference", "relative"]].tolist() == [100, 850, 750, 7.5]
+
+
+def test_change_may_be_a_regression_if_it_is_unclear_adverse_and_notable() -> None:
+    def may_be_worse(before: float, after: float, **fields: Any) -> bool:
+        return MetricChange.between(before, after, metric="x", **fields).is_possible_regression
+
+    assert [may_be_worse(50, after) for after in (56, 54, 40)] == [True, False, False]
+    assert [may_be_worse(50, x, higher_is_worse=False) for x in (56, 40)] == [False, True]
+    assert may_be_worse(0, 3)
+    assert not may_be_worse(50, 90, can_be_regression=False)

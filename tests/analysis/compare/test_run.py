@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 import netsim
 from netsim import Overrides, ScenarioError
+from netsim.analysis.compare.alignment import align, is_same_system
 from netsim.analysis.compare.run import _load_inputs
+from netsim.results.schema.manifest import RunCommand
 
 #: Two cores at 70% utilization.
 SCENARIO = """netsim: 1
@@ -144,3 +147,33 @@ def test_shared_option_for_a_service_of_neither_side_is_an_error(tmp_path: Path)
 
     with pytest.raises(ScenarioError):
         netsim.compare(file, file, shared_overrides=Overrides({"services.wbe.replicas": 7}))
+
+
+def test_each_version_is_merged_with_its_own_further_files(tmp_path: Path) -> None:
+    files = []
+    for name, replicas in {"old": 3, "new": 5}.items():
+        (tmp_path / name).mkdir()
+        files.append(write_services(tmp_path / name / "stack.yml", "web"))
+        settings = {"services": {"web": {"deploy": {"replicas": replicas}}}}
+        (tmp_path / name / "prod.yml").write_text(json.dumps(settings))
+    options = {"set": {}, "add": {}, "load": None, "seed": 1, "runs": None, "engine": "auto"}
+    command = RunCommand(
+        file="deploy/stack.yml",
+        merged_files=["deploy/prod.yml"],
+        ignore_limits=True,
+        effort="quick",
+        **options,
+    )
+
+    sides = _load_inputs(*files, Overrides(), Overrides(), Mock(**{"manifest.command": command}))
+
+    assert [(x.services["web"].replicas, x.ignores_limits) for x in sides] == [(3, True), (5, True)]
+
+
+def test_stack_keeps_the_load_that_the_user_sets(tmp_path: Path) -> None:
+    file = write_services(tmp_path / "a.yml", "web")
+    first, doubled = (netsim.load(file, Overrides(load=factor)) for factor in (1, 2))
+    (name,) = first.load
+
+    assert not is_same_system(*align(first, doubled))
+    assert align(first, doubled)[1].load[name].rate == doubled.load[name].rate

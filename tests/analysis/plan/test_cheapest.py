@@ -355,3 +355,36 @@ def test_cheapest_machines_have_room_for_the_memory_limits(tmp_path: Path) -> No
     assert tiny.reason is not None
     assert tiny.reason.code == "analysis.too_little_memory"
     assert plan.machine == "small"
+
+
+def test_idle_nodes_add_no_cpus_to_the_bound() -> None:
+    """One task can use the 2 CPUs of its node, although it could run on any of three."""
+    scenario = loads(
+        "netsim: 1\nnodes: {a: {role: manager, count: 3, cores: 2}}\nservices: {web: {}}"
+    )
+
+    bound, _ = compute_cpu_limited_load_factor(build_model(scenario), {"web": 0.5}, NPlus(1))
+
+    assert bound == 4
+
+
+def test_type_needs_enough_nodes_for_the_reservations() -> None:
+    """Five tasks reserve 2 GB each, so a node with 5 GB has room for two."""
+    scenario = loads("""netsim: 1
+nodes: {control: {role: manager}, app: {count: 2}}
+services:
+  web:
+    replicas: 5
+    placement: {constraints: [node.role == worker]}
+    resources: {reservations: {memory: 2G}}
+""")
+    search = CheapestMachineSearch(
+        scenario, "app", NPlus(), {"web": 0}, lambda _, count: PlanPoint(at=count, status="pass")
+    )
+
+    candidates = search.run([make_machine("small", cores=2, memory="5G", price="10/month")])
+
+    assert [(x.count, x.status, x.max_headroom) for x in candidates] == [
+        (2, "fail", None),
+        (3, "pass", None),
+    ]

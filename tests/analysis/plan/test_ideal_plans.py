@@ -9,12 +9,15 @@ import math
 from datetime import date
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock, patch
 
 import pytest
 
 import netsim
+from netsim.analysis.plan.planner import CapacityPlanner
+from netsim.analysis.plan.result import PlanPoint, PlanSummary
 from netsim.api.plan import _convert_to_monthly
-from netsim.core.errors import EngineError
+from netsim.core.errors import EngineError, Interrupted
 from netsim.scenario.goals import Goals
 
 CATALOG = """small: {cores: 2, price: 7 EUR/month}
@@ -222,3 +225,81 @@ def test_question_that_has_no_answer_is_an_error(ideal_shop: Path, options: dict
 )
 def test_growth_compounds_over_its_period(period: str, months: float) -> None:
     assert (1 + _convert_to_monthly(0.02, period).per_month) ** months == pytest.approx(1.02)
+
+
+def test_updates_limit_the_max_load_only_with_zero_downtime(ideal_shop: Path) -> None:
+    found, lowered = (PlanSummary(unit="/s", current=100, value=rps) for rps in (300, 200))
+
+    with (
+        patch.object(CapacityPlanner, "find_max_load", return_value=found),
+        patch.object(CapacityPlanner, "limit_by_updates", return_value=lowered),
+    ):
+        plain = netsim.plan(ideal_shop, max_load="users")
+        strict = netsim.plan(ideal_shop, max_load="users", zero_downtime=True, accept="web")
+
+    assert (plain.summary, strict.summary) == (found, lowered)
+
+
+def test_interrupted_search_keeps_the_highest_load_that_several_runs_passed(
+    ideal_shop: Path,
+) -> None:
+    def search_loads(planner: CapacityPlanner, *_: object) -> None:
+        tested = [(90, "pass", 3), (150, "pass", 3), (200, "pass", 1), (400, "fail", 3)]
+        planner.evaluated_points = [PlanPoint(at=x, status=s, runs=n) for x, s, n in tested]
+        raise Interrupted
+
+    with patch.object(CapacityPlanner, "search_loads", search_loads):
+        plan = netsim.plan(
+            ideal_shop, max_load="users", search=netsim.SearchOptions(tolerance=0.07)
+        )
+
+    assert (plan.status, plan.summary.value, plan.summary.low) == ("inconclusive", None, 150)
+    assert (plan.manifest.tolerance, plan.price) == (0.07, None)
+
+
+def test_fewest_nodes_are_sized_for_the_load_of_the_last_month(ideal_shop: Path) -> None:
+    summary = PlanSummary(unit="nodes", current=2, value=3)
+
+    with patch.object(CapacityPlanner, "find_min_nodes", return_value=summary) as search:
+        for months in (None, 2):
+            netsim.plan(ideal_shop, min_nodes="app", growth=(0.1, "month"), months=months)
+
+    rates = [call.args[0].loaded.load["users"].rate.peak_per_s for call in search.call_args_list]
+    assert rates == pytest.approx([100 * 1.1**12, 121], rel=1e-3)
+
+
+def test_growth_needs_a_load_that_can_grow(ideal_shop: Path) -> None:
+    overrides = {"load.users": "{from: outside, to: 'web:80', users: 9}"}
+
+    with pytest.raises(EngineError, match="think_time"):
+        netsim.plan(ideal_shop, growth=(0.1, "month"), overrides=overrides)
+
+
+def test_cheapest_is_inconclusive_if_a_type_is_undecided(ideal_shop: Path) -> None:
+    def evaluate(planner: CapacityPlanner, base: object, _: str, count: int) -> list[Mock]:
+        planner.evaluated_points.append(PlanPoint(at=count, status="inconclusive"))
+        return [Mock(experiment=base)]
+
+    with (
+        patch.object(CapacityPlanner, "evaluate_node_count", evaluate),
+        patch("netsim.analysis.plan.search.size_services", return_value=None),
+    ):
+        plan = plan_for_one_type(ideal_shop)
+
+    assert (plan.status, plan.machine) == ("inconclusive", None)
+    assert "analysis.undecided_machines" in list_notes(plan)
+
+
+def test_price_of_the_max_load_has_the_further_traffic_of_its_workload(ideal_shop: Path) -> None:
+    """Of two equal workloads, one triples, which doubles the traffic. The nodes cost 0.6."""
+    load = "{from: outside, to: 'web:80', rate: 100/s, response_size: 20kB}"
+    values = {"load": f"{{users: {load}, robots: {load}}}", "traffic_prices": "{outbound: 0.1/GB}"}
+    found = PlanSummary(unit="/s", current=100, value=300)
+
+    with patch.object(CapacityPlanner, "find_max_load", return_value=found):
+        price = netsim.plan(ideal_shop, max_load="users", overrides=values).price
+
+    traffic_per_h = price.current_per_h - 0.6
+    assert traffic_per_h == pytest.approx(200 * 20e3 * 3600 * 0.1e-9, rel=0.05)  # Without headers.
+    assert price.per_h == pytest.approx(0.6 + 2 * traffic_per_h)
+    assert price.per_million_requests == pytest.approx(price.per_h * 1e6 / 3600 / 300)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from datetime import date
 from typing import Any
@@ -16,12 +16,15 @@ from netsim.analysis.cures.goals import NPlus
 from netsim.analysis.cures.violations import Violations
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Event, Experiment
+from netsim.analysis.experiment.judging import reject
+from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.loading import loads
 from netsim.analysis.plan import planner as planner_module
 from netsim.analysis.plan.deficits import CapacityDeficit, InconclusiveMonth
 from netsim.analysis.plan.forecast import Forecaster, _cap
 from netsim.analysis.plan.planner import CapacityPlanner, SearchOptions
 from netsim.analysis.plan.result import Growth, PlanSummary, add_months
+from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate
 from netsim.network.build import build_model
 from tests.analysis.experiment.fake_runner import BASE, TEXT, FakeRunner, make_evidence
@@ -79,12 +82,15 @@ def test_max_load_is_lowered_until_updates_fail_no_request(
     monkeypatch.setattr(planner_module, "verify_matrix", verify_matrix)
     found = PlanSummary(unit="/s", current=20, value=66, low=64, high=68)
 
-    summary = make_planner(lambda _: 0.3).limit_by_updates(BASE, "users", found)
+    planner = make_planner(lambda _: 0.3)
+
+    summary = planner.limit_by_updates(BASE, "users", found)
 
     if safe_rps > 64:
         assert summary == found
     else:
         assert summary.value == summary.low <= 30 <= summary.high <= 1.1 * summary.low
+        assert (planner.status, planner.limiting_point.at) == ("found", summary.high)
 
 
 def find_min_nodes(
@@ -227,3 +233,74 @@ def test_service_on_all_nodes_of_a_group_grows_with_it(
 def test_months_keep_their_day_and_are_never_negative() -> None:
     assert add_months(date(2030, 11, 15), 14) == date(2032, 1, 15)
     assert [Growth(per_month=0.1).count_months(x) for x in (None, 0.5, 1.21)] == [None, 0, 2]
+
+
+def test_max_load_with_a_spare_node_is_that_after_a_crash(monkeypatch: pytest.MonkeyPatch) -> None:
+    def iter_crashes(
+        _: object, __: object, peak: Experiment, rule: StoppingRule, skip: object = ()
+    ) -> Iterator[Evidence]:
+        yield make_evidence(peak, rule.runs, peak.load_factor / 2.2)
+
+    monkeypatch.setattr(planner_module, "iter_crashes", iter_crashes)
+    planner = make_planner(lambda x: x.load_factor / 3.3, n_plus=1)
+
+    summary = planner.find_max_load(BASE, "users")
+    forecast = Forecaster(planner, Growth(per_month=0.1), date(2030, 1, 15))._find_max_load(BASE)
+
+    assert summary.low <= 44 <= summary.high <= 1.04 * summary.low
+    assert forecast.factor.low <= 2.2 <= forecast.factor.high
+
+
+def test_undecided_threshold_is_named_before_a_later_hard_limit(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    def verify(_: object, variant: Experiment, *__: object) -> list[Evidence]:
+        count = variant.system.nodes["worker"].count
+        if count < 3:
+            return [reject(variant, message("analysis.two_managers"))]
+        return [make_evidence(variant, 3, 0.9 if count == 3 else 0.5, half_width=0.2)]
+
+    monkeypatch.setattr(planner_module, "verify", verify)
+    seen = []
+    planner = make_planner(lambda _: 0, on_point=seen.append)
+
+    summary = planner.find_min_nodes(BASE, "worker")
+
+    assert (summary.low, summary.value, planner.limiting_point.at) == (3, 4, 3)
+    assert "analysis.next_limit" in list_notes(planner)
+    assert {point.at for point in seen} >= {2, 3, 4}
+
+
+def test_each_step_of_a_forecast_builds_on_the_one_before() -> None:
+    """Each node serves half of today's load: 4 last 7.3 months, 8 last 14.5, and 16 last 21.8."""
+
+    def double_workers(violations: Violations) -> list[object]:
+        system = violations.evidence[0].experiment.system
+        return [change_node_count(system, "worker", 2 * system.nodes["worker"].count)]
+
+    text = TEXT.replace("manager}", "manager, price: 10/month}").replace("4}", "4, price: 3/month}")
+    planner = make_planner(lambda x: 2 * x.load_factor / x.system.nodes["worker"].count)
+    forecaster = Forecaster(planner, Growth(per_month=0.1), date(2030, 1, 15))
+
+    with (
+        patch.object(Violations, "propose_changes", double_workers),
+        patch.object(Forecaster, "_assess_node_crashes", return_value=(None, ())),
+    ):
+        forecaster.run(Experiment(loads(text)), 18)
+
+    steps = forecaster.forecast.steps
+    assert [(x.month, x.due, x.last_month, len(x.changes), x.set) for x in steps] == [
+        (7, date(2030, 8, 15), 14, 1, {"nodes.worker.count": "8"}),
+        (14, date(2031, 3, 15), 18, 1, {"nodes.worker.count": "16"}),
+    ]
+    assert [step.monthly_cost for step in steps] == pytest.approx([10 + 8 * 3, 10 + 16 * 3])
+    assert "nodes.worker.count=16" in split_command(steps[1].command)
+    assert planner.status == "found"
+
+
+def test_undecided_month_improves_only_with_clearly_more_margin() -> None:
+    before, close, better = (
+        InconclusiveMonth.read([make_evidence(BASE, 3, value, 0.5)]) for value in (0.95, 0.94, 0.6)
+    )
+
+    assert [each.improves_on(before) for each in (close, better)] == [False, True]

@@ -7,7 +7,7 @@ from statistics import fmean
 
 import pytest
 
-from netsim.analysis.sweep.ranking import list_judged_metrics
+from netsim.analysis.sweep.ranking import JudgedMetric, find_unbeaten, list_judged_metrics
 from netsim.analysis.sweep.result import SweepPoint
 from netsim.analysis.sweep.roles import (
     is_condition,
@@ -267,3 +267,66 @@ def test_factor_among_rates_counts_with_its_simulated_load() -> None:
         [None] * 2,
         [None] * 2,
     ]
+
+
+def test_highest_max_load_wins_even_if_it_is_only_a_bound_and_has_a_worse_latency() -> None:
+    def measure(rps: float) -> dict[str, float]:
+        return {"max_load": rps, "max_load.low": 0.95 * rps, "max_load.high": 1.05 * rps}
+
+    found = answer(
+        make_point({"a.b": "x"}, "fail", **measure(200)),
+        make_point({"a.b": "y"}, p99_s=scale(0.5), **measure(500)),
+        make_point({"a.b": "z"}, **{"max_load.low": 900}),
+    ).answer
+
+    assert found.best == (2,)
+    # Unlike its latency, the max load of a failing point can be compared.
+    assert (found.frontier[0].reference, found.frontier[0].changes[1].value) == (0, 1.5)
+
+
+def test_more_points_need_a_clearer_difference() -> None:
+    """The pairs differ by 0.1 with t = 3.16, so p is 0.034: below 5%, but not below 5% / 2."""
+    slower = [x + gap for x, gap in zip(NOISE, (0, 0.1, 0.1, 0.1, 0.2), strict=True)]
+    sweep = answer(
+        *(make_point({"a.b": str(n)}, p99_s=x) for n, x in enumerate((NOISE, slower, slower)))
+    )
+    metrics = [JudgedMetric("users.latency.p99", "s")]
+
+    assert [len(find_unbeaten(sweep.points[:count], metrics)) for count in (2, 3)] == [1, 3]
+
+
+def test_undecided_point_is_named_only_if_it_could_beat_the_best() -> None:
+    statuses = {"2": "inconclusive", "3": "pass", "4": "inconclusive"}
+    points = [make_point({"nodes.a.count": count}, status) for count, status in statuses.items()]
+
+    assert answer(*points).answer.frontier[0].undecided == (0,)
+    assert answer(points[0], points[2]).answer.frontier[0].undecided == (0, 1)
+
+
+def test_choice_that_passes_the_most_conditions_wins_over_a_faster_one() -> None:
+    passed = {"fast": "a", "robust": "bc", "other": "b"}
+    points = [
+        make_point(
+            {"a.b": choice, "faults": fault},
+            "pass" if fault in faults else "fail",
+            scale(1 if choice == "robust" else 0.5),
+        )
+        for choice, faults in passed.items()
+        for fault in "bca"
+    ]
+
+    (best,) = answer(*points).answer.best
+
+    assert points[best].values == {"a.b": "robust", "faults": "c"}
+
+
+def test_variants_with_their_own_loads_are_ordered_by_the_simulated_load() -> None:
+    variants = {"sale": {"load.users.rate": "900/s"}, "night": {"load.users.rate": "40/s"}}
+    points = (
+        make_point({"variant": "sale"}, load_rps=900),
+        make_point({"variant": "night"}, load_rps=40),
+    )
+
+    found = answer(*points, variants=variants).answer
+
+    assert ([each.points for each in found.frontier], found.best) == ([(1,), (0,)], (0,))

@@ -55,3 +55,18 @@ def test_first_part_guards_a_division(text: str, *, expected: bool) -> None:
     point = {"web": "2", "cache": "0"}
 
     assert SweepConstraint(text, point).is_satisfied_by(point) is expected
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("swarm.engine > 29.9", True),  # As a number, 29.10 would be lower.
+        ("swarm.engine == 29.10", True),
+        ("swarm.engine < nodes.a.engine", True),  # Two paths also compare their patch releases.
+        ("swarm.engine >= nodes.a.engine", False),
+    ],
+)
+def test_versions_are_compared_part_by_part(text: str, *, expected: bool) -> None:
+    point = {"swarm.engine": "29.10.2", "nodes.a.engine": "29.10.3"}
+
+    assert SweepConstraint(text, point).is_satisfied_by(point) is expected

@@ -24,10 +24,12 @@ from netsim.analysis.sweep.worker import (
     simulate_point,
 )
 from netsim.cli.main import main
+from netsim.core.missing_parts import MissingPart
 from netsim.core.stats.intervals import Estimate
 from netsim.report.text.sweep import render_sweep_text
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.summary import Capacity, MonthlyCost, Summary
+from tests.report.text import sample_results as samples
 from tests.report.text.sample_results import make_matrix_row
 from tests.results.fake_results import SCENARIO_TEXT, make_result
 
@@ -498,3 +500,62 @@ def test_point_has_the_max_load_the_costs_and_the_worst_single_event(
         6,
         300,
     ]
+
+
+def test_point_has_each_failover_and_the_worst_time_of_each_run(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    times_s = [(18, 30, 7), (25, 12, None)]
+    failovers = [
+        samples.make_failover("crash worker-1", "recovered", recovered_s=samples.sampled(*each))
+        for each in times_s
+    ]
+    check = samples.make_threshold("x < 1s", "fail", 30, metric="failover.recovery_time")
+    made = samples.make_result(failovers=failovers, thresholds=[check])
+    update = {"failovers": made.failovers, "thresholds": made.thresholds}
+    run = Mock(return_value=make_plain_result().model_copy(update=update))
+    monkeypatch.setattr("netsim.analysis.sweep.worker.run", run)
+    own = PointSettings(7, 3, "fast", ())
+
+    point = simulate_point(
+        SweepPoint(point=0, values={}), loads(SCENARIO_TEXT), own, netsim.Execution()
+    )
+
+    assert point.samples["failover.recovery_time"] == (25, 30, None)
+    assert [point.samples[f"failover.{n}.recovery_time"] for n in (1, 2)] == times_s
+    assert point.metrics["failover.2.recovery_time"] == 18.5
+    assert point.metrics["failover.2.recovery_time.reached"] == 2 / 3
+    assert (point.result, point.sustained, len(point.unmet)) == ("fail", True, 1)
+
+
+@pytest.mark.parametrize(("step", "status"), [("thresholds", "error"), ("capacity", "ok")])
+def test_internal_error_fails_a_point_only_if_it_affects_the_verdict(
+    step: str, status: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    part = MissingPart(kind="step", name=step, error="KeyError")
+
+    point, _ = simulate_with_summary(monkeypatch, Summary(missing_parts=[part]), ())
+
+    assert (point.status, point.missing_parts) == (status, (part,))
+
+
+@pytest.mark.usefixtures("settings")
+def test_sweep_leaves_out_what_its_constraint_excludes_and_reports_each_point(
+    write_sweep: WriteSweep,
+) -> None:
+    file = write_sweep("vary: {load: [100/s, 400/s, 200/s]}, where: load < 300/s")
+    on_point = Mock()
+
+    sweep = netsim.sweep(file, fail_fast=True, on_point=on_point)
+
+    assert [point.values["load"] for point in sweep.points] == ["100/s", "200/s"]
+    assert (on_point.call_count, sweep.interrupted, sweep.judge("any")) == (2, False, "pass")
+
+
+@pytest.mark.usefixtures("settings")
+def test_sensitivity_is_that_of_the_requested_metric(write_sweep: WriteSweep) -> None:
+    file = write_sweep("vary: {load: [100/s, 400/s]}")
+
+    found = netsim.sweep(file, sensitivity=Sensitivity("morris", "users.throughput", 2)).sensitivity
+
+    assert (found.metric, found.fields[0].effect) == ("users.throughput", 0)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from netsim.analysis.sweep.summaries import build_load_curves, build_pareto_front, get_metric_unit
-from tests.analysis.sample_results import change_sweep, make_sweep
+from tests.analysis.sample_results import SWEEP_THRESHOLD, change_sweep, make_sweep
 
 
 def test_sweep_without_simulated_points_has_no_chart_data() -> None:
@@ -51,3 +51,21 @@ def test_pareto_front_has_the_undominated_points(
 )
 def test_metric_unit_follows_from_its_path(metric: str, unit: str) -> None:
     assert get_metric_unit(metric) == unit
+
+
+def test_failing_point_is_not_on_the_pareto_front() -> None:
+    sweep = make_sweep()
+    sweep.points[3].thresholds[SWEEP_THRESHOLD] = "fail"
+
+    front = build_pareto_front(sweep)
+
+    # Three nodes at 200 req/s take its place: they have more spare capacity than two at 100 req/s.
+    assert [item.point.point for item in front.candidates if item.is_optimal] == [0, 4, 6]
+
+
+def test_prices_in_different_currencies_have_no_pareto_front() -> None:
+    sweep = make_sweep()
+    for point in sweep.simulated_points:
+        point.metrics["currency"] = "EUR" if point.point else "USD"
+
+    assert build_pareto_front(sweep).x_metric == "users.throughput"

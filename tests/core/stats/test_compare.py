@@ -91,3 +91,22 @@ def test_holm_adjustment_matches_hand_calculation() -> None:
     assert adjust_p_values_holm([]) == []
     assert adjust_p_values_holm([0.9, 0.9]) == [1.0, 1.0]
     assert all(math.isclose(x, y) for x, y in zip(adjust_p_values_holm([0.2]), [0.2], strict=True))
+
+
+def test_unpaired_sides_drop_their_own_missing_samples() -> None:
+    change = compare_means([2.0, None, 4.0], [None, 9.0], paired=False)
+
+    assert (change.difference.value, change.relative.value, change.p_value) == (6, 2, None)
+    assert compare_means([3.0], [8.0, 10.0], paired=False).difference.value == 6
+    assert compare_means([2.0, 4.0], [None], paired=False)[:2] == (3, None)
+
+
+def test_relative_interval_is_that_of_the_residuals_over_the_baseline() -> None:
+    """The ratio is 2, which leaves -1, 0 and 1 of the pairs. t(2) is 4.3027."""
+    relative = compare_means([4.0, 5.0, 6.0], [7.0, 10.0, 13.0], paired=True).relative
+    # Unpaired, the variances are 2^2 * 1 and 4, so there are four degrees of freedom.
+    unpaired = compare_means([4.0, 5.0, 6.0], [8.0, 10.0, 12.0], paired=False).relative
+
+    half_width = 4.302653 / math.sqrt(3) / 5
+    assert (relative.low, relative.high) == pytest.approx((1 - half_width, 1 + half_width))
+    assert unpaired.high == pytest.approx(1 + 2.776445 * math.sqrt(8 / 3) / 5)

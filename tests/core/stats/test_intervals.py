@@ -12,6 +12,7 @@ from pydantic import TypeAdapter
 
 from netsim.core.stats.intervals import (
     Estimate,
+    compute_poisson_interval,
     estimate_by_batch_means,
     estimate_mean,
     estimate_quantile_over_runs,
@@ -120,3 +121,17 @@ def test_estimators_do_not_import_scipy_stats_or_pandas() -> None:
         "sys.exit('scipy.stats' in sys.modules or 'pandas' in sys.modules)"
     )
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0
+
+
+def test_poisson_interval_matches_published_table() -> None:
+    assert compute_poisson_interval(0) == pytest.approx((0, 3.689), abs=5e-4)
+    assert compute_poisson_interval(10) == pytest.approx((4.795, 18.390), abs=5e-4)
+
+
+def test_interval_of_the_median_over_runs_is_that_of_the_mean_and_includes_the_median() -> None:
+    """Nine runs of 2 and one of 12 have a mean of 3 and a standard error of 1. t(9) is 2.2622."""
+    median = estimate_quantile_over_runs([2.0] * 9 + [12.0, math.inf], 0.5)
+    extreme = estimate_quantile_over_runs([2.0] * 9 + [12.0], 0.91)
+
+    assert (median.value, median.low, median.high) == pytest.approx((2, 0.7378, 5.2622), abs=1e-4)
+    assert extreme.value == extreme.high == 12

@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from netsim.core.stats.intervals import estimate_mean
+from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.core.stats.sequential import (
     INITIAL_REPLICATIONS,
     compute_relative_ci_half_width,
@@ -68,3 +68,9 @@ def test_sequentially_stopped_interval_has_95_percent_coverage(law: str) -> None
         counts.append(total)
     assert 0.93 <= hits / 1000 <= 0.97, hits
     assert 15 < np.mean(counts) < 60
+
+
+def test_longer_side_of_a_skewed_interval_is_its_half_width() -> None:
+    skewed = Estimate(10, 9, 14), Estimate(10, 7, 11), Estimate(10, 9, None)
+
+    assert list(map(compute_relative_ci_half_width, skewed)) == [0.4, 0.3, None]

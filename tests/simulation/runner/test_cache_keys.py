@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 
 import pytest
 
+from netsim.analysis.loading import load
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.runner.cache import RunCache
+from netsim.simulation.runner.fingerprint import hash_scenario
 from netsim.simulation.runner.run import SimulationJob
 from tests.results.made_up import make_model, make_run
 
@@ -50,3 +53,42 @@ def test_damaged_entry_is_replaced(tmp_path: Path) -> None:
     file.write_bytes(file.read_bytes()[:-1])
 
     assert [fetch(RunCache(tmp_path), events) for events in (2, 3)] == [2, 2]
+
+
+def test_key_has_the_engine_and_the_kind_of_run(tmp_path: Path) -> None:
+    job = SimulationJob(make_model(), "fast", 1)
+    original = make_model(duration="50s").scenario
+    changes = [{}, {"engine": "flow"}, {"is_trial": True}, {"end_key": 3}, {"built_from": original}]
+    cache = RunCache(tmp_path)
+
+    for change in (*changes, {}):
+        cache.get(job._replace(**change), 0, make_run)
+
+    # A command does not count its own runs as reused.
+    assert (len(list(tmp_path.glob("*/*"))), len(cache.missed), cache.reused) == (5, 5, set())
+
+
+def test_key_has_the_profile_beside_the_scenario_and_the_ignored_limits(tmp_path: Path) -> None:
+    file = tmp_path / "shop.yaml"
+    file.write_text("netsim: 1\nnodes: {a: {role: manager, profile: host.yaml}}")
+    hashes = []
+    for speed in (2, 3, 2):
+        (tmp_path / "host.yaml").write_text(f"base: stock\nspeed: {speed}")
+        hashes.append(hash_scenario(load(file)))
+    unlimited = load(file)
+    unlimited.ignore_limits()
+
+    assert hashes[1] != hashes[0] == hashes[2] != hash_scenario(unlimited)
+
+
+def test_run_that_was_used_least_recently_makes_room(tmp_path: Path) -> None:
+    for index in (0, 1):
+        fetch(RunCache(tmp_path), 10 + index, index)
+    for file in tmp_path.glob("*/*"):
+        os.utime(file, (1000, 1000))
+    cache = RunCache(tmp_path, max_bytes=file.stat().st_size * 5 // 2)
+
+    fetch(cache, 0, index=0)
+    fetch(cache, 12, index=2)
+
+    assert [fetch(cache, 99, index) for index in (0, 2, 1)] == [10, 12, 99]
