@@ -206,6 +206,12 @@ def test_managers_outnumber_twice_the_crashes_but_stay_at_most_seven(
     assert change.title.params == {"old": managers, "new": new}
 
 
+def test_seven_managers_get_no_more() -> None:
+    scenario = make_swarm(nodes="{app: {count: 5}, m: {role: manager, count: 7}}")
+
+    assert not list(propose_remedy("managers", Diagnosis(scenario, "no_majority")))
+
+
 def test_managers_are_not_added_if_operations_promote_nodes() -> None:
     assert not propose("managers", operations="[{at: 1s, promote: app-1}]")
 

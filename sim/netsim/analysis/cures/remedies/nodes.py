@@ -44,6 +44,8 @@ def propose_more_managers(scenario: Scenario, where: str) -> Iterator[ScenarioCh
     old = sum(groups.values())
     crashes = max((len(fault.crash.nodes) for fault in scenario.faults if fault.crash), default=0)
     new = max(3, round_up_to_odd(old + 1), 2 * min(crashes, MAX_MANAGERS // 2) + 1)
+    if new > MAX_MANAGERS:
+        return
     name, count = next(iter(groups.items()))
     yield change_node_count(scenario, name, count + new - old)
 
