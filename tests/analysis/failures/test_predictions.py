@@ -18,7 +18,7 @@ from netsim.network.demand import compute_demand
 from netsim.network.model.entities import Model
 from netsim.results.schema.outcome import Outcome
 from tests.analysis.failures.scenarios import PINNED_DB, load_timed_shop
-from tests.results.made_up import make_model, make_resource, make_run, near
+from tests.results.made_up import add_finding, make_model, make_resource, make_run, near
 
 Values = dict[str, str]
 PAYMENTS = {"external": "{pay: {}}", "services.db.calls": "[{to: pay, share: 25%, timeout: 20s}]"}
@@ -342,3 +342,192 @@ def test_lossless_update_needs_24_batches_without_the_vip_and_otherwise_8(
     model = build(values)
 
     assert count_lossless_runs(model, find_case(model, service), 8, 1) == runs
+
+
+def test_store_without_a_volume_loses_its_data_whenever_its_task_restarts() -> None:
+    """The store is pinned, so its task never moves."""
+    model = build(PINNED_DB | {"services.db.storage": "local"})
+
+    def list_lost(model: Model) -> list[tuple[str, ...]]:
+        screener = Screener(model, compute_demand(model))
+        return [screener.predict(find_case(model, x)).lost_data for x in ("db", "all", "web")]
+
+    assert list_lost(model) == [(), (), ()]
+    assert list_lost(add_finding(model, "no-data-volume", "db")) == [("db",), ("db",), ()]
+
+
+def test_callees_of_one_call_share_its_requests() -> None:
+    """Db gets half of the 20 req/s, and is down for 10 s and one request of 0.1 s."""
+    values = {
+        "services.db2": "{networks: [shop], placement: {constraints: [node.hostname == worker-3]}}",
+        "services.web.calls": "[{to: [db, db2], discovery: once, timeout: 1s, connection: new}]",
+    }
+    model = build(values)
+
+    traffic = Screener(model, compute_demand(model)).traffic
+
+    assert dict(traffic.rps) == near({"web": 20, "db": 10, "db2": 10})
+    assert traffic.estimate_restart("db", 10) == near(10 * 10.1)
+    # Gossip finds the dead node in 6 s.
+    assert traffic.estimate_crash("db", 0.5, 0).requests == near(10 * 0.5 * 6)
+    assert traffic.sticky == {"db", "db2"}
+
+
+def test_external_services_of_one_call_share_its_requests() -> None:
+    """Each gets half of the 20 req/s in an outage of 60 s."""
+    values = {
+        "external": "{pay: {}, tax: {}}",
+        "services.db.calls": "[{to: [pay, tax], discovery: once, timeout: 20s}]",
+    }
+
+    assert [predict(x, values).screening.requests_at_risk for x in ("pay", "tax")] == near(
+        [600] * 2
+    )
+
+
+def test_caller_that_resolves_once_keeps_a_dead_address() -> None:
+    values = {"services.web.calls[0]": "{to: tasks.db, timeout: 1s, dns: {once: true}}"}
+
+    assert "clients" in predict("db", values).screening.doubts
+
+
+def test_batch_of_more_tasks_than_the_service_has_takes_it_down() -> None:
+    screening = predict("web", update("web", "parallelism: 5")).screening
+
+    assert (screening.services_down, screening.requests_at_risk) == (("web",), near(20 * 10.15))
+
+
+def test_update_or_drain_of_a_service_without_requests_takes_nothing_down() -> None:
+    assert predict("idle", OTHER_SERVICES).screening.services_down == ()
+    assert predict("all", OTHER_SERVICES).screening.services_down == ("db",)
+
+
+def test_lost_global_task_is_the_cause_if_it_was_the_only_one() -> None:
+    found = predict("worker-1", PINNED_DB | {"services.db.mode": "global"})
+
+    assert (found.outcome, found.cause.code, found.cause.where) == ("no_recovery", "unserved", "db")
+
+
+def test_overload_does_not_hide_why_a_task_is_not_replaced() -> None:
+    """Requests keep 25 * 0.1 workers of db busy, and two of its three tasks are left."""
+    values = {
+        "services.db.replicas": "3",
+        "services.db.placement.max_replicas_per_node": "1",
+        "services.db.work.workers": "1",
+        "load.users.rate": "25/s",
+    }
+
+    found = predict("worker-1", values)
+
+    assert (found.outcome, found.cause.code) == (Outcome.FEWER_REPLICAS, "no_suitable_node")
+    assert (found.overload.where, found.screening.utilization) == (
+        "db/workers",
+        pytest.approx(2.5 / 2, rel=0.01),
+    )
+
+
+def test_crash_overloads_the_ports_that_suffice_only_with_all_tasks() -> None:
+    """A connection holds one of the 28,232 ports of its task for 60 s. Two tasks are left."""
+    model = build(
+        {
+            "services.web.placement.max_replicas_per_node": "1",
+            "services.web.work.workers": "9999",
+            "services.db.work.workers": "9999",
+            "load.users.connection": "{pool: 999}",
+            "load.users.rate": "1200/s",
+        }
+    )
+
+    found = Screener(model, compute_demand(model)).predict(find_case(model, "worker-2"))
+
+    assert found.overload.code == "overload"
+    assert found.screening.utilization == pytest.approx(600 * 60 / 28_232, rel=0.02)
+
+
+def test_one_idle_spine_is_no_outage() -> None:
+    model = make_model(
+        nodes="{node: {role: manager, labels: {rack: a}}}",
+        fabric="{leaf_spine: {spines: 1, uplink: 12Mbit, convergence: 3s}}",
+        services="{web: {}, app: {}}",
+        load="{users: {from: app, to: 'web:80', rate: 20/s}}",
+    )
+    (case,) = cases.list_spine_failures(model)
+
+    assert Screener(model, compute_demand(model)).predict(case).outcome is Outcome.RECOVERS
+
+
+def test_zone_without_a_manager_has_no_leader_and_no_unused_service_is_at_stake() -> None:
+    model = build(OTHER_SERVICES | {"nodes.worker.labels": "{zone: [a, b, c]}"})
+
+    zones = [x for x in cases.list_zone_failures(model) if x.description.target == "zone=c"]
+
+    assert [(x.has_leader, x.services_only_on_this_node) for x in zones] == [(False, ())]
+    assert "idle" in zones[0].description.services
+
+
+def test_sets_of_nodes_differ_by_the_constraints_that_their_nodes_meet() -> None:
+    """Only the second node could take over db from the first."""
+    model = make_model(
+        nodes="{boss: {role: manager}, node: {count: 4, labels: {disk: [ssd, ssd, hdd, hdd]}}}",
+        services="{web: {ports: ['80:80'], placement: {constraints: [node.labels.disk == ssd]}}}",
+    )
+
+    def list_crashes(size: int) -> set[tuple[str, ...]]:
+        found = cases.list_node_failures(model, make_run(), size)
+        return {x.members if size == 1 else x.nodes for x in found if not x.has_leader}
+
+    assert list_crashes(1) == {("node-1",), ("node-2", "node-3", "node-4")}
+    assert list_crashes(2) == {
+        ("node-1", "node-2"),
+        ("node-1", "node-3"),
+        ("node-2", "node-3"),
+        ("node-3", "node-4"),
+    }
+
+
+def test_node_of_the_primary_is_its_own_case() -> None:
+    """Each worker runs one task of db, and the first of them is the primary."""
+    model = build(
+        {
+            "services.db.replicas": "3",
+            "replica_sets": "{store: {members: [db], failover: 6s}}",
+            "services.web.calls[0].to": "store",
+        }
+    )
+
+    found = {x.members for x in cases.list_node_failures(model, make_run())}
+
+    assert {("worker-1",), ("worker-2", "worker-3")} <= found
+
+
+def test_same_case_of_an_unchanged_swarm_is_the_case_itself() -> None:
+    model = build({})
+    crashes = [find_case(model, x) for x in ("manager-1", "leader", "worker-2", "db")]
+
+    assert [cases.find_same_case(x, model, make_run()) for x in crashes] == crashes
+
+
+def test_consumer_whose_jobs_can_be_cut_off_needs_29_clean_runs() -> None:
+    """A kill hits a job in a tenth of the runs, and 0.9^29 is below 5%."""
+    model = build(
+        {
+            "queues": "{mail: {at: db}}",
+            "services.web.calls": "[{publish: mail}]",
+            "services.mailer": "{networks: [shop], consume: mail, work: {io_wait: 50ms}}",
+        }
+    )
+
+    assert count_zero_failure_runs(model, find_case(model, "mailer")) == 29
+
+
+@pytest.mark.parametrize(("balance", "runs"), [("pick_first", 3), ("round_robin", 1)])
+def test_each_caller_with_one_channel_adds_a_chance_that_a_crash_hits_it(
+    balance: str, runs: int
+) -> None:
+    """One of three channels ends on a given one of three nodes in 1 - (2 / 3)^3 = 70%."""
+    call = (
+        f"{{to: tasks.db, timeout: 1s, connection: {{pool: 1, streams: 99, balance: {balance}}}}}"
+    )
+    model = build({"services.db.replicas": "3", "services.web.calls[0]": call})
+
+    assert count_zero_failure_runs(model, find_case(model, "worker-1")) == runs
