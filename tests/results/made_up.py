@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from functools import cache
 from typing import Any, NamedTuple
 
@@ -32,6 +33,7 @@ from netsim.results.records.run_record import (
 )
 from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.place import Place
+from netsim.scenario.findings import make_finding
 
 S = PS_PER_S
 #: The length of an outage bucket. A time slice lasts a second.
@@ -232,3 +234,11 @@ def near(expected: Any) -> Any:
 
 def get_ends(estimate: Estimate) -> tuple[float | None, ...]:
     return estimate.value, estimate.low, estimate.high
+
+
+def add_finding(model: Model, code: str, service: str) -> Model:
+    """Return a copy of a model whose stack file had a finding about a service."""
+    finding = make_finding(code, ("stack.yml", 1), message("implicit.no_calls"))
+    scenario = model.scenario.model_copy()
+    scenario._findings += (finding.model_copy(update={"subjects": (service,)}),)
+    return replace(model, scenario=scenario)

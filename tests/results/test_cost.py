@@ -10,7 +10,7 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.core.grouping import sum_by_key
 from netsim.network.build import build_model
-from netsim.results.cost import compute_monthly_cost
+from netsim.results.cost import compute_monthly_cost, estimate_price
 from tests.scenarios.shipped_runs import load_shipped
 
 SCENARIO = """netsim: 1
@@ -123,3 +123,17 @@ def test_internet_traffic_without_a_gateway_pays_for_none_and_is_split_among_the
 
     by_callee = {each.callee: each.cost / GB_PER_MONTH for each in cost.calls}
     assert by_callee == pytest.approx({"web": 100, "pay": 50, "tax": 50})
+
+
+def test_price_of_a_variant_has_its_traffic_at_its_load() -> None:
+    price = estimate_price(loads(SCENARIO), {"users": 3})
+
+    assert (price.per_h * 730, price.currency) == (pytest.approx(200 + 300 * GB_PER_MONTH), "USD")
+
+
+@pytest.mark.parametrize("price", ["100 USD/month", "1 USD/GB"])
+def test_cost_has_the_currency_of_any_price_that_names_one(price: str) -> None:
+    scenario = loads(SCENARIO.replace(price, price.replace(" USD", "")))
+
+    assert compute_monthly_cost(build_model(scenario)).currency == "USD"
+    assert estimate_price(scenario).currency == "USD"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -10,6 +11,7 @@ import pytest
 
 from netsim.core.messages import message
 from netsim.network.model.entities import PlacedService
+from netsim.network.path.unreachable_tasks import FINDING_UNREACHABLE_TASKS
 from netsim.results.metrics.backlog import BacklogGrowth, measure_backlog_growth
 from netsim.results.metrics.connection_limits import find_exhausted_limit
 from netsim.results.metrics.periods import Period
@@ -28,7 +30,9 @@ from netsim.results.records.run_record import (
 from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.place import Place
 from netsim.results.schema.thresholds import CheckKind, Status, ThresholdResult
+from netsim.results.thresholds import work_kinds
 from netsim.results.thresholds.accounts import is_error_burst, judge_backlog, judge_calm_errors
+from netsim.results.thresholds.evaluate import evaluate_thresholds
 from netsim.results.thresholds.implicit import evaluate_implicit_thresholds
 from netsim.results.thresholds.judge import select_reported
 from netsim.results.thresholds.lost_data import judge_data
@@ -37,11 +41,13 @@ from netsim.results.thresholds.recovery import judge_recovery
 from netsim.results.thresholds.saturation import judge_capacity, judge_cpu_credits
 from netsim.results.thresholds.verdict import build_condition_verdict
 from netsim.scenario.findings import make_finding
+from netsim.scenario.measurement_fit import FINDING_CONTRADICTS_MEASUREMENT
 from tests.results.made_up import (
     T3,
     USERS,
     S,
     Sent,
+    add_finding,
     make_account,
     make_busy_run,
     make_cause,
@@ -631,6 +637,9 @@ def test_nodes_without_a_baseline_need_no_cpu_credits() -> None:
             {"services.web.upstreams": "inconclusive"},
         ),
         ("upstream-never-called", {}, {}),
+        ("cpu.limit", {}, {"limits.cpu.limit": "fail"}),
+        (FINDING_UNREACHABLE_TASKS, {}, {"reachable": "fail"}),
+        (FINDING_CONTRADICTS_MEASUREMENT, {}, {"measured": "inconclusive"}),
     ],
 )
 def test_finding_on_the_request_path_prevents_a_pass(
@@ -720,3 +729,141 @@ def test_cpu_credits_are_judged_for_each_group_by_its_own_nodes() -> None:
     (check,) = judge_cpu_credits(make_metrics(make_busy_run(*busy), nodes=nodes))
 
     assert (check.status, check.resource, check.margin) == ("pass", "node-1/cpu", near(0.5))
+
+
+def test_threshold_on_the_bottleneck_includes_the_ports() -> None:
+    """200 connections a second hold 12,000 of 28,232 ports."""
+    metrics = make_metrics(
+        make_busy_run(make_resource("node-1/eth0.tx", "nic_tx", 0.1)),
+        services="{web: {ports: ['80:80'], calls: [{to: api, connection: new}]}, api: {}}",
+        thresholds="[bottleneck.utilization < 30%]",
+    )
+
+    (check,) = evaluate_thresholds(metrics.model.scenario, metrics)
+
+    assert check.value == pytest.approx(0.425, rel=0.02)
+
+
+def test_initial_tasks_need_not_carry_the_load_if_they_will_be_scaled() -> None:
+    """The task serves up to 125 of the 200 req/s."""
+
+    def list_with(web: str = "", **sections: str) -> list[str]:
+        work = "work: {io_wait: 8ms, cpu: 1us, workers: 1}"
+        services = f"{{web: {{ports: ['80:80'], {work}, {web}}}}}"
+        metrics = make_metrics(make_busy_run(), services=services, **sections)
+        return [each.resource for each in judge_capacity(metrics) if each.status == "fail"]
+
+    assert list_with() == list_with(operations="[{at: 10s, scale: {web: 3}}]") == ["web.1/workers"]
+    assert list_with(operations="[{at: 9s, scale: {web: 3}}]") == []
+    assert list_with("autoscale: {min: 1, max: 3, target: {requests: 90/s}}") == []
+
+
+def test_users_may_fill_the_service_that_they_wait_for_but_not_its_background_callee() -> None:
+    def judge_full(name: str) -> list[str]:
+        services = "{web: {ports: ['80:80'], calls: [{to: api, wait: false}]}, api: {}}"
+        run = make_busy_run(make_resource(f"{name}.1/workers", "workers", 1))
+        checks = judge_capacity(make_metrics(run, services=services, load=CLOSED_LOOP))
+        return [each.resource for each in checks if each.status != "pass"]
+
+    assert [judge_full("web"), judge_full("api")] == [[], ["api.1/workers"]]
+
+
+def test_saturated_pool_of_a_workload_is_blamed_on_it() -> None:
+    (check,) = judge_capacity(make_metrics(make_busy_run(make_resource("users/pool", "pool", 1))))
+
+    assert (check.status, check.place) == ("inconclusive", USERS)
+
+
+def test_approximated_policy_matters_for_unequal_backends() -> None:
+    def list_kinds(cpu: str, **sections: str) -> list[str]:
+        call = "{to: [a, b], discovery: once, approximates: ip_hash}"
+        backends = f"a: {{work: {{cpu: 1ms}}}}, b: {{work: {{cpu: {cpu}}}}}"
+        services = f"{{web: {{ports: ['80:80'], calls: [{call}]}}, {backends}}}"
+        metrics = make_metrics(make_busy_run(), services=services, **sections)
+        return [each.kind for each in flag_approximated_policies(metrics, [])]
+
+    assert [list_kinds("1ms"), list_kinds("2ms")] == [[], ["policy"]]
+    assert list_kinds("2ms", thresholds="[]") == []
+
+
+def test_each_rollout_is_judged_by_its_own_events() -> None:
+    events = [make_event(20, kind="scale", target=name) for name in ("web", "api")]
+    stuck = RecoveryOutcome(Outcome.STUCK, make_cause("no_image"))
+    run = make_busy_run(failovers=events, outcomes=[RecoveryOutcome(Outcome.RECOVERS), stuck])
+
+    unmet = list_unmet(
+        run,
+        services="{web: {ports: ['80:80']}, api: {}}",
+        operations="[{at: 20s, scale: {web: 3, api: 2}}]",
+    )
+
+    assert unmet == {"services.api.scaled": "fail"}
+
+
+def test_store_loses_its_data_if_it_moves_in_any_run_but_not_if_it_only_grows() -> None:
+    sections = {"services": "{web: {ports: ['80:80'], storage: local}}", "faults": CRASH}
+    spec = make_model(**sections).scenario.services["web"]
+
+    def is_lost(*placements: tuple[str, ...]) -> bool:
+        runs = [make_busy_run(final_services={"web": PlacedService(spec, x)}) for x in placements]
+        return any(judge_data(make_metrics(*runs, **sections)))
+
+    assert is_lost(("node-1",), ("node-2",))
+    assert not is_lost(("node-1", "node-2"))
+    assert not is_lost(())
+
+
+def test_update_empties_a_store_without_a_volume() -> None:
+    metrics = make_metrics(
+        make_busy_run(),
+        services="{web: {ports: ['80:80'], storage: local}}",
+        operations="[{at: 20s, update: {web: {image: next}}}]",
+    )
+    model = add_finding(metrics.model, "no-data-volume", "web")
+
+    (check,) = judge_data(replace(metrics, model=model))
+
+    assert (check.metric, check.status) == ("services.web.data", "fail")
+
+
+def test_transfers_need_not_end_and_those_in_progress_are_no_errors() -> None:
+    """Before the crash, one of 200 transfers fails, and the others go on."""
+    load = "{users: {from: outside, to: 'web:80', bulk: 1GB}}"
+    transfers = make_requests(Sent(0, 1, 199, latency_s=50), Sent(1, 2, 1, "refused"))
+
+    assert list_unmet(make_run(make_requests()), load=load) == {}
+    assert list_unmet(crash(transfers), load=load, faults=CRASH) == {}
+
+
+def test_sessions_may_still_recover_only_if_the_swarm_has_from_every_event() -> None:
+    run = make_run(
+        sessions={"chat": make_sessions(*[(20, 20, OUTAGE_CONTINUES)] * 2)},
+        failovers=[make_event(20), make_event(40, None, target="node-1")],
+        outcomes=[RecoveryOutcome(Outcome.RECOVERS), RecoveryOutcome(Outcome.NO_RECOVERY)],
+    )
+
+    unmet = list_unmet(
+        run, load="{chat: {from: outside, to: 'web:80', sessions: 100}}", faults=CRASH
+    )
+
+    assert unmet == {"sessions.chat.connected": "fail"}
+
+
+def test_search_keeps_twenty_sessions_that_do_not_stay_open() -> None:
+    def find_min_load(count: int, kind: CheckKind = "sessions") -> float:
+        model = make_model(load=f"{{chat: {{from: outside, to: 'web:80', sessions: {count}}}}}")
+        missed = make_check(kind, "fail", place=Place("session", "chat"))
+        return work_kinds.find("session").find_min_load(model.scenario, missed)
+
+    assert [find_min_load(80), find_min_load(10), find_min_load(80, "errors")] == [0.25, 1, 0]
+
+
+def test_only_queues_and_calls_that_nobody_needs_outlast_their_request() -> None:
+    def may_outlast(keys: str) -> bool:
+        services = f"{{web: {{ports: ['80:80'], calls: [{{to: api, {keys}}}]}}, api: {{}}}}"
+        return work_kinds.may_outlast_requests(make_model(services=services).scenario)
+
+    assert [may_outlast(x) for x in ("", "optional: true", "wait: false")] == [False, True, True]
+    assert set(
+        work_kinds.find("queue").list_stateful_services(make_model(**BACKGROUND).scenario)
+    ) == {"worker", "broker"}

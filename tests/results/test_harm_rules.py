@@ -663,3 +663,31 @@ def test_calculated_overload_counts_until_checks_rule_it_out(
     )
 
     assert classify([ClientImpact(RecoveryOutcome(run), {})], circumstances).result is result
+
+
+def test_one_run_that_rolls_back_names_the_outcome() -> None:
+    degraded = RecoveryOutcome(Outcome.DEGRADED, make_cause("cpu"))
+    rolled_back = RecoveryOutcome(Outcome.DEGRADED, make_cause("cpu"), is_rolled_back=True)
+    runs = [ClientImpact(each, {}) for each in (degraded, rolled_back)]
+
+    assert classify(runs, Circumstances(kind="update")).result == "rolled_back"
+
+
+def test_run_that_was_cut_short_has_an_outcome_only_if_that_is_final() -> None:
+    results = [end(x, is_unfinished=True).result for x in (Outcome.RECOVERS, Outcome.STUCK)]
+
+    assert results[0] == "unfinished" != results[1]
+
+
+def test_high_latency_does_not_hide_the_threshold_that_it_misses() -> None:
+    missed = [check("latency", "fail")]
+
+    cause = end(Outcome.DEGRADED, "high_latency", checks_after=missed, target="api").outcome_cause
+
+    assert (cause.code, cause.where) == ("threshold", "api")
+
+
+def test_growing_backlog_is_an_outage_although_saturation_is_in_doubt() -> None:
+    checks = [check("backlog", "fail", place=USERS), check("capacity", "inconclusive")]
+
+    assert end(Outcome.RECOVERS, checks_after=checks).is_ongoing

@@ -8,7 +8,7 @@ from netsim.core.messages import message
 from netsim.results.problems import list_problems
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Problem, Summary
-from netsim.scenario.findings import Finding, make_finding
+from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding, make_finding
 
 TEXT = message("change.assume")
 
@@ -58,3 +58,25 @@ def test_problem_keeps_its_cure_when_the_list_is_made_again() -> None:
     known = (loss, outage.model_copy(update={"cures": (0,)}))
 
     assert list_problems(summary.model_copy(update={"problems": known}), findings) == known
+
+
+def test_only_harmful_rows_of_known_nodes_are_problems() -> None:
+    rows = (
+        make_row("single_replica", "idle", failed={"value": 0.0}),
+        make_row("single_replica", "any", is_node_assumed=True, method="screened"),
+        make_row(
+            "single_replica", "db", result="data_lost", lost_data=["db"], has_two_writers=True
+        ),
+    )
+
+    problems = list_problems(Summary(failure_matrix=rows), [find(FINDING_REFUSED_BY_DOCKER, "web")])
+
+    assert [(x.cause, x.subjects, x.failure_matrix_index) for x in problems] == [
+        ("two_copies", ("db",), 2)
+    ]
+
+
+def test_problem_is_dropped_with_its_finding() -> None:
+    problems = list_problems(Summary(), [find("single-replica", "api")])
+
+    assert (len(problems), list_problems(Summary(problems=problems), [])) == (1, ())

@@ -7,6 +7,8 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+import pytest
+
 from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate
@@ -621,3 +623,91 @@ def test_change_from_a_baseline_of_zero_fails_only_if_it_is_significant() -> Non
         return evaluate_threshold_against_baseline(threshold, ["users"], samples, 3).status
 
     assert [judge(4, 5, 6), judge(0, 0, 6)] == ["fail", "inconclusive"]
+
+
+def test_relative_threshold_judges_only_its_own_metric_of_each_match() -> None:
+    """The p99 of the users rises by 10%, and the CPU of node-2 by 20%."""
+    paths = {"workloads.users.latency_s.p99": 110, "nodes.node-1.cpu": 90, "nodes.node-2.cpu": 120}
+    before = {path: [100.0] * 3 for path in (*paths, "workloads.users.latency_s.p50")}
+    after = {path: [value] * 3 for path, value in paths.items()}
+    texts = (
+        "users.latency.p99 < baseline + 15%",
+        "nodes.*.cpu < baseline + 15%",
+        "users.latency.p50 < baseline + 15%",
+        "users.latency.p90 < baseline + 15%",
+        "baseline: +5%",
+    )
+    metrics = make_metrics(*[make_busy_run()] * 3)
+    scenario = metrics.model.scenario.model_copy(update={"thresholds": texts})
+
+    checks = evaluate_thresholds(
+        scenario, metrics, BaselineAndCurrentSamples(before, after, is_paired=True)
+    )
+
+    assert [(each.status, each.value) for each in checks] == [
+        ("pass", near(0.1)),
+        ("fail", near(0.2)),
+        ("inconclusive", None),
+        ("inconclusive", None),
+        ("fail", near(0.1)),
+    ]
+    assert checks[1].worst_match == "node-2"
+
+
+def test_outage_of_a_workload_is_a_quantile_over_the_runs() -> None:
+    runs = [make_run(make_outage(20, 20 + x), failovers=[make_event(20)]) for x in (2, 3, 10)]
+
+    checks = evaluate(["users.outage.p50 < 99s", "users.outage < 99s"], make_metrics(*runs))
+
+    assert [each.value for each in checks] == near([3, 10])
+
+
+def test_unknown_resource_is_reported_at_its_place() -> None:
+    model = make_model(thresholds="[resources.gone/cpu.utilization < 50%]")
+
+    with pytest.raises(ScenarioError) as error:
+        check_threshold_resources(model)
+
+    assert [(x.code, x.path, x.line) for x in error.value.problems] == [
+        ("UNKNOWN_RESOURCE", "thresholds[0]", 6)
+    ]
+
+
+def test_calculated_row_neither_passes_nor_fails_by_its_figure() -> None:
+    row = make_row(method="screened")
+
+    checks = [judge_rows(f"node.errors_for < {x}s", row) for x in (1, 99)]
+
+    assert {(x.status, x.reason.code) for x in checks} == {("inconclusive", "matrix.only_screened")}
+
+
+def test_lost_data_counts_although_no_request_reaches_the_store() -> None:
+    row = make_row("db", kind="update", outcome="not_simulated", lost_data=("db",))
+
+    assert judge_rows("update.errors_for < 9s", row, unreached_services=("db",)).status == "fail"
+
+
+def test_lost_jobs_need_no_three_runs_to_pass_a_limit_of_zero() -> None:
+    assert (
+        judge_rows("node.jobs_lost <= 0", make_row("a", 5, 5, 5, has_few_requests=True)).status
+        == "pass"
+    )
+
+
+def test_harm_of_a_row_counts_its_sessions_and_only_requests_that_are_at_risk() -> None:
+    sessions = SessionImpact(
+        disconnections=3,
+        mean_disconnected_s=2,
+        max_disconnected_s=3,
+        peak_reconnects_per_s=4,
+        still_disconnected=0,
+    )
+    rows = [
+        make_row("a", 0, sessions=sessions),
+        make_row(method="screened"),
+        make_row("a", 0),
+        make_row(method="screened", risk=0),
+        make_row(method="screened", outcome="not_simulated"),
+    ]
+
+    assert [row.harm for row in rows] == [HarmLevel.BRIEF_OUTAGE] * 2 + [HarmLevel.NONE] * 3

@@ -8,9 +8,15 @@ import pytest
 import yaml
 
 from netsim.analysis.experiment.case import Case
+from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import SATURATION_THRESHOLD, Experiment
-from netsim.analysis.experiment.replay import describe_case, list_commands, read_overrides
-from netsim.analysis.experiment.run_length import RunLength
+from netsim.analysis.experiment.replay import (
+    describe_case,
+    list_commands,
+    list_overrides,
+    read_overrides,
+)
+from netsim.analysis.experiment.run_length import RunLength, RunPeriod
 from netsim.analysis.loading import loads
 from netsim.results.schema.failure_matrix import FailureCase
 from netsim.scenario.assumed_values import replace_assumed_values
@@ -18,6 +24,7 @@ from netsim.scenario.overrides import Overrides
 from netsim.scenario.peaks import Peak
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import parse_thresholds
+from tests.analysis.experiment import fake_runner
 from tests.analysis.experiment.fake_runner import TEXT, make_evidence
 from tests.results import made_up
 from tests.results.made_up import S
@@ -158,3 +165,70 @@ def test_command_crashes_a_zone_by_its_label_and_other_nodes_by_name(
 
     assert yaml.safe_load(values["faults"]) == [{"at": "7s", "crash": each} for each in crashes]
     assert values["operations"] == "[]"
+
+
+def test_commands_have_the_seed_and_the_runs_of_the_evidence_and_of_its_longer_runs() -> None:
+    """The made-up runs have the seed 1."""
+    base = Experiment(loads(fake_runner.TEXT, overrides={"seed": "40"}), first_run=6)
+    period = RunPeriod(3 * made_up.S, 8 * made_up.S)
+    longer = fake_runner.make_evidence(replace(base, period=period), 4, 0.5)
+
+    own, later = list_commands(replace(fake_runner.make_evidence(base, 2, 0.5), longer=longer))
+    (hopeless,) = list_commands(Evidence(replace(base, seed_offset=3), []))
+
+    assert [(x.seed, x.first_run, x.runs, x.failure_matrix) for x in (own, later, hopeless)] == [
+        (1, 7, 2, None),
+        (1, 7, 4, None),
+        (43, 7, None, None),
+    ]
+    assert later.set == own.set | {"warmup": "3s", "duration": "8s"}
+
+
+def test_overrides_leave_the_load_factor_of_the_command_out_of_the_rate() -> None:
+    """`--load 2x` applies again, so three times the 40 req/s are written as 60."""
+    scenario = loads(fake_runner.TEXT, overrides=Overrides(load=2))
+
+    values = list_overrides(Experiment(scenario, load_factor=3, workload="users"))
+
+    repeated = loads(fake_runner.TEXT, overrides=Overrides(values, load=2))
+    assert repeated.load["users"].rate.peak_per_s == pytest.approx(120)
+
+
+def test_command_of_a_case_keeps_only_the_standing_faults() -> None:
+    scenario = made_up.make_model(
+        warmup="5s",
+        faults="[{at: -2s, link: node-2, delay: 9ms}, {at: 20s, crash: node-2}]",
+        operations="[{at: 30s, drain: node-1}]",
+    ).scenario
+    case = Case(FailureCase(kind="node", target="node-1"), "node-1")
+
+    values = describe_case(scenario, case, 7 * made_up.S, 4 * made_up.S)
+
+    assert {key: yaml.safe_load(text) for key, text in values.items()} == {
+        "faults": [
+            {"at": "-4s", "link": "node-2", "delay": "9ms"},
+            {"at": "7s", "crash": "node-1"},
+        ],
+        "operations": [],
+    }
+
+
+def test_autoscaler_or_event_keeps_a_constant_load_from_being_its_own_peak() -> None:
+    autoscaled = "{web: {ports: ['80:80'], autoscale: {min: 1, max: 3, target: {requests: 90/s}}}}"
+    sections = ({}, {"faults": "[{at: 20s, crash: node-2}]"}, {"services": autoscaled})
+
+    experiments = [Experiment(made_up.make_model(**each).scenario) for each in sections]
+
+    assert [(x.is_constant, x.is_steady) for x in experiments] == [
+        (True, True),
+        (True, False),
+        (False, False),
+    ]
+
+
+def test_runs_without_events_leave_out_the_thresholds_on_them() -> None:
+    texts = ["users.errors < 1%", "failover.outage < 9s"]
+    model = made_up.make_model(faults="[{at: 20s, crash: node-2}]", thresholds=str(texts))
+
+    assert Experiment(model.scenario).list_thresholds() == texts
+    assert Experiment(model.scenario, event="none").list_thresholds() == texts[:1]

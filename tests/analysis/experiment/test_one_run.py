@@ -124,3 +124,29 @@ def test_one_run_passes_only_with_a_margin_of_a_quarter(latency_s: float, runs: 
     rule = SHORT._replace(early_precision=0.1, trusts_one_pass=True)
 
     assert rule.count_runs(evidence) == runs
+
+
+@pytest.mark.parametrize(
+    "overrides",
+    [
+        {"load.users.rate": "{poisson: [[0s, 9000/s], [30s, 10000/s]]}"},
+        {"load.users": "{from: outside, to: 'proxy:80', users: 500}"},
+        {"load.chat.start": "20s"},
+        {"services.proxy.calls[0].active_check": "{timeout: 500ms}"},
+        {"runs": "7"},
+        {"precision": "5%"},
+    ],
+    ids=str,
+)
+def test_scenario_that_changes_over_time_or_sets_its_runs_is_not_shortened(
+    overrides: dict[str, str],
+) -> None:
+    assert short_runs.choose_first_period(loads(SESSIONS, overrides=overrides), 1e8) is None
+
+
+def test_short_runs_keep_a_written_warm_up_and_need_not_decide_the_matrix() -> None:
+    values = {"warmup": "9s", "thresholds": "[failure_matrix.node.errors_for < 9s]"}
+
+    period = short_runs.choose_first_period(loads(STEADY, overrides=values), 1e9)
+
+    assert (period.warmup_ps, period.duration_ps < 9 * made_up.S) == (9 * made_up.S, True)

@@ -19,6 +19,7 @@ from netsim.analysis.experiment.peak_rules import choose_peak_base
 from netsim.analysis.experiment.rare_errors import bound_error_rates, count_runs_for_error_limits
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import Stopping, StoppingRule
+from netsim.analysis.experiment.unlucky import is_drawn, iter_unlucky
 from netsim.core.messages import message
 from netsim.network.model.entities import Model
 from netsim.results.schema.outcome import Outcome
@@ -200,3 +201,66 @@ def test_large_scenario_keeps_its_short_runs_only_if_they_decide_it(
     evidence = runner.decide(base, runner.choose_rule(base, None, Stopping()))
 
     assert (evidence.scenario.duration < base.system.duration) == is_short
+
+
+def test_unlucky_draw_is_reported_with_the_options_that_repeat_it() -> None:
+    typical = make_evidence(BASE, 4, 0.5, metric="healthy")
+
+    def list_draws(run: int | None, value: float) -> list[tuple[object, ...]]:
+        draw = Draw(7, 0.06, message("implicit.draw"), run)
+        unlucky = make_evidence(BASE.with_draw(draw), 4, value, 0.2)
+        assert unlucky.experiment.first_run == (run or 0)
+        return [
+            (x.status, x.chance, *map(x.reason.params.get, ("is_final", "draw", "run")))
+            for x in list_reported_checks([typical, unlucky], Summary())
+            if x.kind == "draw"
+        ]
+
+    assert list_draws(None, 0.5) == []
+    assert list_draws(None, 1.1) == [("inconclusive", 0.06, False, 7, None)]
+    assert list_draws(2, 1.5) == [("fail", 0.06, True, 7, 3)]
+
+
+def test_threshold_on_the_redundancy_is_inconclusive_until_it_is_simulated() -> None:
+    base = Experiment(made_up.make_model(thresholds="[redundancy.nodes >= 1]").scenario)
+    verdict = [make_evidence(base, 4, 0.5, metric="healthy")]
+
+    (undecided,) = (x for x in list_reported_checks(verdict, Summary()) if not x.implicit)
+    decided = undecided.model_copy(update={"status": "fail"})
+
+    assert (undecided.status, undecided.line) == ("inconclusive", 6)
+    assert list_reported_checks(verdict, Summary(), [decided])[0] == decided
+
+
+def test_draws_are_not_tried_without_default_checks_or_in_a_chosen_placement() -> None:
+    sections = ({}, {"thresholds": "[]"}, {"draw": "3"})
+
+    assert [is_drawn(made_up.make_model(**x).scenario) for x in sections] == [True, False, False]
+
+
+def test_placement_with_all_tasks_on_crashed_nodes_is_simulated() -> None:
+    """Two tasks on twelve nodes share the zone in (4 * 3) / (12 * 11) = 9% of the placements."""
+    model = made_up.make_model(
+        nodes="{node: {role: manager, count: 12, labels: {zone: [a, b, c]}}}",
+        faults="[{at: 20s, crash: zone=c}]",
+    )
+
+    (evidence,) = iter_unlucky(
+        lambda experiment, rule: make_evidence(experiment, rule.runs, 0.5),
+        Experiment(model.scenario),
+        model,
+        3,
+        0,
+    )
+
+    experiment = evidence.experiment
+    assert (experiment.draw.reason.code, evidence.runs) == ("draw.on_crashed_nodes", 3)
+    assert experiment.system.draw == experiment.draw.draw > 0
+
+
+def test_only_the_original_runs_count_a_gap_in_the_model() -> None:
+    text = message("implicit.policy")
+    caveat = build_condition_verdict("policy", "policy", text, text, "inconclusive")
+    experiments = (BASE, replace(BASE, event="none"), BASE.with_draw(Draw(7, 0.06, text)))
+
+    assert [each.counts(caveat) for each in experiments] == [True, False, False]

@@ -207,3 +207,62 @@ def test_lost_service_counts_in_full_if_its_requests_are_too_rare_to_show_that()
     (event,) = weigh(add_runs(find_series(matrix, "worker-1"), errors)).events
 
     assert (event.downtime_s, event.lasts_until_repair) == (near(5 + 600 + 30 + 7 - 80), True)
+
+
+def test_availability_is_never_negative() -> None:
+    """A crash every 20 s costs (10 + 50 + 7) s."""
+    series = add_runs(get("worker-1"), LASTING._replace(share=1))
+
+    found = weigh(series, node={"mtbf": "10s", "mttr": "10s"})
+
+    assert (found.value, found.low, found.high) == (0, 0, 0)
+
+
+def test_update_that_fails_requests_counts_although_none_reaches_its_service() -> None:
+    found = weigh(add_runs(get("admin"), Errors(4)))
+
+    assert 1 - found.value == near(4e-5)
+
+
+def test_update_without_a_run_is_unknown_only_if_requests_reach_its_service() -> None:
+    assert [weigh(get(x)).value for x in ("web", "pay", "admin")] == [None, None, 1]
+
+
+def test_event_with_too_few_requests_leaves_the_availability_unknown() -> None:
+    series = find_series(screen({"services.web.calls[0].share": "0.2%"}, only_updates=True), "db")
+
+    found = weigh(add_runs(series, Errors()))
+
+    assert (found.value, found.low, found.caveat.code) == (None, 0, "matrix.untested")
+
+
+def test_external_outage_lasts_at_the_error_rate_of_its_middle_third() -> None:
+    """Of the simulated 30 s, requests fail in the first 15."""
+    (event,) = weigh(add_runs(get("pay"), Errors(15))).events
+
+    assert event.downtime_s == near(15 + 0.5 * (7200 - 30))
+
+
+def test_call_that_waits_for_too_long_may_hide_a_complete_external_outage() -> None:
+    matrix = screen(SWARM | {"services.db.calls": "[{to: pay, timeout: 1h}]"})
+
+    found = weigh(add_runs(find_series(matrix, "pay"), Errors(30, 0.4)))
+
+    assert (found.caveat.code, 1 - found.low) == ("matrix.endless_wait", near(5e-7 * 7200))
+
+
+def test_overload_that_no_request_waits_for_costs_nothing() -> None:
+    series = get("worker-2")
+    overload = made_up.make_cause("overload", "admin/workers")
+    series.prediction = series.prediction._replace(overload=overload)
+
+    (event,) = weigh(add_runs(series, Errors(3), part=Part())).events
+
+    assert (event.downtime_s, event.lasts_until_repair) == (near(3), False)
+
+
+def test_workload_waits_for_its_services_their_nodes_and_the_fabric() -> None:
+    may_wait_for = get("web").screener.may_wait_for
+    resources = ("db/workers", "worker-2/cpu", "uplink", "admin/workers")
+
+    assert [may_wait_for("users", x) for x in resources] == [True, True, True, False]

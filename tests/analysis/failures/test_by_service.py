@@ -10,6 +10,7 @@ from netsim.analysis.failures.by_service import list_rows_by_service
 from netsim.analysis.loading import loads
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.outcome import Outcome
+from tests.results.made_up import add_finding, make_model
 
 LABELED = "placement: {constraints: [node.labels.disk == ssd]}"
 NO_RESTART = "restart_policy: {condition: none}"
@@ -101,3 +102,15 @@ def test_rescheduled_task_names_what_it_leaves_behind(name: str, conditions: lis
     params = list_rows()[name].cause.message.params
 
     assert [key for key, value in params.items() if value is True] == conditions
+
+
+@pytest.mark.parametrize(
+    ("code", "condition"),
+    [("relative-bind-mount", "has_bind_mounts"), ("local-image", "has_local_image")],
+)
+def test_findings_of_the_stack_file_say_what_stays_on_the_node(code: str, condition: str) -> None:
+    model = add_finding(make_model(services="{web: {ports: ['80:80']}}"), code, "web")
+
+    (row,) = list_rows_by_service(model.scenario)
+
+    assert [key for key, value in row.cause.message.params.items() if value is True] == [condition]

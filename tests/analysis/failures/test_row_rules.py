@@ -10,19 +10,23 @@ import yaml
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.part import Part
 from netsim.analysis.experiment.replay import list_commands
+from netsim.analysis.failures.extent import choose_part
 from netsim.analysis.failures.runs import plan_final_state
 from netsim.analysis.failures.series import CaseSeries
 from netsim.core.messages import message
 from netsim.network.model.entities import PlacedService
 from netsim.results.impact.harm import Scale, Segment
+from netsim.results.impact.outcome import measure_client_impact
 from netsim.results.records.recovery_steps import (
     BALANCER_CHECK_SETTING,
     HEARTBEAT_SETTING,
     RecoveryStep,
 )
+from netsim.results.schema.failure_matrix import UnluckyPlacement
 from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.verdict import build_condition_verdict
+from tests.analysis.failures.scenarios import PINNED_DB
 from tests.analysis.failures.scripted_matrix import (
     Errors,
     add_runs,
@@ -293,3 +297,94 @@ def test_update_that_aligns_the_round_robins_is_followed_by_runs_of_the_hot_spot
 
     assert (series.final_state and series.final_state.scenario.just_updated) == updated
     assert not find_series(matrix, "web").leaves_hot_spot
+
+
+def test_update_that_starts_a_second_writer_loses_data() -> None:
+    values = {"services.db.storage": "local", "services.db.update_config": "{order: start-first}"}
+    matrix = screen(values, only_updates=True)
+
+    rows = [find_series(matrix, x).row for x in ("db", "web")]
+
+    assert [(x.result, x.lost_data, x.has_two_writers) for x in rows] == [
+        (Outcome.DATA_LOST, ("db",), True),
+        (Outcome.SHOULD_RECOVER, (), False),
+    ]
+
+
+def test_check_that_had_no_value_before_the_event_is_not_blamed_on_it() -> None:
+    series = get("worker-2")
+    unmeasured = make_check("own", "inconclusive").model_copy(update={"implicit": None})
+    series.calm = replace(series.calm, checks=[unmeasured, make_check("default", "inconclusive")])
+    after = [make_check("own", "fail"), make_check("default", "fail")]
+
+    row = add_runs(series, Errors(3), after=after).row
+
+    assert [each.text for each in row.thresholds] == ["default"]
+
+
+def test_run_rules_out_the_calculated_overload_of_an_update() -> None:
+    series = add_runs(predict_utilization(get("web"), 1.2), Errors(3))
+
+    assert series.row.result is Outcome.RECOVERS
+
+
+def test_command_of_an_unlucky_row_has_its_placement_and_lasts_twice_its_time() -> None:
+    """The crash at 5 s takes 27 s to repair, and 10 s more confirm the recovery."""
+    crash = get("worker-2")
+    unlucky = UnluckyPlacement(draw=3, chance=0.05, service="web", lost=2, tasks=3)
+    row = crash.case.description.model_copy(update={"unlucky": unlucky})
+    crash.case = replace(crash.case, description=row)
+
+    values = crash.describe_typical_run().set
+
+    assert (values["draw"], values["duration"]) == ("3", f"{5 + 2 * 27 + 10}s")
+    assert "draw" not in get("worker-2").describe_typical_run().set
+
+
+def test_zone_includes_the_crashes_of_its_nodes_but_not_that_of_the_leader() -> None:
+    matrix = screen({"nodes.worker.labels": "{zone: [a, b, c]}"})
+    zone = find_series(matrix, "zone=b")
+    targets = ("worker-2", "worker-1", "leader", "zone=a")
+
+    assert [zone.includes(find_series(matrix, x)) for x in targets] == [True, False, False, False]
+    assert find_series(matrix, "leader").includes(find_series(matrix, "manager-1"))
+    assert not find_series(matrix, "manager-1").includes(find_series(matrix, "leader"))
+
+
+def test_matrix_has_a_row_for_a_spine() -> None:
+    values = {
+        "nodes.worker.labels": "{rack: a}",
+        "nodes.manager.labels": "{rack: b}",
+        "fabric": "{leaf_spine: {spines: 2, uplink: 10Gbit}}",
+    }
+
+    assert [row.kind for row, _ in screen(values).list_rows()].count("spine") == 1
+
+
+def test_nodes_in_the_part_of_a_drain_stand_for_all_similar_ones() -> None:
+    """Each of twelve workers has one task of web, which stays there, and db runs on the first."""
+    values = {"nodes.manager.count": "1", "nodes.worker.count": "12", "services.web.mode": "global"}
+    drain = find_series(screen(values | PINNED_DB | {"services.web.replicas": "null"}), "all")
+
+    repeats = dict(choose_part(drain).nodes)
+
+    assert repeats == near(
+        {"worker-1": 1} | dict.fromkeys(("worker-2", "worker-3", "worker-4"), 11 / 3)
+    )
+
+
+def test_part_of_an_update_has_no_phases_and_stretches_its_errors() -> None:
+    """The run of 80 s stands for 360 s."""
+    scale = Scale((Segment(), Segment(30 * S, 5)), is_cut_off=True)
+    rows = []
+    for each, part in ((Errors(12), None), (Errors(12, scale=scale), Part())):
+        series = add_runs(get("web"), each, part=part)
+        (run,) = series.figure_runs
+        record = replace(run.record, failures=[made_up.make_failure("no_backend", 20, 32)])
+        run = replace(run, record=record, impact=measure_client_impact(record, 0, each.scale))
+        rows.append(replace(series, during=replace(series.during, case_runs=[run])).row)
+    whole, stretched = (row.errors_by_cause for row in rows)
+
+    assert stretched.step_s == near(whole.step_s * 360 / 80)
+    assert sum(stretched.failed_per_s[0]) * stretched.step_s == pytest.approx(200 * 20, rel=0.01)
+    assert rows[1].phases == ()

@@ -344,3 +344,68 @@ def test_overload_with_all_nodes_up_leaves_no_rows_but_a_missed_latency_does(
     matrix = FailureMatrix(ScriptedRunner(), screen().base, calm, only_updates=True)
 
     assert bool(matrix.series) == has_rows
+
+
+def test_threshold_covers_only_its_own_rows() -> None:
+    thresholds = "[failure_matrix.*.db.failed_requests <= 0, failure_matrix.*.web.errors_for < 9s]"
+    matrix = screen({"thresholds": thresholds}, only_updates=True)
+    db, web = (add_runs(find_series(matrix, x), *[Errors(3)] * 3) for x in ("db", "web"))
+
+    assert [[x.status for x in matrix.list_row_checks(each)] for each in (db, web)] == [
+        ["fail"],
+        ["pass"],
+    ]
+    assert [matrix.must_be_lossless(each.row) for each in (db, web)] == [True, False]
+
+
+def test_every_crash_of_the_leader_that_a_threshold_covers_is_listed() -> None:
+    values = {
+        "services.db.placement.constraints": "[node.hostname == manager-2]",
+        "thresholds": "[failure_matrix.node.errors_for < 9s]",
+    }
+
+    leaders = [row for row, _ in screen(values).list_rows() if row.target == "leader"]
+
+    assert [row.equivalent for row in leaders] == [("manager-2",), ("manager-1", "manager-3")]
+
+
+def test_rows_get_their_budget_whatever_earlier_steps_have_cost() -> None:
+    matrix = screen(**NO_BUDGET | {"matrix_s": 4.5, "budget_s": 1000})
+    matrix.runner._charge(100)
+
+    simulate_rows(matrix)
+
+    assert count_runs(matrix).keys() == {"worker-1", "all", "db", "leader"}
+
+
+def test_chosen_cases_all_get_a_run() -> None:
+    matrix = screen(**NO_BUDGET)
+
+    simulate_all(matrix, [find_series(matrix, x) for x in ("web", "manager-1")])
+
+    assert count_runs(matrix) == {"web": 1, "manager-1": 1}
+
+
+def test_row_is_repeated_while_its_interval_includes_the_limit() -> None:
+    """Three runs give 800 +- 994 failed requests."""
+    matrix = screen(
+        FEW_FAILURES,
+        lambda case, index: Errors(2 + 2 * (index % 3) if case.subject == "web" else 1),
+        only_updates=True,
+        **NO_BUDGET,
+    )
+    matrix.original_runs = 5
+    add_runs(find_series(matrix, "web"), Errors(2), Errors(4), Errors(6))
+
+    decide_thresholds(matrix)
+
+    assert count_runs(matrix) == {"web": 5, "db": 1}
+
+
+def test_swarm_with_events_in_its_warm_up_gets_a_note_instead_of_rows() -> None:
+    summary = screen({"faults": "[{at: -500ms, crash: worker-3}]"}).add_to(Summary())
+
+    assert (summary.failure_matrix, summary.failure_matrix_note.code) == (
+        (),
+        "matrix.warmup_events",
+    )
