@@ -129,3 +129,50 @@ def test_load_of_a_service_sets_its_workload_or_its_call_and_the_others_share_th
 
     rates = compute_service_rps(loads(text, overrides=overrides))
     assert rates == pytest.approx({"web": 80, "db": 280, "a": 30, "b": 90})
+
+
+def compute_rates(text: str, given: Overrides) -> dict[str, float]:
+    overrides = resolve_service_loads(lambda each: loads(text, overrides=each), given)
+    return compute_service_rps(loads(text, overrides=overrides))
+
+
+def test_loads_of_the_outermost_services_add_up_to_the_total() -> None:
+    text = write_scenario(
+        "web: {calls: [{to: cache}, {to: db, count: 3}]}",
+        "cache: {}",
+        "db: {}",
+        "admin: {ports: ['81:80']}",
+        rest="  staff: {from: outside, to: 'admin:81', rate: 5/s}",
+    )
+
+    rates = compute_rates(text, Overrides(service_rps={"web": 40, "admin": 7, "db": 10}))
+
+    assert rates == pytest.approx({"web": 40, "cache": 40, "db": 10, "admin": 7})
+
+
+def test_load_of_a_service_behind_a_route_sets_the_share_of_that_route() -> None:
+    routes = "{/api: {share: 50%, calls: [{to: api}]}, /: {calls: [{to: site}]}}"
+    text = write_scenario(f"edge: {{routes: {routes}}}", "api: {}", "site: {}")
+
+    rates = compute_rates(text, Overrides(service_rps={"edge": 100, "api": 30}))
+
+    assert rates == pytest.approx({"edge": 100, "api": 30, "site": 70})
+
+
+def test_load_of_a_service_must_leave_some_of_the_total_to_the_other_workloads() -> None:
+    other = "  staff: {from: outside, to: 'admin:81', rate: 5/s}"
+    text = write_scenario("web: {}", "admin: {ports: ['81:80']}", rest=other)
+
+    with pytest.raises(ScenarioError) as caught:
+        compute_rates(text, Overrides(load_rps=40, service_rps={"web": 40}))
+
+    assert [each.file for each in caught.value.problems] == ["--load web"]
+
+
+def test_factor_cannot_raise_the_sessions_beyond_a_million() -> None:
+    scenario = load_services("web: {}", load="sessions: 400000")
+
+    with pytest.raises(ScenarioError) as caught:
+        scale_scenario_load(scenario, 3)
+
+    assert [each.path for each in caught.value.problems] == ["load.users.sessions"]

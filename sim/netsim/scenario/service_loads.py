@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import NoReturn
 
-from netsim.scenario.call_graph import resolve_target_to_endpoint
+from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.scenario.fan_out import RequestFanOut
 from netsim.scenario.load_factor import list_counted_workloads, list_request_workloads
 from netsim.scenario.overrides import Overrides
@@ -79,7 +79,7 @@ def _estimate_total_rps(scenario: Scenario, wanted: Mapping[str, float]) -> floa
     usual = compute_service_rps(scenario)
     behind: set[str] = set()
     for name, spec in scenario.services.items():
-        for call in spec.calls if name in wanted else ():
+        for _, call in iter_calls(spec) if name in wanted else ():
             behind.update(x for x, _ in RequestFanOut(scenario, call.to, name).requests_by_handler)
     outer = [name for name in wanted if name not in behind] or list(wanted)
     rates = get_peak_rates(scenario)
