@@ -10,6 +10,7 @@ from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model, build_surviving_model
 from netsim.network.demand import Demand, compute_demand
+from netsim.network.demand.compute import compute_min_cpus
 from netsim.network.demand.pools import estimate_closed_loop_rps
 from netsim.network.demand.ranking import find_saturations
 from netsim.network.devices.switch import BACKPLANE_RESOURCE_NAME
@@ -480,3 +481,42 @@ def test_wan_delay_counts_the_crossings_in_both_directions() -> None:
     demand = compute_demand(build_model(loads(TEMPLATE % (DEFAULTS | keys), overrides=inside)))
 
     assert demand.response_time_s["users"] == pytest.approx(4 / 9 * 2 * 0.045, rel=0.02)
+
+
+def test_response_time_weighs_each_route_by_its_share() -> None:
+    keys = {"db": "routes: {/a: {share: 25%, work: {io_wait: 2s}}, /b: {work: {io_wait: 6s}}}"}
+    inside = {"load.users": "{from: web, to: db, rate: 2/s}"}
+
+    demand = compute_demand(build_model(loads(TEMPLATE % (DEFAULTS | keys), overrides=inside)))
+
+    assert demand.response_time_s["users"] == pytest.approx(0.25 * 2 + 0.75 * 6, abs=0.01)
+
+
+@pytest.mark.parametrize(
+    ("call", "overflow", "worker_cpus"),
+    [("", "block", 0.6), ("", "drop", 0), ("wait: false", "block", 0)],
+)
+def test_consumer_needs_cpus_only_for_the_messages_that_cannot_be_dropped(
+    call: str, overflow: str, worker_cpus: float
+) -> None:
+    keys = {
+        "web": f"work: {{cpu: 5ms}}, calls: [{{publish: jobs, {call}}}]",
+        "services": "broker: {}\n  worker: {consume: jobs, work: {cpu: 20ms}}",
+        "more": f"queues: {{jobs: {{at: broker, size: 9, overflow: {overflow}}}}}",
+    }
+
+    cpus = compute_min_cpus(load(keys), {"users": 30})
+
+    assert (cpus["web"], cpus.get("worker", 0)) == pytest.approx((0.15, worker_cpus))
+
+
+def test_tls_adds_a_round_trip_to_each_new_connection() -> None:
+    far = "outside: {rtt: 800ms}"
+    plain, secure = (
+        compute_demand(build_model(load({"load": f"rate: 9/s, connection: {x}", "more": far})))
+        for x in ("{requests: 1}", "{requests: 1, tls: true}")
+    )
+
+    extra_s = secure.response_time_s["users"] - plain.response_time_s["users"]
+
+    assert extra_s == pytest.approx(0.8, abs=0.005)

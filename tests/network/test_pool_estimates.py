@@ -12,6 +12,7 @@ from netsim.network.demand.pools import (
     compute_initial_loads,
     estimate_connects_per_s,
     estimate_expiries_per_s,
+    estimate_overflow_share,
     sample_pool_sizes,
 )
 from netsim.scenario.schema.connection import ConnectionPolicy
@@ -78,3 +79,28 @@ def test_users_and_connections_bound_the_concurrency_but_channels_do_not(
     text = f"services: {{a: {{}}, b: {{}}}}\nload: {{x: {{from: a, to: b, {keys}}}}}"
 
     assert compute_initial_loads(build(ONE_NODE + text))["load", "x"].max_concurrency == expected
+
+
+def test_last_in_first_out_pool_needs_a_connection_when_exactly_those_before_it_are_busy() -> None:
+    """With 2 erlangs, a request finds 2 and 3 others with the chances 2 / e^2 and 4 / 3 / e^2."""
+    pool = make_pool(order="lifo", idle="750ms")
+
+    (expiries,) = estimate_expiries_per_s(pool, np.array([4.0]), 0.5, 4)
+
+    needs = [4 * share / math.e**2 for share in (0, 0, 2, 4 / 3)]
+    assert expiries.tolist() == pytest.approx([x * math.exp(-x * 0.75) for x in needs])
+
+
+def test_share_that_finds_no_idle_connection_is_that_of_the_markov_chain() -> None:
+    """A state is the number of busy and of idle connections. A request lasts one unit of time."""
+    mean, max_idle, max_busy = 3.0, 2, 20
+    rates = np.zeros((max_busy + 1, max_idle + 1) * 2)
+    for busy, idle in np.ndindex(max_busy, max_idle + 1):
+        rates[busy, idle, busy + 1, max(0, idle - 1)] = mean
+        rates[busy + 1, idle, busy, min(max_idle, idle + 1)] = busy + 1
+    rates = rates.reshape((max_busy + 1) * (max_idle + 1), -1)
+    balance = rates.T - np.diag(rates.sum(axis=1))
+    balance[0] = 1  # The chances add up to 1.
+    chances = np.linalg.solve(balance, np.eye(len(rates))[0]).reshape(max_busy + 1, -1)
+
+    assert estimate_overflow_share(mean, max_idle, 99) == pytest.approx(chances[:, 0].sum())

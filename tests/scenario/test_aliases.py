@@ -139,3 +139,22 @@ def test_alias_of_connect_operation_is_resolved() -> None:
         "operations: [{at: 100ms, connect: {box: {back: {aliases: [helper]}}}}]\n"
     )
     assert str(scenario.load["late"].to) == "box"
+
+
+@pytest.mark.parametrize(("network", "owners"), [("back", ("db", "box")), ("shop", ("db",))])
+def test_alias_of_two_endpoints_is_reported_with_those_on_the_first_network(
+    network: str, owners: tuple[str, ...]
+) -> None:
+    """The resolver searches `back` before `shop`."""
+    text = make_text("database", "box").replace("to: web, rate", "to: outside, rate")
+    text = text.replace("{shop: {aliases: [cache]", f"{{{network}: {{aliases: [database]")
+
+    (shared,) = (each.detail.params for each in loads(text).findings if each.code == "shared-name")
+
+    assert (shared["owners"], (*shared["owners"], *shared["others"])) == (owners, ("db", "box"))
+
+
+def test_alias_must_not_be_the_name_of_an_external_service() -> None:
+    problems = collect_codes_and_paths(make_text() + "external: {cache: {}}")
+
+    assert ("NAME_CLASH", "containers.box.networks.shop.aliases[0]") in problems

@@ -170,3 +170,45 @@ def test_voters_of_a_used_replica_set_are_not_unreached() -> None:
     )
 
     assert fan_out.list_unreached_services(scenario) == ["c", "d"]
+
+
+def test_calls_are_split_among_services_consumers_and_routes() -> None:
+    scenario = load_services(
+        "web: {calls: [{to: a, count: 3}, {to: [b, c], count: 10}, {publish: jobs, count: 8}]}",
+        "a: {routes: {/x: {share: 25%, calls: [{to: b, count: 2}]}, "
+        "/y: {calls: [{to: pay, count: 4}]}}}",
+        "b: {}",
+        "c: {}",
+        "broker: {}",
+        "first: {consume: jobs}",
+        "second: {consume: jobs}",
+        rest="queues: {jobs: {at: broker}}\nexternal: {pay: {}}",
+    )
+
+    requests = fan_out.RequestFanOut(scenario, Target("web"))
+
+    counts = {"web": 1, "a": 3, "b": 5 + 3 * 0.5, "c": 5, "broker": 8, "first": 4, "second": 4}
+    assert requests.count_requests_by_endpoint() == counts
+    calls = [x.expected_calls_per_request for x in requests.list_calls() if x.caller == "a"]
+    assert calls == [3 * 0.25 * 2, 3 * 0.75 * 4]
+
+
+def test_work_of_a_request_includes_each_call_to_an_external_service() -> None:
+    scenario = load_services(
+        "web: {work: {cpu: 2ms, io_wait: 7ms}, calls: [{to: pay, count: 3}]}",
+        rest="external: {pay: {rtt: 20ms, response_time: 50ms}}",
+    )
+
+    work_ps = fan_out.RequestFanOut(scenario, Target("web")).compute_total_work_ps(cpu_slowdown=4)
+
+    assert work_ps == (4 * 2 + 7 + 3 * (20 + 50)) * 10**9
+
+
+def test_only_proxies_pass_a_session_on() -> None:
+    scenario = load_services(
+        "edge: {software: nginx, calls: [{to: chat}]}", "chat: {calls: [{to: db}]}", "db: {}"
+    )
+
+    calls = fan_out.list_session_calls(scenario, scenario.load["users"])
+
+    assert [(each.caller, each.call.to.name) for each in calls] == [("edge", "chat")]

@@ -90,3 +90,17 @@ def test_varying_sizes_need_requests_for_an_error_of_5_percent() -> None:
     scenario = load_services(f"web: {{calls: [{call}]}}", "db: {}")
 
     assert count_requests_for_sizes(scenario, "users") == pytest.approx(100, rel=0.001)
+
+
+@pytest.mark.parametrize(
+    ("call", "deadline_s"),
+    [
+        ("rate_limit: {rate: 5/s, max_delay: 22s}", 2 * 22),
+        ("retries: {max: 5, backoff: 1s}", 2 * 31),
+        ("limit: {concurrency: 5, queue_timeout: 40m}", 3600),
+    ],
+)
+def test_deadline_covers_the_waits_of_a_call_for_up_to_an_hour(call: str, deadline_s: int) -> None:
+    scenario = load_services(f"web: {{calls: [{{to: db, {call}}}]}}", "db: {}")
+
+    assert compute_response_deadline_ps(scenario) / PS_PER_S == pytest.approx(deadline_s, abs=0.1)

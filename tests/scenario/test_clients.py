@@ -7,6 +7,7 @@ import pytest
 from netsim.analysis.cures.change import ScenarioChange
 from netsim.analysis.loading import loads
 from netsim.core.messages import message
+from netsim.scenario.clients import find_idle_races
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.connection import ConnectionPolicy
@@ -147,3 +148,41 @@ def test_pool_with_a_reuse_interval_has_a_connection_for_each_user(load: str, po
     policy = load_services("web: {}", load=load).load["users"].connection
 
     assert (policy.pool, policy.is_pool_assumed) == (pool, False)
+
+
+def test_external_client_reaches_each_member_at_the_port_that_it_publishes() -> None:
+    scenario = load_services(
+        "web: {}",
+        "a: {ports: ['9001:9000', '5433:5432']}",
+        "b: {ports: ['5434:5432', '9002:9000']}",
+        rest="  sql: {from: outside, to: 'db:5432', rate: 5/s}\n"
+        "replica_sets: {db: {members: [a, b], failover: 5s}}",
+    )
+
+    assert [str(each) for each in scenario.load["sql"].to.members] == ["a:5433", "b:5434"]
+
+
+def test_only_members_may_call_a_member_instead_of_its_replica_set() -> None:
+    scenario = load_services(
+        "web: {calls: [{to: a}]}",
+        "a: {calls: [{to: b}]}",
+        "b: {}",
+        rest="replica_sets: {db: {members: [a, b], failover: 5s}}",
+    )
+
+    found = [x.detail.params for x in scenario.findings if x.code == "replica-set-bypassed"]
+
+    assert found == [{"caller": "web", "service": "a", "replica_set": "db"}]
+
+
+def test_pool_races_with_its_server_only_if_it_keeps_idle_connections_longer() -> None:
+    calls = (f"{{to: {x}, connection: {{pool: 4, idle: 9s}}}}" for x in ("hasty", "patient"))
+    scenario = load_services(
+        f"web: {{calls: [{', '.join(calls)}]}}",
+        "hasty: {work: {keepalive_timeout: 5s}}",
+        "patient: {work: {keepalive_timeout: 20s}}",
+    )
+
+    (race,) = (each.detail.params for each in find_idle_races(scenario))
+
+    assert (race["callee"], race["caller_s"], race["server_s"]) == ("hasty", 9, 5)

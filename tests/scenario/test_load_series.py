@@ -55,6 +55,8 @@ def test_speed_compresses_time(tmp_path: Path) -> None:
     ("rate", "csv_text", "code", "culprit"),
     [
         ("day.csv", "0,10\n60,many\n", "BAD_VALUE", "60,many"),
+        ("day.csv", "0,10\n60,-5\n", "BAD_VALUE", "60,-5"),
+        ("day.csv", "0,10\ntime,rate\n", "BAD_VALUE", "line 2"),
         ("day.csv", "60,10\n0,10\n", "BAD_VALUE", "line 2"),
         ("day.csv", "time,rate\n", "BAD_VALUE", "day.csv"),
         ("night.csv", DAY, "NO_FILE", "night.csv"),
@@ -71,3 +73,18 @@ def test_invalid_series_gives_one_problem_that_names_the_culprit(
     (problem,) = caught.value.problems
     assert problem.code == code
     assert culprit in problem.message
+
+
+def test_time_of_day_has_seconds(tmp_path: Path) -> None:
+    rate = load_rate("day.csv", "08:30:05,10\n08:31:20.5,20\n", tmp_path)
+
+    assert rate.points == ((0, 10), (75.5 * PS_PER_S, 20))
+
+
+def test_hash_of_a_scenario_changes_with_its_series(tmp_path: Path) -> None:
+    load_rate("day.csv", "0,10\n", tmp_path)
+    before = load(tmp_path / "scenario.yaml").sha256
+
+    (tmp_path / "day.csv").write_text("0,20\n")
+
+    assert load(tmp_path / "scenario.yaml").sha256 != before

@@ -8,7 +8,8 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
-from netsim.scenario.peaks import list_peaks
+from netsim.scenario.peaks import has_constant_load, list_peaks
+from tests.scenario.helpers import load_services
 
 BURST = "[[0s, 5/s], [5s, 5/s], [5.5s, 30/s], [6s, 5/s]]"
 
@@ -51,3 +52,9 @@ def test_load_option_sets_the_peak_of_the_total() -> None:
 
 def test_load_option_sets_the_lasting_rate_and_not_that_of_a_burst() -> None:
     assert loads(describe(BURST), overrides=netsim.Overrides(load_rps=10)).overrides.load == 2
+
+
+def test_load_that_starts_late_is_not_constant() -> None:
+    scenarios = (load_services("web: {}", load=f"rate: 5/s, start: {x}s") for x in (0, 9))
+
+    assert [has_constant_load(each) for each in scenarios] == [True, False]

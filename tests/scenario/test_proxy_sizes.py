@@ -28,3 +28,17 @@ def test_forwarded_size_is_the_mean_of_the_requests_that_reach_a_backend() -> No
     assert sizes == {outer: 1000, inner: 2000}
     assert [x.mean for x in list_original_sizes(scenario, outer, "response_size")] == [1000]
     assert [x.mean for x in list_original_sizes(scenario, inner, "response_size")] == [1000, 4000]
+
+
+def test_share_of_a_call_weighs_the_size_that_it_forwards() -> None:
+    """Of the 20 req/s of 1 kB, 4 req/s reach `app`, and so do 2 req/s of 4 kB."""
+    scenario = load_services(
+        "edge: {software: nginx, calls: [{to: inner, share: 20%}, {to: site, share: 80%}]}",
+        "inner: {software: nginx, ports: ['81:80'], calls: [{to: app}]}",
+        "site: {}",
+        "app: {}",
+        load="rate: 20/s, response_size: 1kB",
+        rest="  direct: {from: outside, to: 'inner:81', rate: 2/s, response_size: 4kB}",
+    )
+
+    assert scenario.services["inner"].calls[0].response_size.mean == 2000

@@ -33,6 +33,9 @@ START_FIRST = "update_config: {order: start-first}"
         (f"image: postgres, {START_FIRST}", "data leaves-data"),
         (f"image: postgres, storage: local, {START_FIRST}", "data leaves-data two-writers"),
         (f"image: postgres, storage: shared, {START_FIRST}", "data moves two-writers"),
+        (f"image: postgres, storage: replicated, {START_FIRST}", "data leaves-data"),
+        (f"image: redis, storage: shared, {START_FIRST}", "moves"),
+        ("image: postgres, storage: shared", "data moves"),
     ],
 )
 def test_software_and_storage_decide_what_is_safe(keys: str, expected: str) -> None:
@@ -48,3 +51,24 @@ def test_name_alone_does_not_show_where_a_service_keeps_data() -> None:
     found = [safety.find_known_storage(scenario, name) for name in scenario.services]
 
     assert found == ["none", None, "shared", "local"]
+
+
+def test_advice_for_stored_data_depends_on_its_kind() -> None:
+    kinds = "certificates", "local", "shared"
+    scenario = load_services("web: {}", *(f"{kind}: {{storage: {kind}}}" for kind in kinds))
+
+    fixes = [safety.suggest_fix_for_stored_data(scenario, kind) for kind in kinds]
+
+    codes = ["stack_fix.share_certificates", "stack_fix.replicate_data", None]
+    assert [each and each.code for each in fixes] == codes
+
+
+def test_member_of_a_replica_set_has_its_data_to_itself() -> None:
+    keys = f"{{image: postgres, storage: local, {START_FIRST}}}"
+    scenario = load_services(
+        "web: {}",
+        *(f"{name}: {keys}" for name in "abc"),
+        rest="replica_sets: {db: {members: [a, b], failover: 5s}}",
+    )
+
+    assert [safety.has_two_writers(scenario, name) for name in "ac"] == [False, True]

@@ -275,3 +275,19 @@ def test_connection_limit_of_a_database_applies_once_the_pools_are_given() -> No
     limit = given.services["db"].work.connections
     assert limit != assumed.services["db"].work.connections
     assert apply_connection_limits(changed).services["db"].work.connections == limit
+
+
+def test_presets_report_only_the_values_that_the_scenario_leaves_to_them() -> None:
+    scenario = load_services(
+        "web: {}",
+        "a: {}",
+        "b: {}",
+        "worker: {software: celery, consume: jobs}",
+        rest="queues: {jobs: {at: a, prefetch: 3}}\n"
+        "replica_sets: {db: {members: [a, b], software: mongodb, failover: 3s}}",
+    )
+
+    shown = {x.endpoint: {each.key for each in x.values} for x in scenario.applied_presets}
+
+    assert shown["worker"] & {"queue.ack", "queue.prefetch"} == {"queue.ack"}
+    assert shown["db"] & {"failover", "switchover"} == {"switchover"}

@@ -113,3 +113,25 @@ def test_goals_stand_for_thresholds_on_the_failure_matrix(text: str, goals: Goal
     threshold = parse_scenario_threshold(load_services("web: {}"), text)
 
     assert (read_goals(threshold), threshold.needs_matrix) == (goals, True)
+
+
+@pytest.mark.parametrize(
+    ("text", "code"),
+    [
+        ("redundancy.spines >= 1", "MISSING"),
+        ("redundancy.spines >= 1 except web", "BAD_THRESHOLD"),
+    ],
+)
+def test_spare_spine_needs_a_fabric_and_allows_no_exception(text: str, code: str) -> None:
+    with pytest.raises(ThresholdSyntaxError) as caught:
+        parse_scenario_threshold(load_services("web: {}"), text)
+
+    assert caught.value.code == code
+
+
+def test_outage_stays_accepted_only_if_the_goal_for_updates_accepts_it_too() -> None:
+    threshold = parse_threshold("redundancy.nodes >= 2 except b c", WORKLOADS, NODES)
+
+    goals = Goals(zero_downtime=True, accept=("a", "b")).include([threshold])
+
+    assert goals == Goals(zero_downtime=True, n_plus=2, accept=("b",))

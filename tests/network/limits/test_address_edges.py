@@ -202,6 +202,7 @@ load: {calls: {from: a, to: %s, rate: 1/s, connection: %s}}
         (("driver: bridge", "m-1", "a", "new"), {"m-1": 3 * 2}),
         (("driver: bridge", "m-1", "b", "{pool: 2}"), {"m-1": 2 * 3 * 2}),
         (("driver: bridge", "m-1", "b", "{pool: 2, idle: 1s}"), {"m-1": 24}),
+        (("driver: bridge", "m-1", "b", "{pool: 2, requests: 9}"), {"m-1": 24}),
         (("driver: bridge", "m-1", "b", "{pool: 2, max_idle: 1}"), {"m-1": 24}),
         (("driver: bridge", "m-1", "b", "{balance: round_robin}"), {"m-1": 24}),
         (("driver: macvlan, parent: eth0", "m-2", "b", "new"), {"m-1": 12, "m-2": 12}),

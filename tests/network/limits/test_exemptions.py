@@ -132,3 +132,70 @@ def test_only_servers_are_at_risk_from_an_update_that_ignores_failures(
     text = f"services: {{web: {{{keys}, healthcheck: {{interval: 5s}}, {update}}}}}"
 
     assert len(find(ONE_NODE + text, "update-ignores-failures")) == count
+
+
+@pytest.mark.parametrize(("route", "expected_s"), [("/report", [1200]), ("/page", [])])
+def test_only_the_route_of_a_call_can_outlast_the_idle_timeout_of_ipvs(
+    route: str, expected_s: list[int]
+) -> None:
+    routes = "routes: {/report: {work: {cpu: 0s, io_wait: 20m}}, /page: {}}"
+
+    assert used(call_api(f"connection: new, route: {route}", routes), "ipvs-idle") == expected_s
+
+
+def test_job_needs_no_new_address_when_its_node_fails() -> None:
+    """The gateway, two load balancers, two VIPs and six tasks have one. web needs two more."""
+    text = """nodes: {m: {role: manager}, w: {}}
+networks: {net: {subnet: 10.9.0.0/28}}
+services:
+  web: {replicas: 4, networks: [net]}
+  job: {mode: replicated-job, replicas: 2, image: {job_duration: 1h}, networks: [net]}
+faults: [{at: 1s, crash: w-1}]
+"""
+
+    assert used(text, "addresses.lost") == [11 + 2]
+
+
+@pytest.mark.parametrize(("first", "status"), [("", "exceeded"), (", for: 30s", "risk")])
+def test_addresses_certainly_run_out_only_if_no_failed_node_returns(
+    first: str, status: str
+) -> None:
+    """The gateway, three load balancers, the VIP and six tasks have one, and four are lost."""
+    text = f"""nodes: {{m: {{role: manager}}, w: {{count: 2}}}}
+networks: {{net: {{subnet: 10.9.0.0/28}}}}
+services: {{web: {{replicas: 6, networks: [net]}}}}
+faults: [{{at: 1s, crash: w-1{first}}}, {{at: 2s, crash: w-2}}]
+"""
+
+    assert amounts(text, "addresses.lost") == [(11 + 4, 14, status)]
+
+
+def test_stranded_task_with_local_data_needs_a_copy_of_it_and_not_another_node() -> None:
+    text = "services: {db: {storage: local, placement: {constraints: [node.hostname == m-2]}}}"
+
+    (limit,) = find(managers(3) + text, "single-point.placement")
+
+    assert limit.fix.code == "stack_fix.replicate_data"
+
+
+def test_resolver_limit_points_to_the_workload_with_the_most_lookups() -> None:
+    """Each new connection asks for an A and an AAAA record."""
+    text = """services: {web: {}}
+external: {pay: {}}
+load:
+  few: {from: web, to: pay, rate: 3/s, connection: new}
+  many: {from: web, to: pay, rate: 40/s, connection: new}
+"""
+
+    (limit,) = find(managers(1, "resolver: {qps: 50}") + text, "dns-rate")
+
+    assert (limit.used, limit.max, limit.path) == (2 * 43, 50, "load.many")
+
+
+def test_macvlan_network_has_no_bridge_whose_ports_could_run_out() -> None:
+    text = """nodes: {m: {}}
+networks: {lan: {driver: macvlan, parent: eth0}, local: {driver: bridge}}
+containers: {a: {node: m-1, count: 3, networks: [lan]}, b: {node: m-1, count: 2, networks: [local]}}
+"""
+
+    assert [(x.where, x.used) for x in find(text, "bridge-ports")] == [("local on m-1", 2)]

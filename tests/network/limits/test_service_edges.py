@@ -231,3 +231,19 @@ def test_node_that_a_constraint_names_is_unlike_the_others_of_its_group() -> Non
     text = web("placement: {constraints: [node.hostname == y]}", nodes)
 
     assert [each.where for each in find(text, "single-point.placement")] == ["w-2"]
+
+
+def test_startup_that_is_too_slow_names_the_preset_value_on_which_that_rests() -> None:
+    text = web("software: node, healthcheck: {interval: 200ms, retries: 2}")
+
+    (limit,) = find(text, "startup-unhealthy")
+
+    assert (limit.max, limit.detail.params["assumed_key"]) == (0.4, "image.startup_time")
+
+
+def test_listed_task_does_not_start_on_a_drained_node() -> None:
+    nodes = "nodes: {m: {role: manager}, w: {availability: drain}}\n"
+
+    model = build(web("", nodes) + "swarm: {tasks: {m-1: [], w-1: [web.1]}}")
+
+    assert model.tasks["web.1"].node.name == "m-1"

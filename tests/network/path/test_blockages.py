@@ -95,3 +95,21 @@ def test_checksum_bug_is_repaired_by_turning_off_only_that_offload() -> None:
 
     assert blockage.repairs[0].values == {("nodes", "back", "nic", "offloads"): ("gro",)}
     assert blockage.rules == [DropRule(TrafficKind.VXLAN, frozenset({1, 2}), frozenset({0, 1, 2}))]
+
+
+@pytest.mark.parametrize(("keys", "count"), [("", 0), ("discovery: 5s", 1)])
+def test_caller_of_the_task_addresses_skips_silent_ones_unless_it_is_a_proxy(
+    keys: str, count: int
+) -> None:
+    text = format_swarm(back=BUG, call=f"dns: {{next_address: 200ms}}, timeout: 1s, {keys}")
+
+    assert len(list_unreachable_tasks(build(text.replace("to: api", "to: tasks.api")))) == count
+
+
+def test_other_addresses_do_not_help_if_all_tasks_are_unreachable() -> None:
+    api = f"{DNSRR}, placement: {{constraints: [node.role == worker]}}"
+    text = format_swarm(back=BUG, call="dns: {next_address: 200ms}, timeout: 1s", api=api)
+
+    (found,) = list_unreachable_tasks(build(text))
+
+    assert (found.broken_paths, found.paths, found.assumes_new_connections) == (2, 2, False)

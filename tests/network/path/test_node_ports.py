@@ -12,6 +12,7 @@ from netsim.network.path.routes import build_reply_packet_path, build_request_pa
 from netsim.scenario import ScenarioError
 from netsim.scenario.schema.targets import Target
 from tests.helpers import load_scenario_text, simulate_with_log
+from tests.network.limits.edges import build, managers
 
 SCENARIO = """netsim: 1
 duration: 200ms
@@ -130,3 +131,21 @@ def test_internal_clients_cannot_call_the_host_port_of_a_moving_task(
 ) -> None:
     with pytest.raises(ScenarioError, match=r"UNSUPPORTED load\.x\.to"):
         load_scenario_text(scenario_with_moving_task(src), tmp_path)
+
+
+def test_mtu_of_the_callers_bridge_limits_its_segments_to_a_published_port() -> None:
+    model = build(
+        managers(2)
+        + """networks: {small: {driver: bridge, mtu: 1300}, usual: {driver: bridge}}
+containers:
+  a: {node: m-1, networks: [small]}
+  b: {node: m-1, networks: [usual]}
+  server: {node: m-2, ports: ['81:80']}
+"""
+    )
+
+    def get_mss_bytes(source: str) -> int:
+        reach = determine_how_target_is_reached(model, source, Target("server", 81, node="m-2"))
+        return build_request_packet_path(model, reach, source, "server", None).mss_bytes
+
+    assert get_mss_bytes("b") - get_mss_bytes("a") == 1500 - 1300

@@ -214,3 +214,47 @@ def test_pending_replacement_explains_the_outage_but_not_the_requests_that_were_
     codes = [refine(lab, make_failure(x, task="web.1")).code for x in ("no_backend", "timeout")]
 
     assert codes == ["no_suitable_node", "timeout"]
+
+
+def test_events_of_another_service_explain_nothing() -> None:
+    lab = ExactSwarm(
+        f"services: {{web: {{{ON_WORKER_1}, {QUICK}}}, db: {{}}}}",
+        operations(
+            "at: 1s, scale: {db: 0}",
+            "at: 2s, update: {web: {image: v2}}",
+            "at: 2s, update: {db: {image: v2}}",
+        ),
+    ).run(5)
+
+    assert refine(lab, make_failure("no_backend", task="web.1")).code == "single_replica"
+    assert make_finder(lab).find(make_failure("task_stopped", task="web.1"), 3) == (1,)
+
+
+def test_forced_kill_explains_the_requests_that_were_cut_but_not_the_outage() -> None:
+    service = web(ON_WORKER_1, "stop_grace_period: 2s, image: {shutdown_time: 3s}")
+    lab = ExactSwarm(service, operations("at: 1s, update: {web: {force: true}}")).run(6)
+
+    causes = [refine(lab, make_failure(x, task="web.1")) for x in ("task_stopped", "no_backend")]
+
+    assert [each.code for each in causes] == ["grace_period", "single_replica"]
+
+
+def test_failed_pull_explains_only_the_outage_that_it_prolonged() -> None:
+    lab = ExactSwarm(
+        placed("web.1"),
+        web(ON_WORKERS, QUICK.replace("image: {", "image: {size: 1MB, ")),
+        faults("at: 0s, registry_down: true, for: 3s", "at: 7s, kill_task: web.1"),
+        operations("at: 1s, drain: worker-1"),
+    ).run(10)
+    names = list(lab.swarm.channel.task_names.values())
+
+    codes = [refine(lab, make_failure("no_backend", task=name)).code for name in names[:2]]
+
+    assert codes == ["no_image", "single_replica"]
+
+
+def test_memory_explains_an_outage_from_which_the_service_is_not_restarted() -> None:
+    memory = "memory: {base: 2GiB}, resources: {limits: {memory: 1GiB}}"
+    lab = ExactSwarm(web(memory, "restart_policy: {condition: none}")).run(3)
+
+    assert refine(lab, make_failure("no_backend", task="web.1")).code == "memory"

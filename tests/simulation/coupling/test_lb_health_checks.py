@@ -39,6 +39,7 @@ def list_changes_s(fault: str, *, through_mesh: bool) -> list[float]:
         ("block: worker-2, traffic: vxlan, one_way: true, for: 6s", True, [4.05, 8.05]),
         ("block: worker-2, traffic: vxlan, for: 2s", True, []),
         ("crash: worker-1", True, [4.05]),
+        ("kill_task: web.1", True, [4.05, 8.05]),
     ],
 )
 def test_only_a_check_through_the_mesh_notices_that_a_node_reaches_no_task(
@@ -49,3 +50,8 @@ def test_only_a_check_through_the_mesh_notices_that_a_node_reaches_no_task(
 
 def test_checks_of_a_rack_that_is_cut_off_time_out() -> None:
     assert list_changes_s("link_down: b/spine-1, for: 6s", through_mesh=False) == [4 + 1, 8.05]
+
+
+def test_node_refuses_checks_while_its_daemon_is_stopped_but_not_if_that_was_killed() -> None:
+    assert list_changes_s("restart_daemon: worker-2, for: 5s", through_mesh=False) == [4.05, 8.05]
+    assert list_changes_s("kill_daemon: worker-2", through_mesh=False) == []

@@ -412,3 +412,27 @@ def test_health_checks_rest_while_dockerd_hangs() -> None:
 
 def test_task_with_a_cpu_limit_above_its_nodes_cores_is_rejected_for_that_reason() -> None:
     assert get_cause(start("resources: {limits: {cpus: 5}}").run(2)).code == "cpu_limit"
+
+
+@pytest.mark.parametrize(("verb", "resumed_s"), [("kill_daemon", 3.2), ("pause_daemon", 3)])
+def test_checks_of_a_running_task_go_on_when_its_daemon_returns(verb, resumed_s) -> None:
+    lab = ExactSwarm(
+        "nodes: {manager: {role: manager}, worker: {live_restore: true}}",
+        web(ON_WORKER_1, "healthcheck: {interval: 2s}"),
+        faults(f"at: 1s, {verb}: worker-1, for: 2s"),
+    )
+    assert lab.run(4).sent_s(CommandKind.HEALTH_CHECKS_STARTED) == near(resumed_s)
+
+
+def test_container_on_another_network_does_not_keep_a_network_on_its_node() -> None:
+    keys = f"image: {{shutdown_time: 0s}}, {ON_WORKER_1}"
+    services = f"services: {{web: {{networks: [a], {keys}}}, db: {{networks: [b], {keys}}}}}"
+    nodes = ExactSwarm(NETWORKS, services, SCALE_DOWN).run(5).swarm.traffic.tables.nodes
+    assert (nodes["a"], nodes["b"]) == (set(), {1})
+
+
+def test_daemon_without_live_restore_withdraws_the_tasks_that_it_kills() -> None:
+    lab = ExactSwarm(NETWORKS, web(ON_WORKER_1, "networks: [a]"))
+    lab.swarm.agents.on_daemon_start(1, live_restore=False)
+    assert not lab.tasks()[0].is_published_as_backend
+    assert [each.subject for each in lab.sent(CommandKind.SANDBOX_REMOVED)] == ["web.1"]

@@ -320,3 +320,21 @@ def test_container_on_a_dead_node_cannot_leave_its_network() -> None:
         operations("at: 2s, disconnect: {db: a}"),
     )
     assert (lab.run(3).times_s("no target"), lab.rows("disconnected")) == ([2], [])
+
+
+def test_task_whose_requests_alone_use_memory_can_be_killed_for_it() -> None:
+    lab = ExactSwarm(web("memory: {per_request: 10MiB}, resources: {limits: {memory: 200MiB}}"))
+    plane = CountingPlane()
+    lab.swarm.oom_killer.observe_load(plane)
+    lab.run(1)
+    assert plane.alarms == {"web.1": 21}
+    plane.requests = 21
+    plane.ring()
+    assert lab.swarm.channel.exit_causes["web.1"].code == "memory"
+
+
+def test_container_that_exits_while_its_daemon_is_down_waits_for_it() -> None:
+    events = faults("at: 1s, kill_daemon: worker-1, for: 4s", "at: 2s, kill_task: db")
+    lab = ExactSwarm(container("restart: always"), events).run(7)
+    (started_s,) = lab.times_s("started again")
+    assert (lab.times_s("exited"), started_s > 5) == ([2], True)

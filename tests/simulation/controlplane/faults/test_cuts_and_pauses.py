@@ -112,3 +112,10 @@ def test_fault_without_two_sides_separates_nothing(events: list[str]) -> None:
 
     assert lab.times_s("no target") == near(2)
     assert lab.swarm.underlay.can_deliver(1, 2)
+
+
+def test_node_that_is_cut_from_one_of_three_managers_does_not_fail() -> None:
+    cut = faults("at: 1s, cut: [manager-2, worker-1], for: 3s")
+    lab = ExactSwarm(cut, managers=3, draws=THREE_MANAGER_DRAWS).run(2)
+    (record,) = lab.swarm.failovers.records
+    assert (record.failed_nodes, record.waits_for_fault_end) == (set(), True)

@@ -555,3 +555,43 @@ def test_only_a_long_restart_of_the_vpn_fails_its_node(options, failed) -> None:
 def test_promotion_of_a_manager_does_not_demote_it() -> None:
     lab = ExactSwarm(operations("at: 1s, promote: manager-2"), managers=3).run(3)
     assert list(lab.swarm.raft.peers) == [0, 1, 2]
+
+
+def test_active_backup_bond_ignores_the_loss_of_its_spare_cable() -> None:
+    lab = ExactSwarm(
+        "nodes: {manager: {role: manager}, worker: {nic: {bond: {links: 2, mode: active-backup}}}}",
+        faults("at: 1s, link_down: worker-1, cable: 2"),
+    )
+    assert lab.run(2).sent(CommandKind.BOND_ACTIVE_CABLES) == []
+    assert lab.swarm.failovers.records[0].detail == "cable 2"
+
+
+def test_degradation_affects_only_its_own_task() -> None:
+    events = faults(
+        "at: 1s, degrade_task: web.1, errors: 25%", "at: 2s, degrade_task: web.2, delay: 3s"
+    )
+    sent = ExactSwarm(web("replicas: 2"), events).run(3).sent(CommandKind.TASK_DEGRADED)
+    assert [(each.subject, each.degradation) for each in sent] == [
+        ("web.1", Degradation(0.25)),
+        ("web.2", Degradation(0, ps(3))),
+    ]
+
+
+def test_random_target_can_be_a_group_of_nodes() -> None:
+    lab = ExactSwarm(
+        "nodes: {boss: {role: manager}, app: {}, data: {}}", faults("at: 1s, crash: random(data)")
+    )
+    assert get_failed_nodes(lab.run(2)) == [{2}]
+
+
+def test_flapping_and_reloading_are_each_one_event() -> None:
+    lab = ExactSwarm(
+        web(), faults("at: 1s, flap: worker-2, period: 1s"), operations("at: 2s, reload: web")
+    )
+    assert [record.verb for record in lab.run(4).swarm.failovers.records] == ["flap", "reload"]
+
+
+def test_each_end_of_a_wan_link_gets_its_own_state() -> None:
+    lab = ExactSwarm(TWO_SITES, faults("at: 1s, link_down: west/wan, one_way: true")).run(2)
+    down = LinkState(up=False, direction="sends")
+    assert list_link_states(lab) == [("switch/west.wan", down)]

@@ -12,6 +12,7 @@ from tests.simulation.controlplane.exact_swarms import (
     RESUME_S,
     START_S,
     STOP_S,
+    THREE_MANAGER_DRAWS,
     ExactSwarm,
     faults,
     near,
@@ -422,3 +423,37 @@ def test_scaling_a_job_keeps_its_own_max_concurrent() -> None:
 def test_job_task_that_was_killed_does_not_count_before_its_exit_is_known() -> None:
     swarm = ExactSwarm(web(JOB), kills(0.5)).run(0.6).swarm
     assert not swarm.failovers.has_all_replicas(swarm.failovers.records[0], "web")
+
+
+def test_update_gives_a_slot_all_of_its_restart_attempts_again() -> None:
+    service = web(QUICK_STOP, "restart_policy: {delay: 0s, max_attempts: 2}")
+    lab = ExactSwarm(service, kills(1, 5, 6, 7), operations("at: 2s, update: {web: {image: v2}}"))
+    assert [task.spec_version for task in lab.run(8).tasks()] == [0, 0, 1, 1, 1]
+
+
+def test_promotion_leaves_the_tasks_of_a_paused_node_alone() -> None:
+    events = operations("at: 1s, pause: worker-1", "at: 2s, promote: worker-*")
+    lab = ExactSwarm(placed("web.1", "web.2"), web("replicas: 2", ON_WORKERS), events).run(3)
+    assert lab.subjects("rejected") == ["web.2"]
+    assert lab.swarm.blockers.last_failures["web"].cause.code == "no_suitable_node"
+
+
+def test_demoted_manager_gets_the_tasks_for_workers() -> None:
+    lab = ExactSwarm(
+        web("mode: global", ON_WORKERS),
+        operations("at: 1s, demote: manager-3"),
+        managers=3,
+        draws=THREE_MANAGER_DRAWS,
+    ).run(9)
+    assert (lab.subjects("demoted"), lab.running_slots()) == (["manager-3"], [2, 3, 4])
+    assert lab.swarm.raft.leader == 0
+
+
+def test_pending_task_that_is_scaled_away_frees_its_address() -> None:
+    lab = ExactSwarm(
+        "networks: {a: {}}",
+        web("placement: {max_replicas_per_node: 1}", "replicas: 3, networks: [a]"),
+        operations("at: 1s, scale: {web: 4}", "at: 2s, scale: {web: 3}"),
+    )
+    addresses = lab.swarm.allocator.swarm_addresses
+    assert [lab.run(at_s).tasks()[3] in addresses for at_s in (1.5, 3)] == [True, False]

@@ -198,3 +198,9 @@ def test_start_first_keeps_the_old_task_if_the_new_one_never_runs() -> None:
 def test_rollback_is_over_only_when_the_tasks_of_the_update_are_replaced() -> None:
     lab = update("", "at: 4s, rollback: web").run(7)
     assert lab.milestone_s("replaced_s", event=1) == near(STOP_S + 0.01 + 0.25)
+
+
+def test_pass_of_the_old_leader_replaces_no_further_task() -> None:
+    lab = update("order: start-first, delay: 2s", replicas=3).run(2)
+    lab.swarm.raft.announce_election(lab.swarm.raft.peers[0])
+    assert list_creations_s(lab.run(6)) == near(1, 2, 2 + STEP_S + 2)

@@ -7,6 +7,7 @@ from netsim.simulation.controlplane.managers.store import TaskState
 from tests.simulation.controlplane.exact_swarms import (
     DOWN_S,
     ON_WORKER_1,
+    START_S,
     THREE_MANAGER_DRAWS,
     ExactSwarm,
     faults,
@@ -172,3 +173,9 @@ def test_report_is_lost_with_its_daemon_and_made_up_for_at_the_registration() ->
     lab.run(2).faults.power.set_faults(1, ["kill_daemon"])
     lab.run(5).faults.power.set_faults(1, [])
     assert lab.run(7).times_s("complete") == near(5.8)
+
+
+def test_assignment_and_report_each_take_the_delay_of_the_link() -> None:
+    lab = ExactSwarm(web(ON_WORKER_1), faults("at: 0s, link: worker-1, delay: 300ms")).run(1)
+    lab.swarm.tasks.create_task(lab.swarm.store.services["web"], 2)
+    assert lab.run(3).times_s("running") == near(1 + START_S + 2 * 0.3)

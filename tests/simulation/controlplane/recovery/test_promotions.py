@@ -37,6 +37,7 @@ def list_changes(lab: ExactSwarm) -> list[tuple[str, int]]:
         (faults("at: 1s, crash: worker-1"), 1, 7, "failover"),
         (faults("at: 1s, link_down: worker-1, one_way: true"), 1, 7, "failover"),
         (faults("at: 1s, block: worker-1, traffic: vxlan"), 1, 7, "failover"),
+        (faults("at: 1s, block: worker-1, traffic: vxlan, one_way: true"), 1, 7, "failover"),
         (faults("at: 1s, kill_task: db1"), 1, 4, "failover_after_exit"),
         (UPDATE, 2.1, 3.1, "switchover"),
     ],
@@ -145,3 +146,25 @@ def test_updated_primary_resumes_only_if_it_keeps_its_address(mode, promoted) ->
 def test_primary_without_named_voters_is_lost_with_its_link() -> None:
     lab = build(faults("at: 1s, link_down: worker-1"), settings=f"{TIMES}, voters: []")
     assert lab.run(8).times_s("promoted") == [7]
+
+
+def test_promoted_primary_does_not_resume_after_its_update() -> None:
+    lab = build(
+        faults("at: 1s, kill_task: db1"),
+        operations("at: 9s, update: {db2: {image: v2}}"),
+        settings="failover: 6s, switchover: 2s, resumes_after_update: true",
+    )
+    assert lab.run(13).subjects("promoted") == ["db2.1", "db3.1"]
+
+
+def test_loss_of_a_secondary_does_not_change_how_the_primary_is_replaced() -> None:
+    lab = build(faults("at: 1s, kill_task: db3", "at: 8s, link_down: worker-1")).run(15)
+    assert lab.times_s("promoted", "db2.1") == near(8 + 6)
+
+
+def test_global_voter_has_a_vote_on_each_of_its_nodes() -> None:
+    lab = ExactSwarm(
+        "services: {a: {}, b: {}, voter: {mode: global}}",
+        "replica_sets: {db: {members: [a, b], voters: [voter], failover: 5s}}",
+    )
+    assert lab.swarm.model.count_replica_set_voters("db") == 3
