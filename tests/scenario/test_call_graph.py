@@ -123,7 +123,7 @@ def test_only_awaited_calls_that_must_succeed_make_a_service_required() -> None:
     always = ["web", "api", "db", "broker"]
 
     assert fan_out.list_indispensable_endpoints(scenario, scenario.load["users"]) == always
-    assert fan_out.find_required_endpoints(scenario) - {"a", "b"} == {*always, "search", "rare"}
+    assert fan_out.find_required_endpoints(scenario) == {*always, "search", "rare", "a", "b"}
     awaited = open_load.list_awaited_endpoints(scenario, "users")
     assert scenario.services.keys() - awaited == {"log", "worker"}
 

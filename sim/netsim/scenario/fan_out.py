@@ -303,7 +303,10 @@ def find_required_endpoints(scenario: Scenario) -> set[str]:
         if spec := get_endpoint_spec(scenario, name):
             required.add(name)
             calls = (call for _, call in iter_calls(spec) if call.wait and not call.optional)
-            pending += (resolve_target_to_endpoint(scenario, call.to) for call in calls)
+            for call in calls:
+                # Only the primary of a replica set gets requests.
+                targets = (call.to,) if call.to.is_replica_set else list_targets(call.to)
+                pending += (resolve_target_to_endpoint(scenario, each) for each in targets)
     return required
 
 
