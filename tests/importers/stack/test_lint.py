@@ -346,3 +346,128 @@ def test_missing_files_and_variables_are_one_note_that_knows_dotenv(tmp_path: Pa
     }
     assert found["not-checked"].remedy.params == {"from_dotenv": True, "variables": ("KEY",)}
     assert "stack-rejected" not in found
+
+
+def test_excluding_the_workers_keeps_a_service_on_the_managers() -> None:
+    rule = constrain("node.role != worker")
+    assert find("swarm-api-on-worker", f"lb: {{image: traefik, {SOCKET}, {rule}}}") == {}
+
+
+def test_data_that_can_move_names_its_kind_of_mount_and_node() -> None:
+    found = find(
+        "local-data",
+        "free: {image: mongo, volumes: ['/srv/a:/data/db']}",
+        f"kept: {{image: mongo, volumes: ['one:/data/db'], {constrain('node.role == manager')}}}",
+        f"work: {{image: mongo, volumes: ['two:/data/db'], {constrain('node.role == worker')}}}",
+    )
+    assert {
+        k: (x.detail.params["is_volume"], x.remedy.params["host"]) for k, x in found.items()
+    } == {
+        "free": (False, "node"),
+        "kept": (True, "manager"),
+        "work": (True, "node"),
+    }
+
+
+def test_only_a_running_database_on_a_fixed_node_has_pinned_data() -> None:
+    labeled = constrain("node.labels.db == yes")
+    services = (
+        f"named: {{image: mongo, volumes: ['one:/data/db'], {PINNED}}}",
+        f"labeled: {{image: mongo, volumes: ['two:/data/db'], {labeled}}}",
+        f"web: {{image: a, volumes: ['three:/files'], {PUBLIC}, {PINNED}}}",
+        f"migrate: {{image: a, {PINNED}}}",
+        f"grafana: {{image: grafana/grafana, {PINNED}}}",
+        f"stopped: {{image: a, {constrain('node.hostname == ant', deploy='replicas: 0')}}}",
+    )
+    has_label = {
+        k: bool(x.detail.params["label"]) for k, x in find("pinned-data", *services).items()
+    }
+    assert has_label == {"named": False, "labeled": True}
+    assert list(find("pinned-service", *services[2:])) == ["web"]
+
+
+def test_postgres_18_refuses_the_data_directory_of_older_releases() -> None:
+    found = find(
+        "wrong-data-mount",
+        "old: {image: 'postgres:18', volumes: ['one:/var/lib/postgresql/data']}",
+        "off: {image: 'postgres:18', volumes: ['two:/data']}",
+        "new: {image: 'postgres:18', volumes: ['three:/var/lib/postgresql']}",
+    )
+    assert {k: x.detail.params["may_refuse"] for k, x in found.items()} == {
+        "old": True,
+        "off": False,
+    }
+
+
+def test_store_that_stops_first_does_not_overlap() -> None:
+    db = "db: {image: postgres, deploy: {update_config: {order: stop-first}}}"
+    assert find("update-overlap", db) == {}
+
+
+def test_copies_of_a_store_are_counted_unless_it_runs_everywhere() -> None:
+    found = find(
+        "unreplicated-data",
+        "three: {image: postgres, deploy: {replicas: 3}}",
+        "all: {image: postgres, deploy: {mode: global}}",
+    )
+    assert {k: (x.detail.params["replicas"], x.remedy.code) for k, x in found.items()} == {
+        "three": (3, "stack_fix.one_replica"),
+        "all": (None, "stack_fix.not_global"),
+    }
+
+
+def test_single_task_is_told_to_start_first_and_a_batch_to_shrink() -> None:
+    (finding,) = find(
+        "update-downtime",
+        f"single: {{image: a, {PUBLIC}}}",
+        f"checked: {{image: a, {PUBLIC}, healthcheck: {{test: x}}}}",
+        f"batch: {{{PUBLIC}, deploy: {{replicas: 3, update_config: {{parallelism: 0}}}}}}",
+        f"everywhere: {{image: a, {PUBLIC}, deploy: {{mode: global}}}}",
+    ).values()
+    assert [finding.remedy.params[key] for key in ("stateless", "unchecked", "batched")] == [
+        ("single", "checked"),
+        ("single",),
+        ("batch",),
+    ]
+
+
+def test_anonymous_volumes_are_never_shared() -> None:
+    assert find("shared-local-volume", *(f"{x}: {{image: a, volumes: [/a]}}" for x in "ab")) == {}
+
+
+def test_image_that_is_built_needs_a_name_and_a_registry(tmp_path: Path) -> None:
+    stack = read_services_with_files(
+        tmp_path,
+        {"Dockerfile": "FROM debian"},
+        "unnamed: {build: .}",
+        f"bare: {{build: ., image: shop, {PUBLIC}}}",
+        f"tagged: {{build: ., image: 'acme/shop:local', {PUBLIC}}}",
+        f"pushed: {{build: ., image: acme/shop, {PUBLIC}}}",
+        f"variable: {{build: ., image: '${{REGISTRY}}shop', {PUBLIC}}}",
+        f"pinned: {{build: ., image: blog, {PUBLIC}, {PINNED}}}",
+    )
+    assert [x.subjects for x in lint(stack, "build-without-image")] == [("unnamed",)]
+    assert [x.subjects for x in lint(stack, "local-image")] == [("bare", "tagged")]
+
+
+def test_docker_provider_cannot_serve_routes_that_are_only_in_deploy_labels() -> None:
+    routed = f"deploy: {{labels: [{RULE}]}}"
+    stack = parse_services(
+        f"lb: {{image: traefik, command: --providers.docker, {routed}}}",
+        f"lost: {{image: a, {routed}}}",
+        f"both: {{image: a, labels: [{RULE}], {routed}}}",
+        f"own: {{image: a, labels: [{RULE}]}}",
+        "plain: {image: a}",
+    )
+    (finding,) = lint(stack, "traefik-local-tasks")
+    assert (finding.detail.params["routed"], finding.harm) == (("lost",), HarmLevel.CANNOT_SERVE)
+    assert lint(stack, "traefik-labels") == []
+
+
+def test_call_to_another_stack_needs_a_common_network() -> None:
+    blog = parse_services("web: {image: a, environment: [A_HOST=shop_api]}")
+    stack = combine_stacks({"blog": blog, "shop": parse_services("api: {image: a}")})
+    (finding,) = (
+        x for x in collect_findings(stack, infer_calls(stack), []) if x.code == "no-common-network"
+    )
+    assert finding.remedy.params == {"service": "blog_web", "networks": ("shop_default",)}

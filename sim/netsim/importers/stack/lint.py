@@ -64,6 +64,7 @@ from netsim.importers.stack.routing_labels import (
 from netsim.importers.stack.service import (
     StackService,
     find_pinning_constraint,
+    is_kept_on_managers,
     parse_constraints,
 )
 from netsim.importers.stack.storage import (
@@ -352,11 +353,7 @@ def _find_swarm_api_clients_on_workers(stack: Stack) -> Iterator[Finding]:
             or has_only_docker_provider(stack, service)
         ):
             continue
-        on_managers = any(
-            key == "node.role" and (op, value) == ("==", "manager")
-            for key, op, value, _ in parse_constraints(service)
-        )
-        if not on_managers and not find_pinning_constraint(service):
+        if not is_kept_on_managers(service) and not find_pinning_constraint(service):
             detail = message("stack.socket_on_worker", service=name)
             yield make_finding(
                 "swarm-api-on-worker",

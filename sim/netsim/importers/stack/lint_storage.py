@@ -30,6 +30,7 @@ from netsim.importers.stack.service import (
     VolumeMount,
     find_label_constraint,
     find_pinning_constraint,
+    is_kept_on_managers,
     parse_constraints,
 )
 from netsim.importers.stack.storage import (
@@ -85,9 +86,7 @@ def _describe_pinned_data(service: StackService, mount: VolumeMount) -> Finding:
 
 def _describe_movable_data(stack: Stack, service: StackService, mount: VolumeMount) -> Finding:
     """Say what stays behind if a task moves. Only a known data store is said to have data."""
-    rules = parse_constraints(service)
-    is_on_managers = any(rule[:3] == ("node.role", "==", "manager") for rule in rules)
-    host = "manager" if is_on_managers else "node"
+    host = "manager" if is_kept_on_managers(service) else "node"
     # A stand-in for an unset variable means nothing to the user.
     source = None if mount.source.startswith(f"/{UNSET_PREFIX}") else mount.source
     place = {"source": source, "host": host, "may_be_shared": may_be_shared(stack, mount)}

@@ -254,6 +254,12 @@ def find_pinning_constraint(service: StackService) -> str | None:
     return None
 
 
+def is_kept_on_managers(service: StackService) -> bool:
+    """Return whether a constraint requires a manager, or excludes the workers."""
+    rules = (("node.role", "==", "manager"), ("node.role", "!=", "worker"))
+    return any(rule[:3] in rules for rule in parse_constraints(service))
+
+
 def find_label_constraint(service: StackService) -> str | None:
     """Return the first constraint that requires a label, as `node.labels.db == true`, or None."""
     for key, operator, value, _ in parse_constraints(service):
