@@ -9,6 +9,7 @@ import pytest
 
 import netsim
 from netsim.analysis.answer.verdict_summary import list_unmodeled_options
+from netsim.importers.live.inspect_files import import_inspect_files
 from tests.cli.helpers import invoke
 from tests.importers.live.fake_daemons import SECRET, load_api_recording, plant_secrets
 
@@ -107,3 +108,10 @@ def test_options_that_are_not_modeled_are_named_without_their_values() -> None:
         "DB_POOL_SIZE",
         "ratelimit.average",
     }
+
+
+def test_given_nodes_have_the_given_number_of_managers() -> None:
+    imported = import_inspect_files([Path("services.json")], "stack.yml", nodes="5x2:3")
+
+    groups = imported.draft.nodes.values()
+    assert [(each["count"], each.get("role")) for each in groups] == [(3, "manager"), (2, None)]

@@ -113,6 +113,7 @@ def import_swarm(
     recordings: Sequence[SwarmRecording],
     *sources: str | os.PathLike[str],
     size: tuple[int, int] | None = None,
+    managers: int | None = None,
     load: float | None = None,
     env_files: Sequence[str | os.PathLike[str]] = (),
     simulate: Callable[[str, float], CalibrationRunResult | None] = lambda text, rps: None,
@@ -125,6 +126,7 @@ def import_swarm(
         *sources: The stack files that the swarm was deployed from. The scenario then refers to
             them.
         size: The number of nodes and their CPUs, if the swarm's nodes are not known.
+        managers: How many of those nodes are managers.
         load: The total load during the recording, in req/s.
         env_files: Files with values for the variables in the stack files.
         simulate: Simulates the text of a scenario at a rate in req/s, to correct the fit for
@@ -144,7 +146,7 @@ def import_swarm(
         if sources
         else convert_swarm_to_stack(swarm)
     )
-    plain = import_parsed_stack(stack, size, known, files)
+    plain = import_parsed_stack(stack, size, known, files, managers)
     draft = plain.draft
     if swarm.nodes:
         _apply_recorded_nodes(plain, swarm)

@@ -20,7 +20,7 @@ from netsim.importers.live.errors import SwarmFileError, SwarmReadError
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import SwarmRecording
 from netsim.importers.stack.importer import ImportedStack
-from netsim.importers.stack.nodes import parse_cluster_size
+from netsim.importers.stack.nodes import parse_cluster_size, parse_manager_count
 from netsim.scenario.file_scope import COMMAND_LINE
 from netsim.scenario.sanitize import sanitize_strings
 from netsim.scenario.text_files import read_text
@@ -117,9 +117,13 @@ def import_inspect_files(
         )
     if swarm.nodes and nodes:
         raise SwarmReadError("--nodes cannot be used with the output of docker node inspect")
-    size = parse_cluster_size(nodes or "")
     return import_swarm(
-        [SwarmRecording(swarm)], *stack_files, size=size, load=load, env_files=env_files
+        [SwarmRecording(swarm)],
+        *stack_files,
+        size=parse_cluster_size(nodes or ""),
+        managers=parse_manager_count(nodes or ""),
+        load=load,
+        env_files=env_files,
     )
 
 
