@@ -10,7 +10,7 @@ from typing import Any
 import numpy as np
 import pytest
 
-from netsim.importers.live import calibration
+from netsim.importers.live import calibration, service_times
 from netsim.importers.live.calibration import Calibration, CalibrationRunResult
 from netsim.importers.live.connections import assume_connection_reuse
 from netsim.importers.live.cost_fit import CpuCost, CpuUsageAtLoad, split_into_load_levels
@@ -212,3 +212,62 @@ def test_wait_is_adjusted_to_the_anchor_although_queues_amplify_it(first_s: floa
     (fit,) = run_searches([search], simulate)
 
     assert simulate([fit])[0]["mean"] == pytest.approx(0.2, rel=0.03)
+
+
+def test_application_without_a_proxy_has_the_work_of_its_routes(tmp_path: Path) -> None:
+    draft = make_draft(tmp_path, APP)
+    logged = {"/fast": (0.745, 20), "/slow": (0.251, 100), "/rare": (0.004, 900)}
+    routes = {name: {"share": share, "latency": spread(ms)} for name, (share, ms) in logged.items()}
+
+    Calibration(draft, {"app": measure(6)}, [record(20, 30, routes=routes)], []).apply(
+        lambda _: None
+    )
+
+    # Eight requests are too few for a route of their own.
+    found = draft.services["app"]["routes"]
+    assert {name: set(each) for name, each in found.items()} == {
+        name: {"share", "work"} for name in ("/fast", "/slow", "/(other)")
+    }
+
+
+def test_simulated_queueing_is_taken_out_of_the_wait(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The log has a median of 30 ms, of which 6 ms are CPU time. The simulation adds 25%."""
+    monkeypatch.undo()  # This needs the real model.
+    monkeypatch.setattr(service_times, "RANDOM_REQUESTS_PER_FIT", 1000)
+    monkeypatch.setattr(service_times, "MAX_SIMULATED_FITS", 2)
+    draft = make_draft(tmp_path, APP)
+    normals = np.random.default_rng(3).standard_normal((2, 4000))
+
+    def simulate(_: float) -> CalibrationRunResult | None:
+        total_s = 0
+        for each, normal in zip(draft.services["app"]["work"].values(), normals, strict=False):
+            width = np.log1p(each["lognormal"]["cv"] ** 2)
+            mean_s = to_ms(each["lognormal"]["mean"]) / 1e3
+            total_s += 1.25 * mean_s * np.exp(np.sqrt(width) * normal - width / 2)
+        times_s = np.quantile(total_s, (0.5, 0.9, 0.99))
+        return CalibrationRunResult(
+            {"app": 0.006}, {"": dict(zip(("p50", "p90", "p99"), times_s, strict=True))}
+        )
+
+    Calibration(draft, {"app": measure(6)}, [record(20, 30)], []).apply(simulate)
+
+    # The fit also weighs the other percentiles. Without the correction, it would be 25% too slow.
+    assert simulate(20).latency_s[""]["p50"] == pytest.approx(0.03, rel=0.08)
+
+
+@pytest.mark.parametrize("is_load_known", [True, False])
+def test_cpu_time_without_a_log_has_a_range_only_if_the_load_is_given(
+    tmp_path: Path, *, is_load_known: bool
+) -> None:
+    draft = make_draft(tmp_path, APP, "idle: {image: own/idle, command: celery worker}")
+    recording = SwarmRecording(build_swarm({"app": 0.4, "idle": 0.3}))
+    services = {name: (name, identify_program("own/app")) for name in ("app", "idle")}
+
+    measured = measure_services(draft, [recording], services, is_load_known=is_load_known)
+
+    (app,) = measured.values()
+    assert (app.is_fitted, app.cost.low_s < app.cost.high_s) == (is_load_known,) * 2
+    assert app.compute_cpu_s_per_call(app.heaviest) == pytest.approx(0.4 / 20)
+    assert draft.header_comment_sentences[-1].endswith("idle 0.3")

@@ -7,7 +7,12 @@ from typing import Any
 
 from netsim.importers.live.api_models import RecordedNode, RecordedSwarm
 from netsim.importers.live.as_stack import convert_swarm_to_stack
-from netsim.importers.live.nodes import build_node_groups, list_tasks_by_node
+from netsim.importers.live.nodes import (
+    build_node_groups,
+    find_most_common_engine_release,
+    list_tasks_by_node,
+)
+from tests.importers.live.made_up import build_container
 
 WORKER = RecordedNode("1", "", "worker", 4, 0, "29.7.2+dfsg1")
 
@@ -70,3 +75,26 @@ def test_replicated_tasks_are_numbered_across_the_ready_nodes() -> None:
     tasks = list_tasks_by_node(swarm, {"s_web": "web", "s_agent": "agent"})
 
     assert tasks == {"a": ["web.1", "web.2"], "c": ["web.3"]}
+
+
+def test_containers_stand_in_for_the_tasks_that_were_not_recorded() -> None:
+    swarm = make_swarm({"web": {}}, n1={}, n2={})
+    assert list_tasks_by_node(swarm, {"web": "web"}) == {}
+
+    swarm.containers += [build_container("web", 0.1)] * 2
+
+    assert list_tasks_by_node(swarm, {"web": "web"}) == {"n1": ["web.1", "web.2"], "n2": []}
+
+
+def test_release_of_a_swarm_is_the_older_of_the_most_common_ones_that_are_ready() -> None:
+    swarm = make_swarm({}, a={}, b={"engine": "28.5.2"}, c={"state": "down"})
+
+    assert find_most_common_engine_release(swarm) == "28.5.2"
+
+
+def test_networks_of_a_swarm_keep_their_settings() -> None:
+    services = {"web": {"image": "a", "networks": {"back": None}}}
+    stack = convert_swarm_to_stack(RecordedSwarm([], services, {"back": {"internal": True}}))
+
+    assert list(stack.services["web"].networks) == ["back"]
+    assert stack.get_resource_setting("networks", "back", "internal") is True

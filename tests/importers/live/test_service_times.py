@@ -157,3 +157,13 @@ def test_low_load_latency_excludes_busy_seconds(tmp_path: Path) -> None:
     assert traffic.low_load_latency_s["p99"] < 0.015
     assert traffic.latency_s is not None
     assert traffic.latency_s["p90"] > 0.1
+
+
+def test_work_beyond_the_quota_waits_for_the_next_period() -> None:
+    """A limit of 0.3 CPUs allows 30 ms in each period of 100 ms."""
+    work_s, start_s = np.array([[0.02, 0.07, 0.05], [0.01, 0.02, 0.09]])
+
+    elapsed_s = compute_elapsed_s_under_cpu_limit(work_s, start_s, 0.3)
+
+    assert elapsed_s == pytest.approx([0.02, 0.08 + 0.1 + 0.01, 0.01 + 0.1 + 0.01])
+    assert compute_elapsed_s_under_cpu_limit(work_s, start_s, 2) == pytest.approx(work_s)

@@ -14,6 +14,7 @@ import pytest
 
 import netsim
 from netsim.cli.main import main
+from netsim.importers.logs.formats import LogReadError
 from netsim.importers.logs.load_test_summaries import parse_k6_time
 from netsim.importers.logs.saturation import LoadLevel, find_saturation
 from netsim.importers.logs.sources import read_traffic
@@ -325,3 +326,76 @@ def test_locust_counts_from_its_reset_and_only_the_totals(tmp_path: Path) -> Non
     traffic = read_traffic(file)
 
     assert (traffic.counts, traffic.compute_rates().sustained_rps) == ([20] * 3, 20)
+
+
+def test_points_of_k6_give_a_level_for_each_window_in_which_responses_end(tmp_path: Path) -> None:
+    """For 24 s each, k6 gets 10 responses per second after 100 ms, and 20 after 900 ms."""
+    ends = [(n / 10, 100) for n in range(240)] + [(24 + n / 20, 900) for n in range(470)]
+    lines = [
+        f"http_req_duration,{1_700_000_000_000 + round(1000 * s)},{ms},200,/" for s, ms in ends
+    ]
+    file = tmp_path / "k6.csv"
+    file.write_text("\n".join(["metric_name,timestamp,metric_value,status,url", *lines]))
+
+    levels = read_traffic(file).levels
+
+    # The windows are 4 s long, and the last one is incomplete. Rounding can move one response.
+    assert [each.rps for each in levels] == pytest.approx([10] * 6 + [20] * 5, abs=0.26)
+    assert levels[-1].latency_s == pytest.approx({"mean": 0.9, "p50": 0.9, "p90": 0.9})
+    assert find_saturation(levels).capacity_rps == pytest.approx(20, abs=0.26)
+
+
+@pytest.mark.parametrize(
+    ("levels", "capacity_rps"),
+    [
+        ([(10, 0.2, 0.2, 0), (20, 2, 0.3, 0)], None),  # Only the mean rises.
+        ([(10, 0.2, 0.2, 2), (12, 2, 2, 24)], 12),
+        ([(10, 0.2, 0.2, 20), (12, 2, 2, 24)], None),  # Those are hardly more users.
+        ([(5, 0.2, 0.2, 0), (13, 3, 3, 0), (20, 2, 2, 0)], 20),  # 13 is below 70% of the best.
+    ],
+)
+def test_capacity_is_that_of_the_best_levels_whose_mean_and_median_rise(
+    levels: list[tuple[float, float, float, int]], capacity_rps: float | None
+) -> None:
+    found = find_saturation([LoadLevel(r, {"mean": a, "p50": b}, n) for r, a, b, n in levels])
+
+    assert (found and found.capacity_rps) == capacity_rps
+
+
+@pytest.mark.parametrize(
+    ("busy", "allocated", "users", "duration_s"),
+    [(9.6, 10, 10, 50.5), (9.4, 10, 0, 50), (10, 30, 0, 50)],
+)
+def test_users_are_a_closed_loop_if_all_that_exist_are_busy(
+    tmp_path: Path, busy: float, allocated: int, users: int, duration_s: float
+) -> None:
+    test = read_summary(
+        tmp_path,
+        50.5,
+        vus={"min": 10, "max": 10, "value": 10},
+        vus_max={"max": allocated},
+        iteration_duration={"avg": 1000 * busy * 50.5 / 500},
+    )
+
+    assert (test.levels[0].users, test.duration_s) == (users, pytest.approx(duration_s))
+
+
+def test_iterations_that_busy_users_left_undone_are_no_load(tmp_path: Path) -> None:
+    test = read_summary(
+        tmp_path,
+        50,
+        vus={"min": 10, "max": 10, "value": 10},
+        iteration_duration={"avg": 1000},
+        dropped_iterations={"count": 300},
+    )
+
+    assert (test.dropped, bool(test.rate_caveat)) == (0, True)
+
+
+def test_load_test_is_not_merged_with_an_access_log(tmp_path: Path) -> None:
+    log = tmp_path / "access.log"
+    log.write_text('::1 - - [20/Nov/2026:12:00:00 +0000] "GET / HTTP/1.1" 200 9 "-" "-"\n')
+    assert read_traffic(log).requests == 1
+
+    with pytest.raises(LogReadError):
+        read_traffic([log, SATURATED])

@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 
 from netsim.importers.logs import reader, traffic
-from netsim.importers.logs.formats import LogFormatError, LogReadError
+from netsim.importers.logs.formats import LogFormatError, LogReadError, compile_log_format
 from netsim.importers.logs.sources import read_traffic
 from netsim.importers.logs.traffic import Traffic, describe_sizes
 
@@ -152,3 +152,56 @@ def test_har_falls_back_to_the_transferred_and_then_the_decoded_size(tmp_path: P
     (tmp_path / "a.har").write_text(json.dumps({"log": {"entries": [*entries, cached]}}))
 
     assert read_traffic(tmp_path / "a.har").response_bytes == 700
+
+
+@pytest.mark.parametrize(
+    ("log_format", "line", "times_s"),
+    [
+        # HAProxy: reading the request, the queue and connecting are not the backend's time.
+        ("haproxy=%tr %TR/%Tw/%Tc/%Ta %HP", "20/Nov/2026:12:00:00.250 3/50/7/900 /", (0.25, 0.84)),
+        # nginx logs a time for each backend that it tried.
+        ('nginx=$msec $request_time "$upstream_response_time" $uri',
+         f'{NOON_S + 2:.3f} 1.500 "0.200, 0.500" /', (0.5, 0.7)),
+        ('nginx=$msec $request_time "$upstream_response_time" $uri',
+         f'{NOON_S + 2:.3f} 1.500 "-" /', (0.5, np.nan)),
+        ("nginx=$time_local $uri", "20/Nov/2026:14:00:03 +0200 /", (3, np.nan)),
+    ],
+)  # fmt: skip
+def test_line_gives_the_arrival_and_the_time_of_the_backend(
+    log_format: str, line: str, times_s: tuple[float, float], tmp_path: Path
+) -> None:
+    columns = reader.read_log(write_log(tmp_path, [line]), log_format).columns
+
+    found_s = (*(columns.arrival_s - NOON_S), *columns.backend_time_s)
+    assert found_s == pytest.approx(times_s, abs=1e-6, nan_ok=True)
+
+
+@pytest.mark.parametrize(
+    ("fields", "advised"),
+    [
+        ("$time_local", ["$msec and $request_time", "$request_time"]),
+        ("$msec", ["$msec and $request_time", "$request_time"]),
+        ("$time_local $request_time $upstream_response_time", ["$msec and $request_time"]),
+        ("$msec $request_time", ["$upstream_response_time"]),
+        ("$msec $request_time $upstream_response_time", []),
+    ],
+)
+def test_hints_name_the_fields_that_a_format_lacks(fields: str, advised: list[str]) -> None:
+    hints = traffic.list_hints_for_missing_log_fields(compile_log_format("nginx", f"{fields} $uri"))
+
+    assert [each.partition(": add ")[2] for each in hints if ": add " in each] == advised
+
+
+def test_only_the_time_that_no_file_covers_is_left_out(tmp_path: Path) -> None:
+    """The second file lies inside the first, and the third starts 900 s after that one ends."""
+    spans = {"a": (0, 100), "b": (10, 20), "c": (1000, 1050)}
+    files = [write_log(tmp_path, [*map(format_line, x)], name) for name, x in spans.items()]
+
+    assert len(read_traffic(files, FORMAT).counts) == 151
+
+
+def test_sizes_are_lognormal_if_percentiles_would_miss_their_mean() -> None:
+    assert list(describe_sizes(np.arange(100.0, 900))) == ["percentiles"]
+    # The mean is 200, and the standard deviation is 100 * sqrt(9999).
+    sizes = np.array([100.0] * 9999 + [1_000_100])
+    assert describe_sizes(sizes)["lognormal"]["cv"] == 50

@@ -13,13 +13,14 @@ from tests.importers.proxies.helpers import (
     CADDYFILE,
     HAPROXY,
     INI,
+    MAIN,
     SITE,
     format_settings,
     list_servers,
     list_unmodeled,
     read_proxy,
 )
-from tests.importers.stack.helpers import parse_services
+from tests.importers.stack.helpers import parse_services, read_services_with_files
 
 TO_A, TO_B = (f"server {{ proxy_pass http://{name}:80; }}" for name in "ab")
 RULE = "traefik.http.routers.x.rule=Host(`x`)"
@@ -210,3 +211,81 @@ def test_traefik_leaves_the_services_on_other_networks_to_an_outer_one() -> None
     )
     pools = {name: list_servers(each) for name, each in list_proxies(stack).items()}
     assert pools == {"lb": ["near:None"], OUTER_TRAEFIK: ["far:None"]}
+
+
+@pytest.mark.parametrize(
+    ("image", "files", "ports"),
+    [
+        ("caddy", {CADDYFILE: ":81, http://:82 {\nreverse_proxy a:80\n}"}, [":81", ":82"]),
+        ("haproxy", {HAPROXY: "listen x\nbind :81\nbind :82\nserver s a:80"}, [":81", ":82"]),
+        ("nginx", {SITE: "server { listen 81; } server { root /a; }"}, ["81", "80"]),
+        ("nginx", {"/etc/nginx/conf.d/own.conf": "server { listen 81; }"}, ["81", "80"]),
+        ("nginx", {MAIN: "http { server { listen 81; } }"}, ["81"]),
+        ("nginx", {SITE: "server { listen 81; } }"}, []),
+    ],
+)
+def test_proxy_listens_on_its_own_ports_and_on_those_of_its_image(
+    image: str, files: dict[str, str], ports: list[str], tmp_path: Path
+) -> None:
+    assert [each.value for each in read_proxy(tmp_path, image, files).addresses] == ports
+
+
+def test_nginx_reads_a_mounted_folder_and_includes_next_to_its_main_file(tmp_path: Path) -> None:
+    files = {"own/main.conf": "http { include sites/*.conf; }", "own/sites/a.conf": TO_A}
+    stack = read_services_with_files(
+        tmp_path,
+        files | {"own/sites/b.off": TO_B},
+        "proxy: {image: nginx, command: nginx -c /own/main.conf, volumes: ['./own:/own']}",
+        "a: {image: a}",
+        "b: {image: b}",
+    )
+    proxy = list_proxies(stack)["proxy"]
+    assert (list_servers(proxy), proxy.is_complete, proxy.findings) == (["a:80"], True, [])
+
+
+def test_backup_and_unknown_servers_are_listed_as_not_modeled(tmp_path: Path) -> None:
+    text = "upstream x { server a:80; server b:80 backup; server far:80; } proxy_pass http://x;"
+    proxy = read_proxy(tmp_path, "nginx", {SITE: text})
+    assert list_servers(proxy) == ["a:80"]
+    assert list_unmodeled(proxy) == {"backup", "upstream that is not a known service"}
+
+
+def test_haproxy_listen_section_needs_no_frontend(tmp_path: Path) -> None:
+    text = "frontend x\ndefault_backend one\nbackend one\nserver s a:80\nlisten y\nserver s b:81"
+    assert list_servers(read_proxy(tmp_path, "haproxy", {HAPROXY: text})) == ["a:80", "b:81"]
+
+
+def test_caddy_fills_in_the_arguments_of_a_snippet_and_skips_a_matcher(tmp_path: Path) -> None:
+    text = "(to) {\nreverse_proxy {args[0]} {args[2:]}\n}\n:80 {\nimport to /x/* c:79 a:80 b:81\n}"
+    proxy = read_proxy(tmp_path, "caddy", {CADDYFILE: text})
+    assert (list_servers(proxy), list_unmodeled(proxy)) == (["a:80 b:81"], set())
+
+
+def test_traefik_reads_each_file_below_the_directory_of_its_provider(tmp_path: Path) -> None:
+    files = {
+        "/rules/routers.yml": "http: {routers: {x: {service: pool}}}",
+        "/rules/more/pool.toml": "[[http.services.pool.loadBalancer.servers]]\nurl = 'http://a:80'",
+        "/other.yml": "http: {services: {pool: {loadBalancer: {servers: [{url: 'http://b'}]}}}}",
+    }
+    flags = "--providers.file.directory=/rules"
+    proxy = read_proxy(tmp_path, "traefik", files, command=flags)
+    assert list_servers(proxy) == ["a:80"]
+
+
+@pytest.mark.parametrize(
+    ("image", "path", "text"),
+    [
+        ("caddy", CADDYFILE, "# Unclosed\n:80 {\nreverse_proxy a:80"),
+        ("haproxy", HAPROXY, "# No section\nmaxconn 5\nlisten x\nserver s a:80"),
+        ("traefik", "/etc/traefik/traefik.toml", "[api]\na = = 1\n[ping]"),
+        ("x/pgbouncer", INI, "[databases]\nbroken\nx = host=a"),
+    ],
+)
+def test_calls_are_not_all_known_after_a_syntax_error(
+    image: str, path: str, text: str, tmp_path: Path
+) -> None:
+    stack = read_services_with_files(
+        tmp_path, {"conf": text}, f"lb: {{image: {image}, volumes: ['./conf:{path}']}}", "a: {}"
+    )
+    assert not list_proxies(stack)["lb"].lists_backends
+    assert [note.line for note in stack.repository.notes] == [2]

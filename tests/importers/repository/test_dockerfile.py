@@ -46,6 +46,8 @@ def test_settings_are_those_of_the_image(lines: str, settings: object, tmp_path:
     ("lines", "text"),
     [
         ('COPY ["a.conf", "/srv/"]', "one"),
+        ("COPY *.conf /srv/", "one"),
+        ("COPY *.txt /srv/", None),
         ("COPY a.conf /app/\nFROM y\nCOPY --from=0 /app /srv", "one"),
         ("COPY --from=nginx a.conf /srv/", None),
         ("COPY a.conf /\nRUN cp -f /a.conf /srv/ && echo two >> /srv/a.conf", "one two"),

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.importers.repository.helpers import read_repository
+from tests.importers.stack.helpers import read_services_with_files
 
 RIGHT, WRONG = "FROM right\n", "FROM wrong\n"
 GIT = {".git/HEAD": ""}
@@ -142,3 +143,67 @@ def test_stage_and_arguments_of_a_build_command_are_used(tmp_path: Path) -> None
     }
 
     assert read_repository(tmp_path, GIT | files).services["web"].base_image == "right"
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"Dockerfile": WRONG, "b/Own": RIGHT,
+         "compose.yml": "services: {web: {build: {context: b, dockerfile: Own}}}"},
+        {"Dockerfile": "FROM wrong AS dev\nFROM right",
+         "compose.yml": "services: {web: {build: {target: dev}}}"},
+        {"Dockerfile": "FROM right AS slim\nFROM wrong AS web",
+         "compose.yml": "services: {web: {build: {target: slim}}}"},
+        {"b/Dockerfile.dev": WRONG, "b/Dockerfile.prod": RIGHT,
+         "compose.yml": "services: {web: {build: {context: b, dockerfile: Dockerfile.dev}}}"},
+        {"Dockerfile": "FROM right AS slim\nFROM wrong", "x.sh": "docker build --target slim ."},
+        TWO | {"x.sh": "docker build -t other/shop a\ndocker build -t acme/shop b"},
+        TWO | {"x.sh": "docker build -t acme/$X-shop a\ndocker build -t acme/shop b"},
+        TWO | {"x.sh": "docker build -t one a\ndocker build -t two b\ndocker tag two acme/shop"},
+        TWO | {CI: "env: {DIR: b}\nsteps:\n- run: docker build -t acme/shop $DIR"},
+        TWO | {CI: "defaults: {run: {working-directory: b}}\nsteps: [run: docker build -t shop .]"},
+        {"Dockerfile": RIGHT, "shop/Dockerfile": WRONG,
+         CI: "steps: [{uses: docker/build-push-action, with: {tags: acme/shop}}]"},
+    ],
+)  # fmt: skip
+def test_most_exact_build_for_production_wins(files: dict[str, str], tmp_path: Path) -> None:
+    assert read_repository(tmp_path, GIT | files).services["web"].base_image == "right"
+
+
+def test_files_are_copied_from_the_context_of_the_build_command(tmp_path: Path) -> None:
+    files = {"Dockerfile": "FROM x\nCOPY a.conf /", "a.conf": "wrong", "src/a.conf": "right"}
+    script = {"x.sh": "docker build --pull -f Dockerfile -t acme/shop src --no-cache"}
+
+    web = read_repository(tmp_path, GIT | files | script).services["web"]
+
+    assert (web.files.read("/a.conf").text, web.build.evidence) == ("right", "script")
+
+
+@pytest.mark.parametrize(
+    ("images", "linked"),
+    [
+        ({"one": "acme/one", "two": "acme/two"}, []),
+        ({"one": "acme/same", "two": "acme/same:2"}, ["one", "two"]),
+        ({"one": "acme/one", "web": "acme/two"}, ["web"]),
+        ({"one": "acme/one", "two": "$REGISTRY/two"}, ["two"]),
+        ({"one": "acme/one", "db": "$REGISTRY/postgres"}, ["one"]),
+    ],
+)
+def test_only_dockerfile_builds_the_likeliest_image_unless_two_are_equal(
+    images: dict[str, str], linked: list[str], tmp_path: Path
+) -> None:
+    services = (f"{name}: {{image: '{image}'}}" for name, image in images.items())
+
+    stack = read_services_with_files(tmp_path, GIT | {"Dockerfile": RIGHT}, *services)
+
+    assert [name for name, each in stack.services.items() if each.build] == linked
+
+
+def test_image_of_a_third_party_is_not_linked_by_its_name_alone(tmp_path: Path) -> None:
+    files = GIT | {"shop/Dockerfile": RIGHT, "chat/Dockerfile": WRONG}
+    services = ("shop: {image: acme/shop}", "chat: {image: other/chat}")
+    files["x.sh"] = "docker build -t acme/shop shop"
+
+    stack = read_services_with_files(tmp_path, files, *services)
+
+    assert [name for name, each in stack.services.items() if each.build] == ["shop"]

@@ -29,7 +29,7 @@ FILES = {
 }
 
 
-@pytest.mark.sample(every=5)
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(
     ("script", "program", "count"),
     [
@@ -51,6 +51,7 @@ FILES = {
         ("php-fpm -D\nnginx -g 'daemon off;'", "php-fpm", None),
         ("npm run build\nexec ./server", "", None),
         ("python main.py", "uvicorn", 3),
+        ("python -m main", "uvicorn", 3),
         ("uwsgi --ini u.ini", "uwsgi", 3),
         ("node forks.js", "node", "unknown"),
         ("yarn start", "pm2", 3),
@@ -198,6 +199,7 @@ def follow(command: str, script: str = "") -> Process:
         ("node --run own", "node serve-it", {"node --run": False, "shell": False}),
         ("supervisord -c s.conf", "gunicorn -w 3 a", {"supervisord": True}),
         ("./cli a", "node ./cli a", {}),
+        ("bun a.ts", "bun a.ts", {}),
         ("docker-entrypoint.sh puma", "puma", {}),
         ("/entrypoint.sh puma", "puma", {"wrapper": None}),
         ("launch-it puma", "launch-it puma", {"wrapper": None}),
@@ -230,6 +232,8 @@ def test_supervisord_starts_the_programs_of_included_files_with_their_settings()
         ("[ -f x ] && exec puma -w 1\nexec puma -w 8", "puma -w 8", (), True),
         ("if [ -f x ]; then puma -w 1; else puma -w 8; fi", "puma -w 8", (), True),
         ("exec puma $(flags)", "puma \ufffd", (), True),
+        ("exec $(which puma)", "\ufffd", (), True),
+        ("[ -f x ] && exec ./setup\nexec puma", "puma", (), False),
         ("exec puma -b $(hostname)", "puma -b \ufffd", (), False),
     ],
 )
@@ -258,3 +262,23 @@ def test_value_in_a_python_file_is_worked_out(code: str, value: str) -> None:
     file = simplify_python_config(SourceFile("conf.py", code), {"N": "6"}, Repository())
 
     assert file.text.strip() == f"w = {value}"
+
+
+@pytest.mark.parametrize(
+    ("command", "main", "forwards"),
+    [
+        # Bash replaces itself with its last command, unless that runs in the background.
+        ("bash -c 'cd /a && puma'", "puma", []),
+        ("bash -c 'puma &'", "puma", [False]),
+        ("bash -c 'puma; echo done'", "puma", [False]),
+        ("""bash -c 'trap "kill $!" TERM; puma & wait'""", "puma", [True]),
+        ("""bash -c 'trap "kill $!" HUP; puma & wait'""", "puma", [False]),
+        ("bash -c 'gunicorn a; exec puma'", "puma", []),
+    ],
+)
+def test_shell_stays_a_parent_unless_the_server_is_its_last_command(
+    command: str, main: str, forwards: list[bool]
+) -> None:
+    process = follow(command)
+
+    assert (process.text, [each.forwards for each in process.parents]) == (main, forwards)

@@ -259,3 +259,54 @@ def test_template_stands_in_for_the_variables_that_are_missing(
     services = (f"web: {{image: x, {settings}}}", "a: {image: x}", "b: {image: x}")
     calls = infer_calls(read_services_with_files(tmp_path, files, *services))
     assert [call.to for call in calls if call.source == "web"] == callees
+
+
+@pytest.mark.parametrize(
+    ("services", "callees"),
+    [
+        (["api: {image: a, environment: [A_HOST=pg]}", "pg: {image: postgres}", DB], "pg"),
+        ([API, "db: {image: postgres, deploy: {replicas: 0}}"], ""),
+        ([API, DB, "old: {image: a, environment: [DB_HOST=db], deploy: {replicas: 0}}"], "db"),
+        ([API, DB, "migrate: {image: a, environment: [DB_HOST=db]}"], "db"),
+        (["shop: {image: a, environment: [A_HOST=bus, KAFKA_TOPIC=x]}", "bus: {image: kafka}",
+          "shop-bus: {image: kafka}"], "bus"),
+        (["grafana: {image: grafana/grafana, environment: [A_HOST=db]}", DB, PROMETHEUS],
+         "db prom"),
+        (["tunnel: {image: cloudflare/cloudflared, command: --url http://api}", API,
+          "lb: {image: nginx}"], "api"),
+    ],
+)  # fmt: skip
+def test_call_is_inferred_only_where_no_lasting_client_names_one(
+    services: list[str], callees: str
+) -> None:
+    assert list_callees(*services) == callees
+
+
+def test_store_asks_other_stores_for_each_request_but_not_its_coordinator() -> None:
+    stack = parse_services(
+        "db: {image: mongo, environment: [A_HOST=etcd, B_HOST=kv]}",
+        "etcd: {image: etcd}",
+        "kv: {image: redis}",
+    )
+    assert {x.to: x.kind for x in infer_calls(stack)} == {"etcd": "background", "kv": "request"}
+
+
+def test_first_address_of_a_service_gives_the_port_and_outranks_a_dependency() -> None:
+    web = "web: {image: a, depends_on: [api], environment: [A_URL=api:81, B_URL=api:82]}"
+    (call,) = infer_calls(parse_services(web, API))
+    assert (call.port, call.confidence, call.evidence) == (81, "explicit", "A_URL: api:81")
+
+
+def test_template_adds_no_call_to_a_proxy_or_back_to_a_caller(tmp_path: Path) -> None:
+    files = {".env.example": "A_URL=http://a\nB_URL=http://b\nC_URL=http://lb\n"}
+    stack = read_services_with_files(
+        tmp_path,
+        files,
+        "web: {image: x, env_file: .env, ports: ['81:80']}",
+        "console: {image: x, env_file: .env}",
+        "a: {image: x, environment: [A_HOST=web]}",
+        "b: {image: x}",
+        "lb: {image: nginx}",
+    )
+    calls = [(x.source, x.to) for x in infer_calls(stack) if x.source in ("web", "console")]
+    assert calls == [("web", "b")]

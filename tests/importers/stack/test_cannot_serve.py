@@ -333,3 +333,27 @@ def test_port_of_a_proxy_is_unknown_if_something_may_rewrite_it(
         "site": "server { listen 81; }",
     }
     assert list_codes(read_repository(tmp_path, files, build=".", **settings)) == codes
+
+
+@pytest.mark.parametrize(
+    ("settings", "codes"),
+    [
+        ({}, [LOOPBACK]),
+        ({"deploy": {"replicas": 0}}, []),
+        ({"deploy": {"mode": "replicated-job"}}, []),
+        ({"user": "$UNSET"}, [LOOPBACK]),
+        ({"command": "uvicorn a --host 127.0.0.1 --port 80 $UNSET"}, []),
+        ({"command": "gunicorn a --bind :80"}, []),
+        ({"command": "gunicorn a -b 127.0.0.1:80 -b 0.0.0.0:80"}, []),
+    ],
+)
+def test_loopback_is_an_error_only_for_a_running_server_whose_command_is_known(
+    settings: dict[str, Any], codes: list[str], tmp_path: Path
+) -> None:
+    settings = {"command": "uvicorn a --host 127.0.0.1 --port 80"} | settings
+    assert list_codes(read_repository(tmp_path, {}, **settings)) == codes
+
+
+def test_probe_uses_the_port_in_the_address_of_a_caller() -> None:
+    stack = parse_services("web: {environment: [URL=http://api:8123]}", "api: {image: alpine}")
+    assert find_health_probe(stack, stack.services["api"])[-1] == "8123"

@@ -248,3 +248,25 @@ def test_assumed_rate_is_the_highest_round_one_within_60_percent(
     )
     capacities = {"web": ServiceCapacity(*web), "db": ServiceCapacity(*db)}
     assert find_sustainable_rate(draft, capacities, node_cpus, 900) == pytest.approx(rate)
+
+
+def test_port_in_host_mode_gets_load_even_if_another_service_has_it() -> None:
+    port = "ports: [{target: 80, published: 80, mode: host}]"
+    draft = estimate(f"web: {{image: a, {port}}}", f"api: {{image: a, {port}}}", load=90)
+    assert {x["to"]: x["rate"] for x in draft.load.values()} == {"web:80": "45/s", "api:80": "45/s"}
+
+
+def test_header_names_each_service_that_is_not_simulated_as_written() -> None:
+    draft = estimate(
+        "blog: {image: wordpress, ports: ['80:80'], environment: [A_HOST=loop], "
+        "deploy: {resources: {limits: {memory: 16M}}}}",
+        "loop: {image: a, environment: [A_HOST=blog]}",
+        f"never: {{image: a, {constrain('node.platform.arch == amd64')}}}",
+        f"arm: {{image: a, {constrain('node.platform.arch == aarch64')}}}",
+        "stopped: {image: a, deploy: {replicas: 0}}",
+    )
+    named = [
+        [name for name in draft.services if name in sentence.replace(",", "").split()]
+        for sentence in draft.header_comment_sentences
+    ]
+    assert named == [["blog"], ["arm"], ["never"], ["blog", "loop"], ["never", "arm"]]

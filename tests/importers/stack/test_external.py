@@ -68,3 +68,20 @@ def test_outside_address_becomes_an_assumed_service(
     assert [x.to.name for x in scenario.services["web"].calls if x.to.name != "redis"] == names
     assert [each.path[1] for each in scenario.assumptions if each.path[0] == "external"] == names
     assert "hunter2" not in path.read_text() + json.dumps(imported.to_dict())
+
+
+def test_service_has_one_store_of_each_kind_and_every_api() -> None:
+    variables = [
+        "DB_HOST=one.example.org",
+        "REPLICA_DB_HOST=two.example.org",
+        "PAY_API_URL=https://pay.example.org",
+        "MAPS_API_URL=https://maps.example.org",
+        "OWN_API_URL=http://own.example.org",
+    ]
+    stack = parse_services(
+        f"web: {{image: a, ports: ['80:80'], environment: {variables}}}",
+        "own: {image: a, networks: {default: {aliases: [own.example.org]}}}",
+        rest="networks: {default: {internal: true}}",  # A published port gives it a gateway.
+    )
+    found = find_external_addresses(stack, stack.services["web"])
+    assert [each.host.partition(".")[0] for each in found] == ["one", "pay", "maps"]

@@ -8,6 +8,7 @@ import pytest
 
 import netsim
 from netsim.scenario.problems import ScenarioError
+from tests.importers.stack.helpers import write_services
 
 STACK = """\
 services:
@@ -128,3 +129,35 @@ def test_scenario_changes_only_the_values_that_it_names(tmp_path: Path) -> None:
     assert (web.replicas, web.image.name, web.resources.limits.cpus) == (5, "nginx:1.29", 0.5)
     overridden = [x.detail.params["path"] for x in loaded.findings if x.code == "overridden-value"]
     assert overridden == ["services.web.image.name"]
+
+
+def load_with_stack(folder: Path, own: str, *services: str) -> netsim.Scenario:
+    write_services(folder, *services)
+    (folder / "s.yaml").write_text(
+        f"netsim: 1\nstack: stack.yml\nnodes: {{n: {{count: 3, role: manager}}}}\n{own}"
+    )
+    return netsim.load(folder / "s.yaml")
+
+
+def test_traefik_of_the_scenario_gets_the_limits_in_the_labels_of_the_stack(tmp_path: Path) -> None:
+    labels = [
+        "traefik.http.routers.a.middlewares=few",
+        "traefik.http.middlewares.few.inflightreq.amount=7",
+    ]
+    scenario = load_with_stack(
+        tmp_path,
+        "services:\n  lb: {software: traefik, calls: [{to: shop}]}\n  web: {calls: [{to: shop}]}",
+        f"shop: {{image: a, deploy: {{labels: {labels}}}}}",
+        "web: {image: a}",
+    )
+    assert scenario.services["lb"].calls[0].limit.concurrency == 7
+    assert scenario.services["web"].calls[0].limit is None
+
+
+def test_replica_set_of_the_scenario_replaces_the_one_with_its_member(tmp_path: Path) -> None:
+    scenario = load_with_stack(
+        tmp_path,
+        "replica_sets: {own: {software: mongodb, members: [a, b]}}",
+        *(f"{name}: {{image: mongo, command: mongod --replSet rs0}}" for name in "abc"),
+    )
+    assert list(scenario.replica_sets) == ["own"]

@@ -142,3 +142,22 @@ def test_label_of_replicas_is_on_every_node_that_may_have_it() -> None:
 def test_nodes_with_other_engine_labels_form_another_group() -> None:
     groups = estimate(constrain("engine.labels.os == a")).groups.values()
     assert [(x["count"], x.get("engine_labels")) for x in groups] == [(1, {"os": "a"}), (2, None)]
+
+
+def test_global_service_reserves_its_cpus_on_every_node() -> None:
+    everywhere = "deploy: {mode: global, resources: {reservations: {cpus: '2'}}}"
+    # The last task finds 2 CPUs taken on each node, and needs 5 more.
+    assert estimate(everywhere, constrain(deploy=reserve(5))).min_cores == 7
+
+
+def test_groups_are_named_after_their_roles_and_get_only_their_own_labels() -> None:
+    nodes = estimate(constrain("node.role == worker", "node.labels.a == x", deploy="replicas: 2"))
+    assert nodes.groups == {
+        "manager": {"count": 3, "role": "manager", "cores": 4},
+        "worker": {"count": 2, "cores": 4, "labels": {"a": "x"}},
+    }
+
+
+def test_port_that_docker_picks_does_not_limit_the_tasks_of_a_node() -> None:
+    nodes = estimate("ports: [{target: 80, mode: host}], deploy: {replicas: 9}")
+    assert count_roles(nodes) == (3, 0)

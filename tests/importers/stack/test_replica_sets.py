@@ -273,3 +273,22 @@ def test_client_has_one_call_to_the_set_whose_members_cost_the_same() -> None:
     assert imported.draft.services["m2"]["work"] == imported.draft.services["m1"]["work"]
     assert "m2" in {each.subject for each in imported.assumptions}
     assert {x.subjects for x in imported.findings if x.is_risk} == {("api",)}
+
+
+def test_set_needs_running_members_with_its_name_on_a_common_network() -> None:
+    services = {
+        "a": MONGO,
+        "b": MONGO,
+        "stopped": MONGO | {"deploy": {"replicas": 0}},
+        "apart": MONGO | {"networks": ["back"]},
+        "other": MONGO | {"command": "mongod --replSet rs1"},
+        "plain": make_service("mongo:8"),
+        "api": make_service("api", URL="mongodb://a,plain/shop"),
+    }
+    assert find_sets(services) == {"rs0": {"software": "mongodb", "members": ["a", "b"]}}
+
+
+def test_health_check_that_starts_a_set_gives_its_timing() -> None:
+    script = "mongosh --eval 'rs.initiate({settings: {electionTimeoutMillis: 3000}})'"
+    found = find_sets({"a": MONGO | {"healthcheck": {"test": script}}, "b": MONGO})
+    assert found["rs0"]["software_options"] == {"election_timeout_ms": 3000}

@@ -159,3 +159,41 @@ def test_all_files_need_the_same_version(second: str, refusals: int) -> None:
     text = "version: '%s'\nservices: {web: {image: a}}"
     stack = parse_stack([("a.yml", text % "3.8"), ("b.yml", text % second)], {})
     assert len(list_refusals(stack)) == refusals
+
+
+@pytest.mark.parametrize(
+    ("settings", "fix"),
+    [
+        ("deploy: {update_config: {order: first}}", None),
+        ("deploy: {replicas: $TEXT}", "stack_fix.use_type"),
+        ("tty: $TEXT", "stack_fix.use_type"),
+        ("replicas: 2", "stack_fix.move_under_deploy"),
+        ("volumes: ['$UNSET:/data']", "stack_fix.export"),
+    ],
+)
+def test_value_that_does_not_fit_its_key_is_refused(settings: str, fix: str | None) -> None:
+    first, *_ = list_refusals(parse_services(f"web: {{image: a, {settings}}}", TEXT="many"))
+    assert (first.remedy and first.remedy.code) == fix
+
+
+def test_variables_are_sorted_into_set_unset_defaulted_and_required() -> None:
+    stack = parse_services(
+        "web: {image: 'a:$TAG', user: '${USER:-a}', hostname: $HOST, volumes: ['$DATA:/data'], "
+        "deploy: {replicas: '${COUNT:-2}', labels: ['a=${LABEL:-b}']}}",
+        TAG="7",
+    )
+    assert dict(stack.variables) == {("stack.yml", 2): {"TAG": "7"}}
+    assert list(stack.unset_variables) == ["HOST", "DATA"]
+    assert list(stack.defaulted_variables) == ["COUNT"]
+    assert stack.missing_required_variables == ["DATA"]
+
+
+def test_only_a_specific_address_of_a_port_gets_a_warning() -> None:
+    ports = ["0.0.0.0:81:81", "[::]:82:82", "127.0.0.1:83:83"]
+    stack = parse_services(f"web: {{image: a, ports: {ports}}}")
+    assert [each.detail.params["port"] for each in stack.findings] == ports[2:]
+
+
+def test_windows_path_is_a_bind_mount() -> None:
+    (mount,) = parse_services("web: {volumes: ['C:/data:/data:ro']}").services["web"].mounts
+    assert (mount.kind, mount.source, mount.is_read_only) == ("bind", "C:/data", True)

@@ -154,3 +154,20 @@ def test_names_that_a_scenario_cannot_have_are_changed() -> None:
 def test_network_settings_become_keys(settings: str, expected: dict[str, object]) -> None:
     _, networks, codes = translate("web: {image: a}", rest=f"networks: {{default: {{{settings}}}}}")
     assert (networks, codes) == ({"default": expected}, [])
+
+
+def test_limit_on_processes_is_kept() -> None:
+    services, _, _ = translate("web: {image: a, deploy: {resources: {limits: {pids: 70}}}}")
+    assert services["web"]["resources"] == {"limits": {"pids": 70}}
+
+
+def test_stop_that_is_unknown_is_left_to_the_preset() -> None:
+    services, _, _ = translate("web: {image: a, command: gunicorn a, stop_signal: SIGUSR1}")
+    assert services["web"]["image"] == {"name": "a"}
+
+
+def test_containers_get_the_mtu_of_the_option_less_the_headers() -> None:
+    option = "com.docker.network.driver.mtu: '1403'"
+    rest = f"networks: {{a: {{driver_opts: {{{option}}}}}}}"
+    _, networks, _ = translate("web: {image: a, networks: [a]}", rest=rest)
+    assert networks["a"] == {"mtu": 1403 - 50}  # VXLAN takes 50 bytes.

@@ -138,3 +138,46 @@ def test_keys_of_a_proxy_are_copied_only_without_a_stack_file(stacks: dict, keys
     draft.upstreams["web"] = {"a": DraftUpstream(["a", "b"], ["tasks.a", "b"], [setting])}
     text = join_yaml_blocks_with_checksums(format_draft_as_yaml_blocks(draft, stacks, []))
     assert yaml.safe_load(text)["services"]["web"]["calls"] == [{"to": ["tasks.a", "b"], **keys}]
+
+
+def test_settings_of_the_swarm_the_outside_and_the_queues_are_written() -> None:
+    sections = {
+        "swarm": {"ingress_subnet": "10.9.0.0/24"},
+        "outside": {"rtt": "7ms"},
+        "queues": {"jobs": {"at": "mq"}},
+        "external": {"pay": {"response_time": "9ms"}},
+    }
+    scenario = write(ScenarioDraft({}, **sections))
+    assert {key: scenario[key] for key in sections} == sections
+
+
+def test_measurement_is_a_comment_on_its_own_key_until_it_is_removed() -> None:
+    draft = ScenarioDraft({}, {"web": {"work": {"cpu": "2ms"}, "memory": "9MiB"}})
+    comments = {"services.web.work.cpu": "from traces", "services.web.memory": "from Docker"}
+    draft.measurement_comment_by_path |= comments
+
+    def list_comments() -> list[str]:
+        (block,) = (each for each in format_blocks(draft) if each.name == "services.web")
+        return [line.partition("# ")[2] for line in block.lines[1:]]
+
+    assert list_comments() == ["from traces", "from Docker"]
+    draft.remove_comments("services.web.work")
+    assert list_comments() == ["", "from Docker"]
+
+
+def test_measured_shares_and_a_single_route_are_not_assumed() -> None:
+    services = {"a": {"routes": {"/x": {"share": "30%"}, "/y": {}}}, "b": {"routes": {"/x": {}}}}
+    assert "assumed" not in write(ScenarioDraft({}, services))
+
+
+def test_service_that_the_user_added_stays_among_the_services() -> None:
+    draft = make_draft(2, web="1ms")
+    draft.load["users"] = {"to": "web"}
+    text = join_yaml_blocks_with_checksums(format_blocks(draft))
+    text = text.replace("services:\n", "services:\n  own: {replicas: 3}\n\n")
+
+    text, kept = merge_with_previous_import(format_blocks(draft), text)
+
+    scenario = yaml.safe_load(text)
+    assert (set(scenario["services"]), kept) == ({"web", "own"}, ["services.own"])
+    assert scenario["load"] == draft.load

@@ -125,3 +125,36 @@ def test_recorded_cpu_usage_is_divided_among_the_traced_calls(tmp_path: Path) ->
         ("app", "one"),
         ("app", "two"),
     }
+
+
+def test_traces_replace_the_assumed_load_and_join_the_services_that_they_connect(
+    tmp_path: Path,
+) -> None:
+    stack = write_services(
+        tmp_path,
+        "web: {image: a, ports: ['81:80'], environment: [A_HOST=old]}",
+        "old: {image: a}",
+        "api: {image: a, networks: [back]}",
+        rest="networks: {back: {}}",
+    )
+    root = server("web", "/", (0, 9), get("api/", (1, 2)), get("ads/", (3, 4)))
+    traces = write_traces(tmp_path / "traces.jsonl", [root] * 3)
+
+    imported = import_files(traces, base=import_stack(stack))
+
+    assert list_workloads(imported) == {"web:81": "1/s"}
+    assert {(x.source, x.to) for x in imported.service_calls} == {("web", "api"), ("web", "ads")}
+    services: Any = imported.draft.services
+    joined = [name for name, each in services.items() if "traced" in each.get("networks", ())]
+    assert joined == ["web", "api", "ads"]
+    assert {"traces.not_in_stack", "traces.joined"} <= set(imported.traces["notes"])
+    assert imported.to_dict()["traces"]["spans"] == 15
+
+
+def test_worker_limit_is_only_a_note_if_a_stack_describes_the_service(tmp_path: Path) -> None:
+    base = import_stack(write_services(tmp_path, "web: {image: a}", "api: {image: a}"))
+
+    imported = import_files(write_traces(tmp_path / "traces.jsonl", [queue_calls(10)]), base=base)
+
+    assert "workers" not in imported.draft.services["api"]["work"]
+    assert "traces.workers" in imported.traces["notes"]

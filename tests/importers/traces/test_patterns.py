@@ -90,6 +90,11 @@ def import_roots(tmp_path: Path, roots: list[Node]) -> ImportedStack:
         ),
         pytest.param([query((1, 2), failed=1), query((3, 4))], {"mysql": 2}, id="next query"),
         pytest.param(
+            [query((1, 4), scope="orm"), query((2, 9), scope="driver")],
+            {"mysql": 2},
+            id="two libraries at once",
+        ),
+        pytest.param(
             [get("api/a", (1, 4), failed=1), get("api/a", (2, 5))], {"api/a": 2}, id="overlap"
         ),
         pytest.param(

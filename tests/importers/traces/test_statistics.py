@@ -196,3 +196,41 @@ def test_route_waits_for_the_time_that_its_cpu_time_leaves(cv: float, bounded_cv
         "cpu": {"lognormal": {"mean": "400us", "cv": bounded_cv}},
         "io_wait": {"lognormal": {"mean": "1.5s", "cv": bounded_cv}},
     }
+
+
+def test_attempts_of_one_call_are_counted_as_retries_and_as_waiting(tmp_path: Path) -> None:
+    attempts = [get("api/a", (n, n + 10), failed=n < 40) for n in (0, 20, 40)]
+
+    app = read_roots(tmp_path, [request(*attempts)])
+
+    assert list_calls(app) == [{"to": "api"}]
+    assert list_notes(app)["retries"] == {"retries": 2, "services": ("api",)}
+    assert app.own_times[WEB].mean_s == pytest.approx(0.1 - 0.05)
+
+
+def test_call_inside_another_wait_adds_no_own_time(tmp_path: Path) -> None:
+    calls = get("api/a", (10, 60)), query((20, 30)), query((40, 70))
+
+    assert read_roots(tmp_path, [request(*calls)]).own_times[WEB].mean_s == pytest.approx(0.04)
+
+
+def test_handler_that_outlives_its_client_still_waits_for_its_calls(tmp_path: Path) -> None:
+    callee = server("api", "/a", (1, 10), query((8, 50)))
+
+    app = read_roots(tmp_path, [request(span(CLIENT, "GET", (1, 10), callee, failed=1))])
+
+    assert list_calls(app, API) == [{"to": "mysql"}]
+
+
+def test_calls_of_the_same_requests_form_a_group(tmp_path: Path) -> None:
+    both = request(get("api/a", (1, 2)), query((3, 4)))
+
+    app = read_roots(tmp_path, [both, *[request()] * 3])
+
+    assert list_calls(app) == [{"share": "25%", "calls": [{"to": "api"}, {"to": "mysql"}]}]
+
+
+def test_framework_inside_a_server_gives_the_route(tmp_path: Path) -> None:
+    inner = server("web", "/cart", (1, 9))
+
+    assert list(read_roots(tmp_path, [request(inner)]).routes) == [Endpoint("web", "/cart", "GET")]
