@@ -202,6 +202,7 @@ def test_period_of_slow_probes(check: str, delay_ms: int, period_ms: int) -> Non
 
     probes = count_by_task(record, "accepted_connections")
     assert probes == pytest.approx([4000 / period_ms] * 2, abs=1)
+    assert record.endpoints["api"].latency_sum_ps == 0  # Probes are not among its requests.
 
 
 def test_proxy_probes_only_while_it_runs_and_lists_the_backend() -> None:
@@ -217,11 +218,12 @@ def test_proxy_probes_only_while_it_runs_and_lists_the_backend() -> None:
     assert count_by_task(record, "accepted_connections") == pytest.approx([5, 15], abs=1)
 
 
-def test_list_of_services_gives_each_address_a_turn() -> None:
+@pytest.mark.parametrize("to", ["[tasks.api, other]", "[other, tasks.api]"])
+def test_list_of_services_gives_each_address_a_turn(to: str) -> None:
     """The VIP of `other` is one address, and each task of `api` is one."""
     settings = {"services.other": "{networks: [net], replicas: 3, work: {io_wait: 10ms}}"}
 
-    record = run_script("{to: [tasks.api, other]}", "replicas: 2", range(50, 601, 50), (), settings)
+    record = run_script(f"{{to: {to}}}", "replicas: 2", range(50, 601, 50), (), settings)
 
     assert count_by_task(record) == [4, 4]
     assert Counter(list_endings(record)) == {0: 8, 10: 4}
@@ -247,3 +249,31 @@ def test_ipvs_settings_of_a_service_spread_its_connections(ipvs: str, expected: 
     )
 
     assert sorted(count_by_task(record)) == expected
+
+
+def test_passive_check_does_not_eject_the_only_address_by_default() -> None:
+    call = "{to: api, passive_check: {max_fails: 1}}"
+
+    record = run_script(call, "", [100, 200], degrade(until_ms=150, refuses=True))
+
+    assert list_endings(record) == [("refused", 0), 0]
+
+
+def test_least_connections_passes_over_an_ejected_backend_although_it_is_idle() -> None:
+    call = PROXY % "algorithm: least-connections, passive_check: {max_fails: 1}"
+
+    record = run_script(
+        call, "replicas: 2, work: {io_wait: 1s}", range(100, 601, 100), degrade(refuses=True)
+    )
+
+    assert Counter(list_endings(record)) == {("refused", 0): 1, 1000: 5}
+
+
+def test_passed_probe_resets_the_count_of_failed_ones() -> None:
+    """Each outage lasts for two intervals."""
+    call = "{to: api, active_check: {interval: 100ms, failures: 3}}"
+    outages = degrade("api.1", 200, 400, refuses=True) + degrade("api.1", 600, 800, refuses=True)
+
+    record = run_script(call, "", range(25, 1001, 25), outages)
+
+    assert set(list_endings(record)) == {0, ("refused", 0)}

@@ -26,6 +26,7 @@ from tests.simulation.dataplane.scripts import (
     at,
     count_by_task,
     degrade,
+    format_rate,
     list_endings,
     run_script,
 )
@@ -420,3 +421,40 @@ def test_task_that_exits_does_not_send_its_waiting_calls(keys: str) -> None:
     record = run_script(f"{{to: api, {keys}}}", "work: {io_wait: 500ms}", [100, 200], [exit_])
 
     assert count_by_task(record) == [1]
+
+
+def test_abandoned_call_leaves_the_queue_of_a_limit() -> None:
+    """The impatient user waits from 200 to 350 ms, and the place is free at 600 ms."""
+    settings = {
+        "services.web.work.on_disconnect": "cancel",
+        "load.rash": f"{{from: outside, to: 'web:80', timeout: 150ms, rate: {format_rate([200])}}}",
+    }
+    call = "{to: api, limit: {concurrency: 1, queue: 1}}"
+
+    record = run_script(call, "work: {io_wait: 500ms}", [100, 400], settings=settings)
+
+    assert (list_endings(record), count_by_task(record)) == ([500, 700], [2])
+
+
+def test_calls_to_two_services_have_a_limit_each() -> None:
+    call = "{to: %s, parallel: true, limit: {concurrency: 1}}"
+    calls = f"{call % 'api'}, {call % 'db'}"
+
+    record = run_script(
+        calls, "work: {io_wait: 50ms}", [100], (), {"services.db": "{networks: [net]}"}
+    )
+
+    assert (list_endings(record), list_counters(record)) == ([50], [(1, 0, 0)] * 2)
+
+
+def test_each_calling_task_is_a_source_of_its_own_without_a_vip() -> None:
+    """Two tasks take turns in sending three requests to the proxy `web`."""
+    settings = {
+        "services.front": "{networks: [net], replicas: 2}",
+        "load.inner": f"{{from: front, to: tasks.web, rate: {format_rate([100, 200, 300])}}}",
+    }
+    call = "{to: api, limit: {concurrency: 1, per: source}}"
+
+    record = run_script(call, "work: {io_wait: 500ms}", [9000], settings=settings)
+
+    assert list_endings(record, "inner") == [500, 500, FULL]

@@ -10,6 +10,7 @@ from netsim.network.linux.host_profile import load_profile
 from netsim.results.records.run_record import RunRecord
 from tests.helpers import SECOND_PS, load_scenario_text, simulate_with_log
 from tests.simulation.dataplane.planes import build_plane
+from tests.simulation.dataplane.scripts import count_by_task, list_endings, run_script
 
 SCENARIO = """netsim: 1
 duration: 1s
@@ -107,3 +108,27 @@ def test_idle_connection_holds_no_stream_and_no_congestion_state(tmp_path: Path)
     assert 8 * run.connections.width <= 576
     for table in (run.tcp_streams, run.congestion_states, run.transfers):
         assert table.left == table.rows
+
+
+def test_tls_costs_both_ends_a_handshake_per_connection_and_cpu_time_per_byte() -> None:
+    """The stock profile has 600 us for a handshake, and 500 ns plus 0.3 ns per byte for records."""
+    handshake_ps, records_ps = 600_000_000, 500_000 + 300 * (40_000 + 90_000)
+    call = "{to: api, request_size: 40kB, response_size: 90kB, connection: {tls: %s}}"
+
+    plain, tls = (run_script(call % uses_tls, "", [100, 200]) for uses_tls in ("false", "true"))
+
+    splits = tls.workloads["users"].log.split
+    assert [(each.get("tls.handshake", 0), each["tls.record"]) for each in splits] == [
+        (2 * handshake_ps, 2 * records_ps),
+        (0, 2 * records_ps),
+    ]
+    for service in ("web", "api"):
+        (before_ps,), (after_ps,) = (count_by_task(x, "cpu_ps", service) for x in (plain, tls))
+        # The system calls for the two hello messages take less than 30 us.
+        assert 0 <= after_ps - before_ps - (handshake_ps + 2 * records_ps) < 30_000_000
+
+
+def test_tls_adds_a_round_trip_to_the_first_request_of_a_connection() -> None:
+    settings = {"outside.rtt": "100ms", "load.users.connection": "{pool: 1, tls: true}"}
+
+    assert list_endings(run_script("", "", [100, 500], settings=settings)) == [300, 100]

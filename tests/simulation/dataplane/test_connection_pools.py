@@ -7,9 +7,11 @@ import pytest
 from netsim.simulation.dataplane.commands import CommandKind, Drain
 from tests.simulation.dataplane.planes import count_outcomes
 from tests.simulation.dataplane.scripts import (
+    MS_PS,
     Ending,
     at,
     count_by_task,
+    create_run,
     degrade,
     format_rate,
     list_endings,
@@ -31,6 +33,7 @@ from tests.simulation.dataplane.scripts import (
         ("{pool: 4, idle: 80ms}", "keepalive_timeout: 60ms", 10),
         ("{pool: 4}", "keepalive_timeout: 80ms", 1),
         ("{streams: 9, requests: 3}", "", 4),
+        ("{streams: 9, on_timeout: close}", "", 1),
         ("{streams: 9, idle: 60ms}", "", 10),
         ("{streams: 9, idle: 80ms}", "keepalive_timeout: 60ms", 1),
     ],
@@ -201,3 +204,81 @@ def test_pool_of_a_workload_is_a_total_unless_it_names_a_client(client: str, ope
     record = run_script("", "work: {io_wait: 300ms}", [100], settings=settings)
 
     assert count_by_task(record, "accepted_connections") == [opened]
+
+
+@pytest.mark.parametrize(
+    ("keys", "work_ms", "expected"),
+    [
+        ("", 200, [200, ("timeout", 300)]),
+        ("timeout_from: send", 200, [200, 390]),
+        ("timeout_from: send", 500, [("timeout", 300), ("timeout", 590)]),
+    ],
+)
+def test_wait_for_a_pool_counts_toward_the_timeout_unless_it_begins_at_the_send(
+    keys: str, work_ms: int, expected: list[Ending]
+) -> None:
+    call = f"{{to: api, timeout: 300ms, connection: {{pool: 1, {keys}}}}}"
+
+    record = run_script(call, f"work: {{io_wait: {work_ms}ms}}", [100, 110])
+
+    assert list_endings(record) == expected
+
+
+@pytest.mark.parametrize(("retry_on", "ending"), [("any", 500), ("no-response", ("timeout", 150))])
+def test_pool_timeout_is_retried_only_with_retry_on_any(retry_on: str, ending: Ending) -> None:
+    retries = f"{{max: 1, retry_on: {retry_on}}}"
+    call = f"{{to: api, retries: {retries}, connection: {{pool: 1, pool_timeout: 150ms}}}}"
+
+    record = run_script(call, "work: {io_wait: 300ms}", [100, 200])
+
+    assert list_endings(record) == [300, ending]
+
+
+def test_fifo_pool_passes_over_expired_connections_to_one_that_is_still_open() -> None:
+    """At 500 ms, two connections have been idle for over 300 ms, and the third for 150 ms."""
+    call = "{to: api, connection: {idle: 250ms}}"
+
+    record = run_script(call, "work: {io_wait: 50ms}", [100, 110, 120, 300, 500])
+
+    assert count_by_task(record, "accepted_connections") == [3]
+
+
+@pytest.mark.parametrize(
+    ("connection", "expected"),
+    [
+        ("max_idle: 2", [2, 3, 2, 2]),
+        ("idle: 250ms", [3, 3, 3, 0]),
+        ("idle: 250ms, min_size: 2", [3, 3, 3, 2]),
+    ],
+)
+def test_open_connections_between_and_after_two_bursts(
+    connection: str, expected: list[int]
+) -> None:
+    """Three connections are busy from 100 to 300 ms and from 400 to 600 ms."""
+    call = f"{{to: api, count: 3, parallel: true, connection: {{{connection}}}}}"
+    plane = create_run(call, "work: {io_wait: 200ms, connections: 9}", [100, 400]).data_plane
+    assert plane is not None
+
+    counts = []
+    for time_ms in (390, 590, 840, 860):
+        plane.advance(time_ms * MS_PS)
+        counts.append(plane.count_open_connections("api.1"))
+
+    assert counts == expected
+
+
+@pytest.mark.parametrize(("slow_start", "later_ms"), [(1, 200), (0, 100)])
+def test_idle_connection_keeps_its_window_only_without_slow_start_after_idle(
+    slow_start: int, later_ms: int
+) -> None:
+    """The response has 18 packets, and the initial window of 10 doubles in a round trip."""
+    settings = {
+        "outside.rtt": "100ms",
+        "load.users.connection": "{pool: 1}",
+        "load.users.response_size": "25kB",
+        "services.web.sysctls": {"tcp_slow_start_after_idle": slow_start},
+    }
+
+    record = run_script("", "", [100, 3000], settings=settings)
+
+    assert list_endings(record) == [300, later_ms]

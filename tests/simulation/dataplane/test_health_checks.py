@@ -9,7 +9,9 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.results.records.run_record import RunRecord
+from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.run import SimulationRun
+from tests.simulation.dataplane.scripts import MS_PS, at, run_script
 
 CONSTANTS = load_swarm_constants()
 EXEC_S = CONSTANTS.check_work_ps / PS_PER_S
@@ -119,3 +121,26 @@ def test_all_engines_agree_while_tasks_are_killed(engine: str) -> None:
     record = create_run(service, "2/s", engine=engine).run()
     assert len(list_unhealthy_times_s(expected)) >= 2
     assert (record.timeline, record.endpoints) == (expected.timeline, expected.endpoints)
+
+
+@pytest.mark.sample(every=2)
+@pytest.mark.parametrize(
+    ("keys", "work", "own_ms"),
+    [
+        ("calls_service: true", "5ms", 1),
+        ("calls_service: true", "400us", 0.4),
+        ("calls_service: true, cpu: 30ms", "5ms", 30),
+        ("calls_service: false", "5ms", 0),
+        ("calls_service: false, cpu: 30ms", "5ms", 30),
+    ],
+)
+def test_cpu_time_of_a_check_in_its_task(keys: str, work: str, own_ms: float) -> None:
+    api = f"work: {{cpu: {work}}}, healthcheck: {{interval: 1500ms, {keys}}}"
+
+    record = run_script("", api, [9000], [at(0, CommandKind.HEALTH_CHECKS_STARTED)])
+
+    task = record.endpoints["api"].tasks["api.1"]
+    command_ps = CONSTANTS.check_container_fraction * CONSTANTS.check_work_ps
+    assert task.health_checks == 2
+    # Waking a thread takes a few microseconds.
+    assert (task.cpu_ps / 2 - command_ps) / MS_PS == pytest.approx(own_ms, abs=0.05)

@@ -10,10 +10,12 @@ from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.place import Place
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from tests.simulation.dataplane.scripts import (
+    MS_PS,
     Ending,
     at,
     count_by_task,
     degrade,
+    list_causes,
     list_endings,
     round_ms,
     run_script,
@@ -21,6 +23,7 @@ from tests.simulation.dataplane.scripts import (
 
 FIVE_MESSAGES = range(100, 501, 100)
 EXIT, SILENCE = CommandKind.TASK_EXITED, CommandKind.SANDBOX_REMOVED
+LISTENING = CommandKind.TASK_LISTENING
 
 
 def run_queue(
@@ -68,6 +71,7 @@ def test_overflow_policy_decides_about_the_messages_that_do_not_fit(
     assert (queue.depth_max, round_ms(queue.oldest_message_age_ps)) == (2, max(waits_ms))
     assert queue.depth_mean == pytest.approx(sum(waits_ms) / 4000, rel=0.01)
     assert record.accounts[Place("queue", "jobs")].failed[-1] == queue.dropped
+    assert list_causes(record) == ({("queue_full", "broker")} if queue.rejected else set())
 
 
 def test_messages_that_still_wait_at_the_end_count_with_their_age() -> None:
@@ -223,3 +227,58 @@ def test_consumer_needs_its_timeout_to_notice_a_silent_broker_without_a_vip(
 
     assert list_interruptions(record) == [(0, 0, delay_ms) for delay_ms in delays_ms]
     assert record.queues["jobs"].lost == 5
+
+
+@pytest.mark.parametrize(
+    ("rule", "commands", "swept_ms"),
+    [
+        # No consumer is left to sweep until a new one starts.
+        ("", [at(0, CommandKind.TASK_STOPPING, "api.2"), at(3000, LISTENING, "api.2")], 3000),
+        # The broker's own checks began with the connection.
+        ("from: disconnect", [at(60, LISTENING), at(80, LISTENING, "api.2")], 60 + 3 * 700),
+    ],
+    ids=["new consumer", "broker"],
+)
+def test_who_sweeps_for_a_message_that_has_expired_by_1600_ms(
+    rule: str, commands: list[DataPlaneCommand], swept_ms: int
+) -> None:
+    queue = f"ack: late, redeliver: {{after: 1s, sweep: 700ms, {rule}}}"
+
+    record = run_queue(
+        queue, "replicas: 2, work: {io_wait: 900ms}", [100], [*commands, at(600, SILENCE)]
+    )
+
+    assert list_interruptions(record) == [(0, 1, swept_ms - 600)]
+
+
+@pytest.mark.slow
+def test_wait_for_a_random_sweep_grows_with_the_poll_and_falls_with_the_chance() -> None:
+    """Both runs make the same random draw, with means of 20 s and 200 s."""
+    waits_ps = []
+    for rule in ("poll: 200ms, sweep_chance: 0.01", "poll: 400ms, sweep_chance: 0.002"):
+        queue = f"ack: late, redeliver: {{after: 1s, from: heartbeat, {rule}}}"
+        record = run_queue(queue, "replicas: 2, work: {io_wait: 900ms}", [100], [at(600, EXIT)])
+        (interruption,) = record.job_interruptions
+        waits_ps.append((interruption.delay_ps or 0) - 1000 * MS_PS)
+
+    assert 20 < waits_ps[0] / MS_PS < 140_000  # All but 0.2% of an exponential distribution.
+    assert waits_ps[1] == pytest.approx(10 * waits_ps[0])
+
+
+def test_broker_counts_from_the_last_heartbeat_before_a_consumer_went_silent() -> None:
+    queue = "ack: late, redeliver: {after: 2s, from: disconnect, heartbeat: 600ms}"
+
+    record = run_queue(queue, "work: {io_wait: 9s}", [100], [at(500, SILENCE)])
+
+    (interruption,) = record.job_interruptions
+    assert 1400 * MS_PS < (interruption.delay_ps or 0) < 2000 * MS_PS
+
+
+def test_messages_that_await_redelivery_are_lost_with_their_broker() -> None:
+    exits = [at(600, EXIT), at(700, EXIT, "broker.1")]
+
+    record = run_queue(
+        "ack: late, redeliver: {after: 2s}", "work: {io_wait: 9s}", FIVE_MESSAGES, exits
+    )
+
+    assert (record.queues["jobs"].lost, list_interruptions(record)) == (5, [])

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from ipaddress import ip_address
+
+import numpy as np
 import pytest
 
 from netsim.simulation.dataplane.commands import CommandKind, DaemonState, DataPlaneCommand
@@ -53,6 +56,7 @@ def test_calls_fail_at_once_from_a_failed_attempt_until_the_channel_is_back() ->
     record = run_script(format_channel(), "", [100, 300, 700, 800], outage)
 
     assert list_endings(record) == [0, ("refused", 50), ("refused", 0), 0]
+    assert list_causes(record) == {("degraded_task", "api")}
 
 
 def test_call_that_times_out_in_the_offline_queue_is_never_sent() -> None:
@@ -62,6 +66,7 @@ def test_call_that_times_out_in_the_offline_queue_is_never_sent() -> None:
 
     assert list_endings(record) == [0, ("timeout", 200), 150]
     assert count_by_task(record) == [2]
+    assert list_causes(record) == {("degraded_task", "api")}
 
 
 @pytest.mark.parametrize("refusing", ["api.1", "api.2"])
@@ -235,3 +240,124 @@ def test_services_with_one_alias_get_connections_by_their_number_of_records() ->
     # Three standard deviations.
     assert count_by_task(record) == pytest.approx([50] * 3, abs=18)
     assert sum(count_by_task(record, service="other")) == pytest.approx(50, abs=18)
+
+
+def test_channel_replaces_its_connection_within_10_percent_of_the_max_age() -> None:
+    """The `connect_cpu` marks the first call of a connection. The `delay` is only for a loss."""
+    call = "{to: api, connection: {streams: 9, max_age: 300ms, reconnect: {delay: 150ms}}}"
+
+    endings = list_endings(run_script(call, "work: {connect_cpu: 7ms}", range(10, 3501, 10)))
+
+    assert set(endings) == {0, 10}
+    ages_ms = 10 * np.diff(np.flatnonzero(endings))
+    assert 270 <= ages_ms.min() < 300 < 310 < ages_ms.max() <= 340
+
+
+def test_jitter_changes_the_backoff_of_a_channel_in_both_directions() -> None:
+    """Each call comes 10 ms after a failed attempt, which is repeated after 100 to 300 ms."""
+    reconnect = "{backoff: 200ms, jitter: 0.5, offline_queue: true}"
+    losses_ms = range(100, 3700, 320)
+    outages = [each for ms in losses_ms for each in degrade("api.1", ms, ms + 20, refuses=True)]
+    call = f"{{to: api, connection: {{streams: 9, reconnect: {reconnect}}}}}"
+
+    record = run_script(call, "", [10, *(ms + 10 for ms in losses_ms)], outages)
+
+    waits_ms = np.array(list_endings(record)[1:]) + 10
+    assert 100 <= waits_ms.min() < 170 < 230 < waits_ms.max() <= 300
+
+
+@pytest.mark.parametrize(
+    ("on_timeout", "ending"), [("keep", ("timeout", 300)), ("close", ("reset", 200))]
+)
+def test_timeout_that_closes_a_shared_connection_fails_its_other_calls(
+    on_timeout: str, ending: Ending
+) -> None:
+    call = f"{{to: api, timeout: 300ms, connection: {{streams: 9, on_timeout: {on_timeout}}}}}"
+
+    record = run_script(call, "work: {io_wait: 1s}", [100, 200])
+
+    assert list_endings(record) == [("timeout", 300), ending]
+
+
+def test_channel_moves_to_another_cached_address_after_each_loss() -> None:
+    resets = [
+        each
+        for task in ("api.1", "api.2")
+        for ms in (250, 650)
+        for each in degrade(task, ms, ms + 1, refuses=True)
+    ]
+    call = format_channel("dns: {min_interval: 30s}", to="tasks.api")
+
+    record = run_script(call, "replicas: 2", [100, 200, 500, 900, 1000], resets)
+
+    assert sorted(count_by_task(record)) == [1, 4]
+
+
+def test_round_robin_keeps_one_connection_to_each_address_that_accepts_it() -> None:
+    """Each attempt to reach the second task repeats the lookup."""
+    connection = f"{{streams: 9, balance: round_robin, reconnect: {{{BACKOFF}}}}}"
+
+    record = run_script(
+        f"{{to: tasks.api, connection: {connection}}}",
+        "replicas: 3",
+        range(100, 1001, 100),
+        degrade("api.2", refuses=True),
+    )
+
+    assert list_endings(record) == [0] * 10
+    assert count_by_task(record, "accepted_connections") == [1, 0, 1]
+
+
+def test_only_a_caller_in_the_swarm_needs_dockerd_for_its_lookups() -> None:
+    settings = {"load.users.connection": "{streams: 9}"}
+    death = at(0, CommandKind.DAEMON_STATE, "front-1", value=DaemonState.DEAD)
+
+    record = run_script("{to: api}", "", [100], [death], settings)
+
+    assert count_by_task(record, service="web") == [1]
+    assert (list_endings(record), list_causes(record)) == ([("dns", 0)], {("dockerd", "front-1")})
+
+
+@pytest.mark.parametrize(
+    ("aaaa", "expected"),
+    [("true", [30, 30, 5030, 5030, ("dns", 10_000)]), ("false", [30, 30, 30, 5030, 5030])],
+)
+def test_lookup_that_the_upstream_resolver_drops_is_repeated_once_after_5_s(
+    aaaa: str, expected: list[Ending]
+) -> None:
+    """A lookup, a handshake and a call take 10 ms each.
+
+    The resolver has credit for two queries. It admits a lookup as long as it has any credit, so
+    what it regains in 10 ms is enough for one more.
+    """
+    settings = {
+        "duration": "11s",
+        "external": "{bank: {rtt: 10ms}}",
+        "nodes.front.resolver": "{qps: 2}",
+    }
+    call = f"{{to: bank, connection: new, dns: {{aaaa: {aaaa}}}}}"
+
+    record = run_script(call, "", range(100, 141, 10), settings=settings)
+
+    assert list_endings(record) == expected
+    assert list_causes(record) == ({("dns", "bank")} if aaaa == "true" else set())
+
+
+def test_nearest_selection_uses_all_listed_addresses_with_the_longest_common_prefix() -> None:
+    call = "{to: tasks.api, connection: new, dns: {address_selection: nearest}}"
+    run = create_run(call, "replicas: 12", range(10, 401, 10))
+    plane = run.data_plane
+    assert plane is not None
+    tasks = plane.topology.model.tasks
+    addresses = {name: int(ip_address(task.addresses["net"])) for name, task in tasks.items()}
+    caller = addresses.pop("web.1")
+    suffix_bits = {name: (address ^ caller).bit_length() for name, address in addresses.items()}
+    unlisted = min(suffix_bits, key=suffix_bits.__getitem__)
+    del suffix_bits[unlisted]
+    plane.apply([at(0, CommandKind.BACKEND_REMOVE, unlisted)])
+
+    served = {name for name, task in run.run().endpoints["api"].tasks.items() if task.requests}
+
+    nearest = {name for name, bits in suffix_bits.items() if bits == min(suffix_bits.values())}
+    assert served == nearest
+    assert 1 < len(nearest) < len(suffix_bits)

@@ -16,6 +16,7 @@ from tests.simulation.dataplane.scripts import (
     count_by_task,
     create_run,
     degrade,
+    list_causes,
     list_endings,
     round_ms,
     run_script,
@@ -34,6 +35,7 @@ DB = {"services.db": "{networks: [net], work: {io_wait: 30ms}}"}
         ("{to: api, count: 3, timeout: 50ms}, {to: db}", ("timeout", 50), [1, 0]),
         ("{to: api, count: 3, timeout: 50ms, parallel: true}, {to: db}", ("timeout", 50), [3, 0]),
         ("{to: db, parallel: true}, {to: api, parallel: true, share: 0%}", 30, [0, 1]),
+        ("{to: db, parallel: true, count: 2}, {to: api, parallel: true, count: 3}", 100, [3, 2]),
     ],
 )
 def test_calls_are_made_in_order_until_one_fails(
@@ -162,3 +164,62 @@ def test_trace_follows_a_request_through_its_calls_retries_and_messages() -> Non
     assert round_ms(sum((root.work_breakdown_ps or {}).values())) == 20
     assert 0 < sum(root.request_breakdown_ps.values()) < MS_PS
     assert 0 < sum(root.response_breakdown_ps.values()) < MS_PS
+
+
+@pytest.mark.parametrize(("blocking", "expected"), [("true", [150, 180]), ("false", [170, 150])])
+def test_request_that_gives_up_its_worker_for_a_call_needs_one_to_respond(
+    blocking: str, expected: list[int]
+) -> None:
+    """The first call ends at 250 ms. A free worker serves the second request from 220 to 270 ms."""
+    settings = {"services.web.work": f"{{workers: 1, io_wait: 50ms, blocking: {blocking}}}"}
+
+    assert list_endings(run_script("{to: api}", API, [100, 220], settings=settings)) == expected
+
+
+def test_each_service_draws_its_own_routes_and_the_workload_counts_those_of_its_target() -> None:
+    settings = {"services.web.routes": "{/x: {share: 20%, work: {io_wait: 50ms}}, /y: {}}"}
+    routes = "routes: {/a: {share: 70%}, /b: {work: {io_wait: 10ms}}}"
+
+    record = run_script("{to: api}", routes, range(10, 2001, 10), settings=settings)
+
+    endings = Counter(list_endings(record))
+    # At most three standard deviations.
+    assert endings == pytest.approx({0: 112, 10: 48, 50: 28, 60: 12}, abs=21)
+    by_route = record.workloads["users"].routes
+    assert {name: each.counts_by_bucket.sum() for name, each in by_route.items()} == {
+        "/x": endings[50] + endings[60],
+        "/y": endings[0] + endings[10],
+    }
+
+
+def test_external_rate_limit_answers_with_an_error_and_without_the_response_time() -> None:
+    """The first call also takes a round trip for the lookup and one for the handshake."""
+    bank = "{bank: {rtt: 10ms, response_time: 50ms, rate_limit: {rate: 2/s, burst: 1}}}"
+
+    record = run_script("{to: bank}", "", [100, 300, 700], settings={"external": bank})
+
+    assert list_endings(record) == [80, ("rate_limit", 10), 60]
+    assert list_causes(record) == {("rate_limit", "bank")}
+
+
+def test_restarted_container_makes_its_calls_again() -> None:
+    settings = {
+        "networks.net.attachable": True,
+        "containers": "{box: {node: back-1, networks: [net], calls: [{to: api}]}}",
+    }
+    restart = [at(250, CommandKind.TASK_EXITED, "box"), at(400, CommandKind.TASK_RESTARTED, "box")]
+
+    record = run_script("{to: box}", API, [100, 300, 500], restart, settings)
+
+    assert list_endings(record) == [100, ("refused", 0), 100]
+
+
+def test_syn_that_finds_the_backlog_full_is_counted_and_repeated_after_1_s() -> None:
+    """Linux queues one connection more than the backlog, and the worker has accepted another."""
+    api = "work: {io_wait: 100ms, workers: 1, backlog: 2}"
+
+    record = run_script("{to: api, connection: new}", api, range(110, 151, 10))
+
+    assert list_endings(record) == [100, 190, 280, 370, 1100]
+    (usage,) = (each for each in record.connections.values() if each.callee == "api")
+    assert +Counter(usage.delayed_by_reason) == {"backlog_full": 1}

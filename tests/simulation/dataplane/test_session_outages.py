@@ -26,11 +26,12 @@ def run_sessions(
     keepalive: str = "null",
     count: int = 1,
     proxy_timeout: str = "1h",
+    reconnect: str = RECONNECT,
 ) -> SessionRecord:
     """Simulate sessions that connect at 100 ms, to `api` or through the proxy `web`."""
     workload = (
         f"{{from: outside, to: '{to}', sessions: {count}, start: 100ms, session: {{{session}}},"
-        f" connection: {{reconnect: {RECONNECT}, keepalive: {keepalive}}}}}"
+        f" connection: {{reconnect: {reconnect}, keepalive: {keepalive}}}}}"
     )
     settings = {"load.users": workload, "services.web.role": "proxy"}
     call = f"{{to: api, timeout: {proxy_timeout}}}"
@@ -171,3 +172,26 @@ def test_task_that_starts_to_refuse_resets_its_sessions() -> None:
     record = run_sessions(degrade("api.1", 1000, 1200, refuses=True))
 
     assert list_outages(record) == [[1000, 1000, 1250]]
+
+
+def test_session_is_not_affected_by_a_service_that_it_does_not_pass_through() -> None:
+    commands = [at(500, CommandKind.CLOSE_SESSIONS, "web"), *degrade("web.1", 1000, refuses=True)]
+
+    assert list_outages(run_sessions(commands)) == []
+
+
+def test_session_that_cannot_connect_at_first_is_out_from_its_first_attempt() -> None:
+    record = run_sessions(degrade(until_ms=300, refuses=True))
+
+    assert list_outages(record) == [[100, 100, 500]]
+
+
+def test_jitter_spreads_the_attempts_of_clients_that_failed_together() -> None:
+    """All first attempts fail at 1150 ms, and the second ones follow 200 to 600 ms later."""
+    reconnect = "{delay: 150ms, backoff: 400ms, jitter: 0.5}"
+
+    record = run_sessions(degrade("api.1", 1000, 1200, refuses=True), count=30, reconnect=reconnect)
+
+    waits_ms = record.outages_ps[:, 2] / MS_PS - 1150
+    assert 200 <= waits_ms.min() < 300 < 500 < waits_ms.max() <= 602
+    assert (record.attempts_by_bucket[11], sum(record.attempts_by_bucket.values())) == (30, 60)
