@@ -436,6 +436,7 @@ def test_abandoned_call_leaves_the_queue_of_a_limit() -> None:
     assert (list_endings(record), count_by_task(record)) == ([500, 700], [2])
 
 
+@pytest.mark.slow
 def test_calls_to_two_services_have_a_limit_each() -> None:
     call = "{to: %s, parallel: true, limit: {concurrency: 1}}"
     calls = f"{call % 'api'}, {call % 'db'}"
