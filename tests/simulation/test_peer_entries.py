@@ -101,3 +101,12 @@ def test_trace_misses_only_the_entries_of_its_own_path(faults: str, ends: list[N
     scenario = loads(SWARM, overrides={"faults": faults, "duration": "12s"})
     request, _ = netsim.trace(scenario, "client", "db").peer_entries
     assert [end_s for _, end_s in request.missing_s] == ends
+
+
+def test_trace_through_the_routing_mesh_needs_the_entries_of_its_entry_node() -> None:
+    published = {"services.db.endpoint_mode": "vip", "services.db.ports": "['80:80']"}
+    entries = netsim.trace(loads(SWARM, overrides=published), "outside", "db:80").peer_entries
+    assert [(each.node, each.endpoint, each.owner) for each in entries] == [
+        ("manager-1", "db.1", "worker-3"),
+        ("worker-3", None, "manager-1"),
+    ]

@@ -34,6 +34,7 @@ def test_channel_covers_all_tasks_only_if_it_sees_them(
         ("", "", []),  # A VIP has one record.
         ("endpoint_mode: dnsrr", "", [5]),
         ("endpoint_mode: dnsrr", "operations: [{at: 1s, scale: {api: 7}}]", [7]),
+        ("endpoint_mode: dnsrr", "operations: [{at: 1s, update: {api: {replicas: 6}}}]", [6]),
         ("endpoint_mode: dnsrr, autoscale: {target: {requests: 9/s}, min: 2, max: 8}", "", [8]),
     ],
 )

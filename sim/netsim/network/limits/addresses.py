@@ -255,14 +255,9 @@ def _added_replicas_after_each_operation(model: Model) -> list[dict[str, int]]:
     """
     steps: list[dict[str, int]] = [{}]
     for operation in sorted(model.scenario.operations, key=lambda operation: operation.at):
-        updated = {
-            name: changes["replicas"]
-            for name, changes in (operation.update or {}).items()
-            if "replicas" in changes
-        }
         extra = {
-            name: max(0, int(replicas) - len(model.services[name]))
-            for name, replicas in {**(operation.scale or {}), **updated}.items()
+            name: max(0, replicas - len(model.services[name]))
+            for name, replicas in operation.replicas_by_service.items()
         }
         steps.append(steps[-1] | extra)
     return steps

@@ -101,7 +101,7 @@ def _resolves_to_tasks(model: Model, target: Target) -> bool:
 def _count_tasks(model: Model, service: str) -> tuple[int, int]:
     """Return the most tasks that the scenario gives a service, and the most that it allows."""
     spec = model.scenario.services[service]
-    scaled = ((each.scale or {}).get(service, 0) for each in model.scenario.operations)
+    scaled = (each.replicas_by_service.get(service, 0) for each in model.scenario.operations)
     planned = max([len(model.services[service]), *scaled])
     return planned, max(planned, spec.autoscale.max if spec.autoscale else 0)
 

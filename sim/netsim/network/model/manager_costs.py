@@ -47,8 +47,7 @@ def compute_manager_demand(model: Model) -> ManagerDemand:
         for name, spec in scenario.services.items()
     }
     for each in scenario.operations:
-        updated = {name: int(x.get("replicas") or 0) for name, x in (each.update or {}).items()}
-        for name, replicas in (each.scale or updated).items():
+        for name, replicas in each.replicas_by_service.items():
             peaks[name] = max(peaks.get(name, 0), replicas)
     tasks = sum(peaks.values())
     counts = {"base_bytes": 1, "task_bytes": tasks, "node_bytes": nodes}

@@ -7,6 +7,7 @@ from typing import Any
 
 from netsim.core.time_units import PS_PER_NS
 from netsim.core.units import UnitError
+from netsim.network.drivers.overlay import OverlayDriver
 from netsim.network.model.entities import Model
 from netsim.network.path.dns import compute_dns_lookup_cost, plan_dns_lookup
 from netsim.network.path.obstacles import Obstacle
@@ -107,7 +108,7 @@ def _list_peer_entries(
     model: Model, reachability: Reachability, src: str, target: str, entry_node: str | None
 ) -> list[dict[str, str | None]]:
     """Return the overlay's neighbor and forwarding entries that a request and its reply need."""
-    if model.networks[reachability.network].driver.name != "overlay":
+    if not isinstance(model.networks[reachability.network].driver, OverlayDriver):
         return []
     first_node = entry_node or (model.tasks[src].node.name if src in model.tasks else src)
     last_node = model.tasks[target].node.name

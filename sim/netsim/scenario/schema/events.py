@@ -155,6 +155,15 @@ class OperationSpec(ScheduledEvent):
                 raise make_schema_error("WRONG_TYPE", text, help=help, at=(verb,))
         return value
 
+    @property
+    def replicas_by_service(self) -> dict[str, int]:
+        """The number of replicas that this `scale` or `update` gives to each service."""
+        if self.scale:
+            return dict(self.scale)
+        counts = {name: changes.get("replicas") for name, changes in (self.update or {}).items()}
+        # An invalid value is reported with the other keys of the update.
+        return {name: count for name, count in counts.items() if isinstance(count, int)}
+
     def list_network_updates(self) -> list[tuple[str, tuple[str, ...]]]:
         """Return each service whose `networks` this operation updates, with its new networks."""
         return [

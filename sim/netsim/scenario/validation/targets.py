@@ -216,7 +216,7 @@ def _check_service_or_task(
         return target.text if target.text in scenario.services else None
     (name, slot) = target.task
     service = scenario.services[target.task[0]]
-    scaled = ((operation.scale or {}).get(name, 0) for operation in scenario.operations)
+    scaled = (operation.replicas_by_service.get(name, 0) for operation in scenario.operations)
     max_replicas = max([service.replicas, *scaled])
     if not service.is_global and slot > max_replicas:
         replicas = format_count(max_replicas, "replica")
