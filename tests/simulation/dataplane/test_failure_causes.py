@@ -249,7 +249,10 @@ def test_wait_for_a_stream_is_blamed_on_the_pool() -> None:
         ),
         (
             "{vrrp: {}}",
-            [at(0, CommandKind.FLOATING_VIP_MOVED, "back-1")],
+            [
+                at(0, CommandKind.FLOATING_VIP_MOVED, "back-1"),
+                at(0, CommandKind.EXTERNAL_LB_REMOVE, "front-1"),
+            ],
             "undetected_node",
             Mechanism.FLOATING_ADDRESS,
         ),

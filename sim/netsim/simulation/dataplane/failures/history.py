@@ -243,7 +243,8 @@ class TaskHistory:
 
     def is_entry_closed(self, node: str) -> bool:
         """Return whether a node is down now, or fails the load balancer's check of the node."""
-        check = self._topology.model.outside.load_balancer.healthcheck
+        balancer = self._topology.model.outside.load_balancer
+        check = None if balancer.vrrp else balancer.healthcheck  # A standby has failed no check.
         checks_node = check is not None and not check.through_mesh
         return node in self._down_nodes or (checks_node and node in self.out_of_rotation_ps)
 
