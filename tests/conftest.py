@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import faulthandler
 import gc
 import os
+import sys
 from collections.abc import Generator, Iterator
 from pathlib import Path
 
@@ -29,6 +31,7 @@ settings.register_profile("netsim", deadline=None, derandomize=True)
 settings.load_profile("netsim")
 
 _run_limit = RunLimit()
+_MODULE_TIMEOUT_S = pytest.StashKey[float]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -47,6 +50,9 @@ def pytest_configure(config: pytest.Config) -> None:
         config.pluginmanager.register(PassedTests(file, records=not is_worker))
     if _is_default_suite(config):
         _use_baseline_code(config)
+        # A timer for each test would take as long as most of these tests.
+        config.stash[_MODULE_TIMEOUT_S] = config.option.timeout
+        config.option.timeout = 0
     gc.disable()  # Collecting the tests creates a million objects, and frees almost none.
 
 
@@ -149,6 +155,15 @@ def limit_runs() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(SimulationRun, "__init__", start_within_limit)
         yield
+
+
+@pytest.fixture(autouse=True, scope="module")
+def limit_time(pytestconfig: pytest.Config) -> Iterator[None]:
+    """End the process if a module of the default suite hangs, even in compiled code."""
+    if timeout_s := pytestconfig.stash.get(_MODULE_TIMEOUT_S, 0):
+        faulthandler.dump_traceback_later(timeout_s, exit=True, file=sys.__stderr__)
+    yield
+    faulthandler.cancel_dump_traceback_later()
 
 
 @pytest.hookimpl(tryfirst=True)

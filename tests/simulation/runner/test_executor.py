@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import logging
 import multiprocessing
 import os
 import signal
@@ -11,6 +12,7 @@ import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -128,7 +130,9 @@ def test_stop_cancels_waiting_tasks() -> None:
 
 
 @pytest.mark.slow
-def test_pool_warns_when_dask_cluster_has_no_workers(caplog: pytest.LogCaptureFixture) -> None:
+def test_pool_warns_when_dask_cluster_has_no_workers(monkeypatch: pytest.MonkeyPatch) -> None:
+    warning = Mock()
+    monkeypatch.setattr(logging.getLogger("netsim"), "warning", warning)
     distributed = pytest.importorskip("distributed")
     with distributed.LocalCluster(
         n_workers=0, dashboard_address=None, processes=False, protocol="tcp://"
@@ -138,7 +142,7 @@ def test_pool_warns_when_dask_cluster_has_no_workers(caplog: pytest.LogCaptureFi
             with Executor(dask_address=address) as pool:
                 cluster.scale(1)
                 assert pool.call(abs, -7) == 7
-    assert [record.args for record in caplog.records if record.name == "netsim"] == [(address,)]
+    assert [call.args[1:] for call in warning.call_args_list] == [(address,)]
 
 
 @pytest.mark.full
