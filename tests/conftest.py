@@ -53,6 +53,8 @@ def pytest_configure(config: pytest.Config) -> None:
         # A timer for each test would take as long as most of these tests.
         config.stash[_MODULE_TIMEOUT_S] = config.option.timeout
         config.option.timeout = 0
+        # A tiny run touches little of its tables, and Linux would clear 2 MiB for each part.
+        os.environ.setdefault("NUMPY_MADVISE_HUGEPAGE", "0")
     gc.disable()  # Collecting the tests creates a million objects, and frees almost none.
 
 

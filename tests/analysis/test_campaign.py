@@ -166,6 +166,7 @@ def describe_nodes(scenario: Keys) -> list[tuple[str, str, bool]]:
     return [(x.role, x.labels.get("zone", ""), x.name == crashed) for x in nodes]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_renumbered_swarm_has_the_same_nodes_in_another_order(seed: int) -> None:
     events = {"faults": [{"at": "5s", "crash": "worker-2"}], "operations": []}

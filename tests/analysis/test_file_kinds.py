@@ -8,6 +8,8 @@ import pytest
 
 import netsim
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(
     "text",

@@ -16,7 +16,7 @@ from netsim.core.stats.intervals import Estimate
 from tests.results.made_up import S, get_ends, near
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("cpu_ms", "verdict"), [(12, "worse"), (8, "better"), (10.05, "same")], ids=str
 )

@@ -20,6 +20,7 @@ PACKAGE = Path(netsim.__file__).parent
 API_MODULES = [module.name for module in pkgutil.walk_packages(netsim.api.__path__, "netsim.api.")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", netsim.__all__)
 def test_public_name_can_be_imported_and_is_listed(name: str) -> None:
     assert getattr(netsim, name).__doc__

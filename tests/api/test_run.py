@@ -50,6 +50,7 @@ def engine(monkeypatch: pytest.MonkeyPatch) -> FakeEngine:
     return fake
 
 
+@pytest.mark.slow
 def test_seed_and_runs_default_to_the_scenario(engine: FakeEngine) -> None:
     result = netsim.run(make_scenario())
 
@@ -57,6 +58,7 @@ def test_seed_and_runs_default_to_the_scenario(engine: FakeEngine) -> None:
     assert (result.manifest.runs, result.manifest.engine) == (3, "fast")
 
 
+@pytest.mark.slow
 def test_seed_and_runs_override_the_scenario_and_appear_in_the_command(engine: FakeEngine) -> None:
     result = netsim.run(make_scenario(), seed=7, runs=2)
 
@@ -120,6 +122,7 @@ def test_ctrl_c_during_the_capacity_search_keeps_all_runs(engine: FakeEngine) ->
     assert result.summary.capacity is None
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("engine")
 def test_run_works_outside_the_main_thread() -> None:
     with ThreadPoolExecutor(1) as executor:

@@ -285,7 +285,7 @@ def test_request_to_a_crashed_node_ends_with_its_timeout() -> None:
     assert sim.workloads["users"].errors == {"timeout": 1}
 
 
-@pytest.mark.sample("constant")
+@pytest.mark.slow
 @pytest.mark.parametrize("arrivals", ["poisson", "constant"])
 def test_set_load_gives_the_same_result_as_steps_in_the_rate_profile(arrivals: str) -> None:
     sim = create(ONE_SERVER, {"load.users.rate": {arrivals: [["0s", "1/s"], ["8s", "5/s"]]}})
@@ -327,6 +327,7 @@ def test_live_counters_end_at_the_values_in_the_result() -> None:
     assert math.isnan((live.latency - live.latency).percentile_s(50))
 
 
+@pytest.mark.slow
 def test_resource_orders_users_as_in_plain_simpy() -> None:
     def model(env: simpy.Environment) -> list[tuple[int, float]]:
         resource = simpy.PriorityResource(env, capacity=2)
@@ -382,6 +383,7 @@ def test_repeating_the_current_rate_needs_no_memory() -> None:
     assert len(sizes) == 1
 
 
+@pytest.mark.slow
 def test_exception_in_a_process_keeps_its_traceback() -> None:
     sim = create(ONE_SERVER)
 

@@ -8,6 +8,8 @@ import netsim
 from benchmarks.scale import RESULTS_FILE, format_results, read_results, write_input
 from tools.tables import read_table
 
+pytestmark = pytest.mark.slow
+
 
 def test_page_shows_the_recorded_results() -> None:
     assert read_table("benchmarks.scale") == format_results(read_results(RESULTS_FILE))

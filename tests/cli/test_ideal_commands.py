@@ -41,6 +41,7 @@ def test_compare_fails_only_a_regression(cpu: str, exit_code: int) -> None:
     assert result.exit_code == exit_code
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "exit_code"), [("", 0), ("--fail-on any", 99), ("--fail-on all", 0)]
 )

@@ -63,6 +63,7 @@ def list_names(parts: list[dict[str, Any]]) -> list[str]:
     return [part["name"] for part in parts]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("error", [KeyError("x"), INVALID, WorkerDiedError()], ids=repr)
 def test_later_steps_go_on_and_the_verdict_stays(
     monkeypatch: pytest.MonkeyPatch, error: Exception
@@ -80,6 +81,7 @@ def test_later_steps_go_on_and_the_verdict_stays(
     assert "Traceback" not in result.output
 
 
+@pytest.mark.slow
 def test_error_in_an_estimate_ends_only_its_step(monkeypatch: pytest.MonkeyPatch) -> None:
     step = replace(make_step("cure", Mock()), estimate_work_s=Mock(side_effect=KeyError))
     set_later_steps(monkeypatch, step)
@@ -89,12 +91,14 @@ def test_error_in_an_estimate_ends_only_its_step(monkeypatch: pytest.MonkeyPatch
     assert part.name == "cure"
 
 
+@pytest.mark.slow
 def test_invalid_option_in_a_step_is_still_a_usage_error(monkeypatch: pytest.MonkeyPatch) -> None:
     set_later_steps(monkeypatch, make_step("thresholds", Mock(side_effect=EngineError("x"))))
 
     assert invoke("run tiny.yaml --runs 2").exit_code == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("limit", "status"), [("1h", "inconclusive"), ("1us", "fail")])
 def test_missing_peaks_allow_a_failure_but_no_pass(
     monkeypatch: pytest.MonkeyPatch, limit: str, status: str
@@ -155,6 +159,7 @@ def test_model_does_not_remember_incomplete_limits() -> None:
         base.check_limits(model)
 
 
+@pytest.mark.slow
 def test_rule_is_contained_if_the_checks_call_it_directly(monkeypatch: pytest.MonkeyPatch) -> None:
     broken = Mock(side_effect=KeyError, __name__="check_max_connections")
     monkeypatch.setattr(base, "LIMIT_RULES", [])

@@ -11,6 +11,8 @@ import pytest
 import netsim
 from tests.cli.helpers import invoke
 
+pytestmark = pytest.mark.slow
+
 NETSIM = (sys.executable, "-m", "netsim")
 
 
@@ -24,7 +26,6 @@ def test_redirected_scenario_equals_the_written_one() -> None:
     assert output == Path("swarm.yaml").read_bytes()
 
 
-@pytest.mark.slow
 def test_reader_may_close_the_pipe() -> None:
     pipe = subprocess.PIPE
     with subprocess.Popen([*NETSIM, "schema"], stdout=pipe, stderr=pipe) as process:

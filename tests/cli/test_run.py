@@ -19,7 +19,7 @@ PASSES, FAILS = "users.latency.p99 < 1s", "users.latency.p99 < 1ms"
 INCONCLUSIVE = "nodes.worker-1.cpu < 50.5%"
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("thresholds", "exit_code", "verdict"),
     [
@@ -39,6 +39,7 @@ def test_exit_code_and_last_line_follow_the_worst_threshold(
     assert result.stdout.splitlines()[-1].split()[0] == verdict
 
 
+@pytest.mark.slow
 def test_quiet_run_without_thresholds_prints_nothing_and_passes() -> None:
     result = invoke("run tiny.yaml --quiet")
 

@@ -39,6 +39,7 @@ def test_success_needs_a_pass_or_most_added_failures_removed(spoiled, advised, o
     assert judge(Measurement("pass", 0.01), Measurement(*spoiled), Measurement(*advised)) == outcome
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("overrides", "expected"),
     [

@@ -11,6 +11,8 @@ import pytest
 
 from tests.helpers import REPO_ROOT, load_scenario_text, simulate_with_log
 
+pytestmark = pytest.mark.slow
+
 PERIOD_S, SLICE_S = 0.1, 0.003
 SCENARIO_TEMPLATE = """
 netsim: 1
@@ -45,7 +47,6 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return tmp_path_factory.mktemp("limits")
 
 
-@pytest.mark.sample(every=4)
 @pytest.mark.parametrize(
     ("busy", "full_after_s"), [(0, PERIOD_S), (1, 0.05), (2, 0.025), (4, 0.025)]
 )
@@ -64,7 +65,6 @@ def test_throttled_request_waits_only_until_next_period(
     assert waits.max() <= throttled_s + busy * SLICE_S + 0.008
 
 
-@pytest.mark.slow
 def test_throttling_delay_matches_real_kernel(folder: Path) -> None:
     """Nothing was fitted. Each measurement has 500 samples and a standard error below 5%."""
     rows = json.loads(

@@ -48,7 +48,7 @@ def compute_expected_empty_bins(balls: int, bins: int) -> float:
     return bins * (1 - 1 / bins) ** balls
 
 
-@pytest.mark.sample(every=4)
+@pytest.mark.slow
 @pytest.mark.parametrize(("flows", "spines"), [(3, 2), (4, 4), (8, 4), (16, 8)])
 def test_ecmp_spreads_flows_uniformly_and_independently_of_receive_queue(
     flows: int, spines: int

@@ -6,10 +6,11 @@ from tools.tables import read_table
 from validation.swarm_lab import faults, tables
 from validation.swarm_lab.recordings import is_close
 
+pytestmark = pytest.mark.slow
+
 SLOW_CASES = ("restarted-dockerd", "lost-quorum", "freeze", "partition-60s", "blocked-vxlan")
 
 
-@pytest.mark.slow
 @pytest.mark.sample("blocked-vxlan")
 @pytest.mark.parametrize(
     "case", ["killed-dockerd", *(pytest.param(x, marks=pytest.mark.slow) for x in SLOW_CASES)]

@@ -40,6 +40,7 @@ def test_wrong_path_stops_the_load(response: bytes, monkeypatch: pytest.MonkeyPa
     assert len(client.requests) < 1000  # The whole run has about 2,000.
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "responses", [[OK, NOT_FOUND], [NO_ROUTE, OK], [b"503 \r\n\r\n"], [b"429 \r\n\r\n"]]
 )

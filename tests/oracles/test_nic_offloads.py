@@ -16,6 +16,8 @@ from tests.helpers import REPO_ROOT, load_scenario_text
 from tests.packets import PacketHarness
 from tests.simulation.dataplane.planes import run_to_completion
 
+pytestmark = pytest.mark.slow
+
 DURATION_S = 0.05
 
 SCENARIO_TEMPLATE = """netsim: 1
@@ -74,7 +76,6 @@ def compute_busy_cores(record: RunRecord, node: str) -> float:
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("row", PUBLISHED_CONFIGURATIONS)
 def test_throughput_per_core_matches_published_value(row: str, tmp_path: Path) -> None:
     """The profile was fitted to the first two configurations; the other five are predictions."""
@@ -85,7 +86,6 @@ def test_throughput_per_core_matches_published_value(row: str, tmp_path: Path) -
     )
 
 
-@pytest.mark.slow
 def test_fitted_configurations_saturate_softirq_core_as_published(tmp_path: Path) -> None:
     """The core that handles softirq is saturated, and the core of the reading thread is not."""
     for row, measured in (("TSO, GRO", 26.6), ("none", 9.01)):
@@ -101,7 +101,6 @@ def test_fitted_configurations_saturate_softirq_core_as_published(tmp_path: Path
         assert busy[-3] < 0.01
 
 
-@pytest.mark.slow
 def test_overlay_needs_tunnel_tso_and_rx_checksum_offload(tmp_path: Path) -> None:
     """Plain TSO does not apply to VXLAN packets, and GRO does not work without rx-checksum."""
     tunnel = simulate_transfer(tmp_path, 1500, f"{TSO_GRO}, udp-tunnel-tso", "over")
@@ -137,7 +136,6 @@ UTILIZATION_BY_MPPS = {0.25: 0.21, 0.5: 0.302, 1: 0.426, 2: 0.596, 3: 0.708, 5: 
 IRQ_MODERATION_PROFILE = "stages: {irq.moderation: {fixed: 4000}}"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("mpps", UTILIZATION_BY_MPPS)
 def test_cpu_time_per_packet_falls_with_packet_rate_as_published(mpps: float) -> None:
     """A packet costs 198 ns and an interrupt 800 ns.

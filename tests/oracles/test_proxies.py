@@ -18,6 +18,8 @@ from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import REPO_ROOT, SECOND_PS, load_scenario_text
 from tests.simulation.dataplane.planes import run_to_completion
 
+pytestmark = pytest.mark.slow
+
 MEASUREMENTS = json.loads((REPO_ROOT / "tests/data/lab/proxies.json").read_text())
 SCENARIO_TEMPLATE = """
 netsim: 1
@@ -49,7 +51,6 @@ def list_extra_delays_s(latency_s: np.ndarray, usual_s: float) -> np.ndarray:
     return np.sort(latency_s[latency_s > usual_s + 1]) - usual_s
 
 
-@pytest.mark.sample(every=4)
 @pytest.mark.parametrize(("event", "name"), CASES)
 def test_backend_failure_affects_requests_as_measured(
     event: str, name: str, tmp_path: Path

@@ -14,6 +14,8 @@ from scipy.special import stdtrit
 
 from tests.helpers import load_scenario_text, simulate_with_log
 
+pytestmark = pytest.mark.slow
+
 ZERO_COST_TEMPLATE = """
 netsim: 1
 duration: {duration}
@@ -37,7 +39,6 @@ def make_pinned_service(service: str, host: int, extra_keys: str) -> str:
     )
 
 
-@pytest.mark.slow
 @pytest.mark.sample("0.5")
 @pytest.mark.parametrize("load", [0.5, 0.8, 0.95])
 def test_tandem_response_time_matches_jackson_network(tmp_path: Path, load: float) -> None:
@@ -86,7 +87,6 @@ def solve_mean_value_analysis(
     return throughput, response
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "users", [6, pytest.param(11, marks=pytest.mark.slow), pytest.param(16, marks=pytest.mark.slow)]
 )  # Utilizations of 0.5, 0.8 and 0.95.

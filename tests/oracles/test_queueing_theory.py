@@ -20,6 +20,8 @@ from netsim.scenario.schema.load import ArrivalRate
 from tests.helpers import load_scenario_text, simulate_data_plane
 from tests.interarrival import make_interarrival_sampler
 
+pytestmark = pytest.mark.slow
+
 SEED = 1
 RUNS = 20
 T_QUANTILE_99 = 2.861  # Student's t, 19 degrees of freedom, two-sided 99%.
@@ -60,7 +62,6 @@ def list_mean_waits_s(records: list[RunRecord]) -> list[float]:
     return [pool.wait_sum_ps / pool.waits / PS_PER_S for pool in pools]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("load", LOADS)
 def test_single_worker_matches_mm1_queue(load: float, tmp_path: Path) -> None:
     length = {0.5: 30, 0.8: 80, 0.95: 900}[load]
@@ -99,7 +100,6 @@ def test_constant_service_time_matches_lindley_recursion(load: float, tmp_path: 
     assert list_mean_waits_s([record]) == pytest.approx([fmean(waits)], rel=1e-3)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("load", LOADS)
 def test_multiple_workers_match_erlang_c(load: float, tmp_path: Path) -> None:
     workers = 4
@@ -114,7 +114,6 @@ def test_multiple_workers_match_erlang_c(load: float, tmp_path: Path) -> None:
     assert abs(mean - erlang_c * 0.010 / (workers * (1 - load))) < half_width
 
 
-@pytest.mark.slow
 def test_threads_share_a_core_like_processor_sharing(tmp_path: Path) -> None:
     """In M/G/1-PS, the mean response time is S / (1 - load) for any service time distribution."""
     load, mean_s = 0.7, 0.3

@@ -176,7 +176,7 @@ ISOLATED_REQUEST_SCENARIOS = {
 }
 
 
-@pytest.mark.sample(every=8)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "scenario_yaml", ISOLATED_REQUEST_SCENARIOS.values(), ids=ISOLATED_REQUEST_SCENARIOS
 )

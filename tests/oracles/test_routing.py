@@ -42,6 +42,7 @@ def test_connect_and_disconnect_break_the_same_connections(row: Row) -> None:
     assert_agreement(predict.compare_kept_connections(row))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("row", list_rows("subnets"))
 def test_check_rejects_the_subnets_on_which_tasks_did_not_start(row: Row) -> None:
     assert_agreement(predict.compare_subnets(row))

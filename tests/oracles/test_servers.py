@@ -96,6 +96,7 @@ def assert_time(measured_s: float | None, preset_s: float, max_s: float, late_s:
         assert preset_s - 0.2 <= measured_s <= preset_s + late_s
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", TABLE["presets"])
 def test_preset_matches_the_real_server(name: str, tmp_path: Path) -> None:
     entry = TABLE["presets"][name]
@@ -210,6 +211,7 @@ def list_notes(command: str, environment: dict[str, str]) -> list[str]:
     return [str(each.detail.params["setting"]) for each in find_unmodeled_settings(stack)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", TABLE["options"])
 def test_each_option_in_the_help_is_read_or_harmless_or_noted(name: str) -> None:
     command = TABLE["options"][name]["command"]

@@ -30,6 +30,8 @@ from tests.report.hostile_results import CONTROL_CHARACTERS, MARKUP, PAYLOAD, ma
 from tests.report.html.parsed_page import ParsedPage
 from tests.report.simulated_results import simulate
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def results(tmp_path_factory: pytest.TempPathFactory) -> dict[str, ResultData]:
@@ -72,12 +74,10 @@ def test_run_page_and_notebook_escape_all_text(results: dict[str, ResultData], k
     assert_markup_is_text(render_notebook(results[kind]))
 
 
-@pytest.mark.slow
 def test_comparison_page_escapes_all_text(comparison: ComparisonData) -> None:
     assert_markup_is_text(render_comparison(comparison))
 
 
-@pytest.mark.slow
 def test_sweep_page_escapes_paths_and_values() -> None:
     sweep = make_sweep()
     points = tuple(
@@ -97,7 +97,6 @@ def test_plan_page_escapes_thresholds() -> None:
     assert_markup_is_text(render_plan(make_plan().model_copy(update={"thresholds": (PAYLOAD,)})))
 
 
-@pytest.mark.slow
 def test_verification_page_escapes_metric_names() -> None:
     verification = make_verification()
     rows = (verification.rows[0].model_copy(update={"metric": PAYLOAD}),)
@@ -105,7 +104,6 @@ def test_verification_page_escapes_metric_names() -> None:
     assert_markup_is_text(render_verification(verification.model_copy(update={"rows": rows})))
 
 
-@pytest.mark.slow
 def test_junit_stays_valid_xml(results: dict[str, ResultData]) -> None:
     cases = ElementTree.fromstring(render_junit(results["fault"])).findall("testcase")
 
@@ -113,7 +111,6 @@ def test_junit_stays_valid_xml(results: dict[str, ResultData]) -> None:
     assert all(MARKUP in case.get("name", "") for case in cases)
 
 
-@pytest.mark.slow
 def test_sarif_contains_no_markdown_images(results: dict[str, ResultData]) -> None:
     findings = json.loads(render_sarif(results["fault"]))["runs"][0]["results"]
 
@@ -121,14 +118,12 @@ def test_sarif_contains_no_markdown_images(results: dict[str, ResultData]) -> No
     assert not any("![p](" in finding["message"]["text"] for finding in findings)
 
 
-@pytest.mark.slow
 def test_github_annotations_are_one_command_per_line(results: dict[str, ResultData]) -> None:
     for line in render_github_annotations(results["fault"]):
         assert line.startswith("::")
         assert "\n" not in line
 
 
-@pytest.mark.slow
 def test_markdown_shows_markup_as_text(
     results: dict[str, ResultData], comparison: ComparisonData
 ) -> None:
@@ -140,7 +135,6 @@ def test_markdown_shows_markup_as_text(
         assert MARKUP in page.soup.get_text()
 
 
-@pytest.mark.slow
 def test_terminal_output_has_no_control_characters(
     results: dict[str, ResultData], comparison: ComparisonData
 ) -> None:
@@ -149,7 +143,6 @@ def test_terminal_output_has_no_control_characters(
         assert not set(CONTROL_CHARACTERS) & set(text)
 
 
-@pytest.mark.slow
 def test_resources_csv_has_no_formulas(results: dict[str, ResultData]) -> None:
     text = format_resources_csv(results["fault"])
 

@@ -11,6 +11,7 @@ from netsim.results.records.run_record import RequestOutcome
 from tests.results.fake_results import IN_FLIGHT, MS, S, make_result, make_workload_record
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("quantile", [0.5, 0.9, 0.99, 1.0])
 def test_stages_add_up_to_the_quantile(quantile: float) -> None:
     latencies_ps = (np.random.default_rng(3).lognormal(3, 1, 2000) * MS).astype(np.int64)
@@ -57,7 +58,7 @@ def test_latency_without_components_is_reported_as_other() -> None:
     assert compute_latency_breakdown_s(record, 0.5) == {"other": pytest.approx(0.001, rel=0.008)}
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("runs", [1, 3, 5])
 @pytest.mark.parametrize("percentile", ["p50", "p99"])
 def test_stages_averaged_over_runs_add_up_to_the_percentile(runs: int, percentile: str) -> None:

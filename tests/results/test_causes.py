@@ -45,7 +45,7 @@ def get_shares(causes: tuple[Cause, ...]) -> dict[str, float]:
     return shares
 
 
-@pytest.mark.sample(every=8)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("overrides", "expected"),
     [
@@ -86,6 +86,7 @@ def test_timeouts_at_a_frozen_node_are_blamed_on_its_cpu(
     assert event.cause.message.code == "impact.frozen"
 
 
+@pytest.mark.slow
 def test_lost_zone_is_named_instead_of_its_nodes() -> None:
     overrides = {
         "nodes.back": "{count: 4, labels: {zone: [a, b]}}",
@@ -133,6 +134,7 @@ def test_cpu_shortage_names_the_stolen_share() -> None:
     assert event.cause.message.params["fraction"] == 0.9
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "steal", ["front-1, share: 30%", "back-1, share: 100%"], ids=["partial", "off-the-path"]
 )
@@ -165,6 +167,7 @@ def test_pending_task_refines_the_cause_and_the_sample_shows_the_chain() -> None
     assert sum(series.failed_per_s[0]) * series.step_s == pytest.approx(event.failed_requests)
 
 
+@pytest.mark.slow
 def test_pending_task_that_no_request_needs_is_not_a_cause() -> None:
     unused = {"services.web.calls": "[]", "outside.load_balancer.nodes": "all", "duration": "40s"}
 
@@ -255,6 +258,7 @@ def test_registry_that_came_back_explains_only_the_outage_that_it_prolonged() ->
     assert get_shares(events[-1].causes)["no_image db"] > 0.9
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("io_wait", "code"), [("700ms", "workers"), ("1200ms", "timeout")])
 def test_workers_are_blamed_if_more_of_them_would_meet_the_timeout(io_wait: str, code: str) -> None:
     text = """

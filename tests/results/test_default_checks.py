@@ -130,6 +130,7 @@ def test_arrivals_in_batches_allow_more_drift() -> None:
     assert growth.limit == near(math.sqrt(2 * 1_920_000) / 2400)
 
 
+@pytest.mark.slow
 def test_backlog_fails_only_if_it_is_certain_and_the_swarm_has_settled() -> None:
     def judge_growth(per_s: float) -> tuple[Any, ...]:
         (check,) = judge_backlog(
@@ -194,6 +195,7 @@ def test_errors_and_a_certain_backlog_are_both_reported() -> None:
     )
 
 
+@pytest.mark.slow
 def test_only_errors_before_the_first_event_count_and_one_burst_does_not_decide() -> None:
     clean = crash(make_outage(20, 30))
     burst = crash(make_outage(18, 30))
@@ -208,6 +210,7 @@ def test_only_errors_before_the_first_event_count_and_one_burst_does_not_decide(
     assert [is_error_burst([None, x, 1]) for x in (0.009, 0.01)] == [True, False]
 
 
+@pytest.mark.slow
 def test_errors_that_outlast_the_recovery_fail_once_that_is_clear() -> None:
     def judge_runs(*runs: RunRecord) -> str | None:
         metrics = make_metrics(*runs, faults=CRASH)
@@ -333,6 +336,7 @@ def test_rollout_must_complete_unless_the_scenario_cancels_it() -> None:
     assert list_statuses(done, make_event(21, kind="scale", target="web")) == []
 
 
+@pytest.mark.slow
 def test_ports_that_a_run_is_too_short_to_use_up_fail_it_and_are_its_bottleneck() -> None:
     """Each connection holds one of 28,232 ports for 60 s."""
 
@@ -372,6 +376,7 @@ def test_think_time_of_a_closed_loop_includes_the_response_time_for_limits() -> 
     assert open_loop.measured_model is open_loop.model
 
 
+@pytest.mark.slow
 def test_survivors_must_carry_the_load() -> None:
     """Each task serves up to 125 req/s."""
     sections = {
@@ -394,6 +399,7 @@ def test_survivors_must_carry_the_load() -> None:
     assert list_with("node-1") == {"capacity": "fail"}
 
 
+@pytest.mark.slow
 def test_saturation_is_inconclusive_only_under_open_load() -> None:
     def judge_workers(*utilizations: Any, **sections: str) -> list[ThresholdResult]:
         runs = [make_busy_run(make_resource("web.1/workers", "workers", x)) for x in utilizations]
@@ -489,6 +495,7 @@ def test_secondary_checks_are_listed_only_if_they_make_the_verdict_worse() -> No
     assert [select(doubt, each) for each in backlogs] == [["errors"], ["errors", "backlog"]]
 
 
+@pytest.mark.slow
 def test_burst_of_failed_jobs_is_excused_only_before_an_event() -> None:
     def judge_runs(since_s: int) -> str:
         burst = 1000 * (since_s <= SECONDS)
@@ -560,6 +567,7 @@ def test_saturation_in_some_runs_is_counted() -> None:
     assert (check.high, check.margin, check.place) == (1, near(-0.02), None)
 
 
+@pytest.mark.slow
 def test_part_of_a_run_has_no_utilization_interval() -> None:
     runs = [
         make_busy_run(

@@ -90,6 +90,7 @@ def test_recommendation_for_incompatible_releases_is_the_first_fixed_one() -> No
     assert set(summary.recommendations[0].set.values()) == {"29.2.1"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("release", "ports", "is_reported"),
     [
@@ -136,6 +137,7 @@ def test_own_node_defect_needs_a_task_that_calls_its_node(
     assert ("engine-own-node-port" in codes) is is_reported
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", ["28.5", "29.1", "29.10"])
 def test_full_state_syncs_are_reported_from_29_0_until_29_10(release: str) -> None:
     codes = list_defect_codes(load_with_releases(release, **{"nodes.second.count": 100}))

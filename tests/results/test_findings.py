@@ -85,6 +85,7 @@ def test_every_code_has_a_current_page() -> None:
     assert pages == docs_findings.render_pages(), "run python -m tools.record pages"
 
 
+@pytest.mark.slow
 def test_json_has_the_text_and_a_fix_for_every_source(tmp_path: Path) -> None:
     check_stack(tmp_path, STACK, "runs: 2\noutside: {load_balancer: {nodes: [node-1]}}")
 

@@ -426,6 +426,7 @@ def test_impact_on_jobs_is_a_mean_over_runs() -> None:
     assert summarize_fault_impact_on_jobs([[], []]) is None
 
 
+@pytest.mark.slow
 def test_recovery_lasts_through_outages_less_than_ten_seconds_apart() -> None:
     def measure_recovery_s(second_s: float) -> float | None:
         refused = [Sent(20, 35, outcome="refused"), Sent(second_s, 50, outcome="refused")]

@@ -52,7 +52,7 @@ def list_unmet(result: netsim.Result) -> dict[str, str]:
     return {each.metric: each.status for each in result.thresholds if each.status != "pass"}
 
 
-@pytest.mark.sample(every=9)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "unmet"),
     [
@@ -95,6 +95,7 @@ def test_limit_that_the_run_is_too_short_to_reach_fails_it(
     assert list_unmet(result).get("limits.client-ports") == (None if is_ignored else "fail")
 
 
+@pytest.mark.slow
 def test_every_output_reports_the_same_verdict(tmp_path: Path) -> None:
     result = run(tmp_path, ONE_CORE, OVERLOAD)
 
@@ -251,6 +252,7 @@ def test_no_recovery_is_claimed_while_a_fault_causes_errors(tmp_path: Path) -> N
     assert "users.recovers" not in {each.metric for each in result.thresholds}
 
 
+@pytest.mark.slow
 def test_missing_p99_is_explained(tmp_path: Path) -> None:
     text = render_run(run(tmp_path, ONE_CORE, {"duration": "1s"}), verbose=True)
 

@@ -119,6 +119,7 @@ def test_table_that_drops_packets_is_full() -> None:
     assert table.conntrack_entries == table.conntrack_max == 512
 
 
+@pytest.mark.slow
 def test_conntrack_entries_include_flows_that_are_never_assured() -> None:
     """Each connection through the mesh leaves two VXLAN flows for 30 s, and its own for 120 s."""
     overrides = {"start": "cold", "load.users.rate": {"constant": "20/s"}}

@@ -47,6 +47,7 @@ def test_undersized_zone_is_named_with_the_spread_preference() -> None:
     assert (found["share"], found["other_share"]) == pytest.approx((1 / 2, 1 / 3), rel=0.1)
 
 
+@pytest.mark.slow
 def test_equal_zones_are_not_named() -> None:
     assert explain({"nodes.app.count": 9, "nodes.app.labels.zone": ["a", "b", "c"]}) == {}
 

@@ -28,6 +28,7 @@ def measure_outage_s(
     return compute_outage_s(record, duration_ps)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("requests", "failures", "outage_s"),
     [

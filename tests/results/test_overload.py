@@ -103,7 +103,7 @@ def test_backlog_grows_by_the_excess_load(
     assert verdict.reason.params["growth"] == pytest.approx(growth, abs=0.05)
 
 
-@pytest.mark.sample(every=7)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "settings", "name"),
     [
@@ -155,7 +155,7 @@ def test_failure_without_a_backlog_is_found(
     assert check(tmp_path, text, settings)[name].status == "fail"
 
 
-@pytest.mark.sample(every=7)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "settings"),
     [

@@ -97,6 +97,7 @@ def test_only_replica_waits_for_the_election_and_then_for_the_heartbeat_timeout(
     assert event.phases[1].end_s == pytest.approx(event.node_down_s.value, abs=0.1)
 
 
+@pytest.mark.slow
 def test_clients_of_a_second_replica_wait_for_gossip_and_not_for_the_pull() -> None:
     event = measure({"services.app.replicas": 2, SIZE: "750MB"})
 
@@ -145,6 +146,7 @@ def test_cached_address_prolongs_the_outage_as_reconnection() -> None:
     )
 
 
+@pytest.mark.slow
 def test_election_in_an_update_counts_from_the_loss_of_the_primary() -> None:
     update = {"operations": "[{at: 2s, update: {db1: {force: true}}}]", "duration": "30s"}
 
@@ -198,12 +200,14 @@ def test_requests_that_hang_for_minutes_count_however_long_the_run_is() -> None:
         assert event.longest_phase.setting == "outside.load_balancer.healthcheck"
 
 
+@pytest.mark.slow
 def test_slow_response_within_the_timeout_is_served() -> None:
     event = measure(LOST_ENTRY_NODE | {"duration": "200s", "load.users.timeout": "150s"})
 
     assert event.failed_requests == 0
 
 
+@pytest.mark.slow
 def test_detection_is_not_put_down_to_a_load_balancer_that_lost_few_requests() -> None:
     """The lost node has half of the tasks, but is only one of 21 entry nodes."""
     changes = {"outside": None, "nodes.worker.count": 20, "services.app.replicas": 2}

@@ -73,7 +73,7 @@ def make_loaded_crash_run(outcomes: list[int]) -> RunRecord:
     return replace(make_crash_run(RECOVERED), duration_ps=duration_ps, workloads={"users": users})
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("outcomes", "threshold", "cause", "failing_runs"),
     [
@@ -102,6 +102,7 @@ def test_threshold_is_inconclusive_if_the_run_ended_before_its_limit() -> None:
     assert verdict.reason.params == {"event": "crash worker-4", "observed_s": 6, "needed_s": 11}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("outcomes", "threshold"),
     [
@@ -116,12 +117,14 @@ def test_threshold_passes_if_enough_runs_reach_the_milestone(
     assert make_crash_result(outcomes, threshold).status == "pass"
 
 
+@pytest.mark.slow
 def test_cause_shared_by_all_runs_is_reported_unchanged() -> None:
     (failover,) = make_crash_result([PINNED, PINNED]).failovers
 
     assert (failover.outcome, failover.outcome_cause) == ("not_recovered", NO_NODE)
 
 
+@pytest.mark.slow
 def test_recovery_without_failures_has_no_cause() -> None:
     (failover,) = make_crash_result([RECOVERED, RECOVERED]).failovers
 
@@ -132,6 +135,7 @@ def test_recovery_without_failures_has_no_cause() -> None:
     )
 
 
+@pytest.mark.slow
 def test_most_frequent_cause_is_reported_with_the_counts_of_the_others() -> None:
     (failover,) = make_crash_result([LEADERLESS, PINNED, RECOVERED, PINNED]).failovers
 
@@ -158,6 +162,7 @@ def test_hung_requests_count_as_failed_but_do_not_prevent_recovery() -> None:
     assert measure_client_impact(record, 0).outcome.state == "recovered"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("requests", "state"), [(3000, "degraded"), (9000, "not_recovered")])
 def test_requests_that_are_still_waiting_prevent_recovery(requests: int, state: str) -> None:
     record = make_loaded_crash_run([IN_FLIGHT * (n >= 400) for n in range(requests)])

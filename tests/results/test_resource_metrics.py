@@ -32,6 +32,7 @@ load:
 """
 
 
+@pytest.mark.slow
 def test_bottleneck_is_all_cpus_of_a_node_although_one_cpu_is_busier() -> None:
     result = make_result()
 
@@ -42,6 +43,7 @@ def test_bottleneck_is_all_cpus_of_a_node_although_one_cpu_is_busier() -> None:
     assert result.node_metrics["worker-1"].cpu == result.bottleneck.utilization
 
 
+@pytest.mark.slow
 def test_headroom_and_its_interval_follow_from_the_utilization() -> None:
     bottleneck = make_result().bottleneck
 
@@ -50,6 +52,7 @@ def test_headroom_and_its_interval_follow_from_the_utilization() -> None:
     assert bottleneck.headroom.high == pytest.approx(1 / bottleneck.utilization.low - 1)
 
 
+@pytest.mark.slow
 def test_bottleneck_points_to_the_scenario_line_that_sizes_it() -> None:
     assert make_result().bottleneck.line == 7
 
@@ -62,6 +65,7 @@ def test_idle_resources_are_no_bottleneck() -> None:
     assert result.bottleneck.resource is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("runs", [1, 2])
 def test_runs_without_resources_give_an_empty_table(runs: int) -> None:
     result = make_result_from([replace(make_run_record(), resources={})] * runs)
@@ -81,6 +85,7 @@ def test_resource_that_exists_in_one_run_counts_as_idle_in_the_other() -> None:
     assert resource.utilization.value == pytest.approx(0.2)
 
 
+@pytest.mark.slow
 def test_nodes_have_task_counts_nic_utilization_and_the_highest_conntrack_peak() -> None:
     nodes = make_result().node_metrics
 
@@ -91,6 +96,7 @@ def test_nodes_have_task_counts_nic_utilization_and_the_highest_conntrack_peak()
     assert nodes["worker-1"].nic_rx.value == pytest.approx(0.05)
 
 
+@pytest.mark.slow
 def test_resource_has_waits_utilization_and_the_drops_of_all_runs() -> None:
     pool = make_result().resource_metrics["web.1/workers"]
 
@@ -100,6 +106,7 @@ def test_resource_has_waits_utilization_and_the_drops_of_all_runs() -> None:
     assert pool.drops == 6
 
 
+@pytest.mark.slow
 def test_resources_with_too_few_waits_share_one_null_reason() -> None:
     records = [make_run_record(run) for run in range(3)]
     for record in records:

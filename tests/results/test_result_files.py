@@ -67,6 +67,7 @@ def test_every_field_of_the_result_models_is_described_in_the_schema() -> None:
     assert undescribed == []
 
 
+@pytest.mark.slow
 def test_result_has_the_documented_keys() -> None:
     document = make_result().to_dict()
 
@@ -90,6 +91,7 @@ def test_save_creates_the_directory_and_returns_all_its_files(tmp_path: Path) ->
     assert sorted(os.listdir(directory)) == sorted(names)
 
 
+@pytest.mark.slow
 def test_to_dict_equals_the_saved_json_and_has_message_texts(saved: Path) -> None:
     document = json.loads((saved / "result.json").read_text(encoding="utf-8"))
 
@@ -113,6 +115,7 @@ def test_files_of_equal_runs_differ_only_in_wall_time(saved: Path) -> None:
         assert again == (saved / name).read_bytes(), name
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["", "result.json"])
 def test_loaded_result_equals_the_saved_one(saved: Path, name: str) -> None:
     original = make_result(*THRESHOLDS)
@@ -124,6 +127,7 @@ def test_loaded_result_equals_the_saved_one(saved: Path, name: str) -> None:
     pd.testing.assert_frame_equal(loaded.timeseries, original.timeseries, rtol=1e-8, atol=0)
 
 
+@pytest.mark.slow
 def test_result_loaded_without_csv_files_has_the_resources_of_the_json(tmp_path: Path) -> None:
     (tmp_path / "result.json").write_text(make_result().to_json(), encoding="utf-8")
 
@@ -190,6 +194,7 @@ def test_other_schema_version_is_refused_with_both_versions(tmp_path: Path) -> N
         load_result(tmp_path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("path", "value"),
     [
@@ -245,6 +250,7 @@ def test_control_characters_in_a_loaded_result_are_escaped(tmp_path: Path) -> No
     assert load_result(tmp_path).name == r"a\x1b[31mb\x07\x9b"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("key", "value"), [("schema", "\x1b[31m"), ("workloads", {"a\x1b[2J": 1})])
 def test_control_characters_in_an_error_message_are_escaped(
     tmp_path: Path, key: str, value: object

@@ -49,6 +49,7 @@ def make_command(**fields: Any) -> RunCommand:
     return RunCommand(**defaults | fields)
 
 
+@pytest.mark.slow
 def test_manifest_adds_up_the_runs() -> None:
     manifest = make_result().manifest
     single = build_result(make_metrics(make_busy_run()), [], "fast", 0).manifest
@@ -63,6 +64,7 @@ def test_manifest_adds_up_the_runs() -> None:
     assert (manifest.confidence_level, manifest.interrupted) == (0.95, False)
 
 
+@pytest.mark.slow
 def test_bottleneck_points_to_the_key_that_sizes_it() -> None:
     nodes = "\n  node:\n    role: manager\n    cores: 2\n    nic: {rate: 1Gbit}"
     services = "\n  web:\n    ports: ['80:80']\n    work: {workers: 2}"

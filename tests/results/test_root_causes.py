@@ -124,6 +124,7 @@ def test_endless_fault_that_fails_most_requests_is_no_recovery(errors: str, outc
     assert event.outcome == outcome
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("replicas", "result", "delay_s"),
     [(1, Outcome.DELAYS_REQUESTS, 6.3), (2, Outcome.NO_IMPACT, 0)],
@@ -149,6 +150,7 @@ def test_outage_that_retries_hide_is_a_delay(
     assert impact.select("workload")[0].delay_s == pytest.approx(delay_s, abs=0.1)
 
 
+@pytest.mark.slow
 def test_requests_in_their_backoff_are_not_a_backlog() -> None:
     overrides = {
         "faults": "[{at: 2s, degrade_task: db.1, errors: 100%, for: 5s}]",

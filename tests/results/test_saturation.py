@@ -42,6 +42,7 @@ def test_busiest_link_must_be_clearly_below_saturation(
     assert check.status == status
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("rps", "statuses"), [(95, []), (105, ["fail"])])
 def test_demand_above_the_capacity_fails_whatever_the_runs_show(
     rps: int, statuses: list[str]

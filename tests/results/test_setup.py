@@ -62,6 +62,7 @@ def test_only_jobs_with_background_threads_are_listed_as_cpu_bound() -> None:
     assert jobs.params["services"] == ("batch",)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "engine", "code", "is_listed"),
     [

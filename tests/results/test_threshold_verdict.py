@@ -83,6 +83,7 @@ def test_no_additional_runs_are_suggested_without_an_interval() -> None:
     assert estimate_additional_runs(Estimate(10.0), 10.5, 1) is None
 
 
+@pytest.mark.slow
 def test_suggested_runs_decide_most_inconclusive_thresholds() -> None:
     rng = np.random.default_rng(4)
     is_decided = []

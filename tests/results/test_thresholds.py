@@ -60,10 +60,12 @@ def test_each_kind_of_metric_gets_a_status_and_a_unit(
     assert (verdict.text, verdict.status, verdict.unit) == (threshold, status, unit)
 
 
+@pytest.mark.slow
 def test_result_fails_if_any_threshold_fails() -> None:
     assert make_result("users.errors < 1%", "users.errors > 1%").status == "fail"
 
 
+@pytest.mark.slow
 def test_result_without_thresholds_passes() -> None:
     assert make_result().status == "pass"
 
@@ -80,12 +82,14 @@ def test_outage_is_a_quantile_across_runs() -> None:
     assert (p95.status, worst.status) == ("inconclusive", "fail")
 
 
+@pytest.mark.slow
 def test_outage_of_a_single_run_is_inconclusive() -> None:
     (verdict,) = make_result("users.outage < 10s", replications=1).thresholds
 
     assert (verdict.value, verdict.status) == (0.0, "inconclusive")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("threshold", "status", "worst_match"),
     [
@@ -101,6 +105,7 @@ def test_pattern_reports_the_worst_match(threshold: str, status: str, worst_matc
     assert (verdict.status, verdict.worst_match) == (status, worst_match)
 
 
+@pytest.mark.slow
 def test_limit_inside_the_interval_suggests_more_runs() -> None:
     (verdict,) = make_result("nodes.worker-1.cpu < 50%").thresholds
 
@@ -108,6 +113,7 @@ def test_limit_inside_the_interval_suggests_more_runs() -> None:
     assert verdict.more_runs > 0
 
 
+@pytest.mark.slow
 def test_verdicts_have_the_line_and_column_of_their_threshold() -> None:
     verdicts = make_result("users.errors < 1%", "users.outage < 5s").thresholds
 
@@ -125,6 +131,7 @@ def test_unknown_resource_is_a_scenario_error_with_a_suggestion() -> None:
     assert "worker-1/eth0.tx" in problem.help
 
 
+@pytest.mark.slow
 def test_relative_threshold_reports_the_change_as_a_fraction() -> None:
     verdict = evaluate_against("users.latency.p99 < baseline + 5%", make_baseline(1.02))
 
@@ -132,7 +139,7 @@ def test_relative_threshold_reports_the_change_as_a_fraction() -> None:
     assert (verdict.status, verdict.limit, verdict.unit) == ("pass", 0.05, "share")
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("threshold", "slowdown", "status"),
     [
@@ -154,6 +161,7 @@ def test_errors_fail_against_a_baseline_without_errors() -> None:
     assert (verdict.status, verdict.worst_match) == ("fail", "users.errors")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("threshold", ["baseline: +5%", "users.latency.p99 < baseline + 5%"])
 def test_relative_threshold_without_a_baseline_is_inconclusive(threshold: str) -> None:
     (verdict,) = make_result(threshold).thresholds
@@ -161,6 +169,7 @@ def test_relative_threshold_without_a_baseline_is_inconclusive(threshold: str) -
     assert (verdict.status, verdict.reason.code) == ("inconclusive", "threshold_reason.no_baseline")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("threshold", "code"),
     [("baseline: +5%", "no_common_metric"), ("users.errors <= baseline", "no_samples")],

@@ -48,6 +48,7 @@ def test_initial_transient_gives_a_warning_with_a_longer_warmup(runs: int) -> No
     assert warning.params["suggested_s"] == pytest.approx(5 + warning.params["transient_s"])
 
 
+@pytest.mark.slow
 def test_steady_latency_gives_no_warning() -> None:
     assert make_result_from(make_runs(3, extra_ms=0)).warnings == []
 
@@ -66,6 +67,7 @@ def test_latency_change_after_the_first_fault_is_not_a_transient() -> None:
     assert measure_latency_settling_time_ps([run], until_ps=4 * S) == 0
 
 
+@pytest.mark.slow
 def test_warnings_of_several_runs_that_differ_only_in_a_count_are_reported_once() -> None:
     resets = [message("run_warning.ipvs_backend_removed", packets=count) for count in (3, 5)]
     records = [replace(make_run_record(run), warnings=[resets[run]]) for run in range(2)]

@@ -70,6 +70,7 @@ def test_short_runs_keep_the_warmup_that_it_needs(monkeypatch: pytest.MonkeyPatc
     assert choose_first_period(scenario, 1e8).warmup_ps == 6 * SECOND_PS
 
 
+@pytest.mark.slow
 def test_its_default_check_decides_the_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
     scenario = loads(SCENARIO, overrides={"duration": "1s", "load.users.rate": "100/s"})
     add_backups(monkeypatch)

@@ -18,6 +18,7 @@ def get_latencies_s(replication: int) -> np.ndarray:
     return np.sort(log.finish_ps - log.start_ps) / S
 
 
+@pytest.mark.slow
 def test_counts_are_summed_and_rates_averaged_over_runs() -> None:
     users = make_result(errors=30).workload_metrics["users"]
 
@@ -29,6 +30,7 @@ def test_counts_are_summed_and_rates_averaged_over_runs() -> None:
     assert users.error_rate.value == pytest.approx(0.03)
 
 
+@pytest.mark.slow
 def test_p99_is_within_one_percent_of_the_exact_value() -> None:
     exact_s = np.sort(np.concatenate([get_latencies_s(run) for run in range(3)]))[2969]
 
@@ -37,6 +39,7 @@ def test_p99_is_within_one_percent_of_the_exact_value() -> None:
     assert p99.value == pytest.approx(exact_s, rel=0.01)
 
 
+@pytest.mark.slow
 def test_mean_latency_has_a_t_interval_across_runs() -> None:
     expected = estimate_mean(get_latencies_s(run).mean() for run in range(3))
 
@@ -45,6 +48,7 @@ def test_mean_latency_has_a_t_interval_across_runs() -> None:
     assert astuple(mean)[:3] == pytest.approx(astuple(expected)[:3], rel=1e-9)
 
 
+@pytest.mark.slow
 def test_single_run_has_intervals_only_where_it_has_enough_requests() -> None:
     latency_s = make_result(replications=1).workload_metrics["users"].latency_s
 
@@ -54,6 +58,7 @@ def test_single_run_has_intervals_only_where_it_has_enough_requests() -> None:
     assert latency_s["max"].low is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("runs", [1, 5])
 def test_p999_of_200_requests_is_null_with_a_reason(runs: int) -> None:
     result = make_result_from([make_run_record(run, count=200) for run in range(runs)])
@@ -68,6 +73,7 @@ def test_p999_of_200_requests_is_null_with_a_reason(runs: int) -> None:
     assert result.samples["workloads.users.latency_s.p999"] == [None] * runs
 
 
+@pytest.mark.slow
 def test_unknown_percentile_has_no_attribution() -> None:
     result = make_result_from([make_run_record(run, count=99) for run in range(3)])
 
@@ -77,6 +83,7 @@ def test_unknown_percentile_has_no_attribution() -> None:
     assert users.attribution["p50"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("metric", "code"),
     [("latency_s.p99", "estimate.few_independent"), ("outage_s", "estimate.single_run")],
@@ -88,6 +95,7 @@ def test_missing_interval_of_a_single_run_has_a_reason(metric: str, code: str) -
     assert explanation.params["reason"].code == code
 
 
+@pytest.mark.slow
 def test_result_with_enough_data_has_no_null_reasons() -> None:
     result = make_result_from([make_run_record(run, count=2000) for run in range(3)])
 

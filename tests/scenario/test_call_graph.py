@@ -35,6 +35,7 @@ load:
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("target", "endpoint"),
     [

@@ -13,6 +13,7 @@ from tests.scenario.helpers import (
 TEXT = "netsim: 1\nnodes: {m: {role: manager, %s}}\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", load_machine_catalog())
 def test_every_instance_type_loads_with_its_properties(name: str) -> None:
     group = loads(TEXT % f"machine: {name}").nodes["m"]

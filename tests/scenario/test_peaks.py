@@ -23,6 +23,7 @@ def describe(*profiles: str) -> str:
     return swarm + f"load: {{{', '.join(load)}}}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("profiles", "peaks"),
     [

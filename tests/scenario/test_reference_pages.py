@@ -11,6 +11,8 @@ from netsim.network.build import build_model
 from tests.helpers import REPO_ROOT
 from tools import docs_machines, docs_scenario, docs_software, scenario_schema
 
+pytestmark = pytest.mark.slow
+
 GENERATORS = {"scenario": docs_scenario, "software": docs_software, "machines": docs_machines}
 EXAMPLES = [
     example
@@ -19,7 +21,6 @@ EXAMPLES = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", GENERATORS)
 def test_page_matches_its_generator(name: str) -> None:
     page = (REPO_ROOT / "docs" / f"{name}.md").read_text(encoding="utf-8")
@@ -34,6 +35,5 @@ def test_example_builds(example: str) -> None:
     build_model(scenario)
 
 
-@pytest.mark.slow
 def test_every_model_has_table() -> None:
     assert set(scenario_schema.build_schema()["definitions"]) <= set(docs_scenario.HEADING_BY_MODEL)

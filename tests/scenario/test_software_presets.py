@@ -83,6 +83,7 @@ def test_image_reference_selects_preset(image: str, preset: str) -> None:
     assert identify_program(image).name == preset
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", [name for name in list_presets() if "." in "".join(merge_program_files(name))]
 )

@@ -36,6 +36,7 @@ def write_sweep(folder: Path, settings: str) -> Path:
     return folder / "sweep.yaml"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "overrides"),
     [

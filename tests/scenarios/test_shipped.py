@@ -121,6 +121,7 @@ def test_every_packet_and_request_is_accounted_for(name: str) -> None:
         )  # Every request ends once arrivals stop.
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "limit"), EXCEEDED_LIMIT_BY_SCENARIO.items())
 def test_scenario_that_demonstrates_a_limit_is_refused(name: str, limit: str) -> None:
     assert list_exceeded_limits(load_shipped(name)) == {limit}
@@ -128,6 +129,7 @@ def test_scenario_that_demonstrates_a_limit_is_refused(name: str, limit: str) ->
         build_model(load_shipped(name))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", EXCEEDED_LIMIT_BY_SCENARIO)
 def test_fix_in_the_comment_of_a_refused_scenario_works(name: str) -> None:
     settings = re.findall(r"--set ([\w.-]+)=([^\s`]+)", TEXT_BY_NAME[name])

@@ -211,6 +211,7 @@ def test_advice_names_the_cause_and_a_fix_that_works(settings: dict[str, Any], k
     assert run(PROXY, settings | fix).workload_metrics["users"].failed == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("traffic", "is_marked_down", "keeps_backend"),
     [("control", True, True), ("gossip", False, False), ("vxlan", False, True)],

@@ -77,6 +77,7 @@ def test_containers_with_a_count_send_and_fail_one_by_one(source: str, *, fails:
     assert (len(outcomes), outcomes.any()) == (199, False)
 
 
+@pytest.mark.slow
 def test_range_publishes_each_of_its_ports() -> None:
     ports = build_model(loads(HOSTS)).ports
 

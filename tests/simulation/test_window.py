@@ -13,6 +13,8 @@ from netsim.results.schema.place import Place
 from netsim.simulation.dataplane.measurement.window import Window
 from netsim.simulation.run import SimulationRun, simulate
 
+pytestmark = pytest.mark.slow
+
 SCENARIO = """
 netsim: 1
 duration: 60s

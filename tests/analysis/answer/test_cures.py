@@ -64,7 +64,7 @@ def test_node_that_returns_stays_empty() -> None:
     assert placement.services_on_one_node == {"web": "worker-1"}
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "events",
     [

@@ -35,12 +35,7 @@ def decide(scenario: Scenario) -> ResultData:
     return netsim.run(scenario, effort="verdict")
 
 
-@pytest.mark.sample(
-    "split-loads1-rates1",
-    "split-loads3-rates3",
-    "side-service-loads4-rates4",
-    "side-service-loads5-rates5",
-)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "loads", "rates"),
     [

@@ -40,6 +40,7 @@ def append(file: Path, text: str) -> None:
     file.write_text(file.read_text() + text)
 
 
+@pytest.mark.slow
 def test_max_load_limits_and_curve_of_a_swarm_with_room(ideal_shop: Path) -> None:
     result = answer(ideal_shop, load=2)
 

@@ -41,6 +41,7 @@ def change_manifest(original: ResultData, **fields: object) -> ResultData:
     return original.model_copy(update={"manifest": original.manifest.model_copy(update=fields)})
 
 
+@pytest.mark.slow
 def test_identical_results_have_no_changes(baseline: ResultData) -> None:
     comparison = compare_results(baseline, baseline)
 

@@ -32,6 +32,7 @@ thresholds: [users.latency.p99 < 1s]
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new"),
     [("db", "store"), ("web", "shop"), ("users", "visitors"), ("data", "disks"), ("back", "lan")],

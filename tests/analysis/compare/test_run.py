@@ -142,6 +142,7 @@ def test_shared_option_applies_to_each_side_that_has_the_service(
     assert scaled == expected
 
 
+@pytest.mark.slow
 def test_shared_option_for_a_service_of_neither_side_is_an_error(tmp_path: Path) -> None:
     file = write_services(tmp_path / "a.yml", "web")
 

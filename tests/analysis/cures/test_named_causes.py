@@ -10,6 +10,8 @@ from netsim.results.schema.summary import Summary
 from tests.analysis.cures.remedies import list_client_changes
 from tests.analysis.experiments import decide
 
+pytestmark = pytest.mark.slow
+
 ONE_NODE = """netsim: 1
 runs: 2
 nodes: {box: {role: manager, cores: %d}}
@@ -213,7 +215,6 @@ def test_capacity_for_users_with_a_fixed_think_time_is_that_of_the_cpus() -> Non
     assert 50 < factor.value < 20_000 / 300
 
 
-@pytest.mark.slow
 def test_users_with_a_fixed_think_time_start_spread_over_it() -> None:
     scenario = loads(MANY_USERS, overrides={"warmup": "0s", "duration": "1s", "runs": 1})
 

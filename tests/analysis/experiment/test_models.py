@@ -18,6 +18,8 @@ from netsim.scenario.overrides import Overrides
 from netsim.simulation.runner.models import ModelCache
 from tests.analysis.experiments import decide
 
+pytestmark = pytest.mark.slow
+
 SCENARIO = """netsim: 1
 duration: 1s
 warmup: 0s
@@ -69,7 +71,6 @@ def test_demand_does_not_depend_on_the_models_that_share_its_routes() -> None:
         assert compute_demand(models.get(scenario)) == compute_demand(build_model(scenario))
 
 
-@pytest.mark.slow
 def test_pickled_record_is_small_and_keeps_its_latencies() -> None:
     record = simulate_last({})
 
@@ -80,7 +81,6 @@ def test_pickled_record_is_small_and_keeps_its_latencies() -> None:
     assert np.array_equal(pickle.loads(data).components_ps, record.components_ps)
 
 
-@pytest.mark.slow
 def test_sessions_can_be_the_main_users_of_a_conntrack_table() -> None:
     sessions = "{from: outside, to: 'web:80', sessions: 200}"
     overrides = Overrides(set={"load.users.connection": "{pool: 1}"}, add={"load.b": sessions})

@@ -88,6 +88,7 @@ def test_pinned_service_is_lost_with_its_node_and_its_zone() -> None:
         assert each.is_ongoing
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("rate", "outcome"), [(30, "recovered"), (36, "degraded")])
 def test_smallest_zone_gets_half_of_the_load_when_another_is_lost(rate: int, outcome: str) -> None:
     zone = predict({"load.users.rate": f"{rate}/s"})["zone=b"]

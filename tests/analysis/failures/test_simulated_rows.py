@@ -159,6 +159,7 @@ def test_drain_leaves_out_a_service_without_tasks() -> None:
     assert drain.description.services == ("web",)
 
 
+@pytest.mark.slow
 def test_part_of_a_drain_has_three_of_many_equal_nodes() -> None:
     values = {"nodes.manager.count": "1", "nodes.worker.count": "12", "services.web.replicas": "12"}
     matrix = screen(values | {"services.db.mode": "global"})

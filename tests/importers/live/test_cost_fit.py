@@ -63,6 +63,7 @@ def fit(*recordings: SwarmRecording, image: str = "own/app") -> CpuCost:
     return fit_cpu_cost(levels, 1, identify_program(image))
 
 
+@pytest.mark.slow
 def test_second_load_finds_the_cost_at_saturation_and_narrows_the_range() -> None:
     light, heavy = (record([rps] * 10, 0.0008, wakeup_s=0.002) for rps in (20, 400))
 

@@ -67,6 +67,7 @@ def test_time_between_two_logs_is_not_idle_time(tmp_path: Path) -> None:
     assert traffic.compute_rates().mean_rps == pytest.approx(10, rel=0.05)
 
 
+@pytest.mark.slow
 def test_log_and_load_test_are_not_added_up() -> None:
     with pytest.raises(LogReadError, match="one kind"):
         read_traffic([FILES / "edge-1.log.gz", FILES.parent / "requests" / "k6-points.json"])
@@ -77,6 +78,7 @@ def test_all_unreadable_files_are_named() -> None:
         read_traffic([FILES / "a.log", FILES / "b.log"])
 
 
+@pytest.mark.slow
 def test_rejected_requests_are_load_but_have_no_latency_or_size() -> None:
     traffic = read_traffic(FILES / "rate-limited.log.gz")
 

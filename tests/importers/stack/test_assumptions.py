@@ -110,6 +110,7 @@ def test_assumed_cluster_runs_every_task(services: list[str], tmp_path: Path) ->
     }
 
 
+@pytest.mark.slow
 def test_stack_without_ports_is_behind_a_proxy_that_skips_workers(tmp_path: Path) -> None:
     client = "{image: example/web, environment: {POSTGRES_HOST: db}}"
     stack = write_stack(tmp_path, f"web: {client}", f"worker: {client}", "db: {image: postgres:15}")

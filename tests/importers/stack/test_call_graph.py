@@ -69,6 +69,7 @@ HOST_VARIABLES = "PGHOST PGHOSTADDR MYSQLHOST REDISHOST DBHOST APP_DBHOSTNAME db
 OTHER_VARIABLES = "PGDATABASE PGUSER PGSERVICE RABBITMQ_VHOST GHOST LOCALHOST DBHOSTING"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("key", [*HOST_VARIABLES.split(), *OTHER_VARIABLES.split()])
 def test_host_variable_needs_no_separator(tmp_path: Path, key: str) -> None:
     path = tmp_path / "stack.yml"

@@ -70,6 +70,7 @@ def test_reason_for_a_pinned_service_knows_its_data(
     assert reason.params["storage"] == storage
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("given", "assumed"), [("count", "cores"), ("cores", "count")])
 def test_count_and_size_of_nodes_are_separate_assumptions(
     given: str, assumed: str, tmp_path: Path
@@ -79,7 +80,7 @@ def test_count_and_size_of_nodes_are_separate_assumptions(
     assert [each.path[2] for each in scenario.assumptions if each.subject == "node"] == [assumed]
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("image", "is_guessed"),
     [("mongo", False), ("rabbitmq", True), ("confluentinc/cp-zookeeper", True)],

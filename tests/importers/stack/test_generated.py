@@ -26,7 +26,7 @@ BACKEND = {"backend": "web", "backend_port": 8000}
 PRESETS_WITH_OPTIONS = [name for name, file in load_program_files().items() if "options" in file]
 
 
-@pytest.mark.sample(every=6)
+@pytest.mark.slow
 @pytest.mark.parametrize("preset", PRESETS_WITH_OPTIONS)
 def test_each_spelling_of_each_option_reaches_a_valid_scenario(preset: str, tmp_path: Path) -> None:
     rng = random.Random(0)
@@ -51,6 +51,7 @@ def test_each_spelling_of_each_option_reaches_a_valid_scenario(preset: str, tmp_
     assert {key: str(value).lower() for key, value in found.items()} == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("preset", PRESETS_WITH_OPTIONS)
 def test_option_accepts_the_value_that_it_extracts(preset: str) -> None:
     """A scenario holds the extracted value, and validation parses that again."""
@@ -90,6 +91,7 @@ def test_2000_seeds_combine_each_proxy_with_each_server() -> None:
     assert pairs == {(proxy, server) for proxy in proxies for server in servers}
 
 
+@pytest.mark.slow
 def test_seed_decides_the_stack() -> None:
     assert generate_stack(1) == generate_stack(1) != generate_stack(2)
 

@@ -45,6 +45,7 @@ def write(folder: Path, **services: object) -> Path:
     return file
 
 
+@pytest.mark.slow
 def test_lost_data_comes_before_every_outage() -> None:
     findings = list(check(CASES / "moved-database.yml").values())
 
@@ -64,6 +65,7 @@ def test_label_of_one_replica_means_one_node() -> None:
     assert [labels.count(value) for value in ("m1", "m2", "m3")] == [1, 1, 1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("case", "worker"), [("one-copy", "closing-worker"), ("idle-worker", "jobs")]
 )
@@ -152,6 +154,7 @@ def test_known_nodes_decide_whether_an_update_finishes(
     assert check(file, nodes=nodes).keys() & {"update-needs-node", "update-stuck"} == expected
 
 
+@pytest.mark.slow
 def test_cpu_limit_is_not_compared_with_assumed_nodes(tmp_path: Path) -> None:
     file = write(tmp_path, web=WEB | {"deploy": {"resources": {"limits": {"cpus": "8"}}}})
 
@@ -159,6 +162,7 @@ def test_cpu_limit_is_not_compared_with_assumed_nodes(tmp_path: Path) -> None:
     assert "cpu.limit" in check(file, nodes="3x4")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "unknowns", "missing"),
     [

@@ -115,7 +115,7 @@ def test_concurrency_follows_command_and_environment(
     assert (work.workers, work.threads) == (workers, threads)
 
 
-@pytest.mark.sample(every=5)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "connections"),
     [

@@ -134,6 +134,7 @@ def test_tasks_are_replaced_after_three_heartbeats_if_a_quorum_is_left() -> None
     assert not find(text % "{crash: m-1}", "single-point.addresses")
 
 
+@pytest.mark.slow
 def test_subnet_needs_spare_addresses_for_the_tasks_of_its_fullest_node() -> None:
     text = SMALL % (THREE, "replicas: %d")
 

@@ -78,6 +78,7 @@ def test_snat_ports_are_divided_among_entry_nodes_and_tasks() -> None:
     assert usage(limit) == (400 * 120 / 2 / 4, 64_512, "ok")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rate", "status"), [(400, "ok"), (430, "ok"), (431, "near"), (537, "near"), (538, "risk")]
 )
@@ -96,6 +97,7 @@ def test_closed_connections_cannot_use_up_snat_ports_since_linux_6_5() -> None:
     assert not find_limits(SCENARIO.replace("6.1.195", "6.5"), "snat-ports")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("memory", "rate", "statuses"),
     [("8GiB", 230, ["ok"]), ("8GiB", 240, ["near"]), ("8GiB", 600, ["risk"]), ("4GiB", 600, [])],
@@ -110,6 +112,7 @@ def test_client_port_limit_depends_on_rate_and_memory(
     assert [limit.status for limit in limits if limit.where == "box -> api"] == statuses
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("where", "used"),
     [

@@ -46,6 +46,7 @@ def test_entry_nodes_share_the_connections_of_the_mesh() -> None:
     assert used(MESH % (4, "rate: 10/s, connection: {pool: 60, requests: 4}"), "conntrack") == [180]
 
 
+@pytest.mark.slow
 def test_fullest_namespace_is_the_one_that_most_connections_pass() -> None:
     assert find_fullest(MESH % (1, "rate: 10/s")) == ("web.1", "", 1200)
     assert find_fullest(INSIDE % (1, 2, "to: tasks.db, rate: 10/s")) == ("web.1", "", 1200)

@@ -22,6 +22,7 @@ def test_bridge_has_1023_ports(count: int, status: str) -> None:
     assert usage(find_limit(text, "bridge-ports", "local on m-1")) == (count, 1023, status)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("ports", "used", "status"), [("", 1023, "near"), ("'80:80'", 1024, "exceeded")]
 )
@@ -42,6 +43,7 @@ def test_neighbor_table_holds_all_endpoints_on_other_nodes() -> None:
     assert find_limit(SHOP % 1, "neighbors", "shop").used == 10 + 8 - 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("network", "nic_mtus", "expected"),
     [

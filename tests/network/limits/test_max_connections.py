@@ -75,7 +75,7 @@ load:
 CALL, RATE = "services.web.calls[0]", "load.users.rate"
 
 
-@pytest.mark.sample(every=5)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("overrides", "held"),
     [

@@ -35,6 +35,7 @@ def test_clients_that_close_first_also_take_odd_ports() -> None:
     assert find_max_load_factor({client: 3}, 2000) < math.inf
 
 
+@pytest.mark.slow
 def test_traefik_before_four_synchronous_servers_is_within_the_limits(tmp_path: Path) -> None:
     label = "traefik.http.services.web.loadbalancer.server.port=8000"
     file = write_services(

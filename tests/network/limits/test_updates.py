@@ -23,7 +23,7 @@ HOST_PORT = "ports: [{published: 80, target: 80, mode: host}]"
 ON_TWO_NODES = "constraints: [node.labels.ssd == a]"
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "order", "is_stuck"),
     [

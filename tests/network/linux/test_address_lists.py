@@ -1,5 +1,6 @@
 """Compares the DNS answers of an address list with those of a dictionary of weights."""
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -7,6 +8,8 @@ from netsim.network.linux.conntrack import layout, names
 from netsim.network.linux.conntrack.address_lists import LISTED, pack_entry
 from netsim.network.linux.conntrack.destinations import change_destination
 from netsim.network.linux.conntrack.table import FlowTable
+
+pytestmark = pytest.mark.slow
 
 ADD = layout.CHANGE_ADD_DESTINATION
 REMOVE = layout.CHANGE_REMOVE_DESTINATION

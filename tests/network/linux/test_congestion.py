@@ -152,6 +152,7 @@ def test_cubic_window_follows_rfc_9438_curve(packets: int) -> None:
         assert low * 0.99 - 1 <= cwnd <= high * 1.02 + 2, (i, cwnd, low, high)
 
 
+@pytest.mark.slow
 def test_cubic_is_not_slower_than_reno_over_short_paths() -> None:
     """At short RTTs, CUBIC grows like AIMD(0.53, 0.7), which matches Reno (RFC 9438, 4.3)."""
     sender = make_sender_after_loss("cubic", 100, MILLISECOND_PS)

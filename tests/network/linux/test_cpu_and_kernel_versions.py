@@ -86,6 +86,7 @@ def test_cpu_model_scales_stock_profile_but_not_measured_profile() -> None:
         assert model.nodes["node-1"].profile.speed == speed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("release", "version"),
     [

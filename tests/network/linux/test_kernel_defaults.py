@@ -61,6 +61,7 @@ def run_workload(
     return netsim.run(scenario, effort="verdict", engine=engine).workload_metrics["one"]  # type: ignore[arg-type]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kernel", "memory", "name", "expected"),
     [

@@ -30,6 +30,7 @@ def scale(keys: str, before: Sequence[int], added: int, seed: int) -> list[int]:
     return [counts[name] for name in model.nodes]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("keys", "before", "added", "after"),
     [

@@ -48,7 +48,7 @@ def test_oversize_packets_are_lost_if_the_scenario_tolerates_them() -> None:
     assert users.failed > 0
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.slow
 @pytest.mark.parametrize(("mtu", "setting"), [(1450, "mtu: 1400"), (1500, ""), (9000, "")])
 def test_no_request_fails_if_overlay_packets_fit(mtu: int, setting: str) -> None:
     scenario = loads(SCENARIO.format(mtu=mtu, network=setting, ingress=setting))

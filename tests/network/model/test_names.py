@@ -25,6 +25,7 @@ def model(tmp_path: Path) -> Model:
     return build_model(load_scenario_text(SCENARIO, tmp_path))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("resource", "expected"),
     [

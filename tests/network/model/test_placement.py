@@ -35,6 +35,7 @@ def pick_next(picks: Iterator[int], tied: Sequence[int]) -> int:
     return next(picks) % len(tied)
 
 
+@pytest.mark.slow
 def test_order_of_services_does_not_change_the_placement() -> None:
     placements = [
         model_of(THREE_NODES + "".join(order)).placement

@@ -12,8 +12,9 @@ from tests.analysis.sample_results import make_plan, make_sweep, make_verificati
 from tests.report.html.parsed_page import ParsedPage
 from tests.report.html.sample_pages import ANALYSIS_PAGES
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 @pytest.mark.parametrize("command", ANALYSIS_PAGES)
 def test_wording_matches_snapshot(command: str, snapshot: SnapshotAssertion) -> None:
     page = ParsedPage(ANALYSIS_PAGES[command]())
@@ -32,7 +33,6 @@ def test_plan_chart_shows_every_point_with_the_limit_and_the_answer() -> None:
     assert answer_line.x0 == plan.summary.value
 
 
-@pytest.mark.slow
 def test_sweep_table_and_csv_have_a_row_for_each_point() -> None:
     page = ParsedPage(ANALYSIS_PAGES["sweep"]())
 
@@ -40,7 +40,6 @@ def test_sweep_table_and_csv_have_a_row_for_each_point() -> None:
     assert len(page.csv_downloads["points.csv"]) == 1 + len(make_sweep().points)
 
 
-@pytest.mark.slow
 def test_sweep_comparison_has_a_bar_for_each_point_and_metric() -> None:
     page = ParsedPage(ANALYSIS_PAGES["sweep"]())
 
@@ -48,7 +47,6 @@ def test_sweep_comparison_has_a_bar_for_each_point_and_metric() -> None:
     assert page.count(".bars .value") == 3 * len(make_sweep().simulated_points)
 
 
-@pytest.mark.slow
 def test_sweep_charts_its_frontier_first_and_then_the_limit() -> None:
     frontier, curves, *_ = ParsedPage(ANALYSIS_PAGES["sweep"]()).figures
 
@@ -58,7 +56,6 @@ def test_sweep_charts_its_frontier_first_and_then_the_limit() -> None:
     assert curves["layout"]["shapes"][0]["y0"] == 0.025
 
 
-@pytest.mark.slow
 def test_sweep_charts_its_sensitivity_ranking_first() -> None:
     effect = ParameterEffect(
         path="nodes.worker.count", effect=0.2, effect_standard_error=0.1, sigma=0
@@ -72,7 +69,6 @@ def test_sweep_charts_its_sensitivity_ranking_first() -> None:
     assert page.figures[0]["data"][0]["x"] == [effect.effect]
 
 
-@pytest.mark.slow
 def test_verification_charts_the_error_of_each_judged_metric() -> None:
     (figure,) = ParsedPage(ANALYSIS_PAGES["verify"]()).figures
 

@@ -60,7 +60,7 @@ def test_blocked_process_is_a_hang(monkeypatch: pytest.MonkeyPatch) -> None:
     assert run_isolated("asleep", "", ROOT).signature == "hang"
 
 
-@pytest.mark.sample(every=5)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("path", "value", "reason"),
     [

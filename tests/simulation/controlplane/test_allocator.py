@@ -141,6 +141,7 @@ def test_addresses_stay_unique_under_random_faults(
     assert cluster.has_converged()
 
 
+@pytest.mark.slow
 def test_allocation_wraps_to_lowest_free_address_at_end_of_subnet() -> None:
     """The replacements of db.1 get ascending addresses of a /28, then the lowest free one."""
     kills = ", ".join(f"{{at: {1 + 4 * k}s, kill_task: db.1}}" for k in range(12))
@@ -162,6 +163,7 @@ def test_allocation_wraps_to_lowest_free_address_at_end_of_subnet() -> None:
     assert last_octets == [6, 7, 8, 9, 10, 11, 12, 13, 14, 4, 6, 7]
 
 
+@pytest.mark.slow
 def test_tasks_of_down_node_keep_their_addresses_until_it_returns() -> None:
     """Matches a real swarm (tests/data/swarm/addresses.jsonl), also after the pool wraps."""
     kills = ", ".join(f"{{at: {30 + 3 * k}s, kill_task: db.1}}" for k in range(25))

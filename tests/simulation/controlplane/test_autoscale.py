@@ -161,6 +161,7 @@ def test_scaling_decision_does_not_change_earlier_requests(tmp_path: Path) -> No
     assert not np.array_equal(logs[0].finish_ps, logs[1].finish_ps)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("fixed_timer_phases")
 def test_autoscaler_corrects_a_manual_change_of_the_replicas(tmp_path: Path) -> None:
     model = build_model(load_scenario_text(autoscale_scenario_yaml(duration=12), tmp_path))

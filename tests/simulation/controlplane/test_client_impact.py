@@ -33,6 +33,7 @@ def simulate_user_requests(source: str, folder: Path) -> RequestLog:
 PARTITION_SIDES_YAML = "[[w-1, w-2], [m-1, w-3, w-4]]"
 
 
+@pytest.mark.slow
 def test_requests_to_crashed_node_hang_until_gossip_removes_its_backends(tmp_path: Path) -> None:
     """Round robin sends every fourth connection to the 2 of 8 tasks that are lost."""
     result = simulate_with_load(web_scenario_yaml("{at: 5s, crash: w-2}", duration=16), tmp_path)
@@ -84,6 +85,7 @@ def test_keep_alive_connection_is_reset_on_first_retransmission_after_backend_re
         )
 
 
+@pytest.mark.slow
 def test_killing_only_task_fails_requests_until_replacement_runs(
     tmp_path: Path,
 ) -> None:
@@ -105,6 +107,7 @@ def test_killing_only_task_fails_requests_until_replacement_runs(
     assert budget.value > 5 / 60
 
 
+@pytest.mark.slow
 def test_short_link_failure_does_not_reschedule_tasks(tmp_path: Path) -> None:
     """Gossip detects an 8 s link failure (after at least 4 s), but heartbeats (9 s) do not.
 
@@ -143,6 +146,7 @@ def test_rebooted_node_serves_global_service_again(tmp_path: Path) -> None:
     assert max(failed_request_times_s(rebooted.workloads["users"].log)) < 12
 
 
+@pytest.mark.slow
 def test_killed_daemon_fails_only_requests_in_flight_at_the_removal(tmp_path: Path) -> None:
     """The containers keep responding until gossip removes them from load balancing."""
     result = simulate_with_load(web_scenario_yaml("{at: 2s, kill_daemon: w-2}", rate=20), tmp_path)
@@ -156,6 +160,7 @@ def test_killed_daemon_fails_only_requests_in_flight_at_the_removal(tmp_path: Pa
     assert 4 < float(removed_s) < 10 < float(down_s) < 17
 
 
+@pytest.mark.slow
 def test_drain_and_scale_down_lose_no_short_requests(tmp_path: Path) -> None:
     requests = simulate_user_requests(
         web_scenario_yaml(
@@ -166,6 +171,7 @@ def test_drain_and_scale_down_lose_no_short_requests(tmp_path: Path) -> None:
     assert failed_request_times_s(requests) == []
 
 
+@pytest.mark.slow
 def test_new_replicas_receive_equal_share_of_requests(tmp_path: Path) -> None:
     """After scaling from 2 to 8, the old tasks get a quarter. Counts include the 1 s warm-up."""
     source = web_scenario_yaml(operations="{at: 5s, scale: {web: 8}}", duration=16).replace(
@@ -181,6 +187,7 @@ def test_new_replicas_receive_equal_share_of_requests(tmp_path: Path) -> None:
     assert served_by_old_tasks == pytest.approx(before + after / 4, rel=0.02)
 
 
+@pytest.mark.slow
 def test_scaling_to_zero_fails_all_later_requests(tmp_path: Path) -> None:
     requests = simulate_user_requests(
         web_scenario_yaml(operations="{at: 5s, scale: {web: 0}}", duration=12, rate=10), tmp_path
@@ -223,6 +230,7 @@ def test_overlay_disconnect_affects_internal_callers_but_not_published_port(tmp_
     assert max(failed_at_s) < 5
 
 
+@pytest.mark.slow
 def test_update_attaches_second_network_without_failing_requests(tmp_path: Path) -> None:
     operation = (
         "{at: 2s, update: {web: {networks: [shop, more], "
@@ -240,7 +248,7 @@ def test_update_attaches_second_network_without_failing_requests(tmp_path: Path)
     assert failed_request_times_s(result.workloads["users"].log) == []
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("order", "replicas"), [("stop-first", 4), ("start-first", 1), ("stop-first", 1)]
 )
@@ -265,6 +273,7 @@ def test_update_fails_requests_only_with_single_replica_and_stop_first(
         assert failed_at_s == []
 
 
+@pytest.mark.slow
 def test_start_first_update_waits_for_health_check_of_each_task(tmp_path: Path) -> None:
     """Each of the two new tasks receives requests only after its first check at 4 s."""
     operation = (
@@ -312,6 +321,7 @@ def simulate_load_balancer_checks(
     return [(c.kind, c.subject, c.at_ps / PS_PER_S) for c in commands if c.kind in kinds]
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("fixed_timer_phases")
 def test_load_balancer_removes_node_after_three_failed_checks_and_restores_it(
     tmp_path: Path,
@@ -337,6 +347,7 @@ def test_load_balancer_removes_node_after_three_failed_checks_and_restores_it(
     assert simulate_load_balancer_checks("{at: 5s, kill_daemon: w-2}", tmp_path) == []
 
 
+@pytest.mark.slow
 def test_all_requests_fail_while_only_ingress_node_is_down(tmp_path: Path) -> None:
     requests = simulate_user_requests(
         web_scenario_yaml("{at: 5s, link_down: m-1, for: 4s}", duration=12, rate=20), tmp_path
@@ -445,6 +456,7 @@ load:
 """
 
 
+@pytest.mark.slow
 def test_replacement_task_resumes_load_of_killed_sender(tmp_path: Path) -> None:
     """A third of the load is missing from the kill of src.1 until its replacement runs."""
     source = SENDERS_YAML + "faults: [{at: 3s, kill_task: src.1}]\n"
@@ -461,6 +473,7 @@ def test_replacement_task_resumes_load_of_killed_sender(tmp_path: Path) -> None:
     assert (~gap).sum() == pytest.approx(60 * (12 - (started_s - 3)), abs=2)
 
 
+@pytest.mark.slow
 def test_start_first_update_of_senders_keeps_request_rate(tmp_path: Path) -> None:
     """Each new task takes over the load of the task in its slot before that task stops."""
     source = SENDERS_YAML + "operations: [{at: 1s, update: {src: {image: new}}}]\n"
@@ -517,6 +530,7 @@ def test_senders_scaled_to_zero_send_nothing_until_scaled_up(tmp_path: Path) -> 
     )
 
 
+@pytest.mark.slow
 def test_scaling_away_slot_of_dead_sender_redistributes_its_load(
     tmp_path: Path,
 ) -> None:

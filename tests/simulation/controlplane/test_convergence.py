@@ -158,6 +158,7 @@ def test_without_quorum_tasks_are_not_replaced_but_gossip_detects_failures() -> 
     assert (get_member_states(cluster)[3, [0, 1, 5]] == 2).all()
 
 
+@pytest.mark.slow
 def test_timeline_is_reproducible_and_differs_between_runs() -> None:
     scenario = scenario_yaml(
         SERVICES_YAML + "faults: [{at: 1s, crash: random(worker)}]", workers=3, duration="40s"
@@ -171,6 +172,7 @@ def test_timeline_is_reproducible_and_differs_between_runs() -> None:
     assert runs[1] != runs[2]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("order", ["stop-first", "start-first"])
 def test_rolling_update_replaces_one_slot_at_a_time(order: str) -> None:
     config = f"update_config: {{order: {order}, delay: 3s}}"

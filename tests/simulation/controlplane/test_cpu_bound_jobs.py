@@ -152,6 +152,7 @@ def simulate_completion_times_s(
     return [float(str(row["t_s"])) + 20 for row in cluster.timeline if row["what"] == "complete"]
 
 
+@pytest.mark.slow
 def test_swarm_jobs_take_longer_when_they_share_cores() -> None:
     """The 3 s margin covers stopping the container and batching the status report."""
     for replicas, threads, expected_s in ((2, 1, 10), (2, 2, 20), (4, 1, 20), (3, 2, 30)):

@@ -77,6 +77,7 @@ def failure_times_s(log: RequestLog, outcome: str | None = None) -> list[float]:
     return [float(at) / PS_PER_S for at in log.start_ps[is_selected]]
 
 
+@pytest.mark.slow
 def test_dns_clients_hit_crashed_node_until_gossip_removes_its_records(tmp_path: Path) -> None:
     result = simulate_at_rate(
         DNS_YAML.replace("duration: 20s", "duration: 14s") + "faults: [{at: 5s, crash: w-2}]\n",
@@ -159,6 +160,7 @@ def test_vip_name_resolves_until_last_backend_is_removed(tmp_path: Path) -> None
     assert max(unresolved_s) == pytest.approx(recovered_s, abs=0.3)
 
 
+@pytest.mark.slow
 def test_dns_lookup_cost_follows_current_record_count(tmp_path: Path) -> None:
     text = (
         DNS_YAML.replace("work: {cpu: 100us}", "work: {cpu: 1us}")

@@ -28,6 +28,7 @@ from tests.simulation.controlplane.swarms import (
 SERVICE_YAML = "services: {web: {replicas: 6}}\n"
 
 
+@pytest.mark.slow
 def test_crashed_node_is_marked_down_after_two_to_three_heartbeat_periods() -> None:
     down_s = sample_milestone(
         scenario_yaml("faults: [{at: 3s, crash: worker-2}]"), "node_down_s", 30
@@ -48,6 +49,7 @@ def test_node_that_is_marked_down_during_a_short_outage_registers_again() -> Non
     assert cluster.store.nodes[4].state == "ready"
 
 
+@pytest.mark.slow
 def test_detection_time_scales_with_heartbeat_period() -> None:
     scenario = scenario_yaml(
         "swarm: {dispatcher_heartbeat: 1s}\nfaults: [{at: 3s, crash: worker-2}]"
@@ -122,6 +124,7 @@ def test_gossip_removes_crashed_node_in_5_to_9_s() -> None:
     assert np.mean([5.0 <= x <= 9.0 for x in removed_s]) > 0.9
 
 
+@pytest.mark.slow
 def test_gossip_loop_sleeps_while_node_is_dead_and_readmits_it_on_return() -> None:
     """Gossip is not simulated while all live members agree on the membership."""
     cluster = swarm_from_yaml(

@@ -166,6 +166,7 @@ def test_restarted_daemon_copies_tables_from_all_peers() -> None:
     assert copy_bits * 0.9 < extra_bits < copy_bits * 1.3
 
 
+@pytest.mark.slow
 def test_lost_rack_adds_noticeable_gossip_load_only_on_slow_links() -> None:
     """The traffic consists of suspicions and the entries of forty rescheduled tasks."""
     for rate, is_noticeable in (("1Mbit", True), ("10Gbit", False)):

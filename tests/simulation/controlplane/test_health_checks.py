@@ -93,6 +93,7 @@ def test_unhealthy_task_is_replaced_once_when_update_overlaps_its_shutdown() -> 
     assert {task.spec.image.name for task in alive} == {"two"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("check_settings", "reaches_running"),
     [("", False), ("start_period: 20s, start_interval: 2s, ", True), ("retries: 5, ", True)],

@@ -12,6 +12,8 @@ from netsim.core.time_units import PS_PER_S
 from netsim.simulation.controlplane.simulate import collect_failovers
 from tests.simulation.controlplane.swarms import get_member_states, scenario_yaml, swarm_from_yaml
 
+pytestmark = pytest.mark.slow
+
 SCENARIO_YAML = """
 networks: {shop: {}}
 services: {web: {replicas: 8, networks: [shop]}}

@@ -108,6 +108,7 @@ def test_failed_task_restarts_after_delay_and_completes_once() -> None:
     assert 4 < float(str(cluster.failovers.records[0].milestone_times_s["replaced_s"])) < 6
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("policy", "restarts"),
     [("condition: none", 0), ("delay: 1s, max_attempts: 2", 2), ("delay: 1s", 4)],
@@ -196,6 +197,7 @@ def test_global_job_runs_once_on_each_node() -> None:
     assert len(event_times_s(cluster, "job completed")) == 1
 
 
+@pytest.mark.slow
 def test_service_task_that_exits_with_0_restarts_only_with_condition_any() -> None:
     for condition, rounds in (("any", 6), ("on-failure", 0)):
         spec = (
@@ -225,6 +227,7 @@ def test_job_duration_is_sampled_for_each_task() -> None:
     assert 10 - 2.0 < np.mean(completed_s) - 0.45 < 10 + 2.0
 
 
+@pytest.mark.slow
 def test_requests_fail_while_self_terminating_tasks_restart(tmp_path: Path) -> None:
     """Both tasks exit after 8 s and restart 5 s later, without any fault or operation."""
     spec = "image: {name: web, job_duration: 8s}, restart_policy: {delay: 5s}, work"

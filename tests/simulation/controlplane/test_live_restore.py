@@ -43,6 +43,7 @@ def count_events(cluster: SwarmCluster, event: str) -> int:
     return sum(row["what"] == event for row in cluster.timeline)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("live_restore", [True, False])
 def test_short_daemon_outage_keeps_tasks_only_with_live_restore(*, live_restore: bool) -> None:
     """Neither heartbeats nor gossip detect a 2 s outage. worker-1 runs one or two tasks."""

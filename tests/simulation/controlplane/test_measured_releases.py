@@ -91,6 +91,7 @@ def count_nodes_missing_backends(engine: str, run: int) -> int:
     )
 
 
+@pytest.mark.slow
 def test_short_link_failure_leaves_stale_node_only_on_released_engines() -> None:
     """Five in six runs leave a stale node, so six runs miss it once in 46,000 seeds."""
     released = [count_nodes_missing_backends("29.7", run) for run in range(6)]

@@ -119,6 +119,7 @@ def test_newly_attached_node_programs_services_sequentially() -> None:
     assert median_s["20.10"] > 5 * median_s["29.7"]
 
 
+@pytest.mark.slow
 def test_backends_appear_gradually_on_newly_attached_node() -> None:
     cluster = swarm_from_yaml(crowded_network_yaml("20.10"))
     backend_counts = []

@@ -133,6 +133,7 @@ faults: [{at: 10s, crash: worker-1, for: 61m}]
 """
 
 
+@pytest.mark.slow
 def test_node_cannot_rejoin_after_its_certificate_expired() -> None:
     (record,) = simulate_scenario(CERT_EXPIRY_YAML.replace("EXPIRY", "1h"), "64m")
     assert list_event_subjects(record, "kept out") == ["worker-1"]

@@ -30,6 +30,7 @@ def run_cluster(folder: Path, events: str) -> Any:
     return cluster
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "count", "replaced"),
     [
@@ -50,6 +51,7 @@ def test_update_replaces_tasks_only_if_more_than_replica_count_changes(
     assert {task.spec.image.name == "web:2" for task in running} == {replaced}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "min_s", "max_s"),
     [("", 0.01, 0.2), (", delay: 2s", 2.0, 2.1), (", factor: 100", 0.1, 2)],

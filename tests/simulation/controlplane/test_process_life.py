@@ -40,6 +40,7 @@ def simulate_event(text: str, folder: Path, **settings: object) -> FailoverMetri
     return result.failovers[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("replicas", "cpus", "expected_s"), [(1, 2, 25), (10, 2, 10 * 25 / 2), (1, 0.1, 25 / 0.1)]
 )
@@ -167,6 +168,7 @@ def test_unknown_program_of_a_stack_has_an_assumed_startup(tmp_path: Path) -> No
     assert "services.app.image.startup_cpu" in [each.path for each in result.summary.assumptions]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "expected"),
     [

@@ -11,6 +11,8 @@ from netsim.simulation.controlplane.managers import scheduler
 from validation.swarm_lab.sequences.generate import Json
 from validation.swarm_lab.sequences.replay import Replay, read_groups
 
+pytestmark = pytest.mark.slow
+
 FOLDER = Path(__file__).parents[2] / "data/orchestration"
 GROUPS = {
     name: rows
@@ -53,7 +55,6 @@ def get_replay(group: str) -> Replay:
     return Replay((GROUPS | MORE_GROUPS)[group])
 
 
-@pytest.mark.sample("two-s1-00", "zones", "agent-first-port", "enforce-nowhere", "role-none")
 @pytest.mark.parametrize("row", [*ROWS, *MORE_ROWS], ids=lambda row: row["name"])
 def test_one_seed_reproduces_every_step_up_to_a_race(row: Json) -> None:
     steps = row["steps"][: (RACES | MISSES).get(row["name"])]
@@ -67,7 +68,6 @@ def test_a_repeat_of_a_differing_sequence_agrees(group: str) -> None:
     assert any(replay.find_difference(row) is None for row in REPEATS[group])
 
 
-@pytest.mark.slow
 def test_comparison_rejects_the_best_node_for_each_task(monkeypatch: pytest.MonkeyPatch) -> None:
     def place_one_by_one(ranker: Any, spec: Any, tasks: Any, count: int, **options: Any) -> list:
         batches = [place_batch(ranker, spec, tasks, 1, **options) for _ in range(count)]

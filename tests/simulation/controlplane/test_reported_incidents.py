@@ -47,6 +47,7 @@ def test_threshold_on_unreachable_recovery_fails_with_cause() -> None:
     assert result["failovers"][0]["cause"]["code"] == "no_suitable_node"
 
 
+@pytest.mark.slow
 def test_single_replica_is_down_during_image_pull_unless_start_first() -> None:
     for name, has_outage in (("one-replica-big-image", True), ("fix-start-first", False)):
         (row,) = simulate_runs(incident_yaml(name), 1)[0].failovers
@@ -65,7 +66,7 @@ def shared_network_yaml(services: int) -> str:
     )
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(("services", "status"), [(112, "near"), (124, "near"), (125, "exceeded")])
 def test_address_limit_counts_vips_tasks_load_balancers_and_gateway(
     services: int, status: str

@@ -10,6 +10,8 @@ import pytest
 from netsim.core.time_units import PS_PER_S
 from tests.simulation.controlplane.swarms import disable_gossip, scenario_yaml, swarm_from_yaml
 
+pytestmark = pytest.mark.slow
+
 FOUR_LINK_FAILURES_YAML = "services: {web: {replicas: 16}}\nfaults: [CUTS]\n".replace(
     "CUTS", ", ".join(f"{{at: 1s, link_down: worker-{k}}}" for k in range(1, 5))
 )
@@ -44,7 +46,6 @@ def test_task_is_not_replaced_before_its_restart_delay_ends() -> None:
     assert back_to_back_count > 0
 
 
-@pytest.mark.slow
 def test_scheduler_breaks_ties_between_equal_nodes_randomly() -> None:
     """With nine equal nodes, 30 runs choose fewer than five once in 10 million seeds."""
     scenario = scenario_yaml(

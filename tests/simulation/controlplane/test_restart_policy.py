@@ -19,6 +19,7 @@ def run(policy: str, events: str) -> SwarmCluster:
     return swarm
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("policy", "stays_down"),
     [

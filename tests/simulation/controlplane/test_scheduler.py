@@ -27,7 +27,7 @@ def test_node_with_five_recent_failures_of_service_is_ranked_last(
     assert (task.node != empty) == is_avoided
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_returning_node_takes_all_tasks_of_one_service(seed: int) -> None:
     """Measured with Docker 20.10.24 in 5 of 5 trials (moby#37810)."""
@@ -46,6 +46,7 @@ faults: [{{at: 5s, crash: worker-2, for: 140s}}, {{at: 45s, crash: worker-1, for
     assert sorted(nodes) == [[1, 1], [2, 2]]
 
 
+@pytest.mark.slow
 def test_scaling_up_and_down_keeps_tasks_evenly_spread() -> None:
     body = "services: {web: {replicas: 5, stop_grace_period: 1s}}\noperations:\n"
     cluster = swarm_from_yaml(

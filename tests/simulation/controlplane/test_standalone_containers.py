@@ -106,6 +106,7 @@ def test_restart_policy_limits_number_of_restarts(policy: str, starts: int) -> N
     assert len(container_event_times_s(cluster, "exited")) == min(4, starts + 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["kill_daemon", "crash"])
 @pytest.mark.parametrize(
     ("policy", "restarts"),

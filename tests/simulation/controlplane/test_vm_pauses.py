@@ -57,6 +57,7 @@ def test_tasks_of_paused_vm_are_duplicated_until_it_resumes(share: str) -> None:
     assert sorted(containers_by_slot.values()) == [1] * 6
 
 
+@pytest.mark.slow
 def test_short_pause_or_95_percent_steal_does_not_mark_node_down() -> None:
     for text in (pause_scenario_yaml(duration="5s"), pause_scenario_yaml(share="95%")):
         (record,) = simulate_runs(text, 1)
@@ -144,6 +145,7 @@ def test_requests_avoid_paused_node_once_gossip_removes_it() -> None:
     )
 
 
+@pytest.mark.slow
 def test_concurrent_container_starts_delay_daemon_responses() -> None:
     """A message that needs 1 ms of CPU time takes 0.1 s next to 200 starts on two cores."""
     text = SINGLE_NODE_YAML.replace("cores: 4", "cores: 2").replace("TIME", "1s")

@@ -172,6 +172,7 @@ def test_connection_keeps_its_place_between_requests(hold: str, served: int) -> 
     assert np.sum(log.outcome == 0) == pytest.approx(20 * served, abs=1)
 
 
+@pytest.mark.slow
 def test_overlapping_degradations_add_up_and_end() -> None:
     effects: list[Keys] = [
         {"at": "2s", "errors": "100%"},

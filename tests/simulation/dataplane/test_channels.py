@@ -56,7 +56,7 @@ def get_first_failure_s(record: RunRecord) -> float:
     return float(log.finish_ps[log.outcome > 0].min()) / SECOND_PS - 2.01
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("to", "balance", "expected"),
     [

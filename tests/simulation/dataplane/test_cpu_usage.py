@@ -110,6 +110,7 @@ def test_background_threads_start_on_separate_cores(tmp_path: Path) -> None:
         )
 
 
+@pytest.mark.slow
 def test_dockerd_cpu_time_is_separate_from_workload(tmp_path: Path) -> None:
     """The threads of dockerd are also excluded from the number of runnable threads."""
     before, after_two_jobs, end = sample_cpu_at(

@@ -73,6 +73,7 @@ def test_one_address_gets_all_connections_and_two_get_half_each(tmp_path: Path) 
     assert abs(counts[0] - 999.5) < 6 * np.sqrt(2000 / 4)
 
 
+@pytest.mark.slow
 def test_vip_uses_round_robin_and_tasks_name_is_random(tmp_path: Path) -> None:
     text = SCENARIO.replace(", endpoint_mode: dnsrr", "")
     counts = {}
@@ -93,11 +94,13 @@ def test_vip_uses_round_robin_and_tasks_name_is_random(tmp_path: Path) -> None:
     assert chisquare(counts["tasks.rr"]).pvalue > 1e-6
 
 
+@pytest.mark.slow
 def test_cached_answer_sends_all_connections_to_one_task(tmp_path: Path) -> None:
     counts = count_served_by_task(run_scenario(tmp_path, more=", dns: {cache: true}"))
     assert sorted(counts) == [0, 0, 0, 0, 1999]
 
 
+@pytest.mark.slow
 def test_cached_answer_expires_after_ttl(tmp_path: Path) -> None:
     """With one request per minute, every eleventh request sends a query.
 
@@ -225,6 +228,7 @@ def test_unknown_name_on_internal_network_fails_after_version_specific_delay(
     assert set((log.finish_ps - log.start_ps)[is_finished] // SECOND_PS) == {delay_s}
 
 
+@pytest.mark.slow
 def test_external_name_adds_one_round_trip(tmp_path: Path) -> None:
     log = (
         run_scenario(tmp_path, target="outside", rate=20, profile="zero.yaml").workloads["asks"].log

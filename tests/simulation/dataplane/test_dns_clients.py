@@ -45,7 +45,7 @@ def simulate(image: str, faults: str = "[]") -> tuple[float, np.ndarray, np.ndar
     return errors, (log.finish_ps - log.start_ps) / SECOND_PS, served / max(1, served.sum())
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("image", "share"), [("node:22", 1 / 3), ("python:3.13", 1 / 3), ("eclipse-temurin:25", 1)]
 )

@@ -58,6 +58,7 @@ def compute_core_utilization(record: RunRecord) -> dict[str, float]:
     }
 
 
+@pytest.mark.slow
 def test_two_nodes_on_one_core_get_half_each(tmp_path: Path) -> None:
     text = TWO_NODES % (1, 1, "hypervisors: {h: {cores: 1, nodes: [a-1, b-1]}}", "100/s", "100/s")
     alone = run_scenario(tmp_path, TWO_NODES % (1, 1, "", "100/s", "100/s"), [])

@@ -127,6 +127,7 @@ def test_tcp_and_tls_handshakes_add_one_round_trip_each(tmp_path: Path) -> None:
     assert count_round_trips("{pool: 1000, requests: 1, tls: true}") == pytest.approx(3, abs=0.01)
 
 
+@pytest.mark.slow
 def test_slow_start_adds_round_trip_for_each_doubling_of_response(tmp_path: Path) -> None:
     # The window grows from 10 to 20, 40 and 80 segments of 1,398 bytes (the MSS over VXLAN).
     round_trips = []
@@ -198,6 +199,7 @@ def measure_kernel_listen_capacity(backlog: int) -> int:
         return len(select.select([], clients, [], 0)[1])
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(
     sys.platform != "linux", reason="other kernels size the listen queue differently"
 )

@@ -72,6 +72,7 @@ def count(record: RunRecord, service: str, counter: str) -> int:
     return record.endpoints[service].sum_over_tasks(counter)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("work", "rate", "wait_ms"),
     [
@@ -82,7 +83,6 @@ def count(record: RunRecord, service: str, counter: str) -> int:
         ("cpu: {exponential: {mean: 10ms}}, threads: 2", 120, 5.625),
     ],
 )
-@pytest.mark.sample(every=3)
 def test_threads_are_the_servers_of_a_fifo_queue(
     work: str, rate: int, wait_ms: float, tmp_path: Path
 ) -> None:
@@ -106,6 +106,7 @@ def test_event_loop_writes_a_response_without_queueing_again(tmp_path: Path) -> 
     assert min(min(split.values()) for split in splits if split) >= 0
 
 
+@pytest.mark.slow
 def test_waiting_for_io_does_not_occupy_a_thread(tmp_path: Path) -> None:
     web = "work: {cpu: 10ms, io_wait: 100ms, threads: 1}"
 
@@ -114,6 +115,7 @@ def test_waiting_for_io_does_not_occupy_a_thread(tmp_path: Path) -> None:
     assert len(get_latencies_ms(record)) / 20 == pytest.approx(100, rel=0.02)
 
 
+@pytest.mark.slow
 def test_pool_opens_only_as_many_connections_as_are_used_at_once(tmp_path: Path) -> None:
     record = run(
         tmp_path,

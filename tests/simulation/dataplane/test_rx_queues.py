@@ -13,6 +13,8 @@ import pytest
 
 from tests.helpers import load_scenario_text, simulate_with_log
 
+pytestmark = pytest.mark.slow
+
 SCENARIO = """netsim: 1
 duration: 1s
 warmup: 0s
@@ -26,7 +28,6 @@ load: {users: {from: asks, to: answers, rate: {constant: 400/s}, request_size: 2
 """
 
 
-@pytest.mark.sample(every=4)
 @pytest.mark.parametrize(
     ("encrypted", "pool", "queues"),
     [("false", 1, 1), ("false", 100, 4), ("true", 1, 1), ("true", 100, 1)],

@@ -46,6 +46,7 @@ def count_by_task(result: netsim.Result, service: str) -> list[int]:
     return sorted(count for task, count in counts.items() if task.startswith(service))
 
 
+@pytest.mark.slow
 def test_undisturbed_sessions_pass_and_occupy_every_hop() -> None:
     result = run(PROXIED | {"duration": "10s"})
 

@@ -107,13 +107,14 @@ def established(socket: Socket) -> Socket:
     return socket
 
 
+@pytest.mark.slow
 def test_handshake_takes_one_round_trip(socket: Socket) -> None:
     socket.connect()
     assert socket.advance(5) == [("connected", at(RTT_S))]
     assert socket.arguments[0][0] == OWNER
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("link", ["uplink", "downlink"])
 def test_lost_syn_or_syn_ack_delays_handshake_by_one_second(socket: Socket, link: str) -> None:
     getattr(socket, link).is_down = 1
@@ -123,6 +124,7 @@ def test_lost_syn_or_syn_ack_delays_handshake_by_one_second(socket: Socket, link
     assert socket.advance(5) == [("syn_resent", at(1)), ("connected", at(1 + RTT_S))]
 
 
+@pytest.mark.slow
 def test_unanswered_handshake_backs_off_and_fails_after_127_s(socket: Socket) -> None:
     socket.uplink.is_down = 1
     socket.connect()
@@ -131,6 +133,7 @@ def test_unanswered_handshake_backs_off_and_fails_after_127_s(socket: Socket) ->
     assert socket.arguments[-1] == (OWNER, RequestOutcome.TIMEOUT)
 
 
+@pytest.mark.slow
 def test_connect_deadline_ends_the_retries(socket: Socket) -> None:
     socket.uplink.is_down = 1
     socket.conn.options.connect_deadline_ps = 2 * PS_PER_S
@@ -138,6 +141,7 @@ def test_connect_deadline_ends_the_retries(socket: Socket) -> None:
     assert socket.advance(200) == [("syn_resent", at(1)), ("failed", at(2))]
 
 
+@pytest.mark.slow
 def test_closed_port_refuses_after_one_round_trip(socket: Socket) -> None:
     socket.run.external_hosts[0].is_refusing = 1
     socket.connect()
@@ -145,6 +149,7 @@ def test_closed_port_refuses_after_one_round_trip(socket: Socket) -> None:
     assert socket.arguments == [(OWNER, RequestOutcome.REFUSED)]
 
 
+@pytest.mark.slow
 def test_socket_closed_while_connecting_reports_nothing_and_is_freed(socket: Socket) -> None:
     socket.connect()
     socket.advance(0.75 * RTT_S)
@@ -155,6 +160,7 @@ def test_socket_closed_while_connecting_reports_nothing_and_is_freed(socket: Soc
     assert socket.run.connections.left == socket.run.connections.rows
 
 
+@pytest.mark.slow
 def test_message_arrives_after_half_a_round_trip(established: Socket) -> None:
     established.write(100)
     assert established.advance(5) == [("received", at(1 + RTT_S / 2))]
@@ -201,6 +207,7 @@ def test_user_timeout_counts_from_the_first_retransmission(established: Socket) 
     assert established.arguments == [(OWNER, RequestOutcome.TIMEOUT)]
 
 
+@pytest.mark.slow
 def test_write_to_a_peer_without_the_socket_gets_a_reset(established: Socket) -> None:
     established.conn.server_socket_state = ServerSocketState.RESET
     established.write(100)

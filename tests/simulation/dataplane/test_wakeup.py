@@ -33,6 +33,7 @@ def measure_us(
     return wake_ps / 1e6, (np.median([sum(each.values()) for each in splits]) - wake_ps) / 1e6
 
 
+@pytest.mark.slow
 def test_server_that_has_been_idle_pays_in_full() -> None:
     """The client is idle only while the server wakes up and answers, and pays for that time."""
     wake_us, rest_us = measure_us("rate: {constant: 1000/s}")
@@ -45,6 +46,7 @@ def test_round_trips_without_a_pause_on_one_machine_pay_little() -> None:
     assert sum(measure_us("users: 1")) < 28
 
 
+@pytest.mark.slow
 def test_deep_idle_states_never_make_a_round_trip_faster() -> None:
     stock_us, _ = measure_us("users: 1")
     tuned_us, _ = measure_us("users: 1", profile="tuned")

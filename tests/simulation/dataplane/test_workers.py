@@ -21,6 +21,8 @@ from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import Operation
 from tests.simulation.dataplane.planes import run_to_completion
 
+pytestmark = pytest.mark.slow
+
 #: A proxy on two managers, in front of services with explicit worker limits.
 SHOP = """
 netsim: 1
@@ -69,7 +71,6 @@ load: {users: {from: outside, to: "web:80", rate: {poisson: 200/s}, connection: 
 """
 
 
-@pytest.mark.slow
 def test_default_worker_count_does_not_cause_queueing() -> None:
     """At 800 req/s and 22 ms in the backends, each of two proxies holds 9 requests on average."""
     scenario = loads(SHOP)
@@ -81,7 +82,6 @@ def test_default_worker_count_does_not_cause_queueing() -> None:
     assert result.all_resources[f"{proxy}.1/workers"].wait_s["mean"].value == 0
 
 
-@pytest.mark.slow
 def test_explicit_worker_limit_causes_queueing() -> None:
     scenario = loads(SHOP.replace("{cpu: 0.3ms}", "{cpu: 0.3ms, workers: 8}"))
     workload = netsim.run(scenario).to_dict()["workloads"]["shoppers"]
@@ -89,7 +89,6 @@ def test_explicit_worker_limit_causes_queueing() -> None:
     assert workload["latency_s"]["p50"]["value"] > 0.4
 
 
-@pytest.mark.slow
 def test_most_recently_released_worker_is_reused_first() -> None:
     """Reusing workers in LIFO order keeps the number of threads low and their caches warm."""
     idle: list[int] = []

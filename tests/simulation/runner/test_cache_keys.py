@@ -25,6 +25,7 @@ def fetch(cache: RunCache, events: int, index: int = 0, seed: int = 1, **section
     return cache.get(job, index, simulate).events
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("other", "is_reused"),
     [

@@ -114,6 +114,7 @@ def test_event_estimate_is_within_a_third_of_recorded_run(baseline: Path) -> Non
         assert size["event"] == pytest.approx(events, rel=1 / 3)
 
 
+@pytest.mark.slow
 def test_events_are_proportional_to_rate_and_duration() -> None:
     events = estimate_size(write_busy_scenario())["event"]
     assert estimate_size(write_busy_scenario("rate: 300/s"))["event"] == pytest.approx(3 * events)

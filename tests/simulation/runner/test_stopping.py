@@ -54,6 +54,7 @@ def test_scenario_sets_precision_and_max_runs() -> None:
     assert list(report.runs_at_checks) == [5, 12]
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("simulated_indices")
 def test_explicit_runs_override_scenario_precision() -> None:
     manifest = netsim.run(loads(SCENARIO_TEXT + "precision: 0.1%\n"), runs=3).manifest

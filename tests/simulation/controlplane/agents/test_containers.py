@@ -50,6 +50,7 @@ class BusyPlane:
         return int(self.now_ps < self.connection_ps)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "extra_s"),
     [

@@ -173,6 +173,7 @@ def test_progress_of_threads_follows_the_cpu_time_that_they_received(start_s, re
     assert [env.now] == near(end_s)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("threads", "limits", "run_s"), [(2, "", 1), (8, "", 2), (2, "cpus: 0.5", 4)]
 )

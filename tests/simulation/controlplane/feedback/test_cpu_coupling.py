@@ -57,7 +57,7 @@ def measure_job_durations_s(run: SimulationRun) -> list[float]:
     return [(ends_ps[name] - start_ps) / PS_PER_S for name, start_ps in starts_ps.items()]
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("rate", [100, 200, 300])
 def test_job_gets_cpu_time_left_by_requests(rate: int, tmp_path: Path) -> None:
     """The job needs 16 s of CPU time on two cores, and each request takes 4 ms.
@@ -72,6 +72,7 @@ def test_job_gets_cpu_time_left_by_requests(rate: int, tmp_path: Path) -> None:
     assert run.data_plane.sample_cpu_usage()[1, 1] / PS_PER_S == pytest.approx(16, rel=0.03)
 
 
+@pytest.mark.slow
 def test_job_on_saturated_node_gets_share_by_thread_count(tmp_path: Path) -> None:
     """Two threads next to six busy workers get half a core, so 6 s of CPU time take 12 s."""
     source = job_under_load_yaml("users: 20", workers=6, duration_s=19)
@@ -103,6 +104,7 @@ def test_sequential_jobs_are_each_slowed_by_load(tmp_path: Path) -> None:
     assert sum(durations_s) == pytest.approx(16 / 1.2, rel=0.05)
 
 
+@pytest.mark.slow
 def test_container_starts_as_on_an_idle_node_when_cpu_is_not_scarce(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

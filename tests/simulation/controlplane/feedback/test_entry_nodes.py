@@ -7,6 +7,8 @@ import pytest
 from netsim.analysis.loading import loads
 from tests.helpers import simulate_with_log
 
+pytestmark = pytest.mark.slow
+
 SWARM = """netsim: 1
 duration: 8s
 warmup: 0s

@@ -170,6 +170,7 @@ def test_more_link_load_never_speeds_up_gossip_detection() -> None:
     assert medians[-1] > 1.3 * medians[0]
 
 
+@pytest.mark.slow
 def test_gossip_declares_node_dead_if_queue_delay_exceeds_suspicion_timeout() -> None:
     """With a 4 s suspicion timeout, a 300 ms delay is harmless, 2 s is refuted and 6 s is not."""
     for wait_ms, expected_state in ((300, 0), (2000, 1), (6000, 2)):

@@ -71,6 +71,7 @@ class Members:
         return step / 10
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("known", "message", "incarnation", "state", "is_relayed"),
     [
@@ -117,6 +118,7 @@ def test_node_refutes_its_own_failure_and_doubts_its_health(message, incarnation
     assert (nodes.belief(0).incarnation, nodes.local.local_health_score) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("count", "accusers", "timeout_s"),
     [
@@ -216,6 +218,7 @@ def test_firewall_stops_only_the_gossip_of_its_node_with_others(traffic, expecte
     assert reached == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("delay_s", "health", "ended_s", "state", "new_health"),
     [
@@ -349,6 +352,7 @@ def test_node_reconnects_to_any_dead_member_but_itself() -> None:
     assert {nodes.call(views.pick_dead_member, 0) for _ in range(20)} == {1, 3}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mine", "theirs", "incarnation", "merged"),
     [

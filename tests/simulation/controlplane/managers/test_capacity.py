@@ -92,6 +92,7 @@ def test_first_container_of_a_node_gets_the_gwbridge_address_after_the_ingress_s
 RULE = "ports: ['80:80'], autoscale: {target: {%s}, min: 2, max: 20, interval: 10s, cooldown: 20s}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("total", "desired"),
     [(109, 10), (111, 12), (91, 10), (89, 9), (120, 12), (120.1, 13), (1, 2), (999, 20)],

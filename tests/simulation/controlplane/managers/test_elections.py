@@ -27,6 +27,7 @@ def send(lab: ExactSwarm, count: int = 1) -> list[float]:
     return arrivals_s
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("managers", "quorum"), [(1, 1), (2, 2), (3, 2), (4, 3), (5, 3)])
 def test_leader_commits_only_with_a_majority(managers, quorum) -> None:
     raft = ExactSwarm(managers=managers, draws={"first leader": 0}).swarm.raft

@@ -43,6 +43,7 @@ def kill_newest(lab: ExactSwarm, at_s: float) -> None:
     lab.run(at_s).swarm.agents.kill_task(lab.tasks()[-1])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("parallelism", "rounds"), [(1, [0, 1, 2]), (2, [0, 0, 1]), (0, [0, 0, 0])]
 )
@@ -83,6 +84,7 @@ def test_exit_counts_as_a_failure_only_within_the_monitor_period(after_s, state)
     assert ("image" in list_images(lab.run(8))) == (state == "paused")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("config", "state"),
     [

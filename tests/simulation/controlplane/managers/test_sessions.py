@@ -21,6 +21,7 @@ def list_registrations_s(lab: ExactSwarm, node: int = 1) -> list[float]:
     return [at_ps / PS_PER_S for at_ps in lab.swarm.sessions.sessions[node].registration_times_ps]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("crash_s", "jitter", "down_s"),
     [(2.4, 0.5, 12.55), (2.6, 0.5, 17.55), (2.6, 0, 2.55 + 3 * 4.5), (2.6, 1, 2.55 + 3 * 5.5)],
@@ -31,6 +32,7 @@ def test_node_is_down_three_periods_after_its_last_heartbeat(crash_s, jitter, do
     assert [node.state for node in lab.swarm.store.nodes] == ["ready", "down", "ready"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("back_s", "registered_s"),
     [(7.4, []), (7.6, [8.5]), (8.6, [10.5]), (10.6, [12.55]), (12.6, [13.55])],

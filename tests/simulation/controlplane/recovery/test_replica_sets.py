@@ -63,7 +63,7 @@ def list_failure_times_s(record: RunRecord) -> list[float]:
     return list(log.start_ps[log.outcome != 0] / SECOND_PS)
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "promoted_s"),
     [({"crash": "data-1"}, 6), ({"kill_task": "db1"}, 3), ({"link_down": "data-1"}, 6)],
@@ -92,6 +92,7 @@ def test_external_clients_follow_the_primary_to_its_published_port() -> None:
     assert max(list_failure_times_s(record)) == pytest.approx(5, abs=0.2)
 
 
+@pytest.mark.slow
 def test_loss_of_a_secondary_fails_no_request_but_degrades_the_set() -> None:
     record = run({"faults": [{"at": "1s", "crash": "data-3"}]})
 

@@ -306,6 +306,7 @@ def test_unfinished_later_update_does_not_affect_earlier_outcome() -> None:
     assert second.cause.code == "run_ended"
 
 
+@pytest.mark.slow
 def test_permanent_impairment_leaves_swarm_degraded() -> None:
     for fault in ("steal: worker-1, share: 50%", "link: worker-1, loss: 1%"):
         (outcome,) = simulate_outcomes(SINGLE_FAULT_YAML.format(fault=fault), duration="30s")

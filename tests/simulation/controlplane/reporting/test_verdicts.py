@@ -299,6 +299,7 @@ def test_kill_is_recovered_once_all_nodes_have_dropped_the_old_backend_and_have_
     assert not lab.swarm.failovers.has_unrecovered_failovers()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "recovered_s"),
     [
@@ -357,6 +358,7 @@ def test_unfinished_step_ends_with_the_run() -> None:
     assert list_steps(lab)[-1] == ("restart_delay", 3, "restart_policy.delay")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("image", "stop_s", "setting"),
     [

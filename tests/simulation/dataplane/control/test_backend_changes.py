@@ -32,6 +32,7 @@ def count_served(record: RunRecord, task: str) -> int:
     return record.resources[f"{task}/workers"].served
 
 
+@pytest.mark.slow
 def test_zero_weight_diverts_new_connections_at_each_nodes_own_time(tmp_path: Path) -> None:
     """Each node gets half of the requests. One learns of the weight at 1 s, the other never."""
     command = DataPlaneCommand(
@@ -64,6 +65,7 @@ def test_open_connections_survive_zero_weight_and_are_reset_on_backend_removal(
     assert removed.warnings[0].code == "run_warning.ipvs_backend_removed"
 
 
+@pytest.mark.slow
 def test_new_connections_fail_when_all_backends_are_removed(tmp_path: Path) -> None:
     commands = [DataPlaneCommand(CommandKind.BACKEND_REMOVE, f"web.{i}", SECOND_PS) for i in (1, 2)]
     record = run_with_commands(SCENARIO.replace("CONNECTION", "new"), tmp_path, *commands)

@@ -116,6 +116,7 @@ def test_host_port_of_service_without_initial_tasks_is_reached(tmp_path: Path) -
     assert plane.topology.clients[-1].networks == expected.topology.clients[-1].networks
 
 
+@pytest.mark.slow
 def test_created_task_gets_no_requests_until_it_is_listed(tmp_path: Path) -> None:
     plane = build_plane(format_scenario(1), tmp_path)
     plane.apply([DataPlaneCommand(CommandKind.TASK_LISTENING, create_task(plane, "web", 2, "m-2"))])

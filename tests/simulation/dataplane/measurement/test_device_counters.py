@@ -117,6 +117,7 @@ def test_traffic_within_a_node_passes_neither_tunnel_nor_nic(tmp_path: Path) -> 
     assert host.nic.tx_packets == host.vxlan.tx_packets == host.ipvs.packets == 0
 
 
+@pytest.mark.slow
 def test_encryption_adds_its_header_outside_the_tunnel(tmp_path: Path) -> None:
     host = run_hosts(build(tmp_path, TO_VIP, network="encrypted: true"))["m-1"]
     assert host.vxlan.tx_bytes == COUNT * (REQUEST_IP_BYTES + 2 * 50)

@@ -95,6 +95,7 @@ def test_arrivals_stop_when_rate_drops_to_zero() -> None:
     assert times_ps[-1] <= SECOND_PS
 
 
+@pytest.mark.slow
 def test_lognormal_gaps_have_configured_mean_and_cv() -> None:
     times_ps = list_arrival_times_ps("lognormal", ((0, 1000.0),), 0, 60 * SECOND_PS, cv=0.5)
     gaps = [b - a for a, b in zip(times_ps, times_ps[1:], strict=False)]

@@ -8,6 +8,8 @@ from hypothesis import strategies as st
 
 from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose, derive_key, hash_name
 
+pytestmark = pytest.mark.slow
+
 KEY_BITS = 62
 KEYS = st.integers(0, 2**KEY_BITS - 1)
 TAGS = [number for name, number in vars(RandomKeyPurpose).items() if name.isupper()]
@@ -20,7 +22,6 @@ def splitmix64(z: int) -> int:
     return z ^ z >> 31
 
 
-@pytest.mark.slow
 @given(KEYS, st.sampled_from(TAGS), st.integers(-1, 2**40 - 1))
 def test_derived_key_matches_splitmix64(key: int, tag: int, number: int) -> None:
     child = (tag + (number << 8)) * 0x9E3779B97F4A7C15
