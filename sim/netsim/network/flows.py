@@ -40,6 +40,8 @@ from netsim.scenario.schema.work import CallSpec
 OVERLAY_HEADER_BYTES = Nic.header_bytes + TCP_IP_HEADER_BYTES + VxlanTunnel.header_bytes
 OVERLAY_PAYLOAD_BYTES = 1500 + Nic.header_bytes - OVERLAY_HEADER_BYTES
 
+Stops = tuple[Reachability, tuple[Sequence[str], ...]]
+
 
 @dataclass(frozen=True, eq=False)
 class Flow:
@@ -53,6 +55,8 @@ class Flow:
         reachability: How the first sender reaches the target.
         stops: The senders, then the entry nodes of the routing mesh if it is used, then the
             backends. Each is a task, a node, or "outside" for any external address.
+        members: The `reachability` and `stops` of each of several targets that share the requests.
+            The two fields above then describe only the first.
     """
 
     source: str
@@ -61,6 +65,7 @@ class Flow:
     visits: Mapping[str, float]
     reachability: Reachability
     stops: tuple[Sequence[str], ...]
+    members: Sequence[Stops] = ()
 
     @property
     def message_bytes(self) -> tuple[int, ...]:
@@ -77,13 +82,18 @@ class Flow:
         """The number of destination addresses over which one sender spreads its connections."""
         dns = self.client.dns
         is_discovered = getattr(self.client, "discovery", None) is not None
-        is_vip = self.reachability.balancer and not self.reachability.entry_nodes
-        is_pinned = not is_discovered and (dns.cache or dns.once or dns.address_selection != "any")
-        return 1 if is_vip or is_pinned else len(self.stops[1])
+        if not is_discovered and (dns.cache or dns.once or dns.address_selection != "any"):
+            return 1
+        return sum(map(_count_addresses, self.members or [(self.reachability, self.stops)]))
 
     def compute_rps(self, rps_by_workload: Mapping[str, float]) -> float:
         """Return the flow's request rate at the given rates of the workloads (forced flow law)."""
         return sum(count * rps_by_workload[name] for name, count in self.visits.items())
+
+
+def _count_addresses(target: Stops) -> int:
+    reach, stops = target
+    return 1 if reach.balancer and not reach.entry_nodes else len(stops[1])
 
 
 class LinkCrossing(NamedTuple):
@@ -123,15 +133,18 @@ def list_flows(model: Model) -> list[Flow]:
                 _, _, visits = clients.setdefault(path, (made.caller, made.call, {}))
                 visits[name] = made.expected_calls_per_request
     return [
-        Flow(source, path, client, visits, *found)
+        Flow(source, path, client, visits, *found, _list_members(model, source, client.to))
         for path, (source, client, visits) in clients.items()
         if (found := find_stops(model, source, client.to))
     ]
 
 
-def find_stops(
-    model: Model, source: str, target: Target
-) -> tuple[Reachability, tuple[Sequence[str], ...]] | None:
+def _list_members(model: Model, source: str, target: Target) -> list[Stops]:
+    members = () if target.is_replica_set else target.members
+    return [found for each in members if (found := find_stops(model, source, each))]
+
+
+def find_stops(model: Model, source: str, target: Target) -> Stops | None:
     """Return the `reachability` and the `stops` of a flow, or None if one end has no task."""
     senders = [task.name for task in model.tasks_of(source)] or [source]
     if senders[0] not in model.tasks and source not in model.nodes and source != OUTSIDE_ENDPOINT:
@@ -230,14 +243,31 @@ def _get_domains_and_known_shares(
     return {name: _list_domains(model, name) for name in (*model.nodes, OUTSIDE_ENDPOINT)}, {}
 
 
+def _share_backends_by_domain(model: Model, flow: Flow) -> list[dict[_Domain, float]]:
+    """Return `_share_by_domain` for the backends. Each address of several targets gets as much."""
+    if not flow.members:
+        return _share_by_domain(model, tuple(flow.stops[-1]))
+    counts = [_count_addresses(each) for each in flow.members]
+    shares = [_share_by_domain(model, tuple(stops[-1])) for _, stops in flow.members]
+    return [
+        sum_by_key(
+            (domain, x * count / sum(counts))
+            for count, member in zip(counts, level, strict=True)
+            for domain, x in member.items()
+        )
+        for level in zip(*shares, strict=True)
+    ]
+
+
 def iter_link_crossings(model: Model, flow: Flow) -> Iterator[LinkCrossing]:
     """Yield the links that a flow's requests and responses take.
 
     A message uses a domain's links if exactly one of its ends is inside. Working with the shares of
     the domains avoids a path for each pair of tasks.
     """
-    for stops in pairwise(flow.stops):
-        ends = [_share_by_domain(model, tuple(names)) for names in stops]
+    shares = [_share_by_domain(model, tuple(names)) for names in flow.stops[:-1]]
+    shares.append(_share_backends_by_domain(model, flow))
+    for stops, ends in zip(pairwise(flow.stops), pairwise(shares), strict=True):
         # External hosts reach every site without the WAN.
         for level in range(3 if any(OUTSIDE_ENDPOINT in names for names in stops) else 4):
             near, far = (end[level] for end in ends)

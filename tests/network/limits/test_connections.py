@@ -125,6 +125,17 @@ def test_client_ports_stay_in_use_for_a_minute(where: str, used: float) -> None:
     assert usage(find_limit(SCENARIO, "client-ports", where)) == (used, 28_232, "ok")
 
 
+def test_each_of_several_targets_has_its_own_range_of_client_ports() -> None:
+    text = SCENARIO.replace("to: api, count", "to: [api, db], count")
+
+    both, one = (
+        [each.used for each in find_limits(x, "client-ports") if each.key_path[1] == "web"]
+        for x in (text, SCENARIO)
+    )
+
+    assert both == [pytest.approx(one[0] / 2, abs=1)]
+
+
 def test_connections_idle_longer_than_the_ipvs_timeout_are_a_risk() -> None:
     limits = find_limits(SCENARIO, "ipvs-idle")
 

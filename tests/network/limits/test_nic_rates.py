@@ -45,3 +45,28 @@ load: {u: {from: outside, to: "web:80", rate: 1000/s, request_size: 100B, respon
     assert usage(find_limit(text, "nic.packets", "w-1")) == (1000 + 2 * 3 * 1000, 5000, "risk")
     # The entry node receives each request from outside and each response from web.
     assert find_limit(text, "nic.packets", "e-1").used == 2000
+
+
+def test_several_targets_share_the_packets_by_address() -> None:
+    text = """
+nodes: {e: {role: manager}, a: {nic: {pps: 900/s}}, b: {nic: {pps: 900/s}}}
+networks: {net: {}}
+services:
+  web:
+    networks: [net]
+    ports: ["80:80"]
+    placement: {constraints: [node.hostname == e-1]}
+    calls: [{to: [blue, green], request_size: 100B, response_size: 100B}]
+  blue: {networks: [net], replicas: 3, placement: {constraints: [node.hostname == a-1]}}
+  green:
+    networks: [net]
+    replicas: 3
+    endpoint_mode: dnsrr
+    placement: {constraints: [node.hostname == b-1]}
+outside: {load_balancer: {nodes: [e-1]}}
+load: {u: {from: outside, to: "web:80", rate: 1000/s}}
+"""
+
+    used = [find_limit(text, "nic.packets", node).used for node in ("a-1", "b-1")]
+
+    assert used == [250, 750]

@@ -329,7 +329,8 @@ def check_masquerade_port_exhaustion(model: Model) -> Iterator[Limit]:
             continue
         if demand.destination.node == LOCALHOST:  # The host network is never masqueraded.
             continue
-        ranges = demand.client_count * len(flow.stops[1])
+        addresses = sum(len(stops[1]) for _, stops in flow.members) or len(flow.stops[1])
+        ranges = demand.client_count * addresses
         target = demand.destination
         # A published port is reached at its node's address, like any other port of that node.
         host = Target(target.node) if target.node else target
