@@ -153,6 +153,22 @@ def test_recommendation_omits_a_cost_that_does_not_change() -> None:
     assert [effect.label for effect in effects] == ["Max load", "p99 latency"]
 
 
+@pytest.mark.parametrize(("is_assumed", "expected"), [(True, "up to 12"), (False, "12")])
+def test_recommendation_gives_assumed_jobs_as_a_bound(*, is_assumed: bool, expected: str) -> None:
+    jobs = {"redelivered": 0, "longest_redelivery_s": 0, "is_assumed": is_assumed}
+    change = {
+        "goal": "failure_matrix",
+        "title": message("change.cores", group="worker", old=2, new=4),
+        "set": {"queues.jobs.ack": "late"},
+        "before": {"jobs": jobs | {"lost": 12}},
+        "after": {"jobs": jobs | {"lost": 0}},
+    }
+
+    view = build_run_view(samples.make_near_capacity(recommendations=[change]))
+
+    assert [(x.before, x.after) for x in view.recommendations[0].effects] == [(expected, "0")]
+
+
 def test_github_command_escapes_separators() -> None:
     line = format_github_command("error", "5%\nmore", "a, b: c", "x.yaml", 3)
 

@@ -205,6 +205,14 @@ def test_consumer_of_a_queue_without_publishers_is_assumed_to_be_full() -> None:
     assert record.queues["jobs"].lost == 0
 
 
+def test_consumer_is_assumed_to_be_full_once_for_all_tasks_of_the_broker() -> None:
+    record = run_queue(
+        "ack: early", "work: {workers: 2}", [100], [at(500, EXIT)], "replicas: 3", calls=""
+    )
+
+    assert sum(each.lost for each in record.job_interruptions) == 2
+
+
 @pytest.mark.parametrize(
     ("mode", "kind", "timeout", "delays_ms"),
     [

@@ -267,10 +267,13 @@ def _iter_recommendation_effects(
             getattr(getattr(each, section), field, 0.0) for each in (before, after)
         )
         is_worse = _is_clearly_higher(new_value, old_value)
+        is_bound = field == "lost" and before.jobs is not None and before.jobs.is_assumed
+        old, new = (
+            "up to " * (is_bound and value > 0) + format_value(value)
+            for value in (old_value, new_value)
+        )
         if field != "longest_redelivery_s" or (before.jobs and before.jobs.redelivered):
-            yield RecommendationEffect(
-                caption + condition, format_value(old_value), format_value(new_value), is_worse
-            )
+            yield RecommendationEffect(caption + condition, old, new, is_worse)
     has_latency = "latency" not in shown and "cpu" not in result.summary.unknowns
     if before.p99_s and after.p99_s and has_latency:
         is_slower = after.p99_s >= MIN_REPORTED_P99_SLOWDOWN_FACTOR * before.p99_s

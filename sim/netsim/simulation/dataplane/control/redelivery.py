@@ -101,11 +101,15 @@ class Redelivery:
         `is_silent` is True if its connections were not closed, as after a power failure, so that
         the other side does not notice the exit at once.
         """
+        handled_queues = set[str | None]()
         for client in self._iter_broker_to_consumer_clients():
             if client.source == task:
                 self._handle_broker_exit(client, is_silent=is_silent)
             elif client.target.name == task and self._is_listening(client.source):
-                self._handle_consumer_exit(client, is_silent=is_silent)
+                # The consumer has its workers only once, however many tasks the broker has.
+                is_first = client.delivered_queue not in handled_queues
+                handled_queues.add(client.delivered_queue)
+                self._handle_consumer_exit(client, is_silent=is_silent, may_assume=is_first)
         self.redeliver_due_messages()
 
     def redeliver_due_messages(self) -> None:
@@ -227,12 +231,15 @@ class Redelivery:
             if delay_ps != 0:
                 self._record_interruption(client, is_broker=True, delay_ps=delay_ps)
 
-    def _handle_consumer_exit(self, client: SimulatedClient, *, is_silent: bool) -> None:
+    def _handle_consumer_exit(
+        self, client: SimulatedClient, *, is_silent: bool, may_assume: bool
+    ) -> None:
         """Handle the exit of the consumer to which the broker's connection pool `client` delivers.
 
         Jobs that it acknowledged before finishing them are lost. Its unacknowledged messages return
         to the queue, at once or after a timeout. `is_silent` is True if the consumer's connection
-        was not closed, as after a power failure.
+        was not closed, as after a power failure. With `may_assume`, the consumer of a queue without
+        publishers counts as full.
         """
         queue = self._topology.get_consumer_queue_spec(client)
         now_ps = self._memory.run.now_ps
@@ -245,7 +252,7 @@ class Redelivery:
         self._memory.call_handler_until_done(changes.stop_client, self._get_id(client))
         held += self._pop_prefetched_messages(client)
         interruption = self._record_interruption(client)
-        if interruption.is_assumed and client.target.name not in self._stopping:
+        if may_assume and interruption.is_assumed and client.target.name not in self._stopping:
             running = [(now_ps, None, now_ps)] * client.max_connections
             held = [(now_ps, None, now_ps)] * queue.prefetch
         if queue.ack == "early":
