@@ -128,6 +128,22 @@ def test_services_on_one_host_give_it_all_their_labels() -> None:
     assert group["labels"] == {"disk": ["ssd", "other", "other"], "gpu": ["yes", "other", "other"]}
 
 
+def test_hostname_like_a_generated_name_goes_to_the_node_of_that_name() -> None:
+    nodes = estimate(constrain("node.hostname == node-2", "node.labels.disk == ssd"))
+    group = nodes.groups["node"]
+    assert group["hostnames"] == ["node-1", "node-2"]
+    assert group["labels"] == {"disk": ["other", "ssd", "other"]}
+
+
+def test_hostname_in_one_group_is_not_generated_for_another() -> None:
+    nodes = estimate(
+        constrain("node.hostname == manager-1", "node.role == worker"),
+        constrain("node.role == manager"),
+    )
+    assert nodes.groups["worker"]["hostnames"] == ["manager-1"]
+    assert "manager" not in nodes.groups
+
+
 def test_label_of_replicas_is_on_every_node_that_may_have_it() -> None:
     replicated = constrain("node.labels.tier == web", deploy="replicas: 2")
     nodes = estimate(replicated)

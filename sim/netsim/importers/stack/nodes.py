@@ -308,7 +308,11 @@ def _build_node_groups(nodes: Sequence[_AssumedNode], cores: int) -> dict[str, d
     )
     groups: dict[str, dict[str, object]] = {}
     for (role, engine_labels), group in members.items():
-        group.sort(key=lambda node: _HOSTNAME not in node.attributes)
+        name = role if len(members) > 1 else "node"
+        taken = {node.attributes.get(_HOSTNAME) for node in set(nodes).difference(group)}
+        if name in groups or taken.intersection(_list_names(name, len(group))):
+            name = f"{role}{len(groups) + 1}"
+        hostnames = _arrange_by_hostname(group, name)
         node_labels = [_select_labels(node, _NODE_LABEL_PREFIX) for node in group]
         values = {
             key: [each.get(key, "other") for each in node_labels]
@@ -319,14 +323,31 @@ def _build_node_groups(nodes: Sequence[_AssumedNode], cores: int) -> dict[str, d
             "count": len(group),
             "role": role if role == "manager" else None,
             "cores": cores,
-            "hostnames": [n.attributes[_HOSTNAME] for n in group if _HOSTNAME in n.attributes],
+            "hostnames": hostnames,
             "labels": {key: v if len(set(v)) > 1 else v[0] for key, v in values.items()},
             "engine_labels": dict(sorted(engine_labels)),
         }
-        name = role if len(members) > 1 else "node"
-        name = f"{role}{len(groups) + 1}" if name in groups else name
         groups[name] = {key: value for key, value in settings.items() if value}
     return groups
+
+
+def _list_names(group: str, count: int) -> list[str]:
+    return [f"{group}-{number}" for number in range(1, count + 1)]
+
+
+def _arrange_by_hostname(nodes: list[_AssumedNode], group: str) -> list[str]:
+    """Sort the nodes of a group in place, and return its `hostnames`.
+
+    Nodes with a hostname come first, except that one named `node-2` is the second node.
+    """
+    names = _list_names(group, len(nodes))
+    by_hostname = {node.attributes.get(_HOSTNAME): node for node in nodes}
+    others = [node for node in nodes if node.attributes.get(_HOSTNAME) not in names]
+    others.sort(key=lambda node: _HOSTNAME not in node.attributes)
+    nodes[:] = [by_hostname[name] if name in by_hostname else others.pop(0) for name in names]
+    named = [index for index, node in enumerate(nodes) if _HOSTNAME in node.attributes]
+    count = max(named, default=-1) + 1
+    return [nodes[index].attributes.get(_HOSTNAME, names[index]) for index in range(count)]
 
 
 def _select_labels(node: _AssumedNode, prefix: str) -> dict[str, str]:
