@@ -42,9 +42,9 @@ def list_input_files(files: InputFiles) -> list[str]:
 def load(path: InputFiles, overrides: Mapping[str, object] | Overrides | None = None) -> Scenario:
     """Read and validate a scenario file or a Docker stack file.
 
-    A file with `services` but without `netsim: 1` is read as a stack file. Its nodes, load and
-    CPU times are then assumed. A scenario with `measured` response times is simulated briefly, to
-    fit its assumed waits to any given CPU times and to find contradictions.
+    A file with `services` but without `netsim: 1` or `nodes` is read as a stack file. Its nodes,
+    load and CPU times are then assumed. A scenario with `measured` response times is simulated
+    briefly, to fit its assumed waits to any given CPU times and to find contradictions.
 
     Args:
         path: The file to read, or a list of stack files. These are merged in order, as by

@@ -161,6 +161,14 @@ def test_other_kind_of_file_is_named_in_the_error(text: str, kind: str, tmp_path
     assert problem.help
 
 
+def test_scenario_without_its_version_is_not_taken_for_a_stack_file(tmp_path: Path) -> None:
+    (tmp_path / "file").write_text("nodes: {w: {role: manager}}\nservices: {web: {replicas: 2}}\n")
+    with pytest.raises(ScenarioError) as raised:
+        netsim.load(tmp_path / "file")
+    (problem,) = raised.value.problems
+    assert "netsim: 1" in problem.help
+
+
 @pytest.mark.sample(every=4)
 @pytest.mark.parametrize(
     ("start", "code"),

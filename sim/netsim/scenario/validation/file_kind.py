@@ -18,7 +18,7 @@ K6_SCRIPT_HELP = (
     '"netsim import STACK_FILE --requests k6.json"'
 )
 #: The top-level keys that mark a scenario or a stack file.
-_OWN_KEY_PATTERN = re.compile(r"""^["']?(netsim|services)["']?\s*:""", re.MULTILINE)
+_OWN_KEY_PATTERN = re.compile(r"""^["']?(netsim|services|nodes)["']?\s*:""", re.MULTILINE)
 #: How much of an oversized file is searched for signatures.
 _MAX_SIGNATURE_CHARS = 2**16
 #: The patterns that must all occur in the file, its description, and the help line.
