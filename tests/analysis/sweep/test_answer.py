@@ -196,6 +196,10 @@ def with_checks(point: SweepPoint, *texts: str) -> SweepPoint:
             ["max_load", "failover.1.recovery_time", "users.latency.p99", "users.errors"],
         ),
         (["users.errors < 5", "users.goodput > 5"], ["max_load", "users.goodput", "users.errors"]),
+        (
+            ["users.errors <= 5", "users.goodput >= 5"],
+            ["max_load", "users.goodput", "users.errors"],
+        ),
         (["users.availability > 5"], ["users.availability", "users.errors"]),
     ],
 )

@@ -165,3 +165,20 @@ def test_either_locust_table_alone_is_enough(tmp_path: Path) -> None:
         actual = read_traffic(folder / name)
         assert any(missing in hint for hint in actual.hints)
         assert actual.compute_rates().sustained_rps > 0
+
+
+@pytest.mark.parametrize(
+    ("minutes", "span_s"), [((0, 20, 50), 30), ((50, 0, 20, 0), 30), ((0, 9), 20)]
+)
+def test_time_between_files_is_not_idle_time(
+    minutes: tuple[int, ...], span_s: int, tmp_path: Path
+) -> None:
+    line = '192.0.2.1 - - [01/Feb/2026:10:{:02}:{:02} +0000] "GET / HTTP/1.1" 200 5 "-" "-"\n'
+    files = [tmp_path / f"{index}.log" for index in range(len(minutes))]
+    for file, minute in zip(files, minutes, strict=True):
+        file.write_text("".join(line.format(minute, second) for second in range(11)) * 10)
+
+    traffic = read_traffic(files)
+
+    assert traffic.requests == 110 * len(files)
+    assert traffic.duration_s == pytest.approx(span_s, abs=1)

@@ -47,6 +47,16 @@ def test_calls_are_made_in_order_until_one_fails(
     assert count_by_task(record) + count_by_task(record, service="db") == served
 
 
+@pytest.mark.parametrize(
+    "calls", ["{to: api, count: 4, parallel: true}", ", ".join(["{to: api, parallel: true}"] * 4)]
+)
+def test_each_call_of_a_request_draws_its_own_time(calls: str) -> None:
+    """The longest of 4 exponential times has a mean of 1 + 1/2 + 1/3 + 1/4 and an SD of 1.2."""
+    record = run_script(calls, "work: {io_wait: {exponential: {mean: 20ms}}}", range(100, 1100, 5))
+
+    assert np.mean(list_endings(record)) == pytest.approx(20 * 25 / 12, abs=4 * 24 / 200**0.5)
+
+
 def test_canceled_request_makes_no_further_call_although_the_abandoned_one_is_optional() -> None:
     settings = DB | {"services.web.work.on_disconnect": "cancel", "load.users.timeout": "50ms"}
 

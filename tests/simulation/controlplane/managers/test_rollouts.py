@@ -102,6 +102,13 @@ def test_failure_action_applies_once_the_failures_exceed_the_ratio(config, state
     assert lab.swarm.failovers.records[0].is_rolled_back == ("rollback" in state)
 
 
+@pytest.mark.parametrize(("ratio", "state"), [(0.25, "updating"), (0.24, "paused")])
+def test_failure_ratio_is_taken_of_all_slots_and_not_of_those_started(ratio, state) -> None:
+    lab = update(f"order: start-first, delay: 4s, max_failure_ratio: {ratio}", replicas=4)
+    kill_newest(lab, 3)
+    assert get_state(lab.run(4)) == state
+
+
 def test_automatic_rollback_cannot_be_undone() -> None:
     lab = update("order: start-first, failure_action: rollback", "at: 5s, rollback: web")
     kill_newest(lab, 3)
