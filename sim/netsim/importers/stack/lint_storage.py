@@ -259,9 +259,8 @@ def find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
             fix = message("stack_fix.not_global", service=name)
         fix = _suggest_fix_for_certificates(stack, service) or fix
         finding = make_finding("unreplicated-data", node, detail, fix)
-        if not identify_service(
-            service
-        ).has_data:  # Nothing is lost, but requests get other answers.
+        if not identify_service(service).has_data:
+            # Nothing is lost, but requests get other answers.
             finding = finding.model_copy(update={"harm": HarmLevel.LASTING_OUTAGE})
         yield finding
 
