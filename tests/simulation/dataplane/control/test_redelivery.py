@@ -13,7 +13,7 @@ from netsim.network.build import build_model
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.queues import resolve_consumer_queue_settings
-from netsim.simulation.run import simulate
+from netsim.simulation.run import SimulationRun, simulate
 
 SCENARIO = """
 netsim: 1
@@ -64,6 +64,17 @@ def test_celery_loses_running_jobs_and_returns_the_others_after_an_hour() -> Non
     assert (event.jobs.lost, event.jobs.redelivered, record.queues["jobs"].lost) == (2, 8, 2)
     assert 3590 < event.jobs.longest_redelivery_s < 3700
     assert (event.outcome, event.cause and event.cause.code) == ("degraded", "jobs_lost")
+
+
+def test_each_dead_consumer_has_at_most_one_timer() -> None:
+    overrides = {"services.worker.replicas": 8, "duration": "12s"}
+    scenario = loads(SCENARIO, overrides=BURST | CELERY | overrides)
+    simulation = SimulationRun(build_model(scenario), 1, 0)
+
+    simulation.run()
+
+    assert simulation.data_plane is not None
+    assert 0 < len(simulation.data_plane.pending_commands.heap) <= 4
 
 
 @pytest.mark.slow

@@ -70,6 +70,7 @@ class Redelivery:
         self._stopping: set[str] = set()  # The tasks that have begun a graceful shutdown.
         self._started_at_ps: dict[str, int] = {}  # By task that started during the run.
         self._connects_at_ps: dict[str, int] = {}  # By consumer task whose broker went silent.
+        self._timer_times_ps: set[int] = set()
 
     def on_task_started(self, task: str) -> None:
         """Update message delivery after a task, such as a broker or a queue consumer, has started.
@@ -179,8 +180,12 @@ class Redelivery:
         return run.message_queues[run.clients[self._get_id(client)].delivery.message_queue_id]
 
     def _schedule_redelivery_check(self, at_ps: int) -> None:
-        """Schedule a call of `redeliver_due_messages`, if `at_ps` is in the future."""
-        if self._memory.run.now_ps < at_ps < NEVER:
+        """Schedule a call of `redeliver_due_messages`, if `at_ps` is in the future.
+
+        Each call asks again for the times of all dead consumers, so a time gets only one timer.
+        """
+        if self._memory.run.now_ps < at_ps < NEVER and at_ps not in self._timer_times_ps:
+            self._timer_times_ps.add(at_ps)
             self._commands.add(DataPlaneCommand(CommandKind.REDELIVERY_TIMER, "", at_ps))
 
     def _draw_uniform(self, task: str, purpose: str) -> float:
