@@ -110,7 +110,16 @@ JIT_TYPE_BY_PARAMETER_NAME: dict[str, jit_types.JitType] = {
         jit_types.get_array_type("i64", 1),
     ),
     **dict.fromkeys(
-        ("dest_ids", "deadlines_ps", "past", "nodes", "old_slots"),
+        (
+            "dest_ids",
+            "deadlines_ps",
+            "past",
+            "nodes",
+            "old_slots",
+            "conn_ids",
+            "attempt_ids",
+            "session_ids",
+        ),
         jit_types.get_array_type("i64", 1),
     ),
     **dict.fromkeys(("requests", "samples"), jit_types.get_array_type("i64", 2)),

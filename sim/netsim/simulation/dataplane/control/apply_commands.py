@@ -106,10 +106,13 @@ def _drain_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     memory.run.servers[server_id].is_listening = 0
     plane.redelivery.on_task_stopping(command.subject)
     if Drain.DROP_QUEUED in drain:
-        memory.call_handler_until_done(handlers.reset_queued_requests, server_id)
+        memory.call_handler_until_done(
+            handlers.reset_queued_requests, server_id, memory.find_connections(server_id)
+        )
     closes = int(Drain.CLOSE_IDLE in drain), int(Drain.CLOSE_BUSY in drain)
     if any(closes):
-        memory.call_handler_until_done(handlers.drain_connections, server_id, *closes)
+        conn_ids = memory.find_connections(server_id)
+        memory.call_handler_until_done(handlers.drain_connections, server_id, conn_ids, *closes)
 
 
 @register_handler(CommandKind.TASK_DEGRADED)
@@ -129,9 +132,7 @@ def _degrade_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     server.is_refusing = state.refuses
     if state.refuses and not getattr(server, "is_unreachable", False):
         target = memory.builder.encode_destination_name_as_int(command.subject)
-        memory.call_handler_until_done(
-            handlers.break_server_connections, target, ServerSocketState.RESET
-        )
+        memory.break_connections(target, ServerSocketState.RESET)
     memory.deliver_queued_messages()
 
 
@@ -159,13 +160,11 @@ def _end_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     if memory.run.units.queues:
         memory.call(message_queues.discard_broker_queues, server)
     for client in (*exited_task.call_clients, *exited_task.other_clients):
-        memory.call_handler_until_done(handlers.stop_client, memory.builder.client_ids[client])
+        memory.stop_client(memory.builder.client_ids[client])
     is_silent = bool(get_server_row(memory, task).is_unreachable)
     plane.redelivery.on_task_exited(task, is_silent=is_silent)
     if not is_silent:
-        memory.call_handler_until_done(
-            handlers.break_server_connections, server, ServerSocketState.RESET
-        )
+        memory.break_connections(server, ServerSocketState.RESET)
 
 
 @register_handler(CommandKind.REDELIVERY_TIMER)
@@ -181,9 +180,7 @@ def _remove_sandbox(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     """
     get_server_row(plane.memory, command.subject).is_unreachable = 1
     server_id = plane.memory.builder.server_ids[command.subject]
-    plane.memory.call_handler_until_done(
-        handlers.break_server_connections, server_id, ServerSocketState.SILENT
-    )
+    plane.memory.break_connections(server_id, ServerSocketState.SILENT)
     _end_task(plane, command)
 
 
@@ -214,10 +211,10 @@ def _power_off_node(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     plane.link_conditions.down_nodes.add(node)
     memory.call(handlers.power_off_node, row)
     memory.call(threads.kill_threads, row, NULL_ROW_INDEX)
-    for task in sorted(s.name for s in memory.topology.servers.values() if s.node == node):
+    for task in sorted(memory.topology.tasks_by_node.get(node, ())):
         _remove_sandbox(plane, DataPlaneCommand(CommandKind.SANDBOX_REMOVED, task))
     for client in memory.builder.workload_sources.clients_by_node.get(node, ()):
-        memory.call_handler_until_done(handlers.stop_client, memory.builder.client_ids[client])
+        memory.stop_client(memory.builder.client_ids[client])
     for resource in memory.topology.model.nodes[node].tx_queue_names_per_link:
         memory.call(handlers.drop_link_backlog, memory.builder.link_ids[resource])
     sync_link_conditions_to_tables(plane, node)
@@ -376,13 +373,12 @@ def _set_link_state(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     memory = plane.memory
     conditions = plane.link_conditions
     owners = conditions.wan_ports if command.subject in conditions.wan_ports else {command.subject}
-    links = [
-        memory.builder.link_ids[name]
-        for name, (owner, _) in conditions.node_and_side_by_link.items()
-        if owner in owners
-    ]
+    names = [name for owner in sorted(owners) for name in conditions.links_by_owner.get(owner, ())]
+    links = [memory.builder.link_ids[name] for name in names]
     before = [memory.run.links[link].rate_bps for link in links]
     conditions.set_node_link_state(command.subject, command.link or LinkState())
+    if command.subject in conditions.nodes:
+        get_node_row(memory, command.subject).is_cut_off = conditions.is_cut_off(command.subject)
     for owner in owners:
         sync_link_conditions_to_tables(plane, owner)
     for link, old in zip(links, before, strict=True):
@@ -442,7 +438,10 @@ def sync_link_conditions_to_tables(plane: DataPlaneState, changed_node: str | No
     """
     memory = plane.memory
     conditions = plane.link_conditions
-    if changed_node is None:
+    if changed_node is not None:
+        resources = conditions.links_by_owner.get(changed_node, [])
+    else:
+        resources = list(conditions.node_and_side_by_link)
         masks = encode_drop_rules_as_node_masks(conditions.drop_rules, len(conditions.nodes))
         for name, as_sender, as_receiver in zip(conditions.nodes, *masks, strict=True):
             row = get_node_row(memory, name)
@@ -451,9 +450,8 @@ def sync_link_conditions_to_tables(plane: DataPlaneState, changed_node: str | No
     has_filter = bool(conditions.partition_by_node) or any(
         rule.traffic & (TrafficKind.OVERLAY | TrafficKind.OTHER) for rule in conditions.drop_rules
     )
-    for resource, (node, is_switch_port) in conditions.node_and_side_by_link.items():
-        if changed_node not in (None, node):
-            continue
+    for resource in resources:
+        node, is_switch_port = conditions.node_and_side_by_link[resource]
         link = _update_link_rate(plane, resource)
         state = conditions.get_node_link_state(node, is_switch_port=is_switch_port)
         cable = node, memory.topology.resources.links[resource].bond_link_number

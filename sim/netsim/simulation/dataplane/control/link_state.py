@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from netsim.core.grouping import group_by_key
 from netsim.network.devices.switch import DIRECTION_WAN, fabric_port_name
 from netsim.network.linux.cpu_speed import MILLION
 from netsim.network.path.blockages import list_permanent_drop_rules
@@ -35,6 +36,10 @@ class LinkConditions:
             else (link.name, False)
             for link in links
         }
+        #: By node or port between switches.
+        self.links_by_owner = group_by_key(
+            (owner, name) for name, (owner, _) in self.node_and_side_by_link.items()
+        )
         switch = topology.model.switch
         sites = set(map(switch.site_of, self.nodes.values())) if switch.spec.wan else ()
         self.wan_ports = {fabric_port_name(site, DIRECTION_WAN) for site in sites}
@@ -61,6 +66,10 @@ class LinkConditions:
         for port, name in enumerate(("sends", "receives")):
             if state.direction in ("both", name):
                 directions[port] = state
+
+    def is_cut_off(self, node: str) -> bool:
+        """Return whether a node's link loses all packets in at least one direction."""
+        return any(not state.up or state.loss == 1 for state in self.states.get(node, ()))
 
     def set_partition(self, groups: tuple[tuple[str, ...], ...]) -> None:
         """Partition the nodes into groups. Raise `KeyError` for an unknown node."""

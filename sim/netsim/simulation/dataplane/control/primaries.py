@@ -29,11 +29,7 @@ def _change_primary(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     primary = command.subject if command.value else None
     previous, topology.primaries[name] = topology.primaries[name], primary
     if previous not in (None, primary):  # A demoted primary closes its connections.
-        memory.call_handler_until_done(
-            changes.break_server_connections,
-            memory.builder.server_ids[previous],
-            ServerSocketState.RESET,
-        )
+        memory.break_connections(memory.builder.server_ids[previous], ServerSocketState.RESET)
     for client in topology.clients_by_replica_set.get(name, ()):
         if primary is None or client.spec.connection.on_promotion != "close":
             _point_client_at_primary(plane, client, primary)

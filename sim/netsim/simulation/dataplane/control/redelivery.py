@@ -20,7 +20,6 @@ from netsim.scenario.queues import has_publisher
 from netsim.scenario.schema.queues import RedeliverySpec
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, PendingCommands
 from netsim.simulation.dataplane.driver.memory import DataPlaneMemory
-from netsim.simulation.dataplane.handlers import changes
 from netsim.simulation.dataplane.handlers.application.servers import message_queues
 from netsim.simulation.dataplane.randomness.random_streams import (
     uniform,
@@ -254,7 +253,7 @@ class Redelivery:
                 self._record_lost_messages(client, running)
                 self.stranded_jobs[client] += len(running)
             return
-        self._memory.call_handler_until_done(changes.stop_client, self._get_id(client))
+        self._memory.stop_client(self._get_id(client))
         held += self._pop_prefetched_messages(client)
         interruption = self._record_interruption(client)
         if may_assume and interruption.is_assumed and client.target.name not in self._stopping:
@@ -293,10 +292,11 @@ class Redelivery:
         `client` is the broker's connection pool to that consumer.
         """
         attempts = self._memory.view_table("attempts", RequestAttempt)
+        attempts = attempts[self._memory.find_attempts(self._get_id(client))]
         is_open = (attempts["reference_count"] > 0) & (attempts["is_finished"] == 0)
         running: list[UnackedMessage] = []
         sent: list[UnackedMessage] = []
-        for attempt in attempts[is_open & (attempts["client_id"] == self._get_id(client))]:
+        for attempt in attempts[is_open]:
             request = self._memory.run.requests[RequestId(attempt["request_id"])]
             has_started = attempt["worker_id"] != NULL_ROW_INDEX or attempt["next_call_index"]
             (running if has_started else sent).append(

@@ -6,22 +6,26 @@ from collections import Counter
 
 import numpy as np
 
+from netsim.core.arrays import Int64Array
+from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.results.records.run_record import OUTAGE_CONTINUES, OUTAGE_IS_PERMANENT, SessionRecord
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.control.command_registry import register_handler
 from netsim.simulation.dataplane.control.state import DataPlaneState
 from netsim.simulation.dataplane.driver.memory import DataPlaneMemory
 from netsim.simulation.dataplane.handlers.application.workloads import sessions
+from netsim.simulation.dataplane.handlers.engine.opcodes import ServerSocketState
 from netsim.simulation.dataplane.tables import NEVER, UNSET, ConnectionRow, QueueEntry
 from netsim.simulation.dataplane.tables.ids import SessionGroupId
 from netsim.simulation.dataplane.tables.sessions import SessionRow, SessionState
 
-#: The commands that can break a session, or repair one that nobody has given up on yet.
-COMMANDS_THAT_AFFECT_SESSIONS = frozenset(
+#: The commands that can break the sessions that pass through their subject, and no others.
+_TASK_COMMANDS = frozenset(
+    {CommandKind.TASK_EXITED, CommandKind.TASK_DEGRADED, CommandKind.SANDBOX_REMOVED}
+)
+#: The commands that can break any session, or repair one that nobody has given up on yet.
+_PATH_COMMANDS = frozenset(
     {
-        CommandKind.TASK_EXITED,
-        CommandKind.TASK_DEGRADED,
-        CommandKind.SANDBOX_REMOVED,
         CommandKind.NODE_DOWN,
         CommandKind.LINK_STATE,
         CommandKind.UNUSED_SPINES,
@@ -29,7 +33,6 @@ COMMANDS_THAT_AFFECT_SESSIONS = frozenset(
         CommandKind.DROP_RULES,
         CommandKind.FLOATING_VIP_MOVED,
         CommandKind.NETWORK_DISCONNECT,
-        CommandKind.CLOSE_SESSIONS,
     }
 )
 
@@ -40,15 +43,41 @@ def start_sessions(memory: DataPlaneMemory) -> None:
     memory.call(sessions.start_sessions)
 
 
-def update_all_sessions_connectivity(plane: DataPlaneState) -> None:
-    """Check which long-lived sessions have failed or recovered after a change in the cluster."""
-    memory = plane.memory
-    for node in plane.link_conditions.states.keys() & memory.builder.node_ids.keys():
-        states = plane.link_conditions.states[node]
-        is_cut_off = any(not state.up or state.loss == 1 for state in states)
-        memory.run.nodes[memory.builder.node_ids[node]].is_cut_off = is_cut_off
-    memory.reserve_events_and_queue_entries(memory.run.sessions.rows)
-    memory.call(sessions.update_all_sessions_connectivity)
+def update_sessions_after(plane: DataPlaneState, command: DataPlaneCommand) -> None:
+    """Let the long-lived sessions react to a command that has just been applied.
+
+    A lost zone changes many paths at once, so those wait for `update_sessions_on_changed_paths`.
+    """
+    if command.kind in _PATH_COMMANDS:
+        plane.has_changed_paths = True
+    elif command.kind in _TASK_COMMANDS:
+        server_id = plane.memory.builder.server_ids.get(command.subject, NULL_ROW_INDEX)
+        _update_sessions_of(plane.memory, _find_session_connections(plane.memory, server_id))
+
+
+def update_sessions_on_changed_paths(plane: DataPlaneState) -> None:
+    """Check all sessions if a node or link has changed. Call it before the clock moves on."""
+    if plane.has_changed_paths:
+        plane.has_changed_paths = False
+        _update_sessions(plane.memory, np.arange(plane.memory.run.sessions.rows))
+
+
+def _find_session_connections(memory: DataPlaneMemory, server_id: int) -> Int64Array:
+    """Return the IDs of the connections to a task that belong to a session."""
+    conn_ids = memory.find_connections(server_id)
+    numbers = memory.view_table("connections", ConnectionRow)["app"]["session_number"]
+    selected: Int64Array = conn_ids[numbers[conn_ids] != 0]
+    return selected
+
+
+def _update_sessions_of(memory: DataPlaneMemory, conn_ids: Int64Array) -> None:
+    numbers = memory.view_table("connections", ConnectionRow)["app"]["session_number"]
+    _update_sessions(memory, np.unique(numbers[conn_ids]) - 1)
+
+
+def _update_sessions(memory: DataPlaneMemory, session_ids: Int64Array) -> None:
+    memory.reserve_events_and_queue_entries(len(session_ids))
+    memory.call(sessions.update_sessions_connectivity, session_ids)
 
 
 @register_handler(CommandKind.CLOSE_SESSIONS)
@@ -57,9 +86,11 @@ def _close_sessions(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     memory = plane.memory
     if not memory.run.sessions.rows:
         return
-    for name, server in plane.topology.servers.items():
-        if server.task.endpoint == command.subject:
-            memory.call(sessions.reset_sessions_at_server, memory.builder.server_ids[name])
+    for task in plane.topology.model.tasks_of(command.subject):
+        conn_ids = _find_session_connections(memory, memory.builder.server_ids[task.name])
+        states = memory.view_table("connections", ConnectionRow)["server_socket_state"]
+        states[conn_ids[states[conn_ids] == ServerSocketState.ALIVE]] = ServerSocketState.RESET
+        _update_sessions_of(memory, conn_ids)
 
 
 def has_recovering_sessions(memory: DataPlaneMemory) -> bool:

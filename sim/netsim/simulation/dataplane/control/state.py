@@ -27,6 +27,7 @@ class DataPlaneState:
         #: The lists of `peer_entries`: by name and whether it is a load balancer, then by network.
         self.peer_entry_offsets: dict[tuple[str, bool], dict[str, int]] = {}
         self.incomplete_peer_entries: set[int] = set()  # The lists in which a node lacks its entry.
+        self.has_changed_paths = False  # Since the sessions were last checked.
         self.memory = DataPlaneMemory(topology, interpreter=interpreter)
         self.memory.start_workloads()
         self.pending_commands = PendingCommands()

@@ -4,6 +4,7 @@ Read in this order:
 
 1. `layout` places the tables in one array, and grows them.
 2. `memory` runs the event loop, and does for it what compiled code cannot, such as building routes.
+   `row_index` lets it find the connections and requests of many tasks with one pass over a table.
 3. `steady_start` opens the connections with which a run begins.
 4. `load_control` changes the offered load while the clock runs.
 """

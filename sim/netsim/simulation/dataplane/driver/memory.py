@@ -7,16 +7,19 @@ from collections.abc import Callable
 from typing import Any
 
 from netsim.core import watchdog
+from netsim.core.arrays import Int64Array
 from netsim.core.errors import StalledSimulationError
 from netsim.core.jit.checked.build import BoundsCheckingRunner
 from netsim.core.jit.compiled import adopt_optimized_code
 from netsim.core.jit.interpreted import Interpreter
 from netsim.core.jit.records import (
     NULL_ROW_INDEX,
+    Row,
     view_table_rows_as_numpy,
 )
 from netsim.simulation.dataplane.commands import ReusedIpAddressOwner
 from netsim.simulation.dataplane.driver.layout import TableLayout
+from netsim.simulation.dataplane.driver.row_index import RowIndex
 from netsim.simulation.dataplane.failures.log import FailureLog
 from netsim.simulation.dataplane.handlers import changes, loop
 from netsim.simulation.dataplane.handlers.application.servers import message_queues
@@ -33,6 +36,7 @@ from netsim.simulation.dataplane.setup.row_buffer import (
     pack_int64_row,
 )
 from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.dataplane.tables import ConnectionRow, RequestAttempt
 
 # Events between two progress reports and checks for Ctrl-C.
 EVENTS_BETWEEN_PROGRESS_REPORTS = 500_000
@@ -47,6 +51,39 @@ class DataPlaneMemory(TableLayout):
         adopt_optimized_code()
         super().__init__(topology, interpreter)
         self.failures = FailureLog(self.builder)
+        self._indexes: dict[tuple[str, str], RowIndex] = {}  # Valid until the event loop runs.
+
+    def find_connections(self, server_id: int) -> Int64Array:
+        """Return the IDs of the connections to a task. Some may be closed, or free rows."""
+        return self._find_rows("connections", ConnectionRow, "server_id", server_id)
+
+    def find_attempts(self, client_id: int) -> Int64Array:
+        """Return the IDs of a client's request attempts. Some may be finished, or free rows."""
+        return self._find_rows("attempts", RequestAttempt, "client_id", client_id)
+
+    def _find_rows(self, table: str, row_class: type[Row], field: str, value: int) -> Int64Array:
+        """Look rows up in an index that all commands of an instant share.
+
+        That is right because only the event loop opens connections and starts attempts.
+        """
+        index = self._indexes.get((table, field))
+        if index is None:
+            index = self._indexes[table, field] = RowIndex(self.view_table(table, row_class)[field])
+        elif self.interpreter is not None:
+            column = self.view_table(table, row_class)[field][: len(index.values)]
+            assert (column == index.values).all(), f"a command has added to the {table}"
+        return index.find_rows(value)
+
+    def break_connections(self, target: int, server_socket_state: int) -> None:
+        """Break the connections to a task or external host. See `break_server_connections`."""
+        conn_ids = self.find_connections(max(target, NULL_ROW_INDEX))  # A host has no server ID.
+        self.call_handler_until_done(
+            changes.break_server_connections, target, server_socket_state, conn_ids
+        )
+
+    def stop_client(self, client_id: int) -> None:
+        """Close the connection pool of a process that has exited, and fail its requests."""
+        self.call_handler_until_done(changes.stop_client, client_id, self.find_attempts(client_id))
 
     def call_handler_until_done(self, handler: Any, *args: Any) -> None:
         """Call a handler repeatedly until it returns True to report that it has finished.
@@ -201,6 +238,7 @@ class DataPlaneMemory(TableLayout):
     def _run_event_batch(self, until_ps: int) -> int:
         """Call the event loop once, in view of the watchdog, and return its `LoopStatus`."""
         run = self.run
+        self._indexes.clear()
 
         def read_clock_ps() -> int | None:
             return run.now_ps if run.handled_resource_event_count else None

@@ -144,9 +144,8 @@ class TaskHistory:
                 self._down_nodes.discard(name)
             case CommandKind.NODE_DOWN:
                 self._down_nodes.add(name)
-                for server in self._topology.servers.values():
-                    if server.node == name:
-                        self._stop(server.name, now_ps, lost_node=True)
+                for task in self._topology.tasks_by_node.get(name, ()):
+                    self._stop(task, now_ps, lost_node=True)
             case CommandKind.EXTERNAL_LB_REMOVE:
                 self.out_of_rotation_ps[name] = now_ps
             case CommandKind.EXTERNAL_LB_ADD:

@@ -2,9 +2,13 @@
 
 `dataplane.control.apply_commands` calls these functions between two events. A function that can
 finish many requests returns False when memory runs short, and is then called again.
+
+The arguments `conn_ids` and `attempt_ids` are the rows to look at, so that a task's exit does not
+cost a pass over a whole table. They may include free rows.
 """
 
-from netsim.core.jit.compiled import accesses_free_rows, entry_point, hot
+from netsim.core.arrays import Int64Array
+from netsim.core.jit.compiled import accesses_free_rows, entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.boot import is_established_through_node
 from netsim.network.linux.conntrack.layout import conntrack_state_at
@@ -161,10 +165,11 @@ def is_open_to_server(conn: ConnectionRow, server_id: ServerId) -> bool:
 
 @entry_point
 @accesses_free_rows
-def count_open_connections(run: RunState, server_id: ServerId) -> int:
+def count_open_connections(run: RunState, server_id: ServerId, conn_ids: Int64Array) -> int:
     """Return how many connections a task has open."""
     count = 0
-    for conn_id in ConnectionId.range(run.connections.rows):
+    for index in range(len(conn_ids)):
+        conn_id = ConnectionId(conn_ids[index])
         count += is_open_to_server(run.connections[conn_id], server_id)
     return count
 
@@ -172,13 +177,14 @@ def count_open_connections(run: RunState, server_id: ServerId) -> int:
 @entry_point
 @accesses_free_rows
 def reset_queued_requests(
-    run: RunState, server_id: ServerId, reserve_rows: int, max_finished: int
+    run: RunState, server_id: ServerId, conn_ids: Int64Array, reserve_rows: int, max_finished: int
 ) -> bool:
     """Reset the connections whose requests wait for a worker of a stopping task.
 
     Return False if it must be called again with more memory, like `break_server_connections`.
     """
-    for conn_id in ConnectionId.range(run.connections.rows):
+    for index in range(len(conn_ids)):
+        conn_id = ConnectionId(conn_ids[index])
         conn = run.connections[conn_id]
         if (
             is_open_to_server(conn, server_id)
@@ -199,6 +205,7 @@ def reset_queued_requests(
 def drain_connections(
     run: RunState,
     server_id: ServerId,
+    conn_ids: Int64Array,
     closes_idle: int,
     closes_busy: int,
     reserve_rows: int,
@@ -212,9 +219,10 @@ def drain_connections(
 
     Return False if it must be called again with more memory, like `break_server_connections`.
     """
-    for conn_id in ConnectionId.range(run.connections.rows):
+    for index in range(len(conn_ids)):
+        conn_id = ConnectionId(conn_ids[index])
         conn = run.connections[conn_id]
-        if not is_open_to_server(conn, server_id) or conn.is_shared or conn.app.carries_session:
+        if not is_open_to_server(conn, server_id) or conn.is_shared or conn.app.session_number:
             continue
         if are_tables_nearly_full(run, reserve_rows, max_finished):
             return False
@@ -245,7 +253,13 @@ def restart_workers(run: RunState, server_id: ServerId) -> None:
 
 @entry_point
 @accesses_free_rows
-def stop_client(run: RunState, client_id: ClientId, reserve_rows: int, max_finished: int) -> bool:
+def stop_client(
+    run: RunState,
+    client_id: ClientId,
+    attempt_ids: Int64Array,
+    reserve_rows: int,
+    max_finished: int,
+) -> bool:
     """Close the connection pool of a process that has exited, and fail its requests with a reset.
 
     Return False if the work is unfinished because the simulator needs more memory: a table has
@@ -265,7 +279,8 @@ def stop_client(run: RunState, client_id: ClientId, reserve_rows: int, max_finis
         slot_id = slot.next_free_id
     if not close_udp_sockets(run, client_id, reserve_rows, max_finished):
         return False
-    for attempt_id in AttemptId.range(run.attempts.rows):
+    for index in range(len(attempt_ids)):
+        attempt_id = AttemptId(attempt_ids[index])
         attempt = run.attempts[attempt_id]
         if (
             attempt.reference_count > 0
@@ -358,12 +373,12 @@ def drop_buffered_datagrams(
 
 
 @entry_point
-@hot
 @accesses_free_rows
 def break_server_connections(
     run: RunState,
     target: int,
     server_socket_state: int,
+    conn_ids: Int64Array,
     reserve_rows: int,
     max_finished: int,
 ) -> bool:
@@ -378,7 +393,8 @@ def break_server_connections(
     fewer than `reserve_rows` free rows, or the buffer of `max_finished` finished requests is nearly
     full. The caller must then make room and call again.
     """
-    for conn_id in ConnectionId.range(run.connections.rows):
+    for index in range(len(conn_ids)):
+        conn_id = ConnectionId(conn_ids[index])
         conn = run.connections[conn_id]
         if conn.reference_count <= 0 or conn.is_closed:
             continue

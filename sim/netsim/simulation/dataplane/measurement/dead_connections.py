@@ -31,7 +31,7 @@ def count_dead_connections(memory: DataPlaneMemory) -> dict[str, int]:
     idle = np.flatnonzero(may_be_dead)
     idle = idle[(rows["reference_count"][idle] > 0) & (rows["is_closed"][idle] == 0)]
     app = rows["app"]
-    idle = idle[(app["attempt_id"][idle] == NULL_ROW_INDEX) & (app["carries_session"][idle] == 0)]
+    idle = idle[(app["attempt_id"][idle] == NULL_ROW_INDEX) & (app["session_number"][idle] == 0)]
     clients = memory.view_table("clients", ClientRow)
     client_ids = rows["app"]["client_id"][idle]
     is_dead = rows["server_socket_state"][idle] >= ServerSocketState.RESET

@@ -156,7 +156,7 @@ class ConnectionUse(Row, line=False):
     server_request_phase: int  # A `ServerRequestPhase`.
     # A request on an open connection reads only the fields above.
     client_id: ClientId
-    carries_session: int
+    session_number: int  # The ID of the session that it carries plus 1, or else 0.
     held_bucket_id: BucketId  # The concurrency limit of its server in which it has a place.
     client_number: int  # See `call_limits.get_client_number`.
     opened_at_ps: Ps  # For a client with a `ConnectionManager`, like the next field.

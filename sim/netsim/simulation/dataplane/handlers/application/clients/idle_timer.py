@@ -54,7 +54,7 @@ def set_idle_timer(run: RunState, conn_id: ConnectionId, after_ps: Ps) -> None:
 def handle_idle_timer(run: RunState, conn_id: ConnectionId) -> None:
     """Close a connection that has stayed idle, or wait on if it has been used meanwhile."""
     conn = run.connections[conn_id]
-    if not conn.is_closed and not conn.app.carries_session:
+    if not conn.is_closed and not conn.app.session_number:
         timeout_ps = run.clients[conn.app.client_id].pool.idle_timeout_ps
         if conn.app.attempt_id != NULL_ROW_INDEX:
             set_idle_timer(run, conn_id, run.now_ps + max(timeout_ps, MIN_RECHECK_PS))

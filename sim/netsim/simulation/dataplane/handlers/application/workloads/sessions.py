@@ -3,9 +3,10 @@
 A session starts with an ordinary request. When it succeeds, the session takes the request's
 connection out of its pool, and likewise that of each proxy on the way. These hops then stay in
 conntrack, IPVS and the tasks' connection counts. An open session causes no events: its pings are
-only accounted for after `update_all_sessions_connectivity` has found it broken.
+only accounted for after `update_sessions_connectivity` has found it broken.
 """
 
+from netsim.core.arrays import Int64Array
 from netsim.core.client_timing import compute_backoff_ps
 from netsim.core.jit.compiled import entry_point
 from netsim.core.jit.records import NULL_ROW_INDEX, float64_view_at
@@ -41,7 +42,6 @@ from netsim.simulation.dataplane.tables.ids import (
     NodeId,
     Ps,
     RequestId,
-    ServerId,
     SessionId,
 )
 from netsim.simulation.dataplane.tables.sessions import (
@@ -163,7 +163,7 @@ def move_connection_to_session(run: RunState, attempt_id: AttemptId, outcome: in
     conn = run.connections[slot.connection_id]
     conn.app.attempt_id = NULL_ROW_INDEX
     conn.app.server_request_phase = ServerRequestPhase.IDLE
-    conn.app.carries_session = 1
+    conn.app.session_number = session_id + 1
     primitives.append_queue_entry(run, session.hops, slot.connection_id)
     slot.connection_id = NULL_ROW_INDEX  # The session takes over the slot's reference.
     slot.number += is_from_client  # The number selects the external machine that connects next.
@@ -267,6 +267,7 @@ def close_session_connections(run: RunState, session: SessionRow) -> None:
     while session.hops.head != NULL_ROW_INDEX:
         conn_id, _, _ = primitives.pop_linked_queue_front(run, session.hops)
         close_connection(run, conn_id)
+        run.connections[conn_id].app.session_number = 0
         primitives.release_connection(run, conn_id)
 
 
@@ -446,28 +447,14 @@ def mark_session_broken(run: RunState, session_id: SessionId, conn_id: Connectio
 
 
 @entry_point
-def update_all_sessions_connectivity(run: RunState) -> None:
-    """Check which long-lived sessions have failed or recovered after a change in the cluster.
+def update_sessions_connectivity(run: RunState, session_ids: Int64Array) -> None:
+    """Check which of these long-lived sessions have failed or recovered after a change.
 
     The caller must first reserve one row of the event table and one linked queue entry for each
     session.
     """
-    for session_id in SessionId.range(run.sessions.rows):
+    for index in range(len(session_ids)):
+        session_id = SessionId(session_ids[index])
         state = run.sessions[session_id].state
         if state in (SessionState.OPEN, SessionState.BROKEN):
             update_session_connectivity(run, session_id)
-
-
-@entry_point
-def reset_sessions_at_server(run: RunState, server_id: ServerId) -> None:
-    """Reset every connection of a long-lived session, such as a WebSocket, that ends at a task.
-
-    The clients notice the reset only when `update_all_sessions_connectivity` is called afterward.
-    """
-    for session_id in SessionId.range(run.sessions.rows):
-        entry_id = run.sessions[session_id].hops.head
-        while entry_id != NULL_ROW_INDEX:
-            conn = run.connections[run.queue_entries[entry_id].first]
-            if conn.server_id == server_id and conn.server_socket_state == ServerSocketState.ALIVE:
-                conn.server_socket_state = ServerSocketState.RESET
-            entry_id = run.queue_entries[entry_id].next_id
