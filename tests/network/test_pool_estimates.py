@@ -78,7 +78,7 @@ def test_users_and_connections_bound_the_concurrency_but_channels_do_not(
 ) -> None:
     text = f"services: {{a: {{}}, b: {{}}}}\nload: {{x: {{from: a, to: b, {keys}}}}}"
 
-    assert compute_initial_loads(build(ONE_NODE + text))["load", "x"].max_concurrency == expected
+    assert compute_initial_loads(build(ONE_NODE + text))["load", "x"][0].max_concurrency == expected
 
 
 def test_last_in_first_out_pool_needs_a_connection_when_exactly_those_before_it_are_busy() -> None:

@@ -24,7 +24,7 @@ from netsim.results.schema.summary import MonthlyCost, Summary
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.schema.workloads import ErrorsOverTime, LatencyHistogram
 from netsim.results.thresholds.verdict import build_condition_verdict
-from netsim.scenario.call_graph import iter_calls
+from netsim.scenario.calls import iter_calls
 from tests.results.made_up import USERS, S, make_busy_run, make_metrics, make_model, make_resource
 
 

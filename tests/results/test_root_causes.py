@@ -181,7 +181,7 @@ def test_requests_in_their_backoff_are_not_a_backlog() -> None:
 def test_indispensable_services(overrides: dict[str, Any], expected: list[str]) -> None:
     scenario = loads(CHAIN, overrides=overrides)
 
-    assert list_indispensable_endpoints(scenario, scenario.load["users"]) == expected
+    assert list_indispensable_endpoints(scenario, "users") == expected
 
 
 def test_harmless_event_gets_no_part_of_the_next_outage() -> None:

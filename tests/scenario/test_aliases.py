@@ -7,7 +7,6 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
-from netsim.scenario.schema.targets import list_targets
 from tests.helpers import simulate_data_plane
 from tests.scenario.helpers import (
     collect_codes_and_paths,
@@ -83,7 +82,7 @@ def test_alias_on_only_some_shared_networks_is_unsupported() -> None:
 def test_alias_equal_to_name_of_other_endpoint_stands_for_both() -> None:
     text = make_text("db", "box").replace("{shop: {aliases: [cache]", "{back: {aliases: [db]")
 
-    assert tuple(map(str, list_targets(loads(text).services["web"].calls[0].to))) == (
+    assert tuple(map(str, loads(text).services["web"].calls[0].to.members)) == (
         "db:5432",
         "box:5432",
     )

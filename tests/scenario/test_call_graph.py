@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
+import pickle
+
 import pytest
 
 from netsim.analysis.loading import loads
+from netsim.network.build import build_model
+from netsim.network.demand.compute import compute_demand
 from netsim.scenario import fan_out, open_load
-from netsim.scenario.call_graph import (
-    count_calls_per_request,
-    iter_calls,
-    resolve_target_to_endpoint,
-)
-from netsim.scenario.fan_out import count_requests_by_endpoint
+from netsim.scenario.call_graph import get_call_graph
+from netsim.scenario.fan_out import get_endpoint_fan_out, get_fan_out
 from netsim.scenario.schema.targets import Target
+from netsim.scenario.target_names import resolve_target_to_endpoint
 from tests.scenario.helpers import collect_codes_and_paths, load_services
 
 TEXT = """
@@ -54,15 +55,15 @@ def test_target_resolves_to_endpoint(target: str, endpoint: str) -> None:
 @pytest.mark.parametrize(
     ("target", "counts"),
     [
-        ("web:80", [("web", 1), ("api", 2), ("db", 1 + 2 * 3)]),
-        ("tasks.db", [("db", 1)]),
+        ("web", [("web", 1), ("api", 2), ("db", 1 + 2 * 3)]),
+        ("db", [("db", 1)]),
         ("outside", []),
     ],
 )
 def test_request_counts_multiply_along_calls_with_callers_first(
     target: str, counts: list[tuple[str, int]]
 ) -> None:
-    assert list(count_requests_by_endpoint(loads(TEXT), Target.parse(target)).items()) == counts
+    assert list(get_endpoint_fan_out(loads(TEXT), target).requests_by_endpoint.items()) == counts
 
 
 def test_share_of_a_group_applies_to_its_calls() -> None:
@@ -70,14 +71,14 @@ def test_share_of_a_group_applies_to_its_calls() -> None:
 
     scenario = loads(TEXT, overrides={"services.web.calls": calls})
 
-    counts = count_requests_by_endpoint(scenario, Target.parse("web:80"))
+    counts = get_fan_out(scenario, "users").requests_by_endpoint
     assert counts == pytest.approx({"web": 1, "api": 0.125, "db": 1 + 0.125 * 3 + 0.5})
 
 
 def test_cycle_through_a_group_ends_if_the_group_has_a_share() -> None:
     overrides = {"services.db.calls": "[{share: 10%, calls: [{to: web}]}]"}
 
-    counts = count_requests_by_endpoint(loads(TEXT, overrides=overrides), Target.parse("web:80"))
+    counts = get_fan_out(loads(TEXT, overrides=overrides), "users").requests_by_endpoint
 
     assert counts["web"] == pytest.approx(1 / (1 - 0.7))
 
@@ -104,11 +105,10 @@ def test_shares_of_a_route_and_of_nested_groups_multiply() -> None:
     scenario = load_services(
         f"web: {{routes: {{/a: {{share: 40%, calls: {calls}}}, /b: {{}}}}}}", "db: {}"
     )
-    web = scenario.services["web"]
 
-    ((path, _),) = iter_calls(web)
+    (count,) = get_fan_out(scenario, "users").calls.values()
 
-    assert count_calls_per_request(web, path) == pytest.approx(0.4 * 0.5 * 0.2 * 3)
+    assert count == pytest.approx(0.4 * 0.5 * 0.2 * 3)
 
 
 def test_only_awaited_calls_that_must_succeed_make_a_service_required() -> None:
@@ -123,7 +123,7 @@ def test_only_awaited_calls_that_must_succeed_make_a_service_required() -> None:
     )
     always = ["web", "api", "db", "broker"]
 
-    assert fan_out.list_indispensable_endpoints(scenario, scenario.load["users"]) == always
+    assert fan_out.list_indispensable_endpoints(scenario, "users") == always
     assert fan_out.find_required_endpoints(scenario) == {*always, "search", "rare", "a", "b"}
     awaited = open_load.list_awaited_endpoints(scenario, "users")
     assert scenario.services.keys() - awaited == {"log", "worker"}
@@ -186,11 +186,11 @@ def test_calls_are_split_among_services_consumers_and_routes() -> None:
         rest="queues: {jobs: {at: broker}}\nexternal: {pay: {}}",
     )
 
-    requests = fan_out.RequestFanOut(scenario, Target("web"))
+    requests = get_fan_out(scenario, "users")
 
     counts = {"web": 1, "a": 3, "b": 5 + 3 * 0.5, "c": 5, "broker": 8, "first": 4, "second": 4}
-    assert requests.count_requests_by_endpoint() == counts
-    calls = [x.expected_calls_per_request for x in requests.list_calls() if x.caller == "a"]
+    assert requests.requests_by_endpoint == counts
+    calls = [count for call, count in requests.calls.items() if call.source == "a"]
     assert calls == [3 * 0.25 * 2, 3 * 0.75 * 4]
 
 
@@ -200,9 +200,9 @@ def test_work_of_a_request_includes_each_call_to_an_external_service() -> None:
         rest="external: {pay: {rtt: 20ms, response_time: 50ms}}",
     )
 
-    work_ps = fan_out.RequestFanOut(scenario, Target("web")).compute_total_work_ps(cpu_slowdown=4)
+    work = get_fan_out(scenario, "users")
 
-    assert work_ps == (4 * 2 + 7 + 3 * (20 + 50)) * 10**9
+    assert (work.cpu_ps, work.wait_ps) == (2 * 10**9, (7 + 3 * (20 + 50)) * 10**9)
 
 
 def test_only_proxies_pass_a_session_on() -> None:
@@ -210,6 +210,66 @@ def test_only_proxies_pass_a_session_on() -> None:
         "edge: {software: nginx, calls: [{to: chat}]}", "chat: {calls: [{to: db}]}", "db: {}"
     )
 
-    calls = fan_out.list_session_calls(scenario, scenario.load["users"])
+    calls = fan_out.count_session_calls(scenario, "users")
 
-    assert [(each.caller, each.call.to.name) for each in calls] == [("edge", "chat")]
+    assert [(each.source, each.callee_label) for each in calls] == [("edge", "chat")]
+
+
+def test_fan_out_has_only_the_calls_on_its_route() -> None:
+    scenario = load_services(
+        "web: {routes: {/a: {calls: [{to: a}, {to: never, share: 0%}]}, /b: {calls: [{to: b}]}}}",
+        "a: {}",
+        "b: {}",
+        "never: {}",
+    )
+
+    reached = get_fan_out(scenario, "users", "/a")
+
+    assert {call.callee_label: count for call, count in reached.calls.items()} == {"a": 1}
+    assert list(reached.requests_by_endpoint) == ["web", "a"]
+
+
+def test_each_address_of_a_group_and_only_a_primary_get_requests() -> None:
+    scenario = load_services(
+        "web: {calls: [{to: [tasks.a, b]}, {to: db}]}",
+        "a: {replicas: 3}",
+        "b: {replicas: 5}",
+        "first: {}",
+        "second: {}",
+        rest="replica_sets: {db: {members: [first, second], failover: 1s}}",
+    )
+
+    counts = get_fan_out(scenario, "users").requests_by_endpoint
+
+    assert counts == {"web": 1, "a": 0.75, "b": 0.25, "first": 1, "second": 0}
+    graph = get_call_graph(scenario)
+    assert [call.callee_label for call in graph.calls] == ["a+b", "first"]
+    assert graph.list_calls_to("second") == [graph.calls[1]]
+
+
+@pytest.mark.parametrize("order", ["blue, green", "green, blue"])
+def test_every_member_counts_in_any_order(order: str) -> None:
+    scenario = load_services(
+        f"web: {{work: {{cpu: 0s}}, calls: [{{to: [{order}], timeout: 60s}}]}}",
+        "blue: {work: {io_wait: 10s}}",
+        "green: {software: gunicorn, work: {io_wait: 40s, workers: 200}}",
+    )
+
+    demand = compute_demand(build_model(scenario))
+
+    assert scenario.services["web"].calls[0].timeout == 30 * 10**12  # That of gunicorn.
+    assert demand.response_time_s["users"] == pytest.approx((10 + 30) / 2, abs=0.1)
+
+
+def test_graph_belongs_to_one_scenario_object() -> None:
+    scenario = load_services("web: {calls: [{to: db}]}", "db: {}")
+    copy = scenario.model_copy()
+    size = len(pickle.dumps(copy))
+
+    graph = get_call_graph(copy)
+    changed = copy.replace(services=copy.services | {"web": copy.services["db"]})
+
+    assert get_call_graph(copy) is graph
+    assert not get_call_graph(changed).calls
+    assert copy == scenario
+    assert len(pickle.dumps(copy)) == size

@@ -8,7 +8,6 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.analysis.plan.variants import resize_group
 from netsim.network.build import build_model
-from netsim.scenario.schema.targets import list_targets
 from tests.helpers import simulate_with_log
 
 SCENARIO = """
@@ -108,5 +107,5 @@ def test_calls_follow_the_nodes_of_a_plan(to: str, count: int, nodes: list[str])
     variant, _ = resize_group(loads(SCENARIO.replace("to: web", f"to: {to}")), "edge", count)
 
     call = variant.containers["proxy"].calls[0]
-    assert [each.node for each in list_targets(call.to)] == nodes
+    assert [each.node for each in call.to.members] == nodes
     assert (call.discovery is None) == (len(nodes) == 1)

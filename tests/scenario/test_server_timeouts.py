@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.server_timeouts import is_ended_by_server
+from netsim.scenario.server_timeouts import find_ending_server
 from tests.scenario.helpers import load_services
 
 
@@ -24,5 +24,6 @@ def test_gunicorn_ends_a_request_after_30_s_unless_its_client_gives_up_first(
 
     found = [each.detail.params for each in scenario.findings if each.code == "server-timeout"]
 
-    assert (users.timeout / PS_PER_S, is_ended_by_server(scenario, users)) == (timeout_s, is_ended)
+    assert users.timeout / PS_PER_S == timeout_s
+    assert bool(find_ending_server(scenario, ("load", "users"))) == is_ended
     assert [(x["timeout_s"], x["request_s"]) for x in found] == [(30, 40)] * (wait_s > 30)

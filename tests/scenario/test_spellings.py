@@ -3,7 +3,7 @@
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.scenario.call_graph import group_calls_by_pool
+from netsim.scenario.calls import group_calls_by_pool
 from netsim.scenario.problems import ScenarioError
 
 HEAD = "netsim: 1\nnodes: {node: {role: manager}}\nservices:\n  db: {}\n"

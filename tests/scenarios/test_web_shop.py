@@ -8,8 +8,7 @@ import pytest
 
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
-from netsim.scenario.fan_out import count_requests_by_endpoint
-from netsim.scenario.schema.targets import Target
+from netsim.scenario.fan_out import get_endpoint_fan_out
 from tests.helpers import simulate_data_plane
 from tests.scenarios.shipped_runs import load_shipped
 
@@ -53,7 +52,7 @@ def measure_per_request(
 
 
 def test_call_graph_predicts_the_calls_per_request() -> None:
-    predicted = count_requests_by_endpoint(load_shipped("web-shop"), Target.parse("proxy:80"))
+    predicted = get_endpoint_fan_out(load_shipped("web-shop"), "proxy").requests_by_endpoint
 
     assert predicted == pytest.approx(CALLS_PER_REQUEST)
 

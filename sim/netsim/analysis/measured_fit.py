@@ -35,8 +35,9 @@ from netsim.results.measured_load import (
 )
 from netsim.results.schema.workloads import WorkloadMetrics
 from netsim.scenario.assumptions import Assumption
-from netsim.scenario.call_graph import list_route_handlers
-from netsim.scenario.fan_out import count_requests_by_endpoint
+from netsim.scenario.call_graph import get_call_graph
+from netsim.scenario.calls import list_route_handlers
+from netsim.scenario.fan_out import get_endpoint_fan_out, get_fan_out
 from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.measurement_fit import (
     FINDING_CONTRADICTS_MEASUREMENT,
@@ -49,7 +50,6 @@ from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.distributions import Distribution
 from netsim.scenario.schema.load import MeasuredLatency
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import Target
 
 #: Low rates get fewer requests than usual, because a fit should take only seconds.
 MAX_DURATION_S = 3600
@@ -215,7 +215,7 @@ class _Fitter:
                 yield each, applications, shaped
 
     def _list_callees(self, name: str) -> set[str]:
-        return count_requests_by_endpoint(self.scenario, Target.parse_url(name)).keys() - {name}
+        return get_endpoint_fan_out(self.scenario, name).requests_by_endpoint.keys() - {name}
 
     def _start_search(
         self, measurement: _Measurement, applications: Sequence[str], shaped: Sequence[str]
@@ -348,10 +348,10 @@ def _iter_measurements(scenario: Scenario) -> Iterator[_Measurement]:
     for name, load in scenario.load.items():
         if not (load.measured and load.measured.rate and load.rate):
             continue
-        spec = scenario.services.get(load.to.name)
+        spec = scenario.services.get(get_call_graph(scenario).workloads[name].callee_label)
         routes = {key: x for key, x in load.measured.routes.items() if spec and key in spec.routes}
         for route, latency in (*routes.items(), (None, load.measured)):
-            calls = count_requests_by_endpoint(scenario, load.to, load.from_, route or load.route)
+            calls = get_fan_out(scenario, name, route).requests_by_endpoint
             if latency.p50:
                 used = {service: count for service, count in calls.items() if count}
                 yield _Measurement(name, route, latency, used)
@@ -360,9 +360,8 @@ def _iter_measurements(scenario: Scenario) -> Iterator[_Measurement]:
 def _compute_rps_by_service(scenario: Scenario) -> dict[str, float]:
     """Return the request rate of each service that has tasks and gets requests."""
     rates: dict[str, float] = {}
-    for load in scenario.load.values():
-        calls = count_requests_by_endpoint(scenario, load.to, load.from_, load.route)
-        for name, count in calls.items():
+    for workload, load in scenario.load.items():
+        for name, count in get_fan_out(scenario, workload).requests_by_endpoint.items():
             if load.rate and count and name in scenario.services:
                 rates[name] = rates.get(name, 0.0) + count * load.rate.peak_per_s
     return {name: rps for name, rps in rates.items() if rps}

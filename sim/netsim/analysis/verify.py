@@ -30,7 +30,7 @@ from netsim.importers.live.usage import measure_container_usage, measure_service
 from netsim.results.measured_load import LOG_RESOLUTION_S
 from netsim.results.result import ResultData
 from netsim.scenario.assumed_values import replace_assumed_values
-from netsim.scenario.fan_out import count_requests_by_endpoint
+from netsim.scenario.fan_out import get_fan_out
 from netsim.scenario.problems import ScenarioError, format_key_path
 from netsim.scenario.programs import identify_program
 from netsim.scenario.schema.root import Scenario
@@ -182,8 +182,7 @@ def _compare_metrics(
 ) -> list[VerifiedMetric]:
     rps_by_service: dict[str, float] = defaultdict(float)
     for name, workload in result.workload_metrics.items():
-        load = scenario.load[name]
-        for service, calls in count_requests_by_endpoint(scenario, load.to, load.from_).items():
+        for service, calls in get_fan_out(scenario, name).requests_by_endpoint.items():
             rps_by_service[service] += (workload.throughput_per_s.value or 0.0) * calls
     return [
         *_compare_cpu_usage(scenario, result, rps_by_service, recording),

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import NamedTuple
 
-from netsim.core.grouping import sum_by_key
+from netsim.core.grouping import group_by_key, sum_by_key
 from netsim.network.devices import Nic, VxlanTunnel
 from netsim.network.devices.switch import (
     BACKPLANE_RESOURCE_NAME,
@@ -28,12 +28,12 @@ from netsim.network.path.reachability import (
     determine_how_target_is_reached,
 )
 from netsim.network.path_builder import TCP_IP_HEADER_BYTES
-from netsim.scenario.fan_out import RequestFanOut
+from netsim.scenario.call_graph import AnyEdge, Member
+from netsim.scenario.fan_out import count_visits
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.ipvs import PROPORTIONAL_IPVS_SCHEDULERS
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.services import ServiceSpec
-from netsim.scenario.schema.targets import Target, get_replica_set_name
 from netsim.scenario.schema.work import CallSpec
 
 #: Header and payload sizes of a full overlay packet at an MTU of 1500.
@@ -45,27 +45,37 @@ Stops = tuple[Reachability, tuple[Sequence[str], ...]]
 
 @dataclass(frozen=True, eq=False)
 class Flow:
-    """The requests of one workload, or of one call of a service.
+    """The requests of one workload or call to one of its members.
 
     Attributes:
-        source: The service, task, container or node that sends, or "outside".
-        key_path: The scenario key of the workload or call.
-        client: Its settings.
+        edge: The workload or call.
+        member: Its destination. An edge has a flow for each member that gets requests.
         visits: By workload, the requests of this flow that one request of the workload causes.
-        reachability: How the first sender reaches the target.
+        reachability: How the first sender reaches the member.
         stops: The senders, then the entry nodes of the routing mesh if it is used, then the
             backends. Each is a task, a node, or "outside" for any external address.
-        members: The `reachability` and `stops` of each of several targets that share the requests.
-            The two fields above then describe only the first.
     """
 
-    source: str
-    key_path: PathTuple
-    client: WorkloadSpec | CallSpec
+    edge: AnyEdge
+    member: Member
     visits: Mapping[str, float]
     reachability: Reachability
     stops: tuple[Sequence[str], ...]
-    members: Sequence[Stops] = ()
+
+    @property
+    def source(self) -> str:
+        """The service, task, container or node that sends, or "outside"."""
+        return self.edge.source
+
+    @property
+    def key_path(self) -> PathTuple:
+        """The scenario key of the workload or call."""
+        return self.edge.path
+
+    @property
+    def client(self) -> WorkloadSpec | CallSpec:
+        """The settings of the workload or call."""
+        return self.edge.spec
 
     @property
     def message_bytes(self) -> tuple[int, ...]:
@@ -84,16 +94,12 @@ class Flow:
         is_discovered = getattr(self.client, "discovery", None) is not None
         if not is_discovered and (dns.cache or dns.once or dns.address_selection != "any"):
             return 1
-        return sum(map(_count_addresses, self.members or [(self.reachability, self.stops)]))
+        reach = self.reachability
+        return 1 if reach.balancer and not reach.entry_nodes else len(self.stops[1])
 
     def compute_rps(self, rps_by_workload: Mapping[str, float]) -> float:
         """Return the flow's request rate at the given rates of the workloads (forced flow law)."""
         return sum(count * rps_by_workload[name] for name, count in self.visits.items())
-
-
-def _count_addresses(target: Stops) -> int:
-    reach, stops = target
-    return 1 if reach.balancer and not reach.entry_nodes else len(stops[1])
 
 
 class LinkCrossing(NamedTuple):
@@ -123,45 +129,38 @@ def list_flows(model: Model) -> list[Flow]:
 
     A flow that has no sender, no backend or no path between them is left out.
     """
-    scenario = model.scenario
-    clients: dict[PathTuple, tuple[str, WorkloadSpec | CallSpec, dict[str, float]]] = {}
-    for name, load in scenario.load.items():
-        if load.bulk is None:
-            clients["load", name] = load.from_, load, {name: 1.0}
-            for made in RequestFanOut(scenario, load.to, load.from_, load.route).list_calls():
-                path = (*scenario.get_endpoint_path(made.caller), *made.path)
-                _, _, visits = clients.setdefault(path, (made.caller, made.call, {}))
-                visits[name] = made.expected_calls_per_request
-    return [
-        Flow(source, path, client, visits, *found, _list_members(model, source, client.to))
-        for path, (source, client, visits) in clients.items()
-        if (found := find_stops(model, source, client.to))
-    ]
+    flows = []
+    for edge, visits in count_visits(model.scenario).items():
+        for member in edge.serving:
+            if found := find_stops(model, edge, member):
+                shares = {name: count * member.share for name, count in visits.items()}
+                flows.append(Flow(edge, member, shares, *found))
+    return flows
 
 
-def _list_members(model: Model, source: str, target: Target) -> list[Stops]:
-    members = () if target.is_replica_set else target.members
-    return [found for each in members if (found := find_stops(model, source, each))]
+@cached_per_model
+def group_flows_by_path(model: Model) -> dict[PathTuple, list[Flow]]:
+    """Return `list_flows` by the scenario key of their workload or call."""
+    return group_by_key((flow.key_path, flow) for flow in list_flows(model))
 
 
-def find_stops(model: Model, source: str, target: Target) -> Stops | None:
+def find_stops(model: Model, edge: AnyEdge, member: Member) -> Stops | None:
     """Return the `reachability` and the `stops` of a flow, or None if one end has no task."""
+    source = edge.source
     senders = [task.name for task in model.tasks_of(source)] or [source]
     if senders[0] not in model.tasks and source not in model.nodes and source != OUTSIDE_ENDPOINT:
         return None
     try:
-        reach = determine_how_target_is_reached(model, senders[0], target)
+        reach = determine_how_target_is_reached(model, senders[0], member.target)
     except UnreachableError:
         return None
     entries = reach.entry_nodes
     backends = reach.candidates
-    if entries and target.members and all(x.node and x.name == target.name for x in target.members):
-        entries = tuple(each.node for each in target.members)
     if reach.external:
         backends = (OUTSIDE_ENDPOINT,) * len(backends)
     if model.outside.load_balancer.effective_algorithm == "first":
         entries = entries[:1]
-    if replica_set := get_replica_set_name(target):
+    if replica_set := edge.spec.to.replica_set:
         primary = model.find_initial_replica_set_primary(replica_set)
         backends = (primary.name,) if primary and primary.name in backends else backends
     if not backends:
@@ -243,30 +242,13 @@ def _get_domains_and_known_shares(
     return {name: _list_domains(model, name) for name in (*model.nodes, OUTSIDE_ENDPOINT)}, {}
 
 
-def _share_backends_by_domain(model: Model, flow: Flow) -> list[dict[_Domain, float]]:
-    """Return `_share_by_domain` for the backends. Each address of several targets gets as much."""
-    if not flow.members:
-        return _share_by_domain(model, tuple(flow.stops[-1]))
-    counts = [_count_addresses(each) for each in flow.members]
-    shares = [_share_by_domain(model, tuple(stops[-1])) for _, stops in flow.members]
-    return [
-        sum_by_key(
-            (domain, x * count / sum(counts))
-            for count, member in zip(counts, level, strict=True)
-            for domain, x in member.items()
-        )
-        for level in zip(*shares, strict=True)
-    ]
-
-
 def iter_link_crossings(model: Model, flow: Flow) -> Iterator[LinkCrossing]:
     """Yield the links that a flow's requests and responses take.
 
     A message uses a domain's links if exactly one of its ends is inside. Working with the shares of
     the domains avoids a path for each pair of tasks.
     """
-    shares = [_share_by_domain(model, tuple(names)) for names in flow.stops[:-1]]
-    shares.append(_share_backends_by_domain(model, flow))
+    shares = [_share_by_domain(model, tuple(names)) for names in flow.stops]
     for stops, ends in zip(pairwise(flow.stops), pairwise(shares), strict=True):
         # External hosts reach every site without the WAN.
         for level in range(3 if any(OUTSIDE_ENDPOINT in names for names in stops) else 4):

@@ -7,7 +7,6 @@ without a run. It is that of requests and responses with their IP headers.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
 from itertools import pairwise
 
 from netsim.core.grouping import sum_by_key
@@ -15,14 +14,13 @@ from netsim.core.prices import HOURS_PER_MONTH, Price, sum_prices
 from netsim.network.build import build_model
 from netsim.network.demand.pools import estimate_closed_loop_rps
 from netsim.network.devices import VxlanTunnel
-from netsim.network.flows import Flow, find_stops, list_flows, share_by_node
+from netsim.network.flows import Flow, list_flows, share_by_node
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.model.mtu_checks import INTERNET_MTU_BYTES
 from netsim.network.path_builder import TCP_IP_HEADER_BYTES
 from netsim.results.schema.summary import MonthlyCost, TrafficCost
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import list_targets
 
 
 def compute_monthly_cost(model: Model, factors: Mapping[str, float] | None = None) -> MonthlyCost:
@@ -79,14 +77,10 @@ def _iter_monthly_bytes(
     }
     rates = {name: rps * factors.get(name, 1) for name, rps in rates.items()}
     for flow in list_flows(model):
-        to = flow.client.to
-        targets = (to,) if to.is_replica_set else list_targets(to)
-        count = flow.compute_rps(rates) * 3600 * HOURS_PER_MONTH / len(targets)
-        for target in targets:
-            reach, stops = find_stops(model, flow.source, target) or (flow.reachability, ())
-            part = replace(flow, reachability=reach, stops=stops)
-            for kind, size in _iter_request_bytes(model, part, target.name):
-                yield (str(flow.key_path[1]), target.name, kind), count * size
+        count = flow.compute_rps(rates) * 3600 * HOURS_PER_MONTH
+        callee = flow.member.target.name
+        for kind, size in _iter_request_bytes(model, flow, callee):
+            yield (str(flow.key_path[1]), callee, kind), count * size
 
 
 def _iter_request_bytes(model: Model, flow: Flow, callee: str) -> Iterator[tuple[str, float]]:

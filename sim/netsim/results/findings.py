@@ -21,7 +21,6 @@ from netsim.scenario.safety import (
 )
 from netsim.scenario.schema.external import GATEWAY_PRESETS
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import list_targets
 from netsim.scenario.unknowns import list_unknowns
 
 #: The sections of a scenario whose entries have names.
@@ -109,7 +108,7 @@ def _list_egress_findings(model: Model) -> list[Finding]:
     paths = {
         target.name: path
         for path, _, client in iter_clients(scenario)
-        for target in list_targets(client.to)
+        for target in client.to.members
         if scenario.is_on_internet(target.name)
     }
     if scenario.outside.nat_gateway or not (rented and paths):

@@ -18,18 +18,16 @@ from netsim.results.schema.setup import (
     WorkloadSetup,
 )
 from netsim.scenario.call_graph import (
-    iter_calls,
+    get_call_graph,
     iter_clients,
     list_broker_queues,
     list_queue_consumers,
-    list_route_handlers,
-    resolve_target_to_endpoint,
 )
+from netsim.scenario.calls import iter_calls, list_route_handlers
 from netsim.scenario.schema.distributions import Distribution
 from netsim.scenario.schema.external import ExternalSpec
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import list_targets
 
 
 def describe_setup(model: Model, engine: str) -> Setup:
@@ -63,14 +61,14 @@ def describe_setup(model: Model, engine: str) -> Setup:
         external={
             target.name: _describe_external(scenario, target.name)
             for _, _, client in iter_clients(scenario)
-            for target in list_targets(client.to)
+            for target in client.to.members
             if scenario.is_external(target.name)
         },
         networks=[_describe_network(model, name) for name in model.networks],
         loads=[
             WorkloadSetup(
                 name=name,
-                service=resolve_target_to_endpoint(scenario, load.to, load.from_),
+                service=model.graph.workloads[name].callee_label,
                 source=str(load.from_),
                 description=_describe_workload(load),
             )
@@ -157,8 +155,8 @@ def _describe_service(model: Model, name: str) -> ServiceSetup:
 
 
 def _list_callees(scenario: Scenario, service: str) -> Iterator[str]:
-    for _, call in iter_calls(scenario.services[service]):
-        yield resolve_target_to_endpoint(scenario, call.to)
+    for call in get_call_graph(scenario).calls_by_caller[service]:
+        yield from (member.name for member in call.serving)
     for queue in list_broker_queues(scenario, service):
         yield from list_queue_consumers(scenario, queue)
 

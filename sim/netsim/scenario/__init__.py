@@ -9,14 +9,15 @@ start with `schema.root.Scenario`, then follow `loader.parse_scenario` through i
    and resolve hostnames. `version_text` keeps 29.10 from becoming 29.1. `assumed_values` reads
    which of the resulting values are estimates.
 3. The models in `schema` check the type, unit and range of each value.
-4. `queues`, `aliases`, `node_selectors` and `default_network` resolve names, and `validation`
-   checks the values against each other. Every error is a `problems.Problem`.
+4. `queues`, `aliases`, `node_selectors`, `target_names` and `default_network` resolve names, and
+   `validation` checks the values against each other. Every error is a `problems.Problem`.
 5. `programs` identifies what each service runs, `software_presets` fills in the defaults of known
    programs, `server_timeouts` applies their timeouts, `proxy_sizes` passes sizes through proxies,
-   and `load_factor` scales the load.
+   and `load_factor` scales the load. They rewrite the scenario with `calls`.
 
-`call_graph`, `fan_out`, `open_load`, `time_scales`, `engine_versions`, `releases`, `safety` and
-`replace` answer questions about a loaded scenario.
+`call_graph` resolves each call once, and `fan_out` follows a request through that graph.
+`open_load`, `time_scales`, `engine_versions`, `releases`, `safety` and `replace` answer further
+questions about a loaded scenario.
 """
 
 from netsim.scenario.problems import Problem, ScenarioError

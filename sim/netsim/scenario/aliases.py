@@ -12,13 +12,13 @@ from __future__ import annotations
 from collections import defaultdict
 
 from netsim.core.messages import message
-from netsim.scenario.call_graph import ClientSpecT, transform_clients
+from netsim.scenario.calls import ClientSpecT, transform_clients
 from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.problems import PathTuple, Problem
 from netsim.scenario.schema.attachments import get_aliases
 from netsim.scenario.schema.networks import BUILT_IN_NETWORKS
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import Target, list_targets
+from netsim.scenario.schema.targets import Target, TargetGroup
 from netsim.scenario.schema.work import LOCALHOST
 from netsim.scenario.validation.collector import DriverCheckerFactory, ProblemCollector
 from netsim.scenario.yaml_tree import YamlNode
@@ -128,10 +128,10 @@ class _NetworkAliasResolver:
         """
         caller = source if source in self.networks else source.rpartition(".")[0]
         to = client.to
-        if to.is_replica_set or caller not in self.networks:
+        if to.replica_set or caller not in self.networks:
             return client
         targets = []
-        for each in list_targets(to):
+        for each in to.members:
             alias = each.host if each.host in self.owners else each.name
             owners = (
                 self._find_alias_owners((*path, "to"), caller, alias)
@@ -139,7 +139,7 @@ class _NetworkAliasResolver:
                 else []
             )
             targets += [Target(x, each.port, is_tasks=alias != each.host) for x in owners] or [each]
-        group = Target.for_group(to.group or to.host, targets, is_replica_set=False)
+        group = TargetGroup(to.host if isinstance(to, Target) else to.label, tuple(targets))
         return client.model_copy(update={"to": group if targets[1:] else targets[0]})
 
     def _list_owners(self, network: str, alias: str) -> list[str]:

@@ -1,412 +1,291 @@
-"""Targets and calls: which endpoint a target names, and which calls an endpoint makes.
+"""The call graph: who calls whom, resolved once for each scenario.
 
-An endpoint is a service or a standalone container. A target is the `to` of a call or workload.
+Its nodes are the workloads, the routes of endpoints, the queues and the external services. An
+endpoint is a service or a standalone container. An edge is a call or a workload's requests.
+`fan_out` follows the edges, and says how often each workload uses them.
 """
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
-from typing import Any, NamedTuple, TypeVar
-from zlib import crc32
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
+from functools import cached_property, wraps
+from typing import Concatenate, Generic, NamedTuple, ParamSpec, TypeVar
 
+from netsim.core.grouping import group_by_key
+from netsim.scenario.calls import (
+    RouteHandler,
+    group_calls_by_pool,
+    has_custom_backend_selection,
+    iter_calls,
+    list_route_handlers,
+)
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.client import ClientSpec
-from netsim.scenario.schema.distributions import Distribution
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.services import EndpointSpec, ServiceSpec
-from netsim.scenario.schema.targets import Target, list_targets
+from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.work import LOCALHOST, CallSpec
+from netsim.scenario.target_names import find_endpoint_publishing_port, resolve_target_to_endpoint
 
-ClientSpecT = TypeVar("ClientSpecT", WorkloadSpec, CallSpec)
-#: The names and addresses under which a host reaches itself.
-_LOOPBACK_PATTERN = re.compile(r"localhost|127(\.\d+){3}|0\.0\.0\.0")
-#: The keys of a call that say what is requested and when. `client_options` acts through other keys.
-_KEYS_THAT_POOLS_IGNORE = frozenset(
-    {
-        "route",
-        "publish",
-        "rate_limit",
-        "max_request_size",
-        "max_response_size",
-        "request_size",
-        "response_size",
-        "share",
-        "count",
-        "wait",
-        "optional",
-        "parallel",
-        "client_options",
-    }
-)
+_SpecT_co = TypeVar("_SpecT_co", bound=ClientSpec, covariant=True)
+_Arguments = ParamSpec("_Arguments")
+_ValueT = TypeVar("_ValueT")
+#: An endpoint's name and an index into its `CallGraph.handlers`.
+RouteHandlerKey = tuple[str, int]
 
 
-def resolve_target_to_endpoint(scenario: Scenario, target: Target, source: str = "") -> str:
-    """Return the service or container that the `to` value of a call or workload refers to.
+def cached_per_scenario(
+    compute: Callable[Concatenate[Scenario, _Arguments], _ValueT],
+) -> Callable[Concatenate[Scenario, _Arguments], _ValueT]:
+    """Decorate a function so that it runs once for each scenario object and further arguments."""
 
-    Args:
-        scenario: The scenario that defines the endpoints.
-        target: A target. `web`, `web:8080`, `tasks.web` and `web.1` all refer to `web`.
-        source: The node that sends to `localhost:PORT`. A container on that node takes precedence
-            over a service that publishes the port.
+    @wraps(compute)
+    def cached(
+        scenario: Scenario, /, *args: _Arguments.args, **kwargs: _Arguments.kwargs
+    ) -> _ValueT:
+        known = scenario.derived
+        key = compute, args, *kwargs.items()
+        if key not in known:
+            known[key] = compute(scenario, *args, **kwargs)
+        value: _ValueT = known[key]
+        return value
 
-    Returns:
-        The endpoint's name or, if the target is not an endpoint, the target without its port.
+    return cached
+
+
+class Member(NamedTuple):
+    """One of the destinations of an edge.
+
+    Attributes:
+        name: The service, container or external service that answers, or else a node or `outside`.
+        target: The address at which the sender reaches it.
+        share: Its part of the edge's requests while nothing fails. Each address gets as many, and
+            the standbys of a replica set get none.
     """
-    name = target.name
-    if name == LOCALHOST:
-        publishers = list_port_publishers(scenario, target.port)
-        local = [
-            p for p in publishers if getattr(scenario.containers.get(p), "node", None) == source
-        ]
-        return [*local, *publishers, name][0]  # Services come first among the publishers.
-    service, _, slot = name.rpartition(".")
-    return service if slot.isdigit() and get_endpoint_spec(scenario, service) else name
+
+    name: str
+    target: Target
+    share: float = 1.0
 
 
-def list_port_publishers(scenario: Scenario, port: int | None) -> list[str]:
-    """Return the names of the services and standalone containers that publish a port number."""
-    return [
-        name
-        for name, spec in scenario.endpoints.items()
-        if any(port and port in entry.published_ports for entry in spec.ports)
+@dataclass(frozen=True, eq=False)
+class Edge(Generic[_SpecT_co]):
+    """A call of an endpoint, or the requests of a workload.
+
+    Attributes:
+        path: Its key path in the scenario.
+        source: The endpoint that makes the call, or the `from` of the workload.
+        spec: Its settings. The `share` of a call includes those of the groups around it.
+        members: Its destinations, in the order in which they are written.
+        consumers: The services that get the messages that it publishes.
+    """
+
+    path: PathTuple
+    source: str
+    spec: _SpecT_co
+    members: tuple[Member, ...]
+    consumers: tuple[str, ...] = ()
+
+    @cached_property
+    def callees(self) -> tuple[str, ...]:
+        """The distinct names of its members."""
+        return tuple(dict.fromkeys(member.name for member in self.members))
+
+    @cached_property
+    def serving(self) -> tuple[Member, ...]:
+        """The members that get requests while nothing fails."""
+        return tuple(member for member in self.members if member.share)
+
+    @cached_property
+    def callee_label(self) -> str:
+        """What results call its destination: the sorted names of `serving`, joined with `+`."""
+        return "+".join(sorted({member.name for member in self.serving}))
+
+
+Call = Edge[CallSpec]
+AnyEdge = Edge[CallSpec | WorkloadSpec]
+
+
+class CallGraph:
+    """The resolved calls and workloads of a scenario. Get it from `get_call_graph`.
+
+    Attributes:
+        handlers: The routes of each endpoint.
+        calls_by_caller: The calls of each endpoint, in the order of `iter_calls`.
+        calls: All calls.
+        workloads: The edge of each workload, including those with sessions.
+        edges: The calls, followed by the workloads.
+        edge_by_path: The edges by their key path.
+    """
+
+    def __init__(self, scenario: Scenario) -> None:
+        self._specs = scenario.endpoints
+        self.handlers: Mapping[str, tuple[RouteHandler, ...]] = {
+            name: list_route_handlers(spec) for name, spec in self._specs.items()
+        }
+        self._route_indexes = {
+            (name, handler.route): index
+            for name, handlers in self.handlers.items()
+            for index, handler in enumerate(handlers)
+        }
+        self.calls_by_caller: Mapping[str, tuple[Call, ...]] = {
+            name: tuple(_resolve_calls(scenario, name)) for name in self.handlers
+        }
+        self.calls = tuple(call for calls in self.calls_by_caller.values() for call in calls)
+        self.workloads: Mapping[str, Edge[WorkloadSpec]] = {
+            name: Edge(("load", name), load.from_, load, _resolve(scenario, load.from_, load))
+            for name, load in scenario.workloads.items()
+        }
+        self.edges: tuple[AnyEdge, ...] = (*self.calls, *self.workloads.values())
+        self.edge_by_path: Mapping[PathTuple, AnyEdge] = {edge.path: edge for edge in self.edges}
+
+    def list_edges_to(self, callee: str) -> list[AnyEdge]:
+        """Return the workloads, and then the calls, that have an endpoint among their members."""
+        return self._edges_by_callee.get(callee, [])
+
+    def list_calls_to(self, callee: str) -> list[Call]:
+        """Return the calls that have an endpoint among their members."""
+        return self._calls_by_callee.get(callee, [])
+
+    def list_handlers(self, name: str, route: str | None) -> list[tuple[RouteHandlerKey, float]]:
+        """Return the routes that serve a request to an endpoint, each with its probability.
+
+        A `route` of None stands for the endpoint's mix. Only endpoints have routes.
+        """
+        if route is None:
+            handlers = enumerate(self.handlers.get(name, ()))
+            return [((name, index), each.share) for index, each in handlers if each.share]
+        index = self._route_indexes.get((name, route), self._route_indexes.get((name, "")))
+        return [] if index is None else [((name, index), 1.0)]
+
+    def get_handler(self, key: RouteHandlerKey) -> RouteHandler:
+        """Return the work of one route."""
+        return self.handlers[key[0]][key[1]]
+
+    def get_calls(self, key: RouteHandlerKey) -> tuple[Call, ...]:
+        """Return the calls that one route makes."""
+        handler = self.get_handler(key)
+        first = handler.first_call_index
+        return self.calls_by_caller[key[0]][first : first + len(handler.calls)]
+
+    def get_callee(self, source: str, target: Target) -> str:
+        """Return `Member.name` for the address of a member. Any other address keeps its name."""
+        return self._callee_by_address.get(_identify_address(source, target), target.name)
+
+    @cached_property
+    def pools(self) -> Mapping[Call, tuple[Call, ...]]:
+        """For each call, all calls that use its connection pool. The first one owns the pool."""
+        pools: dict[Call, tuple[Call, ...]] = {}
+        for name, calls in self.calls_by_caller.items():
+            call_by_path = {call.path[2:]: call for call in calls}
+            for paths in group_calls_by_pool(self._specs[name]):
+                pool = tuple(call_by_path[path] for path in paths)
+                pools |= dict.fromkeys(pool, pool)
+        return pools
+
+    @cached_property
+    def _edges_by_callee(self) -> dict[str, list[AnyEdge]]:
+        edges: tuple[AnyEdge, ...] = (*self.workloads.values(), *self.calls)
+        return group_by_key((name, edge) for edge in edges for name in edge.callees)
+
+    @cached_property
+    def _calls_by_callee(self) -> dict[str, list[Call]]:
+        return group_by_key((name, call) for call in self.calls for name in call.callees)
+
+    @cached_property
+    def _callee_by_address(self) -> dict[tuple[str, str, int | None], str]:
+        return {
+            _identify_address(edge.source, member.target): member.name
+            for edge in self.edges
+            for member in edge.members
+        }
+
+
+@cached_per_scenario
+def get_call_graph(scenario: Scenario) -> CallGraph:
+    """Return the graph of a scenario. It is built on first use, in linear time."""
+    return CallGraph(scenario)
+
+
+def _identify_address(source: str, target: Target) -> tuple[str, str, int | None]:
+    return source if target.name == LOCALHOST else "", target.name, target.port
+
+
+def _resolve_calls(scenario: Scenario, caller: str) -> Iterator[Call]:
+    base = scenario.get_endpoint_path(caller)
+    for path, call in iter_calls(scenario.services.get(caller) or scenario.containers[caller]):
+        consumers = tuple(list_queue_consumers(scenario, call.publish))
+        yield Edge((*base, *path), caller, call, _resolve(scenario, caller, call), consumers)
+
+
+def _resolve(scenario: Scenario, source: str, client: ClientSpec) -> tuple[Member, ...]:
+    protocol = getattr(client, "protocol", "tcp")
+    targets = client.to.members
+    names = [
+        find_endpoint_publishing_port(scenario, target, protocol)
+        or resolve_target_to_endpoint(scenario, target, source)
+        for target in targets
     ]
-
-
-def find_endpoint_publishing_port(
-    scenario: Scenario, target: Target, protocol: str = "tcp"
-) -> str | None:
-    """Return the service or container that receives traffic sent to a target like `node-2:80`.
-
-    If several publish the port, a standalone container on that node is preferred, then a service in
-    the routing mesh, then a service in host mode.
-
-    Returns None if the target does not name a node or if nothing publishes the port.
-    """
-    node = target.host
-    port = target.port
-    if not port or get_endpoint_spec(scenario, node) or node not in scenario.node_names():
-        return None
-    owners = [
-        (name in scenario.services, name in scenario.services and entry.mode == "host", name)
-        for name, spec in scenario.endpoints.items()
-        for entry in spec.ports
-        if port in entry.published_ports
-        and entry.protocol == protocol
-        and getattr(spec, "node", node) == node
-    ]
-    return min(owners, key=lambda owner: owner[:2])[2] if owners else None
-
-
-def format_name_with_kind(scenario: Scenario, name: str) -> str:
-    """Quote a name for an error message and say what it refers to, as in `service "web"`."""
-    group, _, number = name.rpartition("-")
-    matches = {
-        "service ": name in scenario.services,
-        "container ": name.partition(".")[0] in scenario.containers,
-        "external service ": name in scenario.external,
-        "task ": name.partition(".")[0] in scenario.services,
-        "node ": group in scenario.nodes and number.isdigit(),
-    }
-    return next((kind for kind, is_match in matches.items() if is_match), "") + f'"{name}"'
-
-
-def resolve_node_port_targets(scenario: Scenario) -> Scenario:
-    """Return a scenario in which clients that target a node's port also name who serves it.
-
-    For example, if the service `web` publishes port 80, the target `node-2:80` becomes
-    `web:80@node-2`.
-    """
-
-    def resolve(target: Target, protocol: str) -> Target:
-        if target.members:
-            members = [resolve(each, protocol) for each in target.members]
-            return Target.for_group(target.group, members, is_replica_set=target.is_replica_set)
-        owner = find_endpoint_publishing_port(scenario, target, protocol)
-        return replace(target, name=owner, node=target.name) if owner else target
-
-    targets = {
-        path: target
-        for path, _, client in iter_clients(scenario)
-        if (target := resolve(client.to, getattr(client, "protocol", "tcp"))) != client.to
-    }
-    if not targets:
-        return scenario
-    return transform_clients(
-        scenario, lambda path, _, client: client.replace(to=targets.get(path, client.to))
+    if len(targets) == 1:
+        return (Member(names[0], targets[0]),)
+    if client.to.replica_set:
+        primary = next((name for name in names if _count_tasks(scenario, name)), names[0])
+        weights = [int(name == primary) for name in names]
+    else:
+        weights = [_count_addresses(scenario, target) for target in targets]
+    return tuple(
+        Member(name, target, weight / sum(weights))
+        for name, target, weight in zip(names, targets, weights, strict=True)
     )
 
 
-def is_in_host_namespace(scenario: Scenario, sender: str) -> bool:
-    """Return whether a sender is a node, or a service or container on the host network."""
-    spec = get_endpoint_spec(scenario, resolve_target_to_endpoint(scenario, Target(sender)))
-    return spec.networks == ("host",) if spec else sender in scenario.node_names()
+def _count_tasks(scenario: Scenario, service: str) -> int:
+    spec = scenario.services.get(service)
+    if spec is None:
+        return 1
+    return len(scenario.node_names()) if spec.is_global else spec.replicas
 
 
-def is_loopback_target(scenario: Scenario, target: Target) -> bool:
-    """Return whether a target is a name or address under which a namespace reaches itself."""
-    return bool(_LOOPBACK_PATTERN.fullmatch(target.host)) and target.host not in scenario.endpoints
-
-
-def resolve_loopback_targets(scenario: Scenario) -> Scenario:
-    """Return a scenario in which each loopback target is what its sender's namespace reaches.
-
-    For a node, every spelling becomes `localhost:PORT`. For a task on the host network, it becomes
-    the port's owner at `localhost`. Validation reports those that are left.
-    """
-
-    def resolve(_: PathTuple, sender: str, client: ClientSpecT) -> ClientSpecT:
-        if not (is_loopback_target(scenario, client.to) and is_in_host_namespace(scenario, sender)):
-            return client
-        target = replace(client.to, name=LOCALHOST)
-        if sender not in scenario.node_names():
-            node = getattr(scenario.containers.get(sender.partition(".")[0]), "node", "")
-            owner = resolve_target_to_endpoint(scenario, target, node)
-            target = target if owner == LOCALHOST else replace(target, name=owner, node=LOCALHOST)
-        return client.replace(to=target)
-
-    if not any(is_loopback_target(scenario, client.to) for _, _, client in iter_clients(scenario)):
-        return scenario
-    return transform_clients(scenario, resolve)
-
-
-def find_port_owner(scenario: Scenario, client: ClientSpec) -> str | None:
-    """Return who serves a call or workload that is aimed at a node's port, or else None."""
-    return find_endpoint_publishing_port(scenario, client.to, getattr(client, "protocol", "tcp"))
-
-
-def get_endpoint_spec(scenario: Scenario, name: str) -> EndpointSpec | None:
-    """Return the service or container with this name, or None if there is none."""
-    return scenario.services.get(name) or scenario.containers.get(name)
-
-
-@dataclass(frozen=True, slots=True)
-class RouteHandler:
-    """The work and calls for one route of an endpoint, with the service's defaults applied.
-
-    Attributes:
-        route: The route's name. Empty for an endpoint without routes.
-        share: The fraction of requests that it gets when the caller names no route.
-        cpu: The CPU time per request.
-        io_wait: The I/O wait per request.
-        first_call_index: The index of its first call among the endpoint's `iter_calls`.
-        calls: The calls that it makes, as `iter_calls` yields them.
-    """
-
-    route: str
-    share: float
-    cpu: Distribution
-    io_wait: Distribution
-    first_call_index: int
-    calls: tuple[CallSpec, ...]
-
-    def get_share(self, route: str | None) -> float:
-        """Return the fraction that it gets of the requests for `route`, or for any if None."""
-        return self.share if route is None else float(self.route in ("", route))
-
-
-def list_route_handlers(spec: EndpointSpec) -> tuple[RouteHandler, ...]:
-    """Return the CPU time, I/O wait and calls for each URL route of a service or container.
-
-    The result has a single item if the service or container defines no routes.
-    """
-    work = spec.work
-    routes = getattr(spec, "routes", None)
-    default_calls = tuple(call for _, call in _flatten_groups(spec.calls))
-    if not routes:
-        return (RouteHandler("", 1.0, work.cpu, work.io_wait, 0, default_calls),)
-    remainder = max(0.0, 1 - sum(route.share or 0.0 for route in routes.values()))
-    unweighted_count = sum(route.share is None for route in routes.values())
-    handlers = []
-    next_index = len(default_calls)
-    for name, route in routes.items():
-        share = remainder / unweighted_count if route.share is None else route.share
-        own_calls = tuple(call for _, call in _flatten_groups(route.calls or ()))
-        first, calls = (0, default_calls) if route.calls is None else (next_index, own_calls)
-        cpu = route.work.cpu or work.cpu
-        io_wait = route.work.io_wait or work.io_wait
-        handlers.append(RouteHandler(name, share, cpu, io_wait, first, calls))
-        next_index += len(own_calls)
-    return tuple(handlers)
-
-
-def iter_calls(spec: EndpointSpec) -> Iterator[tuple[PathTuple, CallSpec]]:
-    """Yield every outgoing call of a service or container, with the call's relative key path.
-
-    The top-level calls come first, followed by the calls of each URL route. Nested groups of calls
-    are flattened: each call's probability (`share`) is multiplied by that of its group.
-    """
-    yield from _flatten_groups(spec.calls)
-    for name, route in getattr(spec, "routes", {}).items():
-        yield from _flatten_groups(route.calls or (), ("routes", name))
-
-
-def group_calls_by_pool(spec: EndpointSpec) -> list[dict[PathTuple, CallSpec]]:
-    """Return the items of `iter_calls`, grouped by the connection pool that they use in a task.
-
-    Calls share a pool if they have the same target and client settings, as they would share one
-    client object in a program. A call without a pool is a group of its own.
-    """
-    pools: dict[object, dict[PathTuple, CallSpec]] = {}
-    calls = dict(iter_calls(spec))
-    for path, call in calls.items():
-        policy = call.connection
-        if not policy.pool:
-            pools[path] = {path: call}
-            continue
-        # Writing out a value that already applies, or the only port in use, is no difference.
-        ports = {each.to.port for each in calls.values() if each.to.name == call.to.name} - {None}
-        values = vars(call) | {
-            "to": replace(call.to, port=None) if len(ports) == 1 else call.to,
-            "connection": policy.replace(max_idle=policy.max_kept_connections, on_timeout=None),
-            "limit": call.limit_per_backend,
-            "closes_on_timeout": policy.closes_on_timeout,
-        }
-        settings = tuple(values[key] for key in values if key not in _KEYS_THAT_POOLS_IGNORE)
-        pools.setdefault(settings, {})[path] = call
-    return list(pools.values())
-
-
-def _flatten_groups(
-    calls: tuple[CallSpec, ...], base: PathTuple = (), share: float = 1.0
-) -> Iterator[tuple[PathTuple, CallSpec]]:
-    for index, call in enumerate(calls):
-        path = (*base, "calls", index)
-        if call.calls:
-            yield from _flatten_groups(call.calls, path, share * call.share)
-        else:
-            yield (
-                path,
-                call if share == 1 else call.model_copy(update={"share": share * call.share}),
-            )
-
-
-class CallCondition(NamedTuple):
-    """A random condition that decides whether a request makes a call to another service.
-
-    Attributes:
-        draw_index: Identifies which of the request's random numbers decides the condition. Calls in
-            the same call group use the same number, so they are made or skipped together.
-        share: The probability that the condition holds.
-    """
-
-    draw_index: int
-    share: float
-
-
-def list_call_conditions(spec: EndpointSpec, path: PathTuple) -> list[CallCondition]:
-    """Return the random conditions that must all hold for a request to make a call.
-
-    A call can be nested in groups of calls. There is one condition for the call and for each
-    enclosing group whose probability (`share`) is below 1. `path` is the call's key path within the
-    service or container `spec`, as `iter_calls` yields it.
-    """
-    entry: Any = spec
-    if isinstance(spec, ServiceSpec) and path[0] == "routes":
-        entry = spec.routes[str(path[1])]
-        path = path[2:]
-    conditions = []
-    indexes = path[1::2]
-    for depth, index in enumerate(indexes):
-        entry = entry.calls[index]
-        # The checksum of a nested position is far above the index of any top-level entry.
-        draw_index = crc32(repr(indexes[: depth + 1]).encode()) if depth else int(index)
-        conditions += [CallCondition(draw_index, entry.share)] if entry.share < 1 else []
-    return conditions
-
-
-def transform_calls(
-    spec: EndpointSpec, transform: Callable[[PathTuple, CallSpec], CallSpec]
-) -> EndpointSpec:
-    """Return a copy of an endpoint with each call replaced by `transform(path, call)`."""
-
-    def transform_all(calls: tuple[CallSpec, ...], *base: str | int) -> dict[str, Any]:
-        new = (
-            call.model_copy(update=transform_all(call.calls, *base, "calls", index))
-            if call.calls
-            else transform((*base, "calls", index), call)
-            for index, call in enumerate(calls)
-        )
-        return {"calls": tuple(new)}
-
-    update = transform_all(spec.calls)
-    if isinstance(spec, ServiceSpec):
-        update["routes"] = spec.routes | {
-            name: route.model_copy(update=transform_all(route.calls, "routes", name))
-            for name, route in spec.routes.items()
-            if route.calls is not None
-        }
-    return spec.model_copy(update=update)
-
-
-def transform_endpoints(
-    scenario: Scenario, transform: Callable[[str, EndpointSpec], EndpointSpec]
-) -> Scenario:
-    """Return a copy of a scenario with each endpoint replaced by `transform(name, spec)`."""
-    services = {name: transform(name, spec) for name, spec in scenario.services.items()}
-    containers = {name: transform(name, spec) for name, spec in scenario.containers.items()}
-    return scenario.model_copy(update={"services": services, "containers": containers})
+def _count_addresses(scenario: Scenario, target: Target) -> int:
+    """Return among how many addresses a target's senders choose. A VIP is one address."""
+    service = scenario.services.get(target.name)
+    if service is None or target.node or not (target.is_tasks or service.endpoint_mode == "dnsrr"):
+        return 1
+    return max(1, _count_tasks(scenario, target.name))
 
 
 def iter_endpoint_calls(scenario: Scenario) -> Iterator[tuple[PathTuple, str, CallSpec]]:
-    """Yield the key path, the caller's name and the settings of every call in a scenario."""
-    for name, spec in scenario.endpoints.items():
-        for path, call in iter_calls(spec):
-            yield (*scenario.get_endpoint_path(name), *path), name, call
+    """Yield the key path, the caller's name and the settings of every call."""
+    return ((call.path, call.source, call.spec) for call in get_call_graph(scenario).calls)
 
 
 def iter_clients(scenario: Scenario) -> Iterator[tuple[PathTuple, str, CallSpec | WorkloadSpec]]:
     """Yield the key path, the sender's name and the settings of every call and workload."""
-    yield from iter_endpoint_calls(scenario)
-    yield from ((("load", name), spec.from_, spec) for name, spec in scenario.workloads.items())
+    return ((edge.path, edge.source, edge.spec) for edge in get_call_graph(scenario).edges)
 
 
-def transform_clients(
-    scenario: Scenario, transform: Callable[[PathTuple, str, Any], Any]
-) -> Scenario:
-    """Return a copy of a scenario with each call and workload replaced.
-
-    `transform` receives an item of `iter_clients` and returns the new settings.
-    """
-
-    def transform_endpoint(name: str, spec: EndpointSpec) -> EndpointSpec:
-        base = scenario.get_endpoint_path(name)
-        return transform_calls(spec, lambda path, call: transform((*base, *path), name, call))
-
-    rewritten = transform_endpoints(scenario, transform_endpoint)
-    load = {name: transform(("load", name), w.from_, w) for name, w in scenario.load.items()}
-    return rewritten.model_copy(update={"load": load})
+def iter_callers(scenario: Scenario) -> Iterator[tuple[PathTuple, CallSpec | WorkloadSpec]]:
+    """Yield every workload without sessions and every call, each with its key path."""
+    yield from ((("load", name), load) for name, load in scenario.load.items())
+    yield from ((call.path, call.spec) for call in get_call_graph(scenario).calls)
 
 
-def count_calls_per_request(spec: EndpointSpec, path: PathTuple) -> float:
-    """Return the mean number of times that a service makes a call per request that it handles.
+def list_callers_of(scenario: Scenario, service: str) -> list[tuple[PathTuple, ClientSpec]]:
+    """Return the items of `iter_callers` that can send requests to a service."""
+    edges = get_call_graph(scenario).list_edges_to(service)
+    return [(x.path, x.spec) for x in edges if not getattr(x.spec, "sessions", None)]
 
-    The mean is weighted by the fraction of requests that each URL route receives. `path` is the
-    call's key path from `iter_calls`.
-    """
-    position = [each for each, _ in iter_calls(spec)].index(path)
-    return sum(
-        handler.share * call.mean_calls_per_request
-        for handler in list_route_handlers(spec)
-        for index, call in enumerate(handler.calls, handler.first_call_index)
-        if index == position
-    )
+
+def list_queue_consumers(scenario: Scenario, queue: str | None) -> list[str]:
+    """Return the names of the services that consume messages from a queue, if one is given."""
+    services = scenario.services.items() if queue is not None else ()
+    return [name for name, service in services if service.consume == queue]
 
 
 def list_broker_queues(scenario: Scenario, broker: str) -> list[str]:
     """Return the names of the queues that a service is the broker of, in file order."""
     return [name for name, queue in scenario.queues.items() if queue.at == broker]
-
-
-def list_queue_consumers(scenario: Scenario, queue: str | None) -> list[str]:
-    """Return the names of the services that consume messages from a queue.
-
-    The result is empty if `queue` is None.
-    """
-    services = scenario.services.items() if queue is not None else ()
-    return [name for name, service in services if service.consume == queue]
 
 
 def list_workload_url_routes(scenario: Scenario, name: str) -> list[str]:
@@ -415,9 +294,8 @@ def list_workload_url_routes(scenario: Scenario, name: str) -> list[str]:
     The result is empty if the workload has no choice between routes.
     """
     workload = scenario.load[name]
-    service = scenario.services.get(
-        resolve_target_to_endpoint(scenario, workload.to, workload.from_)
-    )
+    # The members of a group all have the same routes.
+    service = scenario.services.get(get_call_graph(scenario).workloads[name].callees[0])
     if service is None or workload.bulk or workload.datagram or workload.route:
         return []
     return list(service.routes)
@@ -426,21 +304,6 @@ def list_workload_url_routes(scenario: Scenario, name: str) -> list[str]:
 def has_calls_using_service_discovery(scenario: Scenario) -> bool:
     """Return whether any caller keeps a list of a service's tasks (`discovery`)."""
     return any(call.discovery is not None for _, _, call in iter_endpoint_calls(scenario))
-
-
-def iter_callers(scenario: Scenario) -> Iterator[tuple[PathTuple, CallSpec | WorkloadSpec]]:
-    """Yield every workload and every call of a service, each with its key path."""
-    yield from ((("load", name), load) for name, load in scenario.load.items())
-    yield from ((path, call) for path, _, call in iter_endpoint_calls(scenario))
-
-
-def list_callers_of(scenario: Scenario, service: str) -> list[tuple[PathTuple, ClientSpec]]:
-    """Return the workloads and calls that send requests to a service, with their key paths."""
-    return [
-        (path, caller)
-        for path, caller in iter_callers(scenario)
-        if resolve_target_to_endpoint(scenario, caller.to) == service
-    ]
 
 
 def has_conditional_calls(scenario: Scenario) -> bool:
@@ -458,23 +321,7 @@ def has_conditional_calls(scenario: Scenario) -> bool:
     )
 
 
-def has_custom_backend_selection(client: ClientSpec) -> bool:
-    """Return whether a call or workload has non-default rules for choosing a backend.
-
-    These rules are DNS address selection, health checks, and when and where to retry.
-    """
-    retries = client.retries
-    has_retry_rules = (
-        retries.retry_on != "any"
-        or retries.try_all_backends
-        or retries.same_backend
-        or retries.other_backend
-    )
-    selects_address = client.dns.address_selection != "any"
-    return selects_address or has_retry_rules or getattr(client, "tracks_backends", False)
-
-
 def list_called_externals(scenario: Scenario) -> list[str]:
     """Return the external services that a workload or a call names."""
-    called = {x.host for _, client in iter_callers(scenario) for x in list_targets(client.to)}
-    return [name for name in scenario.external if name in called]
+    graph = get_call_graph(scenario)
+    return [name for name in scenario.external if graph.list_edges_to(name)]

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.call_graph import iter_clients, iter_endpoint_calls, resolve_target_to_endpoint
+from netsim.scenario.call_graph import get_call_graph, iter_endpoint_calls
 from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.safety import is_assumed_service
@@ -15,7 +15,6 @@ from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import get_replica_set_name, list_targets
 from netsim.scenario.schema.work import CallSpec
 
 #: A connection that serves this many requests is idle for most of the time that IPVS counts it.
@@ -28,11 +27,14 @@ def find_misleading_client_defaults(scenario: Scenario) -> Iterator[Finding]:
     A pool of one connection often stands for a gRPC channel, and a request that outlasts the run
     for a WebSocket. The clients of a replica set differ in whether they follow a promotion.
     """
-    for path, source, caller in iter_clients(scenario):
-        callee = resolve_target_to_endpoint(scenario, caller.to)
+    edges = get_call_graph(scenario).edges
+    ends = dict.fromkeys((edge, member.name) for edge in edges for member in edge.serving)
+    for edge, callee in ends:
         if callee not in scenario.services:
             continue
-        location = scenario.get_location(path)
+        source = edge.source
+        caller = edge.spec
+        location = scenario.get_location(edge.path)
         policy = caller.connection
         if (wait_ps := scenario.services[callee].work.io_wait.mean) > scenario.duration:
             detail = message("scenario.endless_request", service=callee, wait_s=wait_ps / PS_PER_S)
@@ -41,7 +43,7 @@ def find_misleading_client_defaults(scenario: Scenario) -> Iterator[Finding]:
             )
         if caller.client or policy.needs_connection_manager or source not in scenario.endpoints:
             continue
-        replica_set = get_replica_set_name(caller.to)
+        replica_set = caller.to.replica_set
         has_one_connection = policy.pool == 1 and not replica_set
         if replica_set and policy.on_promotion == "drain":
             detail = message("scenario.follows_primary", caller=source, replica_set=replica_set)
@@ -60,8 +62,8 @@ def get_effective_policy(scenario: Scenario, client: ClientSpec) -> ConnectionPo
         policy.max_kept_connections and isinstance(client, CallSpec | WorkloadSpec)
     ):
         return policy
-    for target in list_targets(client.to):
-        name = resolve_target_to_endpoint(scenario, target)
+    for target in client.to.members:
+        name = get_call_graph(scenario).get_callee(getattr(client, "from_", ""), target)
         server = scenario.services.get(name) or scenario.containers.get(name)
         timeout_ps = server.work.keepalive_timeout if server else None
         if timeout_ps and timeout_ps < (policy.idle or math.inf):
@@ -80,7 +82,7 @@ def find_idle_races(scenario: Scenario) -> Iterator[Finding]:
             detail = message(
                 "scenario.idle_race",
                 caller=caller,
-                callee=call.to.group or call.to.name,
+                callee=call.to.short_label,
                 caller_s=own_ps and own_ps / PS_PER_S,
                 server_s=server_ps / PS_PER_S,
             )
@@ -91,7 +93,7 @@ def iter_approximated_policies(scenario: Scenario) -> Iterator[tuple[str, str, l
     """Yield the caller, the name and the services of each balancing policy that is not modeled."""
     for _, caller, call in iter_endpoint_calls(scenario):
         if call.approximates and call.discovery is not None:
-            names = [each.name for each in list_targets(call.to)]
+            names = [each.name for each in call.to.members]
             yield caller, call.approximates, [x for x in names if x in scenario.endpoints]
 
 
@@ -99,13 +101,13 @@ def find_ineffective_schedulers(scenario: Scenario) -> Iterator[Finding]:
     """Yield a finding for each `algorithm` or `ipvs` setting that cannot do what it promises."""
     for path, caller, call in iter_endpoint_calls(scenario):
         if call.algorithm != "round-robin" and call.discovery is None:
-            detail = message("scenario.algorithm_unused", caller=caller, callee=call.to.name)
+            detail = message("scenario.algorithm_unused", caller=caller, callee=call.to.short_label)
             yield make_finding("scheduler-ineffective", scenario.get_location(path), detail)
     reconnected = {
-        resolve_target_to_endpoint(scenario, target, source)
-        for _, source, client in iter_clients(scenario)
-        if client.connection.connects_per_request > 1 / _LONG_LIVED_REQUEST_COUNT
-        for target in list_targets(client.to)
+        name
+        for edge in get_call_graph(scenario).edges
+        if edge.spec.connection.connects_per_request > 1 / _LONG_LIVED_REQUEST_COUNT
+        for name in edge.callees
     }
     for name, service in scenario.services.items():
         scheduler = service.ipvs.scheduler

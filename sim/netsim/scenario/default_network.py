@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from netsim.scenario.call_graph import iter_clients, resolve_target_to_endpoint
+from netsim.scenario.call_graph import iter_clients
 from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import list_targets
+from netsim.scenario.target_names import resolve_target_to_endpoint
 
 DEFAULT_NETWORK = "default"
 
@@ -42,7 +42,7 @@ def _iter_communicating_pairs(scenario: Scenario) -> Iterator[tuple[str, str]]:
     for _, source, client in iter_clients(scenario):
         if source not in scenario.endpoints:  # It may be one task, such as `web.2`.
             source = source.rpartition(".")[0]
-        for target in list_targets(client.to):
+        for target in client.to.members:
             yield source, resolve_target_to_endpoint(scenario, target)
     for name, service in scenario.services.items():
         if service.consume in scenario.queues:

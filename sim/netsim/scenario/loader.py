@@ -15,7 +15,6 @@ from pydantic import ValidationError
 from netsim.scenario.aliases import resolve_network_aliases
 from netsim.scenario.assumed_values import read_assumed_values
 from netsim.scenario.assumptions import Assumption, Guess
-from netsim.scenario.call_graph import resolve_loopback_targets, resolve_node_port_targets
 from netsim.scenario.clients import (
     find_idle_races,
     find_ineffective_schedulers,
@@ -52,6 +51,7 @@ from netsim.scenario.schema.types import NAME_REGEX
 from netsim.scenario.server_timeouts import apply_server_timeouts, find_server_timeouts
 from netsim.scenario.software_presets import apply_presets
 from netsim.scenario.substituted import SubstitutedValues
+from netsim.scenario.target_names import resolve_loopback_targets, resolve_node_port_targets
 from netsim.scenario.text_files import decode_text
 from netsim.scenario.upstreams import ConfiguredUpstream, find_uncalled_upstreams
 from netsim.scenario.validation.collector import DriverCheckerFactory

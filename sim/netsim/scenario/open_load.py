@@ -2,18 +2,11 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from dataclasses import replace
 
-from netsim.scenario.call_graph import (
-    iter_calls,
-    iter_clients,
-    list_queue_consumers,
-    resolve_target_to_endpoint,
-)
+from netsim.scenario.call_graph import get_call_graph
 from netsim.scenario.schema.load import ArrivalRate
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import list_targets
 from netsim.scenario.schema.work import CallSpec
 
 
@@ -42,11 +35,12 @@ def split_endpoints_by_load(scenario: Scenario) -> tuple[set[str], set[str]]:
     jobs. Elastic load does, and may keep a resource busy without harm: closed loops, sessions, bulk
     transfers and background threads. An endpoint can be in both sets.
     """
+    graph = get_call_graph(scenario)
     specs = scenario.endpoints
     pending = [
-        (resolve_target_to_endpoint(scenario, target, load.from_), load.rate is not None)
-        for load in scenario.workloads.values()
-        for target in list_targets(load.to)
+        (name, edge.spec.rate is not None)
+        for edge in graph.workloads.values()
+        for name in edge.callees
     ]
     reached: dict[bool, set[str]] = {True: set(), False: set()}
     while pending:
@@ -54,55 +48,47 @@ def split_endpoints_by_load(scenario: Scenario) -> tuple[set[str], set[str]]:
         if name in reached[is_open]:
             continue
         reached[is_open].add(name)
-        if name not in specs:
-            continue
-        for _, call in iter_calls(specs[name]):
-            is_call_open = is_open or not call.wait
-            targets = (resolve_target_to_endpoint(scenario, t) for t in list_targets(call.to))
-            pending += ((target, is_call_open) for target in targets)
-            if queue := scenario.queues.get(call.publish or ""):
-                is_job_open = is_call_open or not (queue.size and queue.overflow == "block")
-                pending += ((c, is_job_open) for c in list_queue_consumers(scenario, call.publish))
+        for call in graph.calls_by_caller.get(name, ()):
+            is_call_open = is_open or not call.spec.wait
+            pending += ((callee, is_call_open) for callee in call.callees)
+            is_job_open = is_call_open or not _waits_for_consumers(scenario, call.spec)
+            pending += ((consumer, is_job_open) for consumer in call.consumers)
     busy = {name for name, spec in specs.items() if spec.work.background_threads}
     return reached[True], reached[False] | busy
 
 
 def list_least_loaded_groups(scenario: Scenario) -> list[set[str]]:
     """Return the sets of services that get requests only from one call with least connections."""
-    clients = [
-        (client, {resolve_target_to_endpoint(scenario, x) for x in list_targets(client.to)})
-        for _, _, client in iter_clients(scenario)
-    ]
-    callers = Counter(name for _, names in clients for name in names)
+    graph = get_call_graph(scenario)
     return [
-        names
-        for client, names in clients
-        if isinstance(client, CallSpec)
-        and client.discovery is not None
-        and client.algorithm == "least-connections"
-        and len(names) > 1
-        and all(callers[name] == 1 for name in names)
+        set(call.callees)
+        for call in graph.calls
+        if call.spec.discovery is not None
+        and call.spec.algorithm == "least-connections"
+        and len(call.callees) > 1
+        and all(graph.list_edges_to(name) == [call] for name in call.callees)
     ]
 
 
 def list_awaited_endpoints(scenario: Scenario, workload: str) -> set[str]:
     """Return the sender of a workload, and the endpoints that its requests can wait for."""
-    load = scenario.load[workload]
-    specs = scenario.endpoints
-    pending = {resolve_target_to_endpoint(scenario, t, load.from_) for t in list_targets(load.to)}
+    graph = get_call_graph(scenario)
+    pending = set(graph.workloads[workload].callees)
     reached: set[str] = set()
     while pending:
         name = pending.pop()
         if name in reached:
             continue
         reached.add(name)
-        if name not in specs:
-            continue
-        for _, call in iter_calls(specs[name]):
-            if not call.wait:
+        for call in graph.calls_by_caller.get(name, ()):
+            if not call.spec.wait:
                 continue
-            pending |= {resolve_target_to_endpoint(scenario, t) for t in list_targets(call.to)}
-            queue = scenario.queues.get(call.publish or "")
-            if queue and queue.size and queue.overflow == "block":
-                pending.update(list_queue_consumers(scenario, call.publish))
-    return reached | {load.from_}
+            pending.update(call.callees)
+            if _waits_for_consumers(scenario, call.spec):
+                pending.update(call.consumers)
+    return reached | {scenario.load[workload].from_}
+
+
+def _waits_for_consumers(scenario: Scenario, call: CallSpec) -> bool:
+    queue = scenario.queues.get(call.publish or "")
+    return bool(queue and queue.size and queue.overflow == "block")

@@ -6,13 +6,8 @@ from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
 
-from netsim.scenario.call_graph import (
-    iter_calls,
-    iter_clients,
-    list_route_handlers,
-    resolve_target_to_endpoint,
-    transform_clients,
-)
+from netsim.scenario.call_graph import AnyEdge, get_call_graph, iter_clients
+from netsim.scenario.calls import transform_clients
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.safety import is_assumed_service
@@ -20,8 +15,6 @@ from netsim.scenario.schema.distributions import Distribution, make_constant_siz
 from netsim.scenario.schema.lifecycle import Image
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import list_targets
-from netsim.scenario.schema.work import CallSpec
 
 
 def inherit_proxy_sizes(scenario: Scenario) -> Scenario:
@@ -42,12 +35,12 @@ def inherit_proxy_sizes(scenario: Scenario) -> Scenario:
 def list_original_sizes(scenario: Scenario, path: PathTuple, key: str) -> list[Distribution]:
     """Return the given sizes `key` of the call at a path, or of the clients that it passes on."""
     sizes = []
-    for own_path, source, client in iter_clients(scenario):
-        size = getattr(client, key)
-        if size.is_forwarded or key not in client.changed_fields:
+    for edge in get_call_graph(scenario).edges:
+        size = getattr(edge.spec, key)
+        if size.is_forwarded or key not in edge.spec.model_fields_set or edge.spec.is_default(key):
             continue
-        forwarding = (each for each, share in _follow(scenario, source, client, key) if share)
-        if own_path == path or path in forwarding:
+        forwarding = (each for each, share in _follow(scenario, edge, key) if share)
+        if edge.path == path or path in forwarding:
             sizes.append(size)
     return sizes
 
@@ -56,37 +49,38 @@ def _compute_forwarded_sizes(scenario: Scenario, key: str) -> dict[PathTuple, in
     """Return the mean of the size `key`, in bytes, for each call that passes requests on."""
     weights = defaultdict[PathTuple, float](float)
     totals = defaultdict[PathTuple, float](float)
-    clients = list(iter_clients(scenario))
-    inheriting = {
-        path for _, source, each in clients for path, _ in _follow(scenario, source, each, key)
-    }
-    for _, source, client in (each for each in clients if each[0] not in inheriting):
+    followed = {edge: list(_follow(scenario, edge, key)) for edge in get_call_graph(scenario).edges}
+    inheriting = {path for calls in followed.values() for path, _ in calls}
+    for edge, calls in followed.items():
+        if edge.path in inheriting:
+            continue
+        client = edge.spec
         rate = client.rate.peak_per_s if isinstance(client, WorkloadSpec) and client.rate else 1.0
-        for path, share in _follow(scenario, source, client, key):
+        for path, share in calls:
             weights[path] += rate * share
             totals[path] += rate * share * getattr(client, key).mean
     return {path: round(totals[path] / weight) for path, weight in weights.items() if weight}
 
 
 def _follow(
-    scenario: Scenario, source: str, client: CallSpec | WorkloadSpec, key: str, *seen: str
+    scenario: Scenario, edge: AnyEdge, key: str, *seen: str
 ) -> Iterator[tuple[PathTuple, float]]:
-    """Yield the path and share of each call without `key` that passes a client's requests on."""
-    for target in list_targets(client.to):
-        name = resolve_target_to_endpoint(scenario, target, source)
+    """Yield the path and share of each call without `key` that passes an edge's requests on."""
+    graph = get_call_graph(scenario)
+    for name in edge.callees:
         if name in seen or not _is_forwarding_proxy(scenario, name):
             continue
-        spec = scenario.endpoints[name]
-        paths = [(*scenario.get_endpoint_path(name), *path) for path, _ in iter_calls(spec)]
-        for handler in list_route_handlers(spec):
-            for index, call in enumerate(handler.calls, handler.first_call_index):
+        for handler, route_share in graph.list_handlers(name, edge.spec.route):
+            calls = graph.get_calls(handler)
+            for call in calls:
+                spec = call.spec
                 # An earlier call that every request makes is a side call, as for authentication.
-                is_backend = call.wait and (call is handler.calls[-1] or call.share < 1)
-                is_inherited = key not in call.model_fields_set or getattr(call, key).is_forwarded
+                is_backend = spec.wait and (call is calls[-1] or spec.share < 1)
+                is_inherited = key not in spec.model_fields_set or getattr(spec, key).is_forwarded
                 if is_backend and is_inherited:
-                    share = handler.get_share(client.route) * call.share
-                    yield paths[index], share
-                    further = _follow(scenario, name, call, key, name, *seen)
+                    share = route_share * spec.share
+                    yield call.path, share
+                    further = _follow(scenario, call, key, name, *seen)
                     yield from ((path, share * each) for path, each in further)
 
 

@@ -7,11 +7,8 @@ from typing import Any
 
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.call_graph import (
-    iter_endpoint_calls,
-    transform_calls,
-    transform_endpoints,
-)
+from netsim.scenario.call_graph import iter_endpoint_calls
+from netsim.scenario.calls import transform_calls, transform_endpoints
 from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.programs import identify_endpoint, load_program_files

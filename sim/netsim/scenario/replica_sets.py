@@ -6,18 +6,15 @@ from collections.abc import Iterator
 from typing import Any
 
 from netsim.core.messages import message
-from netsim.scenario.call_graph import (
-    ClientSpecT,
-    iter_clients,
-    resolve_target_to_endpoint,
-    transform_clients,
-)
+from netsim.scenario.call_graph import get_call_graph, iter_clients
+from netsim.scenario.calls import ClientSpecT, transform_clients
 from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.programs import Program, identify_endpoint, identify_program
 from netsim.scenario.schema.replica_sets import ReplicaSetSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import Target
+from netsim.scenario.schema.targets import Target, TargetGroup
+from netsim.scenario.target_names import resolve_target_to_endpoint
 
 _REPLICA_SET_KEY_PREFIX = "replica_set."
 _SENTINEL = "sentinel"
@@ -32,6 +29,8 @@ def resolve_replica_set_targets(scenario: Scenario) -> Scenario:
     """
 
     def resolve(_: PathTuple, source: str, client: ClientSpecT) -> ClientSpecT:
+        if not isinstance(client.to, Target):
+            return client
         name = client.to.host
         port = client.to.port
         spec = scenario.replica_sets.get(name)
@@ -41,7 +40,7 @@ def resolve_replica_set_targets(scenario: Scenario) -> Scenario:
         targets = [Target(member, port) for member in members]
         if resolve_target_to_endpoint(scenario, Target(source)) not in scenario.endpoints:
             targets = [_find_published_address(scenario, member, port) for member in members]
-        target = Target.for_group(name, targets, is_replica_set=True)
+        target = TargetGroup(name, tuple(targets), replica_set=name)
         return client.model_copy(update={"to": target})
 
     return transform_clients(scenario, resolve) if scenario.replica_sets else scenario
@@ -135,8 +134,8 @@ def find_calls_that_bypass_replica_sets(scenario: Scenario) -> Iterator[Finding]
     """Yield a finding for each call or workload that names a member instead of its replica set."""
     for name, spec in scenario.replica_sets.items():
         for path, source, client in iter_clients(scenario):
-            member = resolve_target_to_endpoint(scenario, client.to)
-            is_direct = member in spec.members and not client.to.group
+            member = get_call_graph(scenario).edge_by_path[path].callee_label
+            is_direct = member in spec.members and isinstance(client.to, Target)
             if is_direct and find_replica_set_of(scenario, source) != name:
                 detail = message(
                     "scenario.replica_set_bypassed", caller=source, service=member, replica_set=name

@@ -14,11 +14,11 @@ from typing import Any, NamedTuple
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
-from netsim.scenario.call_graph import resolve_target_to_endpoint, transform_clients
+from netsim.scenario.call_graph import get_call_graph
+from netsim.scenario.calls import transform_clients
 from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.programs import identify_endpoint
-from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.software_presets import compute_preset_values
 from netsim.scenario.time_scales import estimate_handling_ps
@@ -54,19 +54,25 @@ def get_timeout_option(scenario: Scenario, server: str) -> str:
     return str(identify_endpoint(scenario, server).facts[_KEY]["option"])
 
 
-def is_ended_by_server(scenario: Scenario, client: ClientSpec) -> bool:
-    """Return whether the `timeout` of a call or workload stands for that of its server."""
-    server = resolve_target_to_endpoint(scenario, client.to)
-    reached = iter_reached_timeouts(scenario)
-    return any((each.server, each.timeout_ps) == (server, client.timeout) for each in reached)
+def find_ending_server(scenario: Scenario, path: PathTuple) -> str | None:
+    """Return the server whose limit has become the `timeout` of a call or workload, if any."""
+    edge = get_call_graph(scenario).edge_by_path[path]
+    for each in iter_reached_timeouts(scenario):
+        if each.server in edge.callees and each.timeout_ps == edge.spec.timeout:
+            return each.server
+    return None
 
 
 def apply_server_timeouts(scenario: Scenario) -> Scenario:
-    """Lower the timeouts of the calls and workloads whose server would end a request earlier."""
+    """Lower the timeouts of the calls and workloads whose server would end a request earlier.
+
+    A call has one timeout, so the lowest limit among the members of a group applies to all of them.
+    """
     timeouts = {each.server: each.timeout_ps for each in iter_reached_timeouts(scenario)}
 
-    def lower(_: PathTuple, source: str, client: Any) -> Any:
-        timeout_ps = timeouts.get(resolve_target_to_endpoint(scenario, client.to, source), math.inf)
+    def lower(path: PathTuple, _source: str, client: Any) -> Any:
+        callees = get_call_graph(scenario).edge_by_path[path].callees
+        timeout_ps = min(timeouts.get(name, math.inf) for name in callees)
         is_lower = timeout_ps < (client.timeout or math.inf)
         return client.replace(timeout=timeout_ps) if is_lower else client
 

@@ -8,8 +8,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import NoReturn
 
-from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
-from netsim.scenario.fan_out import RequestFanOut
+from netsim.scenario.call_graph import get_call_graph
+from netsim.scenario.fan_out import get_endpoint_fan_out, get_fan_out
 from netsim.scenario.load_factor import list_counted_workloads, list_request_workloads
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.peaks import get_peak_rates
@@ -29,9 +29,7 @@ def compute_service_rps(
     rates = get_peak_rates(scenario) if rps_by_workload is None else rps_by_workload
     totals = defaultdict[str, float](float)
     for name in list_request_workloads(scenario):
-        load = scenario.load[name]
-        fan_out = RequestFanOut(scenario, load.to, load.from_, load.route)
-        for (service, _), count in fan_out.requests_by_handler.items():
+        for (service, _), count in get_fan_out(scenario, name).requests_by_handler.items():
             totals[service] += rates.get(name, 0.0) * count
     return dict(totals)
 
@@ -78,9 +76,10 @@ def _estimate_total_rps(scenario: Scenario, wanted: Mapping[str, float]) -> floa
     """Return the total at which the outermost of some services get their rates together."""
     usual = compute_service_rps(scenario)
     behind: set[str] = set()
-    for name, spec in scenario.services.items():
-        for _, call in iter_calls(spec) if name in wanted else ():
-            behind.update(x for x, _ in RequestFanOut(scenario, call.to, name).requests_by_handler)
+    for name in wanted:
+        for call in get_call_graph(scenario).calls_by_caller[name]:
+            for callee in call.callees:
+                behind.update(get_endpoint_fan_out(scenario, callee).requests_by_endpoint)
     outer = [name for name in wanted if name not in behind] or list(wanted)
     rates = get_peak_rates(scenario)
     total = sum(rates.get(name, 0.0) for name in list_counted_workloads(scenario))
@@ -91,7 +90,7 @@ def _split_workloads(scenario: Scenario, wanted: Mapping[str, float]) -> _Values
     """Return the rates of several workloads. Those to other services share what is left."""
     rates = get_peak_rates(scenario)
     names = list_counted_workloads(scenario)
-    targets = {x: resolve_target_to_endpoint(scenario, scenario.load[x].to) for x in names}
+    targets = {x: get_call_graph(scenario).workloads[x].callee_label for x in names}
     own = {name: wanted[target] for name, target in targets.items() if target in wanted}
     if not own or len(names) == 1:
         return {}
@@ -107,16 +106,17 @@ def _split_workloads(scenario: Scenario, wanted: Mapping[str, float]) -> _Values
 def _set_share(scenario: Scenario, service: str, rps: float) -> _Values:
     """Return the share of the route or call that brings a service the most of its requests."""
     rates = compute_service_rps(scenario)
+    paths = {call.path for call in get_call_graph(scenario).list_calls_to(service)}
     for caller, spec in scenario.services.items():
         for route, settings in spec.routes.items() if rates.get(caller) else ():
-            targets = [resolve_target_to_endpoint(scenario, x.to) for x in settings.calls or ()]
-            if service in targets:
+            indexes = range(len(settings.calls or ()))
+            if any(("services", caller, "routes", route, "calls", x) in paths for x in indexes):
                 share = min(1.0, rps / rates[caller])
                 return {f"services.{caller}.routes.{route}.share": _format_share(share)}
     values: _Values = {}
     for caller, spec in scenario.services.items():
         for index, call in enumerate(spec.calls if rates.get(caller) else ()):
-            if resolve_target_to_endpoint(scenario, call.to) == service:
+            if ("services", caller, "calls", index) in paths:
                 calls = call.count * call.share * rps / rates[service]
                 path = f"services.{caller}.calls[{index}]"
                 count = math.ceil(round(calls, 6)) or 1

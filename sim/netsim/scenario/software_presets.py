@@ -20,12 +20,8 @@ from typing import Any
 from pydantic import ValidationError
 
 from netsim.core.units import format_exact_duration, parse_duration
-from netsim.scenario.call_graph import (
-    iter_endpoint_calls,
-    resolve_target_to_endpoint,
-    transform_calls,
-    transform_endpoints,
-)
+from netsim.scenario.call_graph import get_call_graph
+from netsim.scenario.calls import replace_targets, transform_calls, transform_endpoints
 from netsim.scenario.problems import PathTuple, Problem, ScenarioError, format_key_path
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.queues import compute_consumer_queue_defaults
@@ -45,6 +41,7 @@ from netsim.scenario.schema.software import (
     AppliedPreset,
     PresetValue,
 )
+from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.types import SchemaModel
 from netsim.scenario.schema.work import CallSpec
 
@@ -274,11 +271,8 @@ def _select_section(values: Mapping[str, Any], section: str) -> _ValuesByKey:
 
 def _has_explicit_connection_on_all_calls(scenario: Scenario, callee: str) -> bool:
     """Return whether every call to a service has an explicit `connection` setting."""
-    return all(
-        not call.connection.is_pool_assumed
-        for _, _, call in iter_endpoint_calls(scenario)
-        if resolve_target_to_endpoint(scenario, call.to) == callee
-    )
+    calls = get_call_graph(scenario).list_calls_to(callee)
+    return not any(call.spec.connection.is_pool_assumed for call in calls)
 
 
 def describe_preset_entry(key: str, entry: Mapping[str, Any], value: Any) -> PresetValue:
@@ -303,29 +297,31 @@ def _apply_to_call(
     """
     if call.publish is not None:
         return call
-    callee = resolve_target_to_endpoint(scenario, call.to)
-    entries = _select_section(compute_preset_values(scenario, caller, callee), "calls")
-    service = None if call.to.node else scenario.services.get(call.to.host)
+    path = (*scenario.get_endpoint_path(caller), *path)
+    callees = sorted(get_call_graph(scenario).edge_by_path[path].callees)
+    entries = _merge_call_presets(scenario, caller, callees)
     # The entry `tasks` means that the program bypasses the VIP and calls the tasks directly.
     bypasses_vip = entries.pop("tasks", False)
-    sees_tasks = service is not None and (bypasses_vip or service.endpoint_mode == "dnsrr")
-    has_many_addresses = sees_tasks or call.to.is_tasks
-    if call.to.group:  # Only with `discovery` does the caller choose among several services.
-        sees_tasks = False
-        has_many_addresses = call.discovery is not None
+    # Only with `discovery` does the caller choose among several services.
+    sees_tasks = False
+    has_many_addresses = call.discovery is not None
+    if isinstance(call.to, Target):
+        service = None if call.to.node else scenario.services.get(call.to.host)
+        sees_tasks = service is not None and (bypasses_vip or service.endpoint_mode == "dnsrr")
+        has_many_addresses = sees_tasks or call.to.is_tasks
     values = {
         key: value
         for key, value in entries.items()
         if has_many_addresses
         or not _is_multi_backend_call_setting(key, value)
-        or (key == "dns" and scenario.is_external(callee))
+        or (key == "dns" and any(map(scenario.is_external, callees)))
     }
-    path = (*scenario.get_endpoint_path(caller), *path)
     given = CallSpec.expand_short_form(scenario.get_input_at(path))
     if entries.get("discovery") == "once" and not has_many_addresses and "discovery" not in given:
         values["dns"] = {"once": True}  # The single address is not looked up again either.
     is_inferred = "connection" not in given or scenario.is_set_by_proxy_config(path, "connection")
-    is_closed = "connection" in values and is_inferred and _closes_first(scenario, callee)
+    is_closed = "connection" in values and is_inferred
+    is_closed = is_closed and all(_closes_first(scenario, name) for name in callees)
     if is_closed:
         given = {key: value for key, value in given.items() if key != "connection"}
         values |= {"connection": "new", "closes_first": 0}
@@ -335,7 +331,7 @@ def _apply_to_call(
     if merged.get("connection") != "new":
         values.pop("closes_first", None)
     changed = {key: merged[key] for key in values if merged[key] != given.get(key)}
-    update = _parse_values(CallSpec, changed, to=callee)
+    update = _parse_values(CallSpec, changed, to=caller)
     needs_pool = "connection" in changed and "connection" not in update and not call.client
     if needs_pool and values["connection"] == "new" and call.connection.is_pool_assumed:
         at = (*path, "connection")
@@ -350,9 +346,18 @@ def _apply_to_call(
         if key not in ("connection", "closes_first") or not is_closed
     }
     used |= {"calls.tasks": True} if sees_tasks and bypasses_vip and merged["discovery"] else {}
+    call = call.model_copy(update=update)
     if sees_tasks and "discovery" in update:
-        update["to"] = replace(call.to, is_tasks=True)
-    return call.model_copy(update=update)
+        return replace_targets(call, lambda target: replace(target, is_tasks=True))
+    return call
+
+
+def _merge_call_presets(scenario: Scenario, caller: str, callees: list[str]) -> _ValuesByKey:
+    """Return the caller's defaults for a call, with the `proxy_options` of each of its callees."""
+    entries: _ValuesByKey = {}
+    for callee in callees:
+        entries |= _select_section(compute_preset_values(scenario, caller, callee), "calls")
+    return entries
 
 
 def _closes_first(scenario: Scenario, name: str) -> bool:

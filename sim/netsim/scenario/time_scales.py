@@ -4,19 +4,16 @@ from __future__ import annotations
 
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.call_graph import (
-    iter_calls,
-    iter_clients,
+    AnyEdge,
+    cached_per_scenario,
+    get_call_graph,
     iter_endpoint_calls,
-    list_route_handlers,
-    resolve_target_to_endpoint,
 )
-from netsim.scenario.fan_out import RequestFanOut
+from netsim.scenario.fan_out import get_fan_out
+from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.distributions import Distribution
-from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import list_targets
-from netsim.scenario.schema.work import CallSpec
 
 #: One in 100,000 exponential durations exceeds the mean by this many standard deviations.
 EXTREME_STANDARD_DEVIATIONS = 10.5
@@ -26,6 +23,7 @@ MIN_RESPONSE_DEADLINE_PS = 30 * PS_PER_S
 MAX_RESPONSE_DEADLINE_PS = 3600 * PS_PER_S
 
 
+@cached_per_scenario
 def estimate_handling_ps(scenario: Scenario, endpoint: str, deviations: float = 0.0) -> float:
     """Return the time of an endpoint's slowest route, including the calls that it waits for.
 
@@ -36,28 +34,34 @@ def estimate_handling_ps(scenario: Scenario, endpoint: str, deviations: float = 
     def stretch(time: Distribution) -> float:
         return max(time.high, time.mean * (1 + deviations * time.cv))
 
-    specs = scenario.endpoints
+    graph = get_call_graph(scenario)
     times_ps = {
         name: scenario.get_external_rtt_ps(name) + stretch(spec.response_time)
         for name, spec in scenario.external.items()
     }
 
     def visit(name: str) -> float:
-        if name in specs and name not in times_ps:
+        if name in graph.handlers and name not in times_ps:
             times_ps[name] = 0.0  # A cycle of calls is followed once.
             times_ps[name] = max(
                 stretch(handler.cpu)
                 + stretch(handler.io_wait)
                 + sum(
-                    call.count * visit(resolve_target_to_endpoint(scenario, call.to))
-                    for call in handler.calls
-                    if call.wait
+                    call.spec.count * max(visit(member.name) for member in call.serving)
+                    for call in graph.get_calls((name, index))
+                    if call.spec.wait
                 )
-                for handler in list_route_handlers(specs[name])
+                for index, handler in enumerate(graph.handlers[name])
             )
         return times_ps.get(name, 0.0)
 
     return visit(endpoint)
+
+
+def estimate_response_ps(scenario: Scenario, path: PathTuple, deviations: float = 0.0) -> float:
+    """Return `estimate_handling_ps` for the slowest member of a call or workload."""
+    members = get_call_graph(scenario).edge_by_path[path].serving
+    return max(estimate_handling_ps(scenario, member.name, deviations) for member in members)
 
 
 def compute_response_deadline_ps(scenario: Scenario) -> int:
@@ -72,9 +76,9 @@ def compute_response_deadline_ps(scenario: Scenario) -> int:
 
 def _estimate_longest_request_ps(scenario: Scenario) -> int:
     """Return a time within which practically every request of a workload ends, with its retries."""
-    targets = (resolve_target_to_endpoint(scenario, w.to, w.from_) for w in scenario.load.values())
     handling_ps = (
-        estimate_handling_ps(scenario, name, EXTREME_STANDARD_DEVIATIONS) for name in targets
+        estimate_response_ps(scenario, ("load", name), EXTREME_STANDARD_DEVIATIONS)
+        for name in scenario.load
     )
     queueing_ps = (
         (call.rate_limit.max_delay if call.rate_limit else 0)
@@ -92,33 +96,29 @@ def _estimate_retrying_ps(scenario: Scenario) -> int:
     An attempt without a timeout lasts until the calls that it causes have given up, so the retries
     along a chain of calls multiply.
     """
-    specs = scenario.endpoints
+    graph = get_call_graph(scenario)
     times_ps: dict[str, int] = {}
 
-    def visit_client(client: CallSpec | WorkloadSpec, source: str) -> int:
-        callees = (resolve_target_to_endpoint(scenario, x, source) for x in list_targets(client.to))
-        behind_ps = max(map(visit_endpoint, callees))
-        attempt_ps = client.timeout or behind_ps
-        return client.retries.compute_last_start_ps(attempt_ps) + min(attempt_ps, behind_ps)
+    def visit_edge(edge: AnyEdge) -> int:
+        behind_ps = max(map(visit_endpoint, edge.callees))
+        attempt_ps = edge.spec.timeout or behind_ps
+        return edge.spec.retries.compute_last_start_ps(attempt_ps) + min(attempt_ps, behind_ps)
 
     def visit_endpoint(name: str) -> int:
-        if name in specs and name not in times_ps:
+        if name not in times_ps:
             times_ps[name] = 0  # A cycle of calls is followed once.
-            calls = [call for _, call in iter_calls(specs[name]) if call.wait]
-            times_ps[name] = max((visit_client(call, name) for call in calls), default=0)
-        return times_ps.get(name, 0)
+            calls = [call for call in graph.calls_by_caller.get(name, ()) if call.spec.wait]
+            times_ps[name] = max(map(visit_edge, calls), default=0)
+        return times_ps[name]
 
-    retrying = [(x, source) for _, source, x in iter_clients(scenario) if x.retries.max]
-    return max((visit_client(client, source) for client, source in retrying), default=0)
+    return max((visit_edge(edge) for edge in graph.edges if edge.spec.retries.max), default=0)
 
 
 def count_requests_for_sizes(scenario: Scenario, workload: str) -> float:
     """Return how many requests of a workload are needed for a typical share of large messages."""
     load = scenario.workloads[workload]
-    calls = RequestFanOut(scenario, load.to, load.from_, load.route).list_calls()
-    clients: list[tuple[ClientSpec, float]] = [
-        (x.call, x.expected_calls_per_request) for x in calls
-    ]
+    calls = get_fan_out(scenario, workload).calls
+    clients: list[tuple[ClientSpec, float]] = [(call.spec, count) for call, count in calls.items()]
     sizes = [
         (size, count)
         for client, count in [(load, 1.0), *clients]

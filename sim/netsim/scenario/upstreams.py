@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
-from netsim.scenario.call_graph import iter_calls
+from netsim.scenario.calls import iter_calls
 from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.findings import Finding, make_finding
 from netsim.scenario.schema.root import Scenario

@@ -16,8 +16,7 @@ from netsim.analysis.verify import verify
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import read_recording
 from netsim.scenario.assumed_values import replace_assumed_values
-from netsim.scenario.fan_out import count_requests_by_endpoint
-from netsim.scenario.schema.targets import Target
+from netsim.scenario.fan_out import get_endpoint_fan_out
 from netsim.scenario.unknowns import list_unknowns
 from validation.applications import forecasts as lab
 from validation.applications.forecasts import ASSETS, COLD_START, EXPRESS, GITEA, WORDPRESS, Case
@@ -33,9 +32,9 @@ def test_static_files_do_not_reach_the_application() -> None:
     """One of five requests was for a page, which took 52 ms of CPU time in the load tests."""
     scenario = loads(import_swarm(lab.read_recordings(ASSETS)).to_yaml()[0])
 
-    assert count_requests_by_endpoint(scenario, Target.parse("web:8001"), "outside")[
-        "wordpress"
-    ] == pytest.approx(0.2)
+    assert get_endpoint_fan_out(scenario, "web").requests_by_endpoint["wordpress"] == pytest.approx(
+        0.2
+    )
     assert scenario.services["wordpress"].routes["/"].work.cpu.mean / 1e9 == pytest.approx(
         52, rel=0.1
     )

@@ -11,7 +11,6 @@ import yaml
 
 import netsim
 from netsim.importers.stack.importer import ImportedStack, import_parsed_stack, import_stack
-from netsim.scenario.schema.targets import list_targets
 from tests.importers.proxies.helpers import (
     CADDYFILE,
     HAPROXY,
@@ -66,7 +65,7 @@ def test_upstream_block_is_one_call_with_failover(tmp_path: Path) -> None:
     proxy = netsim.load(tmp_path / "stack.yml").services["proxy"]
 
     (call,) = proxy.calls
-    assert [each.name for each in list_targets(call.to)] == ["a", "b"]
+    assert [each.name for each in call.to.members] == ["a", "b"]
     assert call.retries.try_all_backends
     assert not proxy.routes
 
@@ -424,7 +423,7 @@ def test_written_call_gets_the_keys_that_it_omits(
         f"services: {{proxy: {{calls: [{{{call}}}]}}}}"
     )
     (found,) = netsim.load(path).services["proxy"].calls
-    assert list(map(str, list_targets(found.to))) == targets
+    assert list(map(str, found.to.members)) == targets
     assert (found.discovery, found.timeout) == (discovery_ps, 7 * 10**12)
 
 

@@ -12,7 +12,6 @@ from netsim.scenario.call_graph import iter_endpoint_calls
 from netsim.scenario.file_scope import COMMAND_LINE
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import list_targets
 from netsim.scenario.text_files import read_text
 from netsim.scenario.yaml_tree import YamlNode
 
@@ -76,7 +75,7 @@ def write_services(folder: Path, *services: str, name: str = "stack.yml", rest: 
 def list_edges(scenario: Scenario) -> set[tuple[str, str]]:
     """Return the caller and callee of each simulated call."""
     calls = iter_endpoint_calls(scenario)
-    return {(name, to.name) for _, name, call in calls for to in list_targets(call.to)}
+    return {(name, to.name) for _, name, call in calls for to in call.to.members}
 
 
 def list_entry_points(scenario: Scenario) -> set[str]:

@@ -11,7 +11,7 @@ from netsim.analysis.capacity.diagnosis import Diagnosis
 from netsim.analysis.cures.catalog import explain_lack_of_remedy
 from netsim.analysis.cures.remedies import propose_changes
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.call_graph import iter_calls
+from netsim.scenario.calls import iter_calls
 from tests.importers.stack.helpers import write_services
 
 WEB = "web: {image: example/web, ports: ['80:80'], environment: {DB_HOST: store}}"

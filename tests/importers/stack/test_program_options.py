@@ -12,7 +12,7 @@ from netsim.analysis.capacity.assumption_ranges import list_assumed_inputs
 from netsim.core.time_units import PS_PER_S
 from netsim.report.presentation.verdict import describe_verdict
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.server_timeouts import is_ended_by_server
+from netsim.scenario.server_timeouts import find_ending_server
 from tests.importers.stack.helpers import write_services
 
 SCENARIO = """\
@@ -144,7 +144,7 @@ def test_server_timeout_applies_if_a_request_can_reach_it(
     scenario = load_service(tmp_path, settings, wait=wait)
 
     assert scenario.load["users"].timeout == timeout_s * PS_PER_S
-    assert is_ended_by_server(scenario, scenario.load["users"]) == (timeout_s < 60)
+    assert bool(find_ending_server(scenario, ("load", "users"))) == (timeout_s < 60)
     assert ("server-timeout" in {each.code for each in scenario.findings}) == (timeout_s < 60)
 
 

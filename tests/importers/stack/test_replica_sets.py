@@ -17,7 +17,6 @@ from netsim.importers.stack.call_graph import list_replica_sets
 from netsim.importers.stack.importer import import_parsed_stack
 from netsim.importers.stack.loader import parse_stack
 from netsim.network.build import build_model
-from netsim.scenario.schema.targets import list_targets
 from netsim.simulation.run import simulate
 from tests.helpers import REPO_ROOT, SECOND_PS
 
@@ -176,7 +175,7 @@ def test_client_calls_the_set_once_and_no_member_is_a_single_point_of_failure(
 ) -> None:
     scenario = netsim.load(DATA / file)
 
-    assert [tuple(map(str, list_targets(call.to))) for call in scenario.services["api"].calls] == [
+    assert [tuple(map(str, call.to.members)) for call in scenario.services["api"].calls] == [
         members
     ]
     assert len({scenario.services[name].work.cpu for name in members}) == 1

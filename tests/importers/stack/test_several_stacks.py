@@ -12,7 +12,6 @@ from netsim.analysis.loading import loads
 from netsim.importers.stack.call_graph import infer_calls
 from netsim.importers.stack.several_stacks import combine_stacks
 from netsim.scenario.problems import ScenarioError
-from netsim.scenario.schema.targets import list_targets
 from tests.importers.stack.helpers import parse_services
 
 STACK = """services:
@@ -49,7 +48,7 @@ def import_stacks(folder: Path, database_networks: str) -> netsim.Scenario:
 
 
 def list_callees(scenario: netsim.Scenario, caller: str) -> list[tuple[str, ...]]:
-    return [tuple(map(str, list_targets(call.to))) for call in scenario.services[caller].calls]
+    return [tuple(map(str, call.to.members)) for call in scenario.services[caller].calls]
 
 
 def list_shared_name_callers(scenario: netsim.Scenario) -> list[str]:

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.scenario.call_graph import iter_calls
+from netsim.scenario.calls import iter_calls
 from tests.cli.helpers import invoke, invoke_json
 from tests.helpers import REPO_ROOT
 from tests.importers.traces.helpers import CLIENT, server, span, write_traces

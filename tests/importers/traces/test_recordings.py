@@ -8,7 +8,7 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
-from netsim.scenario.call_graph import list_route_handlers
+from netsim.scenario.calls import list_route_handlers
 from tests.importers.traces.helpers import count_calls, get_route, import_recording
 
 SHOP_CALLS = {

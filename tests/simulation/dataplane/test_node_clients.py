@@ -10,8 +10,8 @@ import netsim
 from netsim.network.build import build_model
 from netsim.network.path.trace import trace
 from netsim.scenario import Scenario
-from netsim.scenario.call_graph import list_port_publishers, resolve_target_to_endpoint
 from netsim.scenario.schema.targets import Target
+from netsim.scenario.target_names import list_port_publishers, resolve_target_to_endpoint
 from tests.helpers import load_scenario_text
 
 SCENARIO = """netsim: 1

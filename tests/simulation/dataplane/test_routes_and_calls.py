@@ -9,9 +9,8 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.results.records.run_record import RunRecord
-from netsim.scenario.fan_out import RequestFanOut, count_requests_by_endpoint
+from netsim.scenario.fan_out import get_endpoint_fan_out
 from netsim.scenario.problems import ScenarioError
-from netsim.scenario.schema.targets import Target
 from tests.helpers import load_scenario_text, simulate_with_log
 
 CLUSTER = """
@@ -111,7 +110,7 @@ load: {users: {from: outside, to: "a:80", rate: 200/s}}
 def test_call_cycle_with_share_below_one_converges(tmp_path: Path) -> None:
     scenario = load_scenario_text(CLUSTER + CALL_CYCLE % ("50%", ""), tmp_path)
     # The visits to a form the series 1 + 1/2 + 1/4 + ...
-    assert count_requests_by_endpoint(scenario, Target.parse("a:80")) == pytest.approx(
+    assert get_endpoint_fan_out(scenario, "a").requests_by_endpoint == pytest.approx(
         {"a": 2, "b": 1}
     )
     record = simulate_with_log(scenario)
@@ -120,8 +119,8 @@ def test_call_cycle_with_share_below_one_converges(tmp_path: Path) -> None:
 
 
 def test_async_call_cycle_is_accepted_and_marked_endless() -> None:
-    assert RequestFanOut(
-        loads(CLUSTER + CALL_CYCLE % ("100%", ", wait: false")), Target.parse("a")
+    assert get_endpoint_fan_out(
+        loads(CLUSTER + CALL_CYCLE % ("100%", ", wait: false")), "a"
     ).is_endless
 
 

@@ -154,7 +154,7 @@ def _iter_entry_conditions(scenario: Scenario) -> Iterator[tuple[float, Message]
         limiting = find_limiting_resources(model, alone)
         if limiting and limiting[0].utilization > 1:
             max_rps = scenario.stated_load_rps / limiting[0].utilization
-            service = scenario.load[name].to.name
+            service = scenario.load[name].to.short_label
             text = message("guess.below", service=service, limit=max_rps, is_rate=True)
             yield max_rps / rates[name], text
 

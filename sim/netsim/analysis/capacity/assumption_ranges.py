@@ -33,12 +33,8 @@ from netsim.results.schema.summary import (
 )
 from netsim.scenario.assumed_values import replace_assumed_values
 from netsim.scenario.assumptions import Assumption, Guess
-from netsim.scenario.call_graph import (
-    iter_endpoint_calls,
-    resolve_target_to_endpoint,
-    transform_calls,
-    transform_endpoints,
-)
+from netsim.scenario.call_graph import iter_endpoint_calls
+from netsim.scenario.calls import transform_calls, transform_endpoints
 from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.releases import list_assumed_releases
@@ -193,7 +189,7 @@ def name_subject(scenario: Scenario, assumption: Assumption) -> str:
     spec = scenario.services[assumption.subject]
     key = assumption.path[3]
     calls = [spec.calls[key]] if isinstance(key, int) else spec.routes[key].calls
-    return resolve_target_to_endpoint(scenario, calls[0].to) if calls else assumption.subject
+    return calls[0].to.short_label if calls else assumption.subject
 
 
 def _classify(

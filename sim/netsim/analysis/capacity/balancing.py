@@ -79,7 +79,7 @@ def _find_mechanism(
     if not takes_turns or scenario.services[service].ipvs.persistence:
         return "kept_connections" if is_kept else "scheduler"
     aligned = find_aligned_entry(trial.model)
-    if aligned and aligned.client.to.name == service and usage.balancer == "ingress":
+    if aligned and aligned.member.name == service and usage.balancer == "ingress":
         return "aligned_round_robin"
     if not is_kept:
         return None  # A short run ends before each node has given every task its turn.
@@ -135,7 +135,7 @@ def _find_uneven_service(trial: Trial, bottleneck: BottleneckCandidate) -> str |
     if flow is None or len(flow.reachability.entry_nodes) < MIN_ALIGNED_NODES:
         return None
     is_queueing = has_trait(diagnosis.code, "queue")
-    return diagnosis.service if is_queueing and diagnosis.service == flow.client.to.name else None
+    return diagnosis.service if is_queueing and diagnosis.service == flow.member.name else None
 
 
 def estimate_burst_wait_s(model: Model, flow: Flow) -> float:

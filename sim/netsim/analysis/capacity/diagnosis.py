@@ -15,11 +15,10 @@ from netsim.network.build import build_model
 from netsim.network.demand import compute_demand
 from netsim.network.model.entities import Model, SwarmNode
 from netsim.network.model.names import find_owner, parse_resource_name
-from netsim.scenario.call_graph import iter_callers, resolve_target_to_endpoint
+from netsim.scenario.call_graph import get_call_graph, iter_callers, list_callers_of
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import list_targets
 
 #: Causes with a smaller share of the failed requests, or of an outage, get no remedy.
 MIN_CAUSE_SHARE = 0.1
@@ -105,12 +104,8 @@ class Diagnosis:
             return {path: x for path, x in callers.items() if path in self.bottleneck.calls}
         if has_trait(self.code, "at_caller") and self.where:
             return {path: x for path, x in callers.items() if path[1] == self.where}
-        return {
-            path: client
-            for path, client in callers.items()
-            for target in list_targets(client.to)
-            if resolve_target_to_endpoint(self.scenario, target) in self.services
-        }
+        paths = {path for name in self.services for path, _ in list_callers_of(self.scenario, name)}
+        return {path: client for path, client in callers.items() if path in paths}
 
     @property
     def throttles_bursts(self) -> bool:
@@ -144,7 +139,8 @@ class Diagnosis:
         if not (trial and has_trait(self.code, "queue", "uneven")):
             return None
         if self.code == "client_pool":
-            names = [resolve_target_to_endpoint(self.scenario, x.to) for x in self.calls.values()]
+            edges = get_call_graph(self.scenario).edge_by_path
+            names = [member.name for path in self.calls for member in edges[path].serving]
         elif self.code == "cpu" and self.named:  # The other uneven services would be next.
             names = [*names, *self._list_services_on_node()]
         uneven = [x for x in dict.fromkeys(names) if measure_excessive_task_share(trial, x)]
@@ -158,7 +154,10 @@ class Diagnosis:
 def _list_heavy_servers(trial: Trial) -> list[str]:
     """Return the services whose requests and responses are a large part of all traffic."""
     sizes = Counter[str]()
-    for path, client in iter_callers(trial.scenario):
-        if usage := trial.get_connection_usage(path, client):
-            sizes[usage.callee] += usage.requests * sum(client.request_and_response_bytes)
+    for edge in trial.model.graph.edges:
+        if usage := trial.get_connection_usage(edge.path):
+            for name, _, share in edge.serving:
+                sizes[name] += round(
+                    share * usage.requests * sum(edge.spec.request_and_response_bytes)
+                )
     return [name for name, size in sizes.most_common() if size >= MIN_CAUSE_SHARE * sizes.total()]

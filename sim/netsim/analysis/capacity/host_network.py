@@ -6,11 +6,9 @@ from typing import Any
 
 from netsim.network.model.entities import Model
 from netsim.network.path.attachments import HOST_NETWORK_NAME
-from netsim.scenario.call_graph import iter_callers, resolve_target_to_endpoint
+from netsim.scenario.call_graph import get_call_graph
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import list_targets
 
 
 def plan_host_network(model: Model, workload: str) -> dict[PathTuple, Any]:
@@ -40,11 +38,8 @@ def plan_host_network(model: Model, workload: str) -> dict[PathTuple, Any]:
 
 def list_connected_endpoints(scenario: Scenario, workload: str) -> list[str]:
     """Return the services and containers of a workload, and all that calls link to them."""
-    ends_by_path = {}
-    for path, client in iter_callers(scenario):
-        source = client.from_ if isinstance(client, WorkloadSpec) else str(path[1])
-        callees = [resolve_target_to_endpoint(scenario, x, source) for x in list_targets(client.to)]
-        ends_by_path[path] = {source, *callees} & scenario.endpoints.keys()
+    edges = get_call_graph(scenario).edges
+    ends_by_path = {x.path: {x.source, *x.callees} & scenario.endpoints.keys() for x in edges}
     connected = set[str]()
     added = ends_by_path["load", workload]
     while added:

@@ -11,7 +11,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.results.records.run_record import RecordedEvent, RunRecord, get_milestone_s
 from netsim.results.schema.outcome import RECOVERY_STATES_WORST_FIRST
-from netsim.scenario.call_graph import list_route_handlers
+from netsim.scenario.calls import list_route_handlers
 from netsim.scenario.schema.events import OperationSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import ServiceSpec, estimate_startup_ps

@@ -17,7 +17,7 @@ from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.causes import EventCauses
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.outcome import Outcome
-from netsim.scenario.call_graph import iter_endpoint_calls, resolve_target_to_endpoint
+from netsim.scenario.call_graph import get_call_graph
 from netsim.scenario.fan_out import list_used_endpoints
 from netsim.scenario.findings import FINDING_OVERRIDE_FILE
 from netsim.scenario.replica_sets import find_replica_set_of
@@ -29,7 +29,6 @@ from netsim.scenario.safety import (
 )
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import ServiceSpec
-from netsim.scenario.schema.targets import list_targets
 
 _NO_FIGURE = SampledEstimate(reason=message("node_loss.no_figure"))
 
@@ -101,11 +100,8 @@ def _predict_loss(scenario: Scenario, name: str, *, has_data: bool) -> _Loss:
 
 def _find_proxy_of_one_node(scenario: Scenario, name: str) -> str | None:
     """Return the proxy that reaches a service only on its own node, if there is one."""
-    for _, caller, call in iter_endpoint_calls(scenario):
-        callees = [resolve_target_to_endpoint(scenario, each) for each in list_targets(call.to)]
-        if name in callees and _has_finding(scenario, caller, "traefik-local-tasks"):
-            return caller
-    return None
+    callers = (call.source for call in get_call_graph(scenario).list_calls_to(name))
+    return next((x for x in callers if _has_finding(scenario, x, "traefik-local-tasks")), None)
 
 
 def _has_data_in_bind_mount(scenario: Scenario, name: str) -> bool:

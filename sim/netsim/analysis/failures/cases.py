@@ -28,7 +28,7 @@ from netsim.scenario.safety import (
 )
 from netsim.scenario.schema.fault_spec import FaultSpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import Selector, list_targets
+from netsim.scenario.schema.targets import Selector
 from netsim.scenario.unknowns import is_assumed_external
 from netsim.scenario.validation.unsupported import iter_features_unsupported_with_task_changes
 
@@ -179,7 +179,7 @@ def estimate_settled_outage_s(scenario: Scenario, external: str) -> int | None:
     """
     patience_ps = 0
     for _, client in iter_callers(scenario):
-        is_caller = any(each.host == external for each in list_targets(client.to))
+        is_caller = any(each.host == external for each in client.to.members)
         if is_caller or (client.retries.max and client.timeout):
             patience_ps = max(patience_ps, client.patience_ps)
     time_s = max(MIN_EXTERNAL_OUTAGE_S, OUTAGE_TO_PATIENCE_RATIO * patience_ps / PS_PER_S)
@@ -233,11 +233,8 @@ def group_nodes_by_role(
     special = {
         model.tasks[name].node.name if name in model.tasks else name
         for load in scenario.workloads.values()
-        for name in (
-            load.from_,
-            load.to.host,
-            load.to.node,
-        )
+        for target in load.to.members
+        for name in (load.from_, target.host, target.node)
     }
     primaries = map(model.find_initial_replica_set_primary, scenario.replica_sets)
     special |= {task.node.name for task in primaries if task}

@@ -10,11 +10,10 @@ from netsim.analysis.experiment.run_length import TAIL_STANDARD_DEVIATIONS
 from netsim.network.flows import list_flows, share_by_node
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import load_swarm_constants
-from netsim.scenario.call_graph import iter_callers, iter_endpoint_calls, resolve_target_to_endpoint
+from netsim.scenario.call_graph import get_call_graph, iter_callers
 from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import estimate_startup_ps
-from netsim.scenario.schema.targets import list_targets
 from netsim.scenario.time_scales import estimate_handling_ps
 
 #: The probability with which all runs may miss a failure.
@@ -75,7 +74,7 @@ def _is_called_without_vip(scenario: Scenario, service: str) -> bool:
     spec = scenario.services[service]
     if spec.endpoint_mode == "dnsrr" or any(port.mode == "host" for port in spec.ports):
         return True
-    targets = (each for _, call in iter_callers(scenario) for each in list_targets(call.to))
+    targets = (each for _, call in iter_callers(scenario) for each in call.to.members)
     return any(each.is_tasks and each.name == service for each in targets)
 
 
@@ -91,9 +90,8 @@ def _iter_timer_chances(scenario: Scenario, service: str) -> Iterator[float]:
         yield EXPOSED_REQUEST_SHARE
     if spec.consume and cuts_work:
         yield RARE_HIT_SHARE
-    for _, _, call in iter_endpoint_calls(scenario):
-        callees = (resolve_target_to_endpoint(scenario, each) for each in list_targets(call.to))
-        if (call.active_check or (call.discovery or 0) > notice_ps) and service in callees:
+    for call in (each.spec for each in get_call_graph(scenario).list_calls_to(service)):
+        if call.active_check or (call.discovery or 0) > notice_ps:
             yield RARE_HIT_SHARE if call.active_check and is_listed_early else TIMER_PHASE_SHARE
 
 

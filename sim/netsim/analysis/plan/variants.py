@@ -11,16 +11,11 @@ from pydantic import BaseModel
 
 from netsim.analysis.cures.change import list_labels_of_grown_group
 from netsim.core.messages import Message, message
-from netsim.scenario.call_graph import (
-    ClientSpecT,
-    iter_clients,
-    resolve_node_port_targets,
-    transform_clients,
-)
-from netsim.scenario.node_selectors import resolve_node_selectors
-from netsim.scenario.problems import PathTuple, ScenarioError
+from netsim.scenario.call_graph import iter_clients
+from netsim.scenario.node_selectors import rename_target_nodes
+from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import Selector, Target, list_targets
+from netsim.scenario.schema.targets import Selector
 
 
 def resize_group(
@@ -70,10 +65,10 @@ def _map_pinned_nodes_to_loss_effects(scenario: Scenario) -> dict[str, Message]:
     effects = {
         node: message("analysis.workload_lost", workload=name)
         for name, workload in scenario.load.items()
-        for node in (workload.from_, workload.to.node)
+        for node in (workload.from_, *(each.node for each in workload.to.members))
     }
     for _, source, client in iter_clients(scenario):
-        for to in list_targets(client.to):
+        for to in client.to.members:
             # A selector needs only one of its nodes.
             if to.node and (not to.selector or to.node == scenario.match_nodes(to.selector)[0]):
                 effects.setdefault(
@@ -124,21 +119,9 @@ def add_nodes(scenario: Scenario, group: str, count: int) -> Scenario:
     """Return a copy of the scenario in which a group has grown to `count` nodes."""
     labels = list_labels_of_grown_group(scenario, group, count)
     grown = scenario.nodes[group].model_copy(update={"count": count, "labels": labels})
-    return _retarget(scenario.model_copy(update={"nodes": {**scenario.nodes, group: grown}}), {})
-
-
-def _retarget(scenario: Scenario, new_names: Mapping[str, str]) -> Scenario:
-    """Aim the clients of nodes' ports at renamed nodes, and at what their selectors now match."""
-
-    def retarget(_path: PathTuple, _source: str, client: ClientSpecT) -> ClientSpecT:
-        to = client.to
-        if not any(each.node for each in list_targets(to)):
-            return client
-        members = [replace(x, node=new_names.get(x.node, x.node)) for x in list_targets(to)]
-        group = Target.for_group(to.group, members, is_replica_set=False)
-        return client.replace(to=group if to.group else members[0])
-
-    return resolve_node_port_targets(resolve_node_selectors(transform_clients(scenario, retarget)))
+    return rename_target_nodes(
+        scenario.model_copy(update={"nodes": {**scenario.nodes, group: grown}}), {}
+    )
 
 
 def _explain_dependency_on_nodes(scenario: Scenario, removed: Collection[str]) -> Message | None:
@@ -228,7 +211,7 @@ def remove_nodes(scenario: Scenario, removed: Collection[str]) -> Scenario:
             },
         }
     )
-    return _retarget(smaller, new_names)
+    return rename_target_nodes(smaller, new_names)
 
 
 def _rename_node_in_constraint(constraint: str, new_names: Mapping[str, str]) -> str:

@@ -14,13 +14,8 @@ from netsim.network.demand.times import ResponseTimes
 from netsim.network.demand.usage import Usage
 from netsim.network.model.entities import Model, cached_per_model, list_peak_models
 from netsim.network.model.manager_costs import ManagerDemand, compute_manager_demand
-from netsim.scenario.call_graph import (
-    iter_clients,
-    list_queue_consumers,
-    list_route_handlers,
-    transform_calls,
-    transform_endpoints,
-)
+from netsim.scenario.call_graph import get_call_graph, iter_clients, list_queue_consumers
+from netsim.scenario.calls import transform_calls, transform_endpoints
 from netsim.scenario.fan_out import compute_rps_by_handler
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.programs import identify_endpoint
@@ -28,7 +23,6 @@ from netsim.scenario.schema.distributions import ZERO_DURATION
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import EndpointSpec
-from netsim.scenario.schema.targets import get_replica_set_name, list_targets
 from netsim.scenario.schema.work import CallSpec
 
 
@@ -83,7 +77,7 @@ def compute_demand(model: Model) -> Demand:
         return max(map(compute_demand, peaks), key=_get_highest_utilization)
     times = ResponseTimes(model, is_lower_bound=False)
     loads = {name: load for name, load in model.scenario.load.items() if load.bulk is None}
-    time_s = {name: times.get_response_time_s(times.flows.get(("load", name))) for name in loads}
+    time_s = {name: times.get_mean_time_s(("load", name)) for name in loads}
     rps = {name: _compute_rps(load, time_s[name]) for name, load in loads.items()}
     usage = Usage(times, rps)
     limiting = partial(find_limiting_resources, model, rps)
@@ -111,7 +105,7 @@ def compute_min_cpus(scenario: Scenario, rps_by_workload: dict[str, float]) -> d
     certain = _remove_avoidable_work(scenario)
     rates = compute_rps_by_handler(certain, _get_certain_rps(certain, rps_by_workload))
     return sum_by_key(
-        (name, rps * list_route_handlers(certain.services[name])[index].cpu.mean / PS_PER_S)
+        (name, rps * get_call_graph(certain).handlers[name][index].cpu.mean / PS_PER_S)
         for (name, index), rps in rates.items()
         if name in certain.services
     )
@@ -129,7 +123,7 @@ def _compute_rps(load: WorkloadSpec, response_time_s: float) -> float:
 
 
 def _has_choice_of_services(client: CallSpec | WorkloadSpec) -> bool:
-    return len(list_targets(client.to)) > 1 and not get_replica_set_name(client.to)
+    return len(client.to.members) > 1 and not client.to.replica_set
 
 
 def _forwards_at_once(scenario: Scenario, name: str) -> bool:

@@ -17,7 +17,6 @@ from netsim.network.limits.connections import peak_request_rate
 from netsim.network.limits.conntrack import estimate_table_usage
 from netsim.network.limits.pools import estimate_high_water_mark, get_growth_time_s
 from netsim.network.model.entities import Model, cached_per_model
-from netsim.scenario.call_graph import list_route_handlers
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.load import ArrivalRate, WorkloadSpec
@@ -53,20 +52,21 @@ class InitialLoad(NamedTuple):
 
 
 @cached_per_model
-def compute_initial_loads(model: Model) -> dict[PathTuple, InitialLoad]:
+def compute_initial_loads(model: Model) -> dict[PathTuple, list[InitialLoad]]:
     """Return the TCP flows that have requests at t = 0, by scenario key and with callers first."""
     times = ResponseTimes(model, is_lower_bound=False)
     specs = model.scenario.load
     rates = {name: _get_initial_rps(model, name) for name in specs}
-    has_churn = any(x.client.connection.connects_per_request for x in times.flows.values())
+    has_churn = any(x.client.connection.connects_per_request for x in times.transits)
     usage = estimate_table_usage(_hold_rates(model, rates)) if has_churn else {}
     peak_usage = estimate_table_usage(model) if has_churn else {}
-    loads = {}
-    for path, flow in times.flows.items():
+    loads: dict[PathTuple, list[InitialLoad]] = {}
+    for flow in times.transits:
+        path = flow.key_path
         rps = flow.compute_rps(rates)
         if rps and len(flow.message_bytes) > 1:
             origins = [specs[name] for name in flow.visits]
-            loads[path] = InitialLoad(
+            load = InitialLoad(
                 flow,
                 rps,
                 max(times.get_response_time_s(flow), 1 / PS_PER_S),
@@ -75,13 +75,20 @@ def compute_initial_loads(model: Model) -> dict[PathTuple, InitialLoad]:
                 usage.get(path, 0.0),
                 max(usage.get(path, 0.0), peak_usage.get(path, 0.0)),
             )
+            loads.setdefault(path, []).append(load)
     return loads
 
 
 def merge_loads(calls: list[InitialLoad]) -> InitialLoad:
-    """Return the load of a pool that these calls of one service share."""
+    """Return the load of a pool that these flows of one sender share."""
+    if len(calls) == 1:
+        return calls[0]
+    flow = calls[0].flow
+    backends = {each.flow.member.name: each.flow.stops[-1] for each in calls}
+    stops = (*flow.stops[:-1], [name for names in backends.values() for name in names])
     rps = sum(each.rps for each in calls)
     return calls[0]._replace(
+        flow=replace(flow, stops=stops),
         rps=rps,
         response_time_s=sum(each.rps * each.response_time_s for each in calls) / rps,
         max_concurrency=max(each.max_concurrency for each in calls),
@@ -218,8 +225,8 @@ def estimate_hot_response_s(
     time_s = load.response_time_s
     nodes = len(share_by_node(model, load.flow.stops[-2]))
     cpus = min(filter(None, (task.node.cores, work.threads, task.spec.resources.limits.cpus)))
-    handlers = list_route_handlers(task.spec)
-    cpu_s = sum(x.get_share(load.flow.client.route) * x.cpu.mean for x in handlers) / PS_PER_S
+    handlers = model.graph.list_handlers(task.endpoint, load.flow.client.route)
+    cpu_s = sum(share * model.graph.get_handler(key).cpu.mean for key, share in handlers) / PS_PER_S
     queues = [(cpus, cpu_s), (work.workers, time_s if work.blocking else cpu_s)]
     while time_s < get_growth_time_s(policy):
         size = estimate_high_water_mark(load.rps / pool_count, time_s, get_growth_time_s(policy))

@@ -6,9 +6,10 @@ from itertools import groupby
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.demand.transit import compute_min_transit, estimate_transit
-from netsim.network.flows import Flow, list_flows
+from netsim.network.flows import Flow, group_flows_by_path, list_flows
 from netsim.network.model.entities import Model
-from netsim.scenario.call_graph import RouteHandler, iter_calls, list_route_handlers
+from netsim.scenario.call_graph import RouteHandlerKey
+from netsim.scenario.problems import PathTuple
 
 
 class ResponseTimes:
@@ -20,53 +21,56 @@ class ResponseTimes:
 
     Attributes:
         specs: The services and containers by name.
-        flows: The flows by their scenario key.
+        flows: The flows by the scenario key of their workload or call.
         transits: The cost of each flow's packet path.
     """
 
     def __init__(self, model: Model, *, is_lower_bound: bool) -> None:
         self.model, self.is_lower_bound = model, is_lower_bound
         self.specs = model.scenario.endpoints
-        self.flows = {flow.key_path: flow for flow in list_flows(model)}
+        self.flows = group_flows_by_path(model)
         get_transit = compute_min_transit if is_lower_bound else estimate_transit
-        self.transits = {flow: get_transit(model, flow) for flow in self.flows.values()}
+        self.transits = {flow: get_transit(model, flow) for flow in list_flows(model)}
         self._time_s: dict[Flow, float] = {}
         for flow in reversed(self.transits):  # Starting with the callees keeps recursion shallow.
             self.get_response_time_s(flow)
 
-    def get_response_time_s(self, flow: Flow | None) -> float:
-        """Return how long the sender waits for one response. A missing flow fails at once."""
+    def get_mean_time_s(self, path: PathTuple) -> float:
+        """Return the response time of a workload or call. A member without a flow fails at once."""
+        return sum(x.member.share * self.get_response_time_s(x) for x in self.flows.get(path, ()))
+
+    def get_response_time_s(self, flow: Flow) -> float:
+        """Return how long the sender waits for one response."""
         # A timeout cuts off the slowest responses, which can be any part of the mean.
-        if flow is None or (self.is_lower_bound and flow.client.timeout):
+        if self.is_lower_bound and flow.client.timeout:
             return 0.0
         if flow not in self._time_s:
             self._time_s[flow] = time_s = self.transits[flow].time_s  # This ends a cycle of calls.
             if backend := self.model.tasks.get(flow.stops[-1][0]):
-                for handler in list_route_handlers(self.specs[backend.endpoint]):
-                    if share := handler.get_share(flow.client.route):
-                        own_s = (handler.cpu.mean + handler.io_wait.mean) / PS_PER_S
-                        time_s += share * (own_s + self.sum_calls_s(backend.endpoint, handler))
+                graph = self.model.graph
+                for key, share in graph.list_handlers(backend.endpoint, flow.client.route):
+                    handler = graph.get_handler(key)
+                    own_s = (handler.cpu.mean + handler.io_wait.mean) / PS_PER_S
+                    time_s += share * (own_s + self.sum_calls_s(key))
             elif external := self.model.scenario.external.get(flow.reachability.external):
                 time_s += external.response_time.mean / PS_PER_S
             timeout_ps = flow.client.timeout
             self._time_s[flow] = min(time_s, timeout_ps / PS_PER_S) if timeout_ps else time_s
         return self._time_s[flow]
 
-    def sum_calls_s(self, endpoint: str, handler: RouteHandler) -> float:
+    def sum_calls_s(self, handler: RouteHandlerKey) -> float:
         """Return how long one request to a route of a service waits for its calls.
 
         Parallel calls count with their longest mean, which is at most the mean of the longest.
         """
-        spec = self.specs[endpoint]
-        base = self.model.scenario.get_endpoint_path(endpoint)
-        calls = list(iter_calls(spec))[handler.first_call_index :][: len(handler.calls)]
+        calls = self.model.graph.get_calls(handler)
         total_s = 0.0
-        for is_parallel, group in groupby(calls, key=lambda item: item[1].parallel):
+        for is_parallel, group in groupby(calls, key=lambda call: call.spec.parallel):
             times_s = [
-                (call.share if is_parallel else call.mean_calls_per_request)
-                * self.get_response_time_s(self.flows.get((*base, *path)))
-                for path, call in group
-                if call.wait
+                (call.spec.share if is_parallel else call.spec.mean_calls_per_request)
+                * self.get_mean_time_s(call.path)
+                for call in group
+                if call.spec.wait
             ]
             total_s += max(times_s, default=0.0) if is_parallel else sum(times_s)
         return total_s

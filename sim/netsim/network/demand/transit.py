@@ -50,8 +50,13 @@ def estimate_transit(model: Model, flow: Flow) -> Transit:
     client = flow.client
     task = model.tasks.get(flow.stops[-1][0])
     # Variants of a scenario share this cache although their workloads and their work can differ.
-    settings = client.to, client.connection, client.dns, task and task.spec.work.connect_cpu
-    key = "transit", flow.stops[0][0], flow.key_path
+    settings = (
+        flow.member.target,
+        client.connection,
+        client.dns,
+        task and task.spec.work.connect_cpu,
+    )
+    key = "transit", flow.stops[0][0], flow.key_path, flow.member.target
     inputs = [share_by_node(model, stop) for stop in flow.stops], flow.message_bytes, settings
     known = model.packet_routes.get(key)
     if known is None or known[0] != inputs:
@@ -79,7 +84,7 @@ def _compute_transit(model: Model, flow: Flow) -> Transit:
         model.packet_routes[key] = _sum_path_costs(model, flow, hosts, handshakes).time_s
     cost.time_s.update(model.packet_routes[key])
     if handshakes:
-        lookup = plan_dns_lookup(model, flow.reachability, hosts[0], flow.client.to)
+        lookup = plan_dns_lookup(model, flow.reachability, hosts[0], flow.member.target)
         if lookup and not flow.client.dns.keeps_answer:
             cost.add_time("", StageExecutionContext.DELAY, connects * lookup.upstream_ps)
     for host in (hosts[0], hosts[-1]):

@@ -17,7 +17,6 @@ from netsim.network.limits.conntrack import LOAD_LIMIT_RULES
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.routes import build_link_specs_by_resource_name
 from netsim.network.path_builder import UDP_IP_HEADER_BYTES
-from netsim.scenario.call_graph import group_calls_by_pool, list_route_handlers
 from netsim.scenario.fan_out import compute_rps_by_handler
 from netsim.scenario.schema.load import ArrivalRate, WorkloadSpec
 from netsim.scenario.schema.work import CallSpec
@@ -42,12 +41,7 @@ class Usage(Ledger):
         self.rps_by_workload = rps_by_workload
         self.cpus_by_name = defaultdict[str, float](float)
         self._max_mtu_bytes = max(group.nic.mtu for group in self.model.scenario.nodes.values())
-        self._pool_keys = {
-            (*self.model.scenario.get_endpoint_path(name), *path): (name, index)
-            for name, spec in times.specs.items()
-            for index, calls in enumerate(group_calls_by_pool(spec))
-            for path in calls
-        }
+        self._pool_keys = {call.path: pool[0].path for call, pool in self.model.graph.pools.items()}
         # Many flows share a stop, so its CPU time is added up before it is split among the nodes.
         self._cpus_by_stop = defaultdict[tuple[str, ...], float](float)
         self._link_bits, self._link_packets = _list_link_capacities(self.model)
@@ -79,10 +73,10 @@ class Usage(Ledger):
             if not getattr(spec, "consume", None) and reached[name]:
                 tasks = list(reached[name])
             total_rps = cpus = waiting = 0.0
-            for index, handler in enumerate(list_route_handlers(spec)):
+            for index, handler in enumerate(self.model.graph.handlers[name]):
                 rps = rps_by_handler.get((name, index))
                 if tasks and rps:
-                    calls_s = spec.work.blocking * self.times.sum_calls_s(name, handler)
+                    calls_s = spec.work.blocking * self.times.sum_calls_s((name, index))
                     total_rps += rps
                     cpus += rps * handler.cpu.mean / PS_PER_S
                     waiting += rps * (handler.io_wait.mean / PS_PER_S + calls_s)
@@ -135,10 +129,11 @@ class Usage(Ledger):
             size = size if client.client else -(-size // len(senders))
             size = size * len(senders)
             senders = [str(flow.key_path[1])]
+        key: object = self._pool_keys.get(flow.key_path, flow.key_path)
         if policy.balance == "round_robin" or getattr(client, "discovery", None) is not None:
             size *= len(flow.stops[-1])
+            key = key, flow.member.name, flow.member.target.node
         busy = rps * self.times.get_response_time_s(flow) / len(senders)
-        key = self._pool_keys.get(flow.key_path, flow.key_path)
         pools = (Resource(f"{x}/pool", "pool", size * policy.streams, key) for x in senders)
         self.add((pool, busy) for pool in pools)
 
@@ -155,11 +150,11 @@ class Usage(Ledger):
             if limit.per == "source":
                 size *= self._count_source_addresses(flow.source)
             elif limit.per == "backend" and call.discovery is not None:
-                size *= len(call.to.members or flow.stops[-1])
+                size *= flow.address_count
             # Concurrent calls for one connection share its place.
             if self.times.is_lower_bound and getattr(limit, "hold", "") == "connection":
                 continue
-            unit = flow.source, limit, limit.per == "backend" and call.to
+            unit = flow.source, limit, limit.per == "backend" and flow.member.target
             self.add(
                 (Resource(f"{task}/{limit.kind}", limit.kind, size, unit), amount)
                 for task in flow.stops[0]

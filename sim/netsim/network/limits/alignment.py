@@ -10,6 +10,7 @@ from __future__ import annotations
 import math
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from typing import NamedTuple
 
 from netsim.core.messages import message
@@ -46,7 +47,7 @@ def find_target_that_stays_aligned(model: Model, renewing: Iterable[Flow]) -> Ta
     usages = [each for each in estimate_connection_usage(model) if each.key_path in paths]
     per_s = sum(each.new_connections_per_s for each in usages) / model.outside.clients
     ports = count_ephemeral_ports(model.get_namespace_settings(OUTSIDE_ENDPOINT))
-    targets = {each.destination for each in usages}
+    targets = {each.member.target for each in usages}
     return targets.pop() if len(targets) == 1 and not reuses_tracked_ports(per_s, ports) else None
 
 
@@ -66,9 +67,9 @@ def find_aligned_entry(model: Model) -> Flow | None:
     """Return the workload whose new connections reach one task from all entry nodes in a row."""
     renewing = [*filter(_is_renewing, list_flows(model))]
     target = find_target_that_stays_aligned(model, renewing)
-    for flow in (x for x in renewing if x.client.to == target and x.reachability.balancer):
+    for flow in (x for x in renewing if x.member.target == target and x.reachability.balancer):
         is_large = min(len(flow.reachability.entry_nodes), len(flow.stops[-1])) > MIN_BURST
-        if is_large and model.scenario.get_scheduler(flow.client.to.name) in ROUND_ROBINS:
+        if is_large and model.scenario.get_scheduler(flow.member.name) in ROUND_ROBINS:
             return flow
     return None
 
@@ -101,17 +102,18 @@ class HotSpot(NamedTuple):
 @cached_per_model
 def list_hot_spots(model: Model) -> list[HotSpot]:
     """Return the services behind round robins that have too few connections on each node."""
-    flows = {flow.key_path: flow for flow in list_flows(model)}
     found = []
     usages: dict[Target, list[tuple[int, Flow]]] = {}
     per_s = defaultdict[Target, float](float)
     for usage in estimate_connection_usage(model):
-        flow = flows.get(usage.key_path)
+        flow = usage.flow
         if flow and flow.reachability.balancer and len(flow.stops[-1]) > MAX_IMBALANCE:
             count = estimate_held_connections(model, usage)
-            usages.setdefault(flow.client.to, []).append((count, flow))
+            # The nodes of a group each have their own round robin over the same tasks.
+            target = replace(flow.member.target, node="", selector="")
+            usages.setdefault(target, []).append((count, flow))
             aged_per_s = count * PS_PER_S / (flow.client.connection.max_age or math.inf)
-            per_s[flow.client.to] += max(aged_per_s, usage.new_connections_per_s)
+            per_s[target] += max(aged_per_s, usage.new_connections_per_s)
     for target, callers in usages.items():
         _, flow = max(callers, key=lambda each: each[0])
         policies = [get_effective_policy(model.scenario, x.client) for _, x in callers]
@@ -149,7 +151,7 @@ def check_round_robin_alignment(model: Model) -> Iterator[Limit]:
                 tasks=tasks,
                 nodes=spot.nodes,
                 reached=spot.reached,
-                lasts=flow.client.to == aligned or not spot.may_fade,
+                lasts=flow.member.target == aligned or not spot.may_fade,
             )
             fix = message("limit.fix_aligned_round_robin", is_mesh=is_mesh)
             where = f"{caller} -> {spot.service}"

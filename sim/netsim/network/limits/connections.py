@@ -11,12 +11,12 @@ from __future__ import annotations
 import math
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
-from typing import NamedTuple
+from typing import NamedTuple, cast
 
 from netsim.core.data_files import load_data_table
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.network.flows import Flow, get_node_name, list_flows
+from netsim.network.flows import Flow, get_node_name, group_flows_by_path, list_flows
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.limits.nat_ports import NatClient, find_max_load_factor
 from netsim.network.linux.sysctl import (
@@ -29,14 +29,9 @@ from netsim.network.linux.sysctl import (
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, cached_per_model
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
-from netsim.scenario.call_graph import (
-    group_calls_by_pool,
-    iter_callers,
-    list_route_handlers,
-    resolve_target_to_endpoint,
-)
+from netsim.scenario.call_graph import AnyEdge, Call, Edge, Member
 from netsim.scenario.clients import get_effective_policy
-from netsim.scenario.fan_out import RequestFanOut, list_session_calls
+from netsim.scenario.fan_out import count_session_calls, count_visits
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.load import WorkloadSpec
@@ -52,90 +47,93 @@ MIN_CONNECTIONS_TO_REPORT_PORT_USAGE = 1_000
 
 
 class ConnectionUsageEstimate(NamedTuple):
-    """The connections that one workload or call opens to its destination.
+    """The connections that one workload or call opens to one of its members.
 
     Attributes:
-        source: The service, container or node that connects, or "outside".
-        destination: The destination as written in the scenario, such as "web:80".
+        edge: The workload, or the first of the calls that share a pool.
+        member: The destination.
         new_connections_per_s: New connections per second, over all clients.
         keep_alive_connection_count: Connections that stay open, over all clients.
         client_count: Number of source IP addresses.
         key_path: The scenario key of the workload or call.
+        flow: Its flow, unless it carries sessions or one end has no task.
         on_demand: For a call whose pool opens connections only when it needs them: the call, and
             its rate per second over all clients. `keep_alive_connection_count` is then the maximum.
     """
 
-    source: str
-    destination: Target
+    edge: AnyEdge
+    member: Member
     new_connections_per_s: float
     keep_alive_connection_count: int
     client_count: int
     key_path: PathTuple
+    flow: Flow | None = None
     on_demand: tuple[CallSpec, float] | None = None
+
+    @property
+    def source(self) -> str:
+        """The service, container or node that connects, or "outside"."""
+        return self.edge.source
 
 
 @cached_per_model
 def estimate_connection_usage(model: Model) -> list[ConnectionUsageEstimate]:
     """Estimate the connections of every workload and of the calls that its requests cause."""
-    scenario = model.scenario
-    pool_paths = {
-        (name, path): next(iter(pool))
-        for name, spec in scenario.endpoints.items()
-        for pool in group_calls_by_pool(spec)
-        for path in pool
-    }
-    call_rates: dict[tuple[str, PathTuple], tuple[CallSpec, float]] = {}
-    demands = []
-    for name, load in scenario.load.items():
-        if load.bulk is not None:
-            continue
-        rate = peak_request_rate(load)
-        source = load.from_
-        key_path = ("load", name)
-        clients = (
-            scenario.outside.clients
-            if source == OUTSIDE_ENDPOINT
-            else _count_senders(model, source)
-        )
-        if load.datagram is not None:  # A UDP socket is one flow for as long as it sends.
-            new_connections_per_s = 0.0
-            keep_alive = load.flows
-            clients = min(clients, load.flows)
+    graph = model.graph
+    rates = {name: peak_request_rate(load) for name, load in model.scenario.load.items()}
+    visits = count_visits(model.scenario)
+    rps_by_pool: dict[Call, float] = {}
+    demands: list[ConnectionUsageEstimate] = []
+    for edge in visits:
+        rps = sum(rates[name] * count for name, count in visits[edge].items())
+        if isinstance(edge.spec, WorkloadSpec):
+            demands += _estimate_workload(model, graph.workloads[str(edge.path[1])], rps)
         else:
-            share = _get_connects_per_request(model, load.connection, (name,))
-            new_connections_per_s = rate * share
-            keep_alive = load.connection.max_kept_connections
-        demands.append(
-            ConnectionUsageEstimate(
-                source, load.to, new_connections_per_s, keep_alive, max(1, clients), key_path
-            )
-        )
-        for made in RequestFanOut(scenario, load.to, source, load.route).list_calls():
-            path = pool_paths[made.caller, made.path]
-            _, previous_rate = call_rates.get((made.caller, path), (made.call, 0.0))
-            call_rates[made.caller, path] = (
-                made.call,
-                previous_rate + rate * made.expected_calls_per_request,
-            )
-    for (caller, call_path), (call, rate) in call_rates.items():
-        tasks = _count_senders(model, caller)
-        ends = caller, resolve_target_to_endpoint(scenario, call.to)
-        new_connections_per_s = rate * _get_connects_per_request(model, call.connection, ends)
-        keep_alive = call.connection.max_kept_connections * tasks
-        full_path = (*model.scenario.get_endpoint_path(caller), *call_path)
-        on_demand = None if call.connection.is_channel else (call, rate)
-        demands.append(
-            ConnectionUsageEstimate(
-                caller,
-                call.to,
-                new_connections_per_s,
-                keep_alive,
-                max(1, tasks),
-                full_path,
-                on_demand,
-            )
-        )
+            owner = graph.pools[cast(Call, edge)][0]
+            rps_by_pool[owner] = rps_by_pool.get(owner, 0.0) + rps
+    for call, rps in rps_by_pool.items():
+        demands += _estimate_pool(model, call, rps)
     return [*demands, *estimate_session_connections(model)]
+
+
+def _estimate_workload(
+    model: Model, edge: Edge[WorkloadSpec], rps: float
+) -> Iterator[ConnectionUsageEstimate]:
+    load = edge.spec
+    is_outside = edge.source == OUTSIDE_ENDPOINT
+    clients = model.scenario.outside.clients if is_outside else _count_senders(model, edge.source)
+    per_s = rps * _get_connects_per_request(model, load.connection, (str(edge.path[1]),))
+    kept = load.connection.max_kept_connections
+    if load.datagram is not None:  # A UDP socket is one flow for as long as it sends.
+        per_s = 0.0
+        kept = load.flows
+        clients = min(clients, load.flows)
+    return _split(edge, per_s, kept, clients, edge.path, group_flows_by_path(model).get(edge.path))
+
+
+def _estimate_pool(model: Model, call: Call, rps: float) -> Iterator[ConnectionUsageEstimate]:
+    policy = call.spec.connection
+    tasks = _count_senders(model, call.source)
+    per_s = rps * _get_connects_per_request(model, policy, (call.source, call.callee_label))
+    flows_by_path = group_flows_by_path(model)
+    paths = (each.path for each in model.graph.pools[call])
+    flows = next(filter(None, map(flows_by_path.get, paths)), None)
+    for demand in _split(call, per_s, policy.max_kept_connections * tasks, tasks, call.path, flows):
+        on_demand = None if policy.is_channel else (call.spec, rps * demand.member.share)
+        yield demand._replace(on_demand=on_demand)
+
+
+def _split(
+    edge: AnyEdge, per_s: float, kept: int, clients: int, path: PathTuple, flows: list[Flow] | None
+) -> Iterator[ConnectionUsageEstimate]:
+    """Divide the connections of an edge among its members."""
+    flow_by_host = {(x.member.name, x.member.target.node): x for x in flows or ()}
+    for member in edge.serving:
+        flow = flow_by_host.get((member.name, member.target.node))
+        own = math.ceil(kept * member.share)
+        yield ConnectionUsageEstimate(
+            edge, member, per_s * member.share, own, max(1, clients), path, flow
+        )
 
 
 def estimate_session_connections(model: Model) -> Iterator[ConnectionUsageEstimate]:
@@ -147,14 +145,11 @@ def estimate_session_connections(model: Model) -> Iterator[ConnectionUsageEstima
     scenario = model.scenario
     for name, load in scenario.sessions.items():
         count = load.sessions or 0
-        key_path = ("load", name)
-        yield ConnectionUsageEstimate(
-            load.from_, load.to, 0.0, count, scenario.outside.clients, key_path
-        )
-        for made in list_session_calls(scenario, load):
-            proxied = round(count * made.expected_calls_per_request)
-            tasks = max(1, _count_senders(model, made.caller))
-            yield ConnectionUsageEstimate(made.caller, made.call.to, 0.0, proxied, tasks, key_path)
+        edge = model.graph.workloads[name]
+        yield from _split(edge, 0.0, count, scenario.outside.clients, edge.path, None)
+        for call, share in count_session_calls(scenario, name).items():
+            tasks = _count_senders(model, call.source)
+            yield from _split(call, 0.0, round(count * share), tasks, edge.path, None)
 
 
 def peak_request_rate(load: WorkloadSpec) -> float:
@@ -186,16 +181,24 @@ def nodes_receiving_external_traffic(model: Model) -> list[str]:
     return nodes[:1] if model.outside.load_balancer.effective_algorithm == "first" else nodes
 
 
-def find_service_behind_routing_mesh(model: Model, source: str, destination: Target) -> str | None:
+def find_service_behind_routing_mesh(model: Model, source: str, member: Member) -> str | None:
     """Return the service that a connection reaches through the routing mesh, or else None."""
     if source != OUTSIDE_ENDPOINT:
         return None
-    endpoint = resolve_target_to_endpoint(model.scenario, destination)
+    endpoint = member.name
     is_published = any(
-        port.mode == "ingress" and destination.port in (None, port.published)
+        port.mode == "ingress" and member.target.port in (None, port.published)
         for port in model.ports_of(endpoint)
     )
     return endpoint if is_published and endpoint in model.services else None
+
+
+def iter_mesh_workloads(model: Model) -> Iterator[tuple[str, WorkloadSpec, Member]]:
+    """Yield the name, settings and destination of each workload that uses the routing mesh."""
+    for name, load in model.scenario.load.items():
+        for member in model.graph.workloads[name].serving:
+            if find_service_behind_routing_mesh(model, load.from_, member):
+                yield name, load, member
 
 
 def _closed_connections_hold_nat_ports(model: Model, node: str) -> bool:
@@ -210,7 +213,7 @@ def check_snat_port_exhaustion(model: Model) -> Iterator[Limit]:
     affected = [node for node in nodes if _closed_connections_hold_nat_ports(model, node)]
     hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
     for demand in estimate_connection_usage(model):
-        service = find_service_behind_routing_mesh(model, demand.source, demand.destination)
+        service = find_service_behind_routing_mesh(model, demand.source, demand.member)
         if (
             service is None
             or not affected
@@ -248,13 +251,10 @@ def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
     memory. The status is "near" once half of the ports are in use, because connect() then becomes
     slow, or if they would run out if the client closed all of its connections first.
     """
-    flows = {flow.key_path: flow for flow in list_flows(model)}
     for demand in estimate_connection_usage(model):
-        flow = flows.get(demand.key_path)
+        flow = demand.flow
         # A client has the whole range of ports for each destination address.
-        range_count = demand.client_count * max(
-            flow.address_count if flow else 1, len({x.node for x in demand.destination.members})
-        )
+        range_count = demand.client_count * (flow.address_count if flow else 1)
         keep_alive = demand.keep_alive_connection_count / range_count
         kernel = get_client_kernel(model, demand.source)
         # With docker-proxy, the limit is that of its own connection, which is not on loopback.
@@ -272,7 +272,7 @@ def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
             continue
         waiting = 0.0  # An external service can take seconds, and the port is in use meanwhile.
         if flow and flow.client.connection.kind == "new" and flow.reachability.external:
-            open_s = estimate_handling_ps(model.scenario, flow.client.to.name) / PS_PER_S
+            open_s = estimate_handling_ps(model.scenario, flow.member.name) / PS_PER_S
             waiting = demand.new_connections_per_s * open_s / range_count
         used = round(closed * share + keep_alive + waiting)
         is_pooled = keep_alive > closed
@@ -280,7 +280,7 @@ def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
         fix = message("limit.fix_proxy_ports") if kind == "proxy" else None
         yield make_limit(
             "client-ports",
-            f"{owner} -> {demand.destination}",
+            f"{owner} -> {demand.member.target}",
             used,
             maximum,
             demand.key_path,
@@ -288,7 +288,7 @@ def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
                 "limit.client_ports",
                 source=demand.source,
                 is_docker_proxy=kind == "proxy",
-                destination=str(demand.destination),
+                destination=str(demand.member.target),
                 used=used,
                 max=maximum,
                 hold_s=None if is_pooled else hold_ps / PS_PER_S,
@@ -316,22 +316,18 @@ def check_masquerade_port_exhaustion(model: Model) -> Iterator[Limit]:
 
     All containers on a node share one range of ports for each destination address.
     """
-    flows = {flow.key_path: flow for flow in list_flows(model)}
     kept = defaultdict[tuple[str, str], float](float)
     clients: dict[tuple[str, str], Counter[NatClient]] = defaultdict(Counter)
     first_flows: dict[tuple[str, str], Flow] = {}
     connecting = defaultdict[tuple[str, str], set[str]](set)
     for demand in sorted(estimate_connection_usage(model), key=lambda x: -x.new_connections_per_s):
-        flow = flows.get(demand.key_path)
-        if flow is None or not (
-            demand.destination.node or flow.reachability.kind in ("nat", "routed")
-        ):
+        flow = demand.flow
+        target = demand.member.target
+        if flow is None or not (target.node or flow.reachability.kind in ("nat", "routed")):
             continue
-        if demand.destination.node == LOCALHOST:  # The host network is never masqueraded.
+        if target.node == LOCALHOST:  # The host network is never masqueraded.
             continue
-        addresses = sum(len(stops[1]) for _, stops in flow.members) or len(flow.stops[1])
-        ranges = demand.client_count * addresses
-        target = demand.destination
+        ranges = demand.client_count * len(flow.stops[1])
         # A published port is reached at its node's address, like any other port of that node.
         host = Target(target.node) if target.node else target
         for task in flow.stops[0]:
@@ -370,7 +366,7 @@ def _describe_nat_client(model: Model, flow: Flow, task: str, per_s: float) -> N
     timeouts_ps = load_conntrack_timeouts_ps()
     open_ps = 0.0  # A pool's open connections are counted separately.
     if flow.client.connection.kind == "new":
-        open_ps = estimate_handling_ps(model.scenario, flow.client.to.name)
+        open_ps = estimate_handling_ps(model.scenario, flow.member.name)
     lingers = _closed_connections_hold_nat_ports(model, get_node_name(model, task))
     return NatClient(
         per_s,
@@ -440,8 +436,9 @@ def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
         policy = get_effective_policy(model.scenario, client)
         probe_ps = policy.keepalive.interval if policy.keepalive else math.inf
         # Other routes and calls may be rare, so this is the wait that every request has.
-        handlers = list_route_handlers(model.tasks[flow.stops[-1][0]].spec)
-        wait_ps = min(x.cpu.mean + x.io_wait.mean for x in handlers if x.get_share(client.route))
+        keys = model.graph.list_handlers(callee, client.route)
+        handlers = (model.graph.get_handler(key) for key, _ in keys)
+        wait_ps = min(each.cpu.mean + each.io_wait.mean for each in handlers)
         idle_s = min(wait_ps, probe_ps, client.timeout or math.inf) / PS_PER_S
         rate = peak_request_rate(client) if isinstance(client, WorkloadSpec) else 0
         has_response = len(flow.message_bytes) > 1
@@ -469,10 +466,10 @@ def check_tasks_without_connections(model: Model) -> Iterator[Limit]:
     the tasks in similar orders. With few keep-alive connections per node, the last tasks get none.
     """
     node_count = len(nodes_receiving_external_traffic(model))
-    for name, load in model.scenario.load.items():
-        service = find_service_behind_routing_mesh(model, load.from_, load.to)
+    for name, load, member in iter_mesh_workloads(model):
+        service = member.name
         connection = load.connection
-        if service is None or load.bulk is not None or connection.kind == "new" or node_count < 2:
+        if load.bulk is not None or connection.kind == "new" or node_count < 2:
             continue
         tasks = len(model.services[service])
         reached = -(-connection.size // node_count)
@@ -506,19 +503,23 @@ def check_multiplexed_connection_spread(model: Model) -> Iterator[Limit]:
     reaches one task, so tasks stay idle if there are more tasks than connections.
     """
     scenario = model.scenario
-    for path, caller in iter_callers(scenario):
+    for flow in list_flows(model):
+        path = flow.key_path
+        caller = flow.client
         policy = caller.connection
-        source = str(getattr(caller, "from_", path[1]))
+        source = flow.source
         if (
             policy.streams == 1
             or source not in scenario.endpoints
             or getattr(caller, "discovery", None) is not None
         ):
             continue
-        service = resolve_target_to_endpoint(scenario, caller.to)
+        service = flow.member.name
         if service not in scenario.services or policy.max_age or policy.max_requests_per_connection:
             continue
-        sees_tasks = caller.to.is_tasks or scenario.services[service].endpoint_mode == "dnsrr"
+        sees_tasks = (
+            flow.member.target.is_tasks or scenario.services[service].endpoint_mode == "dnsrr"
+        )
         tasks = len(model.services[service])
         senders = len(model.tasks_of(source))
         is_total = path[0] == "load" and caller.client is None

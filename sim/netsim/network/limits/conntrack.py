@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.network.flows import find_stops, list_flows, share_by_node
+from netsim.network.flows import find_stops, share_by_node
 from netsim.network.limits import dns, egress
 from netsim.network.limits.alignment import reuses_tracked_ports
 from netsim.network.limits.base import Limit, limit_rule, make_limit
@@ -136,7 +136,7 @@ def check_conntrack_table_capacity(model: Model) -> Iterator[Limit]:
 
 def _uses_mesh(model: Model) -> bool:
     demands = estimate_connection_usage(model)
-    return any(find_service_behind_routing_mesh(model, x.source, x.destination) for x in demands)
+    return any(find_service_behind_routing_mesh(model, x.source, x.member) for x in demands)
 
 
 def _count_kept_entries(model: Model, demand: ConnectionUsageEstimate) -> float:
@@ -176,7 +176,6 @@ def _estimate_tables(model: Model) -> dict[_Namespace, _Table]:
     A connection that reuses a port replaces the old entry, so too few ports cannot fill a table of
     its node's size at any load. Such a table is left out, because callers extrapolate the usage.
     """
-    flows = {flow.key_path: flow for flow in list_flows(model)}
     hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
     tables: dict[_Namespace, _Table] = {}
     for demand in estimate_connection_usage(model):
@@ -185,7 +184,7 @@ def _estimate_tables(model: Model) -> dict[_Namespace, _Table]:
             continue
         client = NatClient(0, 1, 0, 0)
         ranges = 0
-        if flow := flows.get(demand.key_path):
+        if flow := demand.flow:
             ranges = demand.client_count * flow.address_count
             kernel = get_client_kernel(model, demand.source)
             port_count = count_ephemeral_ports(kernel)
@@ -194,7 +193,7 @@ def _estimate_tables(model: Model) -> dict[_Namespace, _Table]:
                 demand.new_connections_per_s / ranges, port_count, port_hold_s, hold_s
             )
             shares = _iter_shares(model, flow.reachability, flow.stops, ranges * port_count)
-        elif found := find_stops(model, demand.source, demand.destination):
+        elif found := find_stops(model, demand.edge, demand.member):
             shares = _iter_shares(model, *found, math.inf)
         else:
             continue

@@ -7,12 +7,12 @@ from collections.abc import Iterator
 
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.network.flows import Flow, list_flows, share_by_node
+from netsim.network.flows import Flow, share_by_node
 from netsim.network.limits.base import Limit, busiest_node_per_group, limit_rule, make_limit
 from netsim.network.limits.connections import (
     estimate_connection_usage,
-    find_service_behind_routing_mesh,
     is_masqueraded,
+    iter_mesh_workloads,
 )
 from netsim.network.linux.sysctl import marks_late_duplicates_invalid
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
@@ -26,21 +26,20 @@ MIN_RESPONSE_BYTES_FOR_NAT_RESET = 1_000_000
 
 def _iter_upstream_lookups(model: Model) -> Iterator[tuple[Flow, float]]:
     """Yield each flow that looks up an external name for every connection, with that rate."""
-    flows = {flow.key_path: flow for flow in list_flows(model)}
     for demand in estimate_connection_usage(model):
-        if model.scenario.is_external(demand.destination.name) and demand.new_connections_per_s:
-            flow = flows.get(demand.key_path)
-            if flow and not flow.client.dns.keeps_answer:
-                yield flow, demand.new_connections_per_s
+        is_external = model.scenario.is_external(demand.member.name)
+        flow = demand.flow if is_external and demand.new_connections_per_s else None
+        if flow and not flow.client.dns.keeps_answer:
+            yield flow, demand.new_connections_per_s
 
 
 @limit_rule
 def check_resolver_rate_limit(model: Model) -> Iterator[Limit]:
     """Compare the DNS queries of the busiest node in each group with its resolver's limit."""
-    queries: dict[str, dict[PathTuple, float]] = defaultdict(dict)
+    queries: dict[str, dict[PathTuple, float]] = defaultdict(lambda: defaultdict(float))
     for flow, per_s in _iter_upstream_lookups(model):
         for name, share in share_by_node(model, flow.stops[0]).items():
-            queries[name][flow.key_path] = per_s * share * (1 + flow.client.dns.aaaa)
+            queries[name][flow.key_path] += per_s * share * (1 + flow.client.dns.aaaa)
     totals = {name: sum(each.values()) for name, each in queries.items()}
     for node, used in busiest_node_per_group(model, totals):
         if maximum := model.scenario.nodes[node.group].resolver.qps:
@@ -63,7 +62,7 @@ def check_concurrent_dns_query_limit(model: Model) -> Iterator[Limit]:
     """
     maximum = load_dns_constants().max_forwarded_queries
     for flow, per_s in _iter_upstream_lookups(model):
-        lookup = plan_dns_lookup(model, flow.reachability, flow.stops[0][0], flow.client.to)
+        lookup = plan_dns_lookup(model, flow.reachability, flow.stops[0][0], flow.member.target)
         if lookup is not None and lookup.uses_embedded_dns:
             rtt_s = lookup.upstream_ps / PS_PER_S
             used = round(per_s * rtt_s / len(flow.stops[0]))
@@ -87,10 +86,9 @@ def check_udp_sent_before_tasks_start(model: Model) -> Iterator[Limit]:
     The first datagram creates a conntrack entry without NAT, and later datagrams keep that entry
     alive (moby#35135).
     """
-    for name, load in model.scenario.load.items():
-        service = find_service_behind_routing_mesh(model, load.from_, load.to)
-        if load.datagram is not None and service is not None and not model.services[service]:
-            port = load.to.port or model.ports_of(service)[0].published
+    for name, load, (service, target, _) in iter_mesh_workloads(model):
+        if load.datagram is not None and not model.services[service]:
+            port = target.port or model.ports_of(service)[0].published
             yield make_limit(
                 "udp-before-service",
                 f"{name} -> {service}",
@@ -106,7 +104,8 @@ def check_udp_sent_before_tasks_start(model: Model) -> Iterator[Limit]:
 def check_nat_resets_on_late_packets(model: Model) -> Iterator[Limit]:
     """Find large downloads through NAT, which older kernels reset if a packet arrives late."""
     for name, load in model.scenario.load.items():
-        tasks = model.tasks_of(load.from_) if model.scenario.is_external(load.to.name) else []
+        is_external = any(map(model.scenario.is_external, model.graph.workloads[name].callees))
+        tasks = model.tasks_of(load.from_) if is_external else []
         is_large = max(load.response_size.mean, load.bulk or 0) >= MIN_RESPONSE_BYTES_FOR_NAT_RESET
         if tasks and is_large and is_masqueraded(model, tasks[0].name, Target(OUTSIDE_ENDPOINT)):
             node = tasks[0].node

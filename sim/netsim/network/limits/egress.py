@@ -19,16 +19,14 @@ from netsim.network.limits.pools import estimate_held_connections
 from netsim.network.model.entities import Model
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.external import ExternalSpec
-from netsim.scenario.schema.targets import list_targets
 
 
 def iter_internet_pools(model: Model) -> Iterator[tuple[Flow, ConnectionUsageEstimate, str]]:
     """Yield each pool of TCP connections to the internet, once for each of its destinations."""
-    flows = {flow.key_path: flow for flow in list_flows(model) if flow.message_bytes[1:]}
     for demand in estimate_connection_usage(model):
-        for target in list_targets(demand.destination):
-            if demand.key_path in flows and model.scenario.is_on_internet(target.name):
-                yield flows[demand.key_path], demand, target.name
+        flow = demand.flow
+        if flow and flow.message_bytes[1:] and model.scenario.is_on_internet(demand.member.name):
+            yield flow, demand, demand.member.name
 
 
 def estimate_gateway_ports(model: Model) -> dict[tuple[str, str], dict[PathTuple, float]]:
@@ -47,7 +45,7 @@ def estimate_gateway_ports(model: Model) -> dict[tuple[str, str], dict[PathTuple
         hold_ps = min(open_ps, flow.client.timeout or math.inf) + gateway.reuse_delay
         count = demand.new_connections_per_s * hold_ps / PS_PER_S
         count += estimate_held_connections(model, demand)
-        count /= spec.addresses * len(list_targets(demand.destination))
+        count /= spec.addresses
         shares = share_by_node(model, flow.stops[0]) if gateway.ports_per_node else {"": 1.0}
         for node, share in shares.items():
             ranges[name, node][flow.key_path] = share * count
@@ -117,11 +115,8 @@ def check_external_rate_limits(model: Model) -> Iterator[Limit]:
     """Compare the requests to each external service with its rate limit."""
     for name, spec in model.scenario.external.items():
         if spec.rate_limit:
-            used = sum(
-                _compute_peak_rps(model, flow) / len(list_targets(flow.client.to))
-                for flow in list_flows(model)
-                if any(each.name == name for each in list_targets(flow.client.to))
-            )
+            flows = (flow for flow in list_flows(model) if flow.member.name == name)
+            used = sum(_compute_peak_rps(model, flow) for flow in flows)
             path = ("external", name, "rate_limit")
             rate = spec.rate_limit.rate
             detail = message("limit.external_rate", service=name, used=used, max=rate)

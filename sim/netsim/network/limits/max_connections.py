@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 from typing import Literal, NamedTuple
 
@@ -15,11 +16,9 @@ from netsim.network.limits.connections import (
 from netsim.network.limits.open_files import check_open_files, open_file_limit
 from netsim.network.limits.pools import estimate_held_connections
 from netsim.network.model.entities import Model, Task, cached_per_model
-from netsim.scenario.call_graph import group_calls_by_pool, iter_calls, resolve_target_to_endpoint
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import list_targets
 from netsim.scenario.schema.work import UNLIMITED_WORKERS, CallSpec
 from netsim.scenario.software_presets import compute_preset_values
 
@@ -70,27 +69,28 @@ class CallerPool(NamedTuple):
         task_count: The number of its tasks.
         call: The first call that uses the pool.
         key_paths: The scenario keys of all calls that use it.
+        share: The part of its connections that lead to the server.
     """
 
     caller: str
     task_count: int
     call: CallSpec
     key_paths: list[PathTuple]
+    share: float
 
 
 def list_pools_to(model: Model, server: str) -> list[CallerPool]:
     """Return the pools of the calls to a service or container."""
-    scenario = model.scenario
     pools = []
-    for name, spec in scenario.endpoints.items():
-        for calls in group_calls_by_pool(spec):
-            call = next(iter(calls.values()))
-            # A caller that balances by itself has a pool for each member of a list.
-            targets = (call.to,) if call.discovery is None else list_targets(call.to)
-            callees = (resolve_target_to_endpoint(scenario, each) for each in targets)
-            if server in callees and model.tasks_of(name):
-                paths = [(*scenario.get_endpoint_path(name), *path) for path in calls]
-                pools.append(CallerPool(name, len(model.tasks_of(name)), call, paths))
+    for call in model.graph.list_calls_to(server):
+        shared = model.graph.pools[call]
+        tasks = len(model.tasks_of(call.source))
+        share = sum(member.share for member in call.members if member.name == server)
+        if call.spec.discovery is not None:  # The caller has a pool for each member.
+            share = 1.0
+        if call is shared[0] and tasks and share:
+            paths = [each.path for each in shared]
+            pools.append(CallerPool(call.source, tasks, call.spec, paths, share))
     return pools
 
 
@@ -106,7 +106,7 @@ def check_max_connections(model: Model) -> Iterator[Limit]:
         sessions = sum(
             demand.keep_alive_connection_count
             for demand in estimate_session_connections(model)
-            if resolve_target_to_endpoint(scenario, demand.destination) == server
+            if demand.member.name == server
         )
         if sessions:  # Idle pooled connections are negligible next to them.
             used = round(sessions / tasks)
@@ -124,14 +124,18 @@ def _check_pools(model: Model, server: str, maximum: int, pools: list[CallerPool
     tasks = count_servers(model, server)
     connections, calling_tasks, assumed_pool = 0, 0, 0
     for name, own in group_by_key((each.caller, each) for each in pools).items():
-        policies = (each.call.connection for each in own)
-        sizes = [each.max_idle or each.size for each in policies if not each.is_pool_assumed]
+        policies = ((each.call.connection, each.share) for each in own)
+        sizes = [
+            math.ceil(share * (x.max_idle or x.size))
+            for x, share in policies
+            if not x.is_pool_assumed
+        ]
         default = _estimate_pool_size(scenario, name)
         assumed_pool = max(assumed_pool, default * (len(sizes) < len(own)))
         calling_tasks += own[0].task_count
         connections += own[0].task_count * (sum(sizes) or default)
     used = round(connections / tasks)
-    held = min(used, round(_count_held_connections(model, pools) / tasks))
+    held = min(used, round(_count_held_connections(model, server, pools) / tasks))
     detail = message(
         "limit.max_connections",
         server=server,
@@ -152,9 +156,9 @@ def _check_pools(model: Model, server: str, maximum: int, pools: list[CallerPool
     return limit.model_copy(update={"held": held, "is_assumed": bool(assumed_pool)})
 
 
-def _count_held_connections(model: Model, pools: list[CallerPool]) -> int:
+def _count_held_connections(model: Model, server: str, pools: list[CallerPool]) -> int:
     """Return the connections that these pools hold at the scenario's load, over all tasks."""
-    demands = {each.key_path: each for each in estimate_connection_usage(model)}
+    demands = {x.key_path: x for x in estimate_connection_usage(model) if x.member.name == server}
     total = 0
     for pool in pools:
         if demand := demands.get(pool.key_paths[0]):
@@ -216,16 +220,10 @@ def _find_default_connection_limits(model: Model) -> dict[str, int]:
     scenario = model.scenario
     if any("connection" in each.path for each in scenario.assumptions):
         return {}
-    calls = [call for spec in scenario.endpoints.values() for _, call in iter_calls(spec)]
-    assumed = {
-        resolve_target_to_endpoint(scenario, call.to)
-        for call in calls
-        if call.connection.is_pool_assumed
-    }
-    callees = {resolve_target_to_endpoint(scenario, call.to) for call in calls}
     limits = {}
-    for name in callees - assumed:
-        if name not in scenario.endpoints:
+    for name in scenario.endpoints:
+        calls = model.graph.list_calls_to(name)
+        if not calls or any(call.spec.connection.is_pool_assumed for call in calls):
             continue
         if maximum := _max_connections(scenario, name):
             limits[name] = maximum

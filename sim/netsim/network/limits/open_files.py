@@ -16,7 +16,7 @@ from netsim.network.limits.base import (
 from netsim.network.limits.connections import estimate_connection_usage
 from netsim.network.limits.pools import estimate_held_connections
 from netsim.network.model.entities import Model
-from netsim.scenario.call_graph import get_endpoint_spec, resolve_target_to_endpoint
+from netsim.scenario.calls import get_endpoint_spec
 from netsim.scenario.engine_versions import get_engine_behavior_value
 from netsim.scenario.programs import identify_endpoint
 
@@ -35,7 +35,7 @@ def open_connections_per_task(model: Model, *, are_pools_full: bool = False) -> 
     for demand in estimate_connection_usage(model):
         kept = demand.keep_alive_connection_count
         kept = kept if are_pools_full else estimate_held_connections(model, demand)
-        server = resolve_target_to_endpoint(model.scenario, demand.destination, demand.source)
+        server = demand.member.name
         spec = get_endpoint_spec(model.scenario, server)
         tasks = len(model.tasks_of(server))
         section, name, *_ = demand.key_path

@@ -12,7 +12,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.connections import ConnectionUsageEstimate
 from netsim.network.model.entities import Model
 from netsim.scenario.clients import get_effective_policy
-from netsim.scenario.fan_out import RequestFanOut
+from netsim.scenario.fan_out import get_endpoint_fan_out
 from netsim.scenario.schema.connection import ConnectionPolicy
 
 #: How long the load is assumed to last: the busy hour of traffic engineering (ITU-T E.500). The
@@ -28,8 +28,9 @@ def estimate_held_connections(model: Model, demand: ConnectionUsageEstimate) -> 
     if demand.on_demand is None:
         return demand.keep_alive_connection_count
     call, rps = demand.on_demand
-    fan_out = RequestFanOut(model.scenario, call.to, demand.source, call.route)
-    response_s = fan_out.compute_total_work_ps(_RESPONSE_TO_CPU_RATIO) / PS_PER_S + _ROUND_TRIP_S
+    fan_out = get_endpoint_fan_out(model.scenario, demand.member.name, call.route)
+    work_ps = _RESPONSE_TO_CPU_RATIO * fan_out.cpu_ps + fan_out.wait_ps
+    response_s = work_ps / PS_PER_S + _ROUND_TRIP_S
     batch = call.count if call.parallel else 1
     rps = min(rps, demand.keep_alive_connection_count / response_s)  # This fills the pools.
     policy = get_effective_policy(model.scenario, call)

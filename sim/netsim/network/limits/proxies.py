@@ -12,7 +12,7 @@ from netsim.network.path.dns import load_dns_constants
 from netsim.scenario.call_graph import iter_endpoint_calls
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.proxy_sizes import list_original_sizes
-from netsim.scenario.schema.targets import Target, list_targets
+from netsim.scenario.schema.targets import Target
 
 LIMIT_PROXY_SLOTS = "proxy-slots"
 
@@ -48,7 +48,7 @@ def check_message_sizes(model: Model) -> Iterator[Limit]:
 def check_dns_answer_sizes(model: Model) -> Iterator[Limit]:
     """Count the tasks that fit into the DNS answer from which a proxy learns its backends."""
     for path, proxy, call in iter_endpoint_calls(model.scenario):
-        for target in list_targets(call.to) if call.dns.max_answer_size else ():
+        for target in call.to.members if call.dns.max_answer_size else ():
             if not _resolves_to_tasks(model, target):
                 continue
             constants = load_dns_constants()._replace(udp_bytes=call.dns.max_answer_size or 0)
@@ -74,8 +74,9 @@ def check_dns_answer_sizes(model: Model) -> Iterator[Limit]:
 def check_backend_slots(model: Model) -> Iterator[Limit]:
     """Compare the tasks behind a proxy with the number of backends that it has room for."""
     for path, proxy, call in iter_endpoint_calls(model.scenario):
-        if call.max_backends and _resolves_to_tasks(model, call.to):
-            yield _check_slots(model, path, proxy, call.to.name, call.max_backends)
+        for target in call.to.members:
+            if call.max_backends and _resolves_to_tasks(model, target):
+                yield _check_slots(model, path, proxy, target.name, call.max_backends)
 
 
 def _check_slots(model: Model, path: PathTuple, proxy: str, service: str, slots: int) -> Limit:

@@ -7,8 +7,8 @@ from collections.abc import Mapping, Sequence
 
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import SwarmNode
-from netsim.scenario.call_graph import list_route_handlers
-from netsim.scenario.fan_out import RequestFanOut
+from netsim.scenario.call_graph import get_call_graph
+from netsim.scenario.fan_out import get_fan_out
 from netsim.scenario.schema.root import Scenario
 
 #: By service, the node of each of its tasks.
@@ -55,10 +55,12 @@ def estimate_cpu_shares(scenario: Scenario) -> dict[str, float]:
     The shares are rounded, so that they are the same at any multiple of the load.
     """
     cpus = defaultdict[str, float](float)
-    handlers = {name: list_route_handlers(spec) for name, spec in scenario.endpoints.items()}
-    for load in (load for load in scenario.load.values() if load.bulk is None):
-        fan_out = RequestFanOut(scenario, load.to, load.from_, load.route)
-        cycle_s = (load.think_time.mean + fan_out.compute_total_work_ps()) / PS_PER_S
+    handlers = get_call_graph(scenario).handlers
+    for workload, load in scenario.load.items():
+        if load.bulk is not None:
+            continue
+        fan_out = get_fan_out(scenario, workload)
+        cycle_s = (load.think_time.mean + fan_out.work_ps) / PS_PER_S
         rps = load.rate.peak_per_s if load.rate else (load.users or 0) / (cycle_s or 1)
         for (name, index), count in fan_out.requests_by_handler.items():
             cpus[name] += rps * count * handlers[name][index].cpu.mean

@@ -24,6 +24,7 @@ from netsim.network.drivers.registry import (
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps, load_default_kernel_settings
 from netsim.network.node import OUTSIDE_ENDPOINT, SwarmNode, nic_tx_queue_name, parallel_link_names
 from netsim.network.traffic import TrafficKind
+from netsim.scenario.call_graph import CallGraph, get_call_graph
 from netsim.scenario.fabric_parts import FabricLink
 from netsim.scenario.peaks import hold_peak, list_peaks
 from netsim.scenario.schema.fabric import FabricSpec, OutsideSpec
@@ -301,6 +302,11 @@ class Model:
         """Return the task that starts as a replica set's primary, or None if it has no task."""
         members = self.scenario.replica_sets[replica_set].members
         return next((task for name in members for task in self.services[name]), None)
+
+    @property
+    def graph(self) -> CallGraph:
+        """The call graph of its scenario."""
+        return get_call_graph(self.scenario)
 
     def ports_of(self, endpoint: str) -> list[PublishedPort]:
         """Return the ports that a service or container publishes."""

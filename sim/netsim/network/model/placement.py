@@ -18,7 +18,7 @@ from netsim.network.model.entities import SwarmNode
 from netsim.network.model.fabric import list_zones
 from netsim.network.model.names import parse_task_name
 from netsim.network.model.problems import ModelProblems
-from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
+from netsim.scenario.call_graph import AnyEdge, get_call_graph
 from netsim.scenario.problems import join_quoted
 from netsim.scenario.schema.root import Scenario
 
@@ -117,14 +117,19 @@ def list_confined_services(placement: Placement, groups: Iterable[Collection[str
     }
 
 
+def _list_served(edge: AnyEdge) -> list[str]:
+    return sorted(member.name for member in edge.serving)
+
+
 def _sort_callers_first(scenario: Scenario) -> list[str]:
     """Return the services breadth first from the entry points of the call graph, then by name."""
+    graph = get_call_graph(scenario)
     callees = {
-        name: [resolve_target_to_endpoint(scenario, call.to) for _, call in iter_calls(spec)]
-        for name, spec in scenario.services.items()
+        name: [callee for call in graph.calls_by_caller[name] for callee in _list_served(call)]
+        for name in scenario.services
     }
     called = {name for names in callees.values() for name in names}
-    loaded = {resolve_target_to_endpoint(scenario, load.to) for load in scenario.load.values()}
+    loaded = {callee for name in scenario.load for callee in _list_served(graph.workloads[name])}
     loaded |= {parse_task_name(load.from_).endpoint for load in scenario.load.values()}
 
     def rank(name: str) -> tuple[object, ...]:

@@ -43,7 +43,7 @@ from netsim.network.path.obstacles import (
     has_lan_address,
 )
 from netsim.network.path.routing_table import get_routing_table
-from netsim.scenario.call_graph import find_endpoint_publishing_port, format_name_with_kind
+from netsim.scenario.calls import format_name_with_kind
 from netsim.scenario.engine_versions import get_engine_behavior_value
 from netsim.scenario.problems import find_closest_name, join_quoted
 from netsim.scenario.schema.targets import Target
@@ -139,10 +139,7 @@ def _resolve_reachability(
         outward = _resolve_reachability(model, src, Target(OUTSIDE_ENDPOINT), requested_network)
         return replace(outward, candidates=model.scenario.list_external_hosts(name), external=name)
     if port and name in model.nodes:
-        endpoint = find_endpoint_publishing_port(model.scenario, target)
-        if endpoint is None:
-            raise _port_not_on_node_error(model, port, name)
-        return _resolve_node_port(model, src, endpoint, port, name, requested_network)
+        raise _port_not_on_node_error(model, port, name)
     if node == LOCALHOST:
         return _resolve_node_to_localhost(model, model.tasks[src].node.name, port)
     if node:

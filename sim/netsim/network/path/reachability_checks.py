@@ -13,12 +13,10 @@ from netsim.network.path.reachability import (
     UnreachableError,
     determine_how_target_is_reached,
 )
-from netsim.scenario.call_graph import (
-    format_name_with_kind,
-    iter_clients,
-)
+from netsim.scenario.call_graph import iter_clients
+from netsim.scenario.calls import format_name_with_kind
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.schema.targets import Target, list_targets
+from netsim.scenario.schema.targets import Target
 
 
 def check_reachability(model: Model, problems: ModelProblems) -> None:
@@ -39,7 +37,7 @@ def iter_reachability_by_sender_node(model: Model) -> Iterator[tuple[str, Reacha
     """Yield each node (or "outside") that sends requests, with how it reaches their target."""
     for _, source, client in iter_clients(model.scenario):
         senders = {task.node.name: task.name for task in model.tasks_of(source)} or {source: source}
-        for (node, sender), target in product(senders.items(), list_targets(client.to)):
+        for (node, sender), target in product(senders.items(), client.to.members):
             with suppress(UnreachableError):
                 yield node, determine_how_target_is_reached(model, sender, target)
 
@@ -51,7 +49,7 @@ def _connections_to_check_reachability(model: Model) -> Iterator[tuple[PathTuple
     skipped.
     """
     for path, source, client in iter_clients(model.scenario):
-        for target in list_targets(client.to):
+        for target in client.to.members:
             if path[0] == "load" or not (
                 _is_overlay_vip_service(model, source)
                 and _is_overlay_vip_service(model, target.host)

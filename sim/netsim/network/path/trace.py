@@ -22,8 +22,9 @@ from netsim.network.path.routes import (
     build_request_packet_path,
 )
 from netsim.network.stage import LinkSpec, PacketPath, StageExecutionContext
-from netsim.scenario.call_graph import format_name_with_kind
+from netsim.scenario.calls import format_name_with_kind
 from netsim.scenario.schema.targets import Target
+from netsim.scenario.target_names import parse_target
 
 DEFAULT_PAYLOAD_BYTES = 100
 MIN_FRAME_BYTES = 84  # The shortest Ethernet frame, with preamble and inter-frame gap.
@@ -57,7 +58,7 @@ def trace(
         UnreachableError: There is no path, or an endpoint has no task.
     """
     try:
-        dst = Target.parse(dst) if isinstance(dst, str) else dst
+        dst = parse_target(model.scenario, dst) if isinstance(dst, str) else dst
     except UnitError as error:
         raise UnreachableError(
             f'"{dst}" is not a valid target; expected {error.expected}'

@@ -16,7 +16,8 @@ def check_datagram_sizes(model: Model, problems: ModelProblems) -> None:
     for name, load in model.scenario.load.items():
         if load.datagram is None:
             continue
-        max_bytes = largest_datagram_bytes(model, load.from_, load.to)
+        (target,) = load.to.members  # Validation rejects datagrams to a group.
+        max_bytes = largest_datagram_bytes(model, load.from_, target)
         if max_bytes is not None and load.datagram > max_bytes:
             problems.report(
                 ("load", name, "datagram"),

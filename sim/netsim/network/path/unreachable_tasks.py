@@ -18,7 +18,7 @@ from netsim.scenario.call_graph import iter_clients
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.connection import ConnectionPolicy
-from netsim.scenario.schema.targets import Target, list_targets
+from netsim.scenario.schema.targets import Destination, Target
 from netsim.scenario.schema.work import CallSpec
 
 FINDING_UNREACHABLE_TASKS = "unreachable-tasks"
@@ -39,7 +39,7 @@ class UnreachableTasks(NamedTuple):
 
     key_path: PathTuple
     source: str
-    target: Target
+    target: Destination
     broken_paths: int
     paths: int
     assumes_new_connections: bool
@@ -55,7 +55,7 @@ def list_unreachable_tasks(model: Model) -> list[UnreachableTasks]:
     for path, source, client in iter_clients(model.scenario):
         are_broken = [
             is_broken
-            for target in list_targets(client.to)
+            for target in client.to.members
             for is_broken in _test_paths(model, rules, source, target)
         ]
         if any(are_broken) and (all(are_broken) or not _skips_silent_tasks(model, client)):
@@ -76,10 +76,13 @@ def choose_connection_policy(model: Model, caller: str, call: CallSpec) -> Conne
 
 def _skips_silent_tasks(model: Model, client: ClientSpec) -> bool:
     """Return whether a client sees the tasks' addresses, and tries another one in time."""
-    service = model.scenario.services.get(client.to.name)
-    if service is None or getattr(client, "discovery", None) is not None:
+    if getattr(client, "discovery", None) is not None:
         return False
-    sees_tasks = client.to.is_tasks or service.endpoint_mode == "dnsrr"
+    services = model.scenario.services
+    sees_tasks = all(
+        each.name in services and (each.is_tasks or services[each.name].endpoint_mode == "dnsrr")
+        for each in client.to.members
+    )
     delay = client.dns.next_address
     return sees_tasks and isinstance(delay, int) and delay < (client.timeout or 0)
 

@@ -15,7 +15,6 @@ from netsim.network.model.entities import Model, list_peak_models
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.resources import Bottleneck
 from netsim.results.schema.workloads import WorkloadMetrics
-from netsim.scenario.call_graph import iter_endpoint_calls, resolve_target_to_endpoint
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.connection import ConnectionPolicy
@@ -54,10 +53,8 @@ def add_measured_connects(model: Model, records: Sequence[RunRecord]) -> Model:
     policies = defaultdict[tuple[str, ...], list[ConnectionPolicy]](list)
     for name, load in model.scenario.load.items():
         policies[name,].append(load.connection)
-    for _, caller, call in iter_endpoint_calls(model.scenario):
-        policies[caller, resolve_target_to_endpoint(model.scenario, call.to)].append(
-            call.connection
-        )
+    for call in model.graph.calls:
+        policies[call.source, call.callee_label].append(call.spec.connection)
     usage = group_by_key(
         ((place.caller, place.name) if place.caller else (place.name,), each)
         for record in calm

@@ -20,7 +20,7 @@ from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.resources import ResourceMetrics
 from netsim.results.schema.workloads import ValueRange, WorkloadMetrics
-from netsim.scenario.fan_out import count_requests_by_endpoint
+from netsim.scenario.fan_out import get_fan_out
 from netsim.scenario.schema.load import WorkloadSpec
 
 _LATENCY_COMPONENTS_USING_CPU = frozenset({*STAGE_DESCRIPTIONS, "app.work"}).difference(
@@ -82,7 +82,7 @@ def add_latency_and_throughput_ranges(
     updated = {}
     for name, workload in workloads.items():
         load = model.scenario.load[name]
-        groups = _list_cpus_and_links(model, load, resources)
+        groups = _list_cpus_and_links(model, name, resources)
         if runs and workload.transfer_time_s and workload.transfer_time_s.value:
             time_ps = workload.transfer_time_s.value * PS_PER_S
             cpu, link = (_measure_during(runs, names, load.start, time_ps) for names in groups)
@@ -237,13 +237,14 @@ def _compute_latency_ranges(
 
 
 def _list_cpus_and_links(
-    model: Model, load: WorkloadSpec, resources: Mapping[str, ResourceMetrics]
+    model: Model, workload: str, resources: Mapping[str, ResourceMetrics]
 ) -> tuple[list[str], list[str]]:
     """Return the names of the CPUs and of the links on the machines that a workload uses."""
-    endpoints = count_requests_by_endpoint(model.scenario, load.to, load.from_, load.route)
-    nodes = {task.node.name for name in (load.from_, *endpoints) for task in model.tasks_of(name)}
+    edge = model.graph.workloads[workload]
+    endpoints = get_fan_out(model.scenario, workload).requests_by_endpoint
+    nodes = {task.node.name for name in (edge.source, *endpoints) for task in model.tasks_of(name)}
     nodes.update(
-        model.entry_nodes() if load.from_ == OUTSIDE_ENDPOINT else (load.from_, load.to.name)
+        model.entry_nodes() if edge.source == OUTSIDE_ENDPOINT else (edge.source, *edge.callees)
     )
     nodes |= {model.nodes[name].machine for name in nodes if name in model.nodes}
 

@@ -9,7 +9,8 @@ from netsim.network.model.entities import Model
 from netsim.network.path.reachability import UnreachableError
 from netsim.network.path.trace import trace
 from netsim.results.schema.setup import PathStage, RequestPath
-from netsim.scenario.fan_out import RequestFanOut
+from netsim.scenario.call_graph import AnyEdge
+from netsim.scenario.fan_out import get_fan_out
 from netsim.scenario.schema.targets import Target
 
 MAX_TRACED_PATHS = 8
@@ -49,12 +50,12 @@ def _list_requests_to_trace(model: Model) -> Iterator[tuple[str, str, Target, in
     The clients' requests come first, followed by the calls between services that they trigger.
     """
     scenario = model.scenario
-    for name, load in scenario.load.items():
-        yield name, load.from_, load.to, load.request_and_response_bytes[0]
-    for name, load in scenario.load.items():
-        for made in RequestFanOut(scenario, load.to, load.from_, load.route).list_calls():
-            if made.expected_calls_per_request:
-                yield name, made.caller, made.call.to, made.call.request_size.mean
+    edges: list[tuple[str, AnyEdge]] = [(x, model.graph.workloads[x]) for x in scenario.load]
+    for name in scenario.load:
+        edges += [(name, x) for x, count in get_fan_out(scenario, name).calls.items() if count]
+    for name, edge in edges:
+        for member in edge.serving:
+            yield name, edge.source, member.target, edge.spec.request_and_response_bytes[0]
 
 
 def _convert_trace_lines_to_path_stages(lines: list[dict[str, Any]]) -> list[PathStage]:

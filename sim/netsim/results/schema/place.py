@@ -7,9 +7,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from netsim.scenario.call_graph import resolve_target_to_endpoint
-from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.work import CallSpec
+from netsim.scenario.call_graph import Call
 
 
 @dataclass(frozen=True, order=True)
@@ -21,7 +19,7 @@ class Place:
             `async_call` for calls with and without `wait`, `optional_call` for the latter if they
             may fail, `queue` for jobs from their publication until a consumer has processed them,
             or `service` for the work of its workers.
-        name: The workload, queue, service or container. For a call, the one that is called.
+        name: The workload, queue, service or container. For a call, its `callee_label`.
         caller: The service or container that makes a call.
     """
 
@@ -30,15 +28,15 @@ class Place:
     caller: Annotated[str, Field(description="The service or container that makes a call.")] = ""
 
     @classmethod
-    def of_call(cls, scenario: Scenario, caller: str, call: CallSpec) -> Place:
+    def of_call(cls, call: Call) -> Place:
         """Return the place of a call that a service or container makes."""
-        if call.wait:
+        if call.spec.wait:
             kind = "call"
-        elif call.optional:
+        elif call.spec.optional:
             kind = "optional_call"
         else:
             kind = "async_call"
-        return cls(kind, resolve_target_to_endpoint(scenario, call.to), caller)
+        return cls(kind, call.callee_label, call.source)
 
     @property
     def path(self) -> str:

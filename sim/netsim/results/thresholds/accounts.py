@@ -24,7 +24,7 @@ from netsim.results.thresholds.verdict import (
     judge_default_error_rate,
     keep_worst,
 )
-from netsim.scenario.call_graph import list_queue_consumers, resolve_target_to_endpoint
+from netsim.scenario.call_graph import list_queue_consumers
 from netsim.scenario.time_scales import estimate_handling_ps
 
 
@@ -102,9 +102,13 @@ def _estimate_usual_time_ps(place: Place, metrics: RunMetrics) -> float:
     if place.kind == "service":  # Work that has a worker can only be held up by another place.
         return math.inf
     names = list_queue_consumers(scenario, place.name) if place.kind == "queue" else [place.name]
+    graph = metrics.model.graph
+    if place.caller:
+        calls = (x for x in graph.calls_by_caller[place.caller] if x.callee_label == place.name)
+        names = [member.name for call in calls for member in call.serving]
     if place.kind == "workload":
         load = scenario.load[place.name]
-        names = [resolve_target_to_endpoint(scenario, load.to, load.from_)]
+        names = [member.name for member in graph.workloads[place.name].serving]
         # The first requests also show the time in the network, and in calls that time out. Under
         # saturation they have already queued.
         if (metrics.bottleneck.utilization.value or 0) < SATURATED_UTILIZATION:

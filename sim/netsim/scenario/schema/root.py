@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import os
-from typing import Annotated, Any, Self
+from typing import Annotated, Any, Self, cast
 
 from pydantic import BeforeValidator, PrivateAttr, WithJsonSchema, model_validator
 
@@ -294,6 +294,9 @@ class Scenario(SchemaModel):
         description="Findings to silence.",
     )
 
+    # Unlike a private attribute, a slot is not copied, compared or pickled.
+    __slots__ = ("_derived",)
+
     _file_scope: FileScope = PrivateAttr(default=COMMAND_LINE)
     _source: str | None = PrivateAttr(default=None)
     _input_files: tuple[str, ...] = PrivateAttr(default=())
@@ -321,6 +324,13 @@ class Scenario(SchemaModel):
                 "BAD_VALUE", "the scenario has no nodes", help=help, at=("nodes",)
             )
         return value
+
+    @property
+    def derived(self) -> dict[object, Any]:
+        """The results of `cached_per_scenario` for this very object. A copy starts without any."""
+        if not hasattr(self, "_derived"):
+            object.__setattr__(self, "_derived", {})
+        return cast(dict[object, Any], object.__getattribute__(self, "_derived"))
 
     @property
     def source(self) -> str | None:

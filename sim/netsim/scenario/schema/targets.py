@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Annotated
 
 from netsim.core.units import UnitError
@@ -19,7 +18,7 @@ TASK_NAME_PATTERN = re.compile(r"(.+)\.([1-9][0-9]{0,6})")
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """The `to` of a call or workload.
+    """One address that a call or workload is aimed at.
 
     Attributes:
         name: A service, task, container, node or external service, `outside` or `localhost`.
@@ -28,11 +27,6 @@ class Target:
         node: The node at whose address `name` is reached. The loader turns `node-2:80` into the
             port's owner and this node. It is `localhost` for a task on the host network that
             connects to its own node's loopback address.
-        group: The replica set, shared alias or list that the user named. The fields above then
-            describe its first member, for code that needs only one representative.
-        members: One target for each service of `group`.
-        is_replica_set: Whether only the primary of `group` gets requests. Otherwise, DNS returns
-            the addresses of all members.
         selector: The group, pattern or label that selected the node, if it was not named.
     """
 
@@ -40,9 +34,6 @@ class Target:
     port: int | None = None
     is_tasks: bool = False
     node: str = ""
-    group: str = ""
-    members: tuple[Target, ...] = ()
-    is_replica_set: bool = False
     selector: str = ""
 
     @classmethod
@@ -64,12 +55,20 @@ class Target:
         """Parse text that can end with a route, such as `web:80/search`, and drop the route."""
         return cls.parse(parse_text(value).partition("/")[0])
 
-    @staticmethod
-    def for_group(name: str, members: Sequence[Target], *, is_replica_set: bool) -> Target:
-        """Return the target of a name that stands for several services."""
-        return replace(
-            members[0], group=name, members=tuple(members), is_replica_set=is_replica_set
-        )
+    @property
+    def members(self) -> tuple[Target, ...]:
+        """The target itself, for code that treats it as a group of one."""
+        return (self,)
+
+    @property
+    def replica_set(self) -> None:
+        """None, since only a group can be a replica set."""
+        return None
+
+    @property
+    def short_label(self) -> str:
+        """The name without a port or a prefix."""
+        return self.name
 
     @property
     def host(self) -> str:
@@ -79,21 +78,39 @@ class Target:
     @property
     def label(self) -> str:
         """The target as the user named it, such as `node-2:80`."""
-        return self.group or (f"{self.node}:{self.port}" if self.node else str(self))
+        return f"{self.node}:{self.port}" if self.node else str(self)
 
     def __str__(self) -> str:
         """Return the resolved address, such as `tasks.db:5432` or `web:80@node-2`."""
         return self.host + (f":{self.port}" if self.port else "") + (self.node and f"@{self.node}")
 
 
-def list_targets(target: Target) -> tuple[Target, ...]:
-    """Return one target for each service that can serve a call or workload with this `to`."""
-    return target.members or (target,)
+@dataclass(frozen=True, slots=True)
+class TargetGroup:
+    """A replica set, a shared alias or a list of targets. It has no address of its own.
+
+    Attributes:
+        label: The group as the user named it.
+        members: One target for each service or node.
+        replica_set: The replica set whose primary gets the requests. If it is None, all members do.
+    """
+
+    label: str
+    members: tuple[Target, ...]
+    replica_set: str | None = None
+
+    @property
+    def short_label(self) -> str:
+        """The same as `label`."""
+        return self.label
+
+    def __str__(self) -> str:
+        """Return the label."""
+        return self.label
 
 
-def get_replica_set_name(target: Target) -> str | None:
-    """Return the replica set that the `to` of a call or workload names, or None."""
-    return target.group if target.is_replica_set else None
+#: The `to` of a call or workload.
+Destination = Target | TargetGroup
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,18 +147,18 @@ class Selector:
         return self.text
 
 
-def _parse_call_target(value: object) -> Target:
+def _parse_call_target(value: object) -> Destination:
     if not isinstance(value, list) or not value:
         return Target.parse(value)
-    members = list(dict.fromkeys(map(Target.parse, value)))
+    members = tuple(dict.fromkeys(map(Target.parse, value)))
     name = ", ".join(member.host for member in members)
-    return Target.for_group(name, members, is_replica_set=False) if members[1:] else members[0]
+    return TargetGroup(name, members) if members[1:] else members[0]
 
 
 _TARGET_LIST_SCHEMA = {"type": "array", "items": NONEMPTY_STRING_SCHEMA, "minItems": 1}
 CallTargetField = Annotated[
-    Target,
+    Destination,
     ValueParser(_parse_call_target, {"anyOf": [NONEMPTY_STRING_SCHEMA, _TARGET_LIST_SCHEMA]}),
 ]
-TargetField = Annotated[Target, ValueParser(Target.parse, NONEMPTY_STRING_SCHEMA)]
+TargetField = Annotated[Destination, ValueParser(Target.parse, NONEMPTY_STRING_SCHEMA)]
 SelectorField = Annotated[Selector, ValueParser(Selector.parse, NONEMPTY_STRING_SCHEMA)]

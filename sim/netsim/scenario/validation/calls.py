@@ -4,22 +4,22 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
-from dataclasses import replace
 from typing import NamedTuple
 
+from netsim.core.grouping import sum_by_key
 from netsim.scenario.call_graph import (
-    find_port_owner,
-    format_name_with_kind,
-    iter_calls,
+    Call,
+    CallGraph,
+    Member,
+    RouteHandlerKey,
+    get_call_graph,
     list_queue_consumers,
-    list_route_handlers,
-    resolve_target_to_endpoint,
 )
-from netsim.scenario.fan_out import MAX_CALL_DEPTH, NEGLIGIBLE_REQUEST_COUNT, RouteHandlerKey
+from netsim.scenario.calls import format_name_with_kind
+from netsim.scenario.fan_out import MAX_CALL_DEPTH, NEGLIGIBLE_REQUEST_COUNT
 from netsim.scenario.problems import PathTuple, suggest_valid_names
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import TASKS_DNS_PREFIX, list_targets
-from netsim.scenario.schema.work import CallSpec
+from netsim.scenario.schema.targets import TASKS_DNS_PREFIX, Target
 from netsim.scenario.validation.collector import ProblemCollector
 from netsim.scenario.validation.networks import check_shared_network
 from netsim.scenario.validation.targets import resolve_target
@@ -49,12 +49,11 @@ _AwaitedCallsByHandler = dict[RouteHandlerKey, list[_AwaitedCall]]
 def check_calls(collector: ProblemCollector) -> None:
     """Validate the URL routes of a scenario's services and the calls between services."""
     scenario = collector.scenario
-    for name, spec in scenario.endpoints.items():
+    for name in scenario.endpoints:
         _check_url_route_fractions(collector, name)
-        for path, call in iter_calls(spec):
-            for target in list_targets(call.to):
-                member = call.replace(to=replace(target, group=call.to.group))
-                _check_call(collector, (*scenario.get_endpoint_path(name), *path), name, member)
+        for call in get_call_graph(scenario).calls_by_caller[name]:
+            for member in call.members:
+                _check_call(collector, call, member)
     graph = _build_awaited_call_graph(scenario)
     cycles = list(_iter_unconditional_call_cycles(graph))
     for names, path in cycles:
@@ -65,30 +64,33 @@ def check_calls(collector: ProblemCollector) -> None:
         _check_call_cycles_terminate(collector, graph)
 
 
-def _check_call(collector: ProblemCollector, path: PathTuple, caller: str, call: CallSpec) -> None:
+def _check_call(collector: ProblemCollector, edge: Call, member: Member) -> None:
     scenario = collector.scenario
+    path = edge.path
+    call = edge.spec
+    to = member.target
     to_path = (*path, "to")
     if call.publish is not None and not collector.check_reference(
         (*path, "publish"), call.publish, scenario.queues, "queue"
     ):
         return
-    name = call.to.host
-    target = call.to.name
-    if call.to.is_tasks and target in scenario.containers:
+    name = to.host
+    target = to.name
+    if to.is_tasks and target in scenario.containers:
         text = f'"{name}" needs a service, but "{target}" is a container'
         collector.report(to_path, "UNKNOWN_SERVICE", text, f'use "to: {target}"')
         return
-    callee = resolve_target(collector, to_path, caller, call.to)
+    callee = resolve_target(collector, to_path, edge.source, to)
     if callee is None:
         return
-    if call.discovery is not None and not (call.to.is_tasks or call.to.group):
+    if call.discovery is not None and not to.is_tasks and isinstance(call.to, Target):
         text = '"discovery" requires the tasks of a service as the target'
         help = f'use "to: {TASKS_DNS_PREFIX}{call.to}"'
         is_service = target in scenario.services
         collector.report(to_path, "BAD_VALUE", text, help if is_service else 'remove "discovery"')
-    check_url_route_exists(collector, path, find_port_owner(scenario, call) or callee, call.route)
-    if callee in scenario.endpoints and not call.to.node:
-        check_shared_network(collector, to_path, caller, callee)
+    check_url_route_exists(collector, path, member.name, call.route)
+    if callee in scenario.endpoints and not to.node:
+        check_shared_network(collector, to_path, edge.source, callee)
 
 
 def check_url_route_exists(
@@ -121,23 +123,23 @@ def _check_url_route_fractions(collector: ProblemCollector, name: str) -> None:
 
 
 def _build_awaited_call_graph(scenario: Scenario) -> _AwaitedCallsByHandler:
-    specs = scenario.endpoints
-    handlers = {name: list_route_handlers(spec) for name, spec in specs.items()}
-    graph: _AwaitedCallsByHandler = {}
-    for name, spec in specs.items():
-        paths = [(*scenario.get_endpoint_path(name), *path, "to") for path, _ in iter_calls(spec)]
-        for index, handler in enumerate(handlers[name]):
-            edges = graph[name, index] = []
-            for call, path in zip(handler.calls, paths[handler.first_call_index :], strict=False):
-                target = find_port_owner(scenario, call) or resolve_target_to_endpoint(
-                    scenario, call.to
-                )
-                for callee_index, callee in enumerate(handlers.get(target, ())):
-                    share = callee.share if call.route is None else callee.route == call.route
-                    if share and call.wait:
-                        key = target, callee_index
-                        edges.append(_AwaitedCall(key, share * call.share, call.count, path))
-    return graph
+    graph = get_call_graph(scenario)
+    keys = [(name, index) for name, each in graph.handlers.items() for index in range(len(each))]
+    return {
+        key: [awaited for call in graph.get_calls(key) for awaited in _iter_awaited(graph, call)]
+        for key in keys
+    }
+
+
+def _iter_awaited(graph: CallGraph, call: Call) -> Iterator[_AwaitedCall]:
+    spec = call.spec
+    if not spec.wait:
+        return
+    shares = sum_by_key((member.name, member.share) for member in call.serving)
+    for name, share in shares.items():
+        for key, route_share in graph.list_handlers(name, spec.route):
+            probability = round(share, 9) * route_share * spec.share
+            yield _AwaitedCall(key, probability, spec.count, (*call.path, "to"))
 
 
 def _check_call_cycles_terminate(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.scenario.call_graph import format_name_with_kind
+from netsim.scenario.calls import format_name_with_kind
 from netsim.scenario.problems import PathTuple, suggest_valid_names
 from netsim.scenario.schema.attachments import get_static_address
 from netsim.scenario.schema.networks import BUILT_IN_NETWORKS

@@ -2,19 +2,15 @@
 
 from __future__ import annotations
 
-from netsim.scenario.call_graph import (
-    find_endpoint_publishing_port,
-    iter_clients,
-    resolve_target_to_endpoint,
-)
+from netsim.scenario.call_graph import get_call_graph
 from netsim.scenario.problems import PathTuple, suggest_valid_names
 from netsim.scenario.programs import load_program_files
 from netsim.scenario.replica_sets import identify_replica_set_software
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.replica_sets import ReplicaSetSpec
 from netsim.scenario.schema.targets import Target
+from netsim.scenario.target_names import resolve_target_to_endpoint
 from netsim.scenario.validation.collector import ProblemCollector
-from netsim.scenario.validation.networks import check_shared_network
 
 
 def check_replica_sets(collector: ProblemCollector) -> None:
@@ -63,38 +59,31 @@ def _check_replica_set_software(
 def check_multi_service_targets(collector: ProblemCollector) -> None:
     """Validate the calls and workloads that target a replica set or an alias of several services.
 
-    The sender must be able to reach every one of these services. The general checks of workloads
-    cover only the first.
+    The general checks of calls and workloads cover each member by itself.
     """
     scenario = collector.scenario
-    for path, source, client in iter_clients(scenario):
-        if not client.to.group:
+    for edge in get_call_graph(scenario).edges:
+        client = edge.spec
+        if isinstance(client.to, Target):
             continue
-        sender = resolve_target_to_endpoint(scenario, Target(source))
-        names = [
-            find_endpoint_publishing_port(scenario, each)
-            or resolve_target_to_endpoint(scenario, each)
-            for each in client.to.members
-        ]
+        names = edge.callees
         specs = [scenario.endpoints[name] for name in names if name in scenario.endpoints]
+        sender = resolve_target_to_endpoint(scenario, Target(edge.source))
         is_external = sender not in scenario.endpoints
-        if path[0] == "load" and not is_external:
-            for name in names[1:]:
-                check_shared_network(collector, (*path, "to"), sender, name)
         if is_external and not all(_has_own_mesh_port(collector, name) for name in names):
             reason = "not all its members have one replica and a port in the routing mesh"
             help = "send from a service on the members' network"
         elif len({tuple(getattr(spec, "routes", ())) for spec in specs}) > 1:
             reason, help = "its services have different routes", "give them the same routes"
-        elif client.to.is_replica_set and getattr(client, "discovery", None) is not None:
+        elif client.to.replica_set and getattr(client, "discovery", None) is not None:
             reason, help = '"discovery" lists the tasks of one service', 'remove "discovery"'
         elif isinstance(client, WorkloadSpec) and (client.bulk or client.datagram):
             reason = "the workload sends no requests"
             help = f'send to service "{names[0]}"'
         else:
             continue
-        text = f'cannot simulate traffic to "{client.to.group}", because {reason}'
-        collector.report((*path, "to"), "UNSUPPORTED", text, help)
+        text = f'cannot simulate traffic to "{client.to.label}", because {reason}'
+        collector.report((*edge.path, "to"), "UNSUPPORTED", text, help)
 
 
 def _has_own_mesh_port(collector: ProblemCollector, name: str) -> bool:

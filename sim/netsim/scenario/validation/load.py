@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 from netsim.core.formatting import join_with_conjunction
-from netsim.scenario.call_graph import (
-    find_endpoint_publishing_port,
-    format_name_with_kind,
-    iter_endpoint_calls,
-)
+from netsim.scenario.call_graph import iter_endpoint_calls
+from netsim.scenario.calls import format_name_with_kind
 from netsim.scenario.problems import PathTuple, join_quoted
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.load import WorkloadSpec
-from netsim.scenario.schema.targets import TASKS_DNS_PREFIX
+from netsim.scenario.schema.targets import TASKS_DNS_PREFIX, Target
+from netsim.scenario.target_names import find_endpoint_publishing_port
 from netsim.scenario.validation.calls import check_url_route_exists
 from netsim.scenario.validation.collector import ProblemCollector
 from netsim.scenario.validation.networks import check_shared_network
@@ -47,11 +45,12 @@ def check_workloads(collector: ProblemCollector) -> None:
         path = ("load", name)
         _check_key_combination(collector, path, workload)
         source = resolve_host_name(collector, (*path, "from"), workload.from_)
-        target = resolve_target(collector, (*path, "to"), workload.from_, workload.to)
-        if target:
-            check_url_route_exists(collector, path, target, workload.route)
-        if source and target:
-            _check_target_is_reachable(collector, (*path, "to"), workload, source, target)
+        for to in workload.to.members:
+            target = resolve_target(collector, (*path, "to"), workload.from_, to)
+            if target:
+                check_url_route_exists(collector, path, target, workload.route)
+            if source and target:
+                _check_target_is_reachable(collector, (*path, "to"), workload, source, to, target)
     if any(workload.sessions for workload in collector.scenario.load.values()):
         _check_proxies_can_pass_sessions(collector)
 
@@ -109,43 +108,46 @@ def _check_key_combination(
 
 
 def _check_target_is_reachable(
-    collector: ProblemCollector, path: PathTuple, workload: WorkloadSpec, source: str, target: str
+    collector: ProblemCollector,
+    path: PathTuple,
+    workload: WorkloadSpec,
+    source: str,
+    to: Target,
+    target: str,
 ) -> None:
     scenario = collector.scenario
     endpoints = scenario.endpoints
     if source in endpoints:
-        if target in endpoints and not workload.to.node:
+        if target in endpoints and not to.node:
             check_shared_network(collector, path, source, target)
-    elif workload.to.is_tasks and target in scenario.services:
+    elif to.is_tasks and target in scenario.services:
         text = f'names that start with "{TASKS_DNS_PREFIX}" resolve only inside containers'
         collector.report(path, "BAD_LOAD", text, f'use a published port, as in "{target}:8080"')
     elif target in endpoints:
         # Without a port, a node reaches its local containers at their bridge addresses.
-        if source == "outside" or workload.to.port:
-            _check_port_is_published(collector, path, workload, target)
+        if source == "outside" or to.port:
+            _check_port_is_published(collector, path, workload, to, target)
     elif source == "outside" and scenario.is_external(target):
         text = "the source and the target are both outside the swarm"
         collector.report(path, "BAD_LOAD", text, 'send to a published port, as in "web:8080"')
-    elif source == "outside" and not find_endpoint_publishing_port(
-        scenario, workload.to, workload.protocol
-    ):
-        text = f'no service or container is published at "{workload.to}"'
+    elif source == "outside" and not find_endpoint_publishing_port(scenario, to, workload.protocol):
+        text = f'no service or container is published at "{to}"'
         collector.report(path, "BAD_LOAD", text, 'send to a published port, as in "web:8080"')
 
 
 def _check_port_is_published(
-    collector: ProblemCollector, path: PathTuple, workload: WorkloadSpec, target: str
+    collector: ProblemCollector, path: PathTuple, workload: WorkloadSpec, to: Target, target: str
 ) -> None:
     spec = collector.scenario.endpoints[target]
     if any(map(collector.driver_checker.is_reachable_from_outside, spec.networks)):
         return
-    port = workload.to.port
+    port = to.port
     owner = format_name_with_kind(collector.scenario, target)
     entries = [entry for entry in spec.ports if port is None or port in entry.published_ports]
     protocols = {entry.protocol for entry in entries}
     if protocols and workload.protocol not in protocols:
         text = (
-            f'the workload uses {workload.protocol.upper()}, but "{workload.to}" is published as '
+            f'the workload uses {workload.protocol.upper()}, but "{to}" is published as '
             f"a {min(protocols).upper()} port"
         )
         help = f'publish the port with "protocol: {workload.protocol}"'

@@ -5,7 +5,7 @@ from __future__ import annotations
 from ipaddress import IPv4Network, collapse_addresses
 
 from netsim.core.formatting import format_count
-from netsim.scenario.call_graph import format_name_with_kind
+from netsim.scenario.calls import format_name_with_kind
 from netsim.scenario.problems import PathTuple, join_quoted
 from netsim.scenario.schema.networks import BUILT_IN_NETWORKS
 from netsim.scenario.validation.collector import ProblemCollector

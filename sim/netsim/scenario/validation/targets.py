@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from netsim.core.formatting import format_count
-from netsim.scenario.call_graph import (
+from netsim.scenario.problems import PathTuple, find_closest_name, suggest_valid_names
+from netsim.scenario.schema.targets import TASK_NAME_PATTERN, Selector, Target
+from netsim.scenario.schema.types import NAME_REGEX
+from netsim.scenario.schema.work import LOCALHOST
+from netsim.scenario.target_names import (
     find_endpoint_publishing_port,
     is_in_host_namespace,
     is_loopback_target,
     list_port_publishers,
 )
-from netsim.scenario.problems import PathTuple, find_closest_name, suggest_valid_names
-from netsim.scenario.schema.targets import TASK_NAME_PATTERN, Selector, Target
-from netsim.scenario.schema.types import NAME_REGEX
-from netsim.scenario.schema.work import LOCALHOST
 from netsim.scenario.validation.collector import ProblemCollector
 
 

@@ -5,15 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from netsim.scenario.call_graph import (
-    find_endpoint_publishing_port,
-    iter_clients,
-)
+from netsim.scenario.call_graph import iter_clients
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import EndpointSpec
-from netsim.scenario.schema.targets import Target, list_targets
+from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.work import LOCALHOST
+from netsim.scenario.target_names import find_endpoint_publishing_port
 from netsim.scenario.validation.collector import ProblemCollector
 
 #: Service keys that cannot be updated under load, as the data plane reads them only at the start.
@@ -104,10 +102,11 @@ def _iter_unsupported_endpoint_features(scenario: Scenario) -> Iterator[Unsuppor
 def _iter_unsupported_workload_features(scenario: Scenario) -> Iterator[UnsupportedFeature]:
     endpoints = scenario.endpoints
     nodes = scenario.node_names()
-    for name, workload in scenario.load.items():
+    ends = ((name, load, to) for name, load in scenario.load.items() for to in load.to.members)
+    for name, workload, to in ends:
         path = ("load", name, "to")
-        target = workload.to.host
-        port = workload.to.port
+        target = to.host
+        port = to.port
         modes = _get_port_publish_modes(endpoints.get(target), port)
         uses_vrrp = workload.from_ == "outside" and scenario.outside.load_balancer.vrrp
         if uses_vrrp and not (target in scenario.services and "ingress" in modes):
@@ -117,7 +116,7 @@ def _iter_unsupported_workload_features(scenario: Scenario) -> Iterator[Unsuppor
             text = f'datagrams to "{workload.to}", which is published in both ingress and host mode'
             yield UnsupportedFeature(path, text, "publish the port in one mode")
     for key_path, _, client in iter_clients(scenario):
-        if any(not each.port and each.host in nodes for each in list_targets(client.to)):
+        if any(not each.port and each.host in nodes for each in client.to.members):
             help = 'send to a container on that node, such as one with "networks: [host]"'
             yield UnsupportedFeature((*key_path, "to"), "traffic to a node itself", help)
 
@@ -136,7 +135,7 @@ def _iter_unsupported_service_updates(scenario: Scenario) -> Iterator[Unsupporte
 def _iter_source_target_pairs(scenario: Scenario) -> Iterator[tuple[PathTuple, str, str]]:
     """Yield (key path, source, target name) for every call and workload in a scenario."""
     for path, source, client in iter_clients(scenario):
-        for target in list_targets(client.to):
+        for target in client.to.members:
             yield (*path, "to"), source, target.name
 
 
@@ -180,7 +179,7 @@ def iter_features_unsupported_with_task_changes(scenario: Scenario) -> Iterator[
     if not scenario.has_only_connect_events:
         yield from _iter_traffic_to_host_network(scenario, when)
     nodes = set(scenario.node_names())
-    ends = ((x, y, to) for x, y, client in iter_clients(scenario) for to in list_targets(client.to))
+    ends = ((x, y, to) for x, y, client in iter_clients(scenario) for to in client.to.members)
     for key_path, source, to in ends:
         path = (*key_path, "to")
         address = to.label

@@ -21,7 +21,7 @@ import numpy as np
 
 from netsim.core.arrays import Int64Array
 from netsim.network.build import TaskAddedDuringRun
-from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
+from netsim.scenario.calls import iter_calls
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.work import CallSpec
 from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
@@ -118,7 +118,10 @@ class ReusedAddressTracker(SwarmComponent):
     def _record_dns_cached_services(self, clients: Iterable[WorkloadSpec | CallSpec]) -> None:
         """Remember the services whose addresses any of these clients keeps in a DNS cache."""
         self._cached_services.update(
-            resolve_target_to_endpoint(self.scenario, c.to) for c in clients if c.dns.cache
+            self.model.graph.get_callee("", target)
+            for c in clients
+            if c.dns.cache
+            for target in c.to.members
         )
 
     def _start(self, key: tuple[str, str], lease: AddressLease) -> None:

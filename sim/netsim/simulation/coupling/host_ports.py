@@ -31,12 +31,12 @@ from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, 
 def _find_host_port_routes(model: Model) -> dict[str, Reachability]:
     """Return how external clients reach each service that they use through a host-mode port."""
     routes: dict[str, Reachability] = {}
-    for load in model.scenario.workloads.values():
-        service = load.to.host
-        if load.from_ == OUTSIDE_ENDPOINT and service in model.services:
-            route = determine_how_target_is_reached(model, OUTSIDE_ENDPOINT, load.to)
-            if route.kind == "host":
-                routes.setdefault(service, route)
+    for edge in model.graph.workloads.values():
+        for service, target, _ in edge.members:
+            if edge.source == OUTSIDE_ENDPOINT and target.host in model.services:
+                route = determine_how_target_is_reached(model, OUTSIDE_ENDPOINT, target)
+                if route.kind == "host":
+                    routes.setdefault(service, route)
     return routes
 
 
@@ -147,9 +147,10 @@ class LocalhostPortRouter(SwarmComponent):
     def __init__(self, context: SwarmContext) -> None:
         super().__init__(context)
         self._routes = dict.fromkeys(
-            determine_how_target_is_reached(self.model, load.from_, load.to)
+            determine_how_target_is_reached(self.model, load.from_, target)
             for load in self.scenario.workloads.values()
-            if load.from_ in self.model.nodes and load.to.host == LOCALHOST
+            for target in load.to.members
+            if load.from_ in self.model.nodes and target.host == LOCALHOST
         )
         self.channel.on_task_start.append(self._on_task_start)
 

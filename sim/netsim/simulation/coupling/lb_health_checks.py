@@ -52,7 +52,8 @@ class LoadBalancerHealthChecks(SwarmComponent):
         super().__init__(swarm.context)
         self._swarm = swarm
         meshed = [port.endpoint for port in self.model.ports if port.mode == "ingress"]
-        used = {x.to.host for x in self.scenario.workloads.values() if x.from_ == OUTSIDE_ENDPOINT}
+        edges = self.model.graph.workloads.values()
+        used = {name for x in edges if x.source == OUTSIDE_ENDPOINT for name in x.callees}
         self._checked_service = next((name for name in meshed if name in used), None)
         self._check = self.scenario.outside.load_balancer.healthcheck
         self._targets: dict[str, list[HealthCheckTarget]] = {}

@@ -22,7 +22,6 @@ from netsim.network.path.network_choices import (
 )
 from netsim.network.path.reachability import Reachability
 from netsim.network.path.routing_table import reattach
-from netsim.scenario.call_graph import iter_calls, resolve_target_to_endpoint
 from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.work import LOCALHOST
 from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
@@ -42,10 +41,10 @@ def _list_client_and_target_pairs(
         senders = (source, task.endpoint) if task else (source,)
         for workload in model.scenario.workloads.values():
             if workload.from_ in senders:
-                yield source, workload.to
+                yield from ((source, target) for target in workload.to.members)
         if task:
-            for _, call in iter_calls(task.spec):
-                yield source, call.to
+            for call in model.graph.calls_by_caller[task.endpoint]:
+                yield from ((source, member.target) for member in call.members)
 
 
 @dataclass(slots=True)
@@ -127,7 +126,8 @@ class ClientNetworkSelector(SwarmComponent):
             name = self.channel.task_names[task]
             self._tasks_by_name[name] = [task]
             self._tasks_by_name.setdefault(task.service, []).append(task)
-            calls_node_port = any(call.to.node for _, call in iter_calls(task.spec))
+            calls = self.model.graph.calls_by_caller[task.service]
+            calls_node_port = any(each.target.node for call in calls for each in call.members)
             sends_load = any(x.from_ in (name, task.service) for x in self.scenario.load.values())
             if len(task.spec.networks) > 1 or calls_node_port or sends_load:
                 sources.append(name)
@@ -140,7 +140,7 @@ class ClientNetworkSelector(SwarmComponent):
             return
         name = target.name
         if name == LOCALHOST:
-            name = resolve_target_to_endpoint(self.scenario, target, source)
+            name = self.model.graph.get_callee(source, target)
         if source in self.model.containers or name in self.model.containers:
             self._add_choice_by_routes(source, target, name)
 

@@ -22,8 +22,8 @@ from netsim.network.model.fabric import find_nodes_targeted_by_fault
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.network.path.routes import build_request_packet_path
 from netsim.network.path.trace import trace
-from netsim.scenario.call_graph import resolve_target_to_endpoint
-from netsim.scenario.fan_out import RequestFanOut
+from netsim.scenario.call_graph import AnyEdge, Member, get_call_graph
+from netsim.scenario.fan_out import get_fan_out
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.load import ArrivalRate, WorkloadSpec
 from netsim.scenario.schema.root import Scenario
@@ -42,7 +42,7 @@ class _EndpointPairTraffic(NamedTuple):
     """The requests that one workload causes from one sender to one target, such as a service."""
 
     source: str
-    target: Target
+    member: Member
     request_count: float
     request_and_response_bytes: tuple[int, int]  # Request and response.
     connection: ConnectionPolicy
@@ -70,16 +70,15 @@ def estimate_workload_size(model: Model) -> CountsByWorkUnit:
         counts["resource"] = len(model.tasks) + sum(
             node.cores + node.rx_queues + 2 for node in model.nodes.values()
         )
-    for load in scenario.load.values():
-        rate = _estimate_request_rate(model, load)
+    for name in scenario.load:
+        rate = _estimate_request_rate(model, name)
         requests = rate * _compute_simulated_time_s(scenario)
         events = 0.0
-        for calls in _list_endpoint_pair_traffic(scenario, load, requests):
+        for calls in _list_endpoint_pair_traffic(scenario, name, requests):
             events += calls.request_count * _count_events_per_request(model, calls)
             connections = _count_connections(model, calls)
             _add_counts(counts, connections)
-            endpoint = resolve_target_to_endpoint(scenario, calls.target, calls.source)
-            clients[endpoint] += connections["client"]
+            clients[calls.member.name] += connections["client"]
         _add_counts(counts, {"request": requests, "event": events})
     # Each node that calls a service has its own backend list, with a record for each new task.
     backend_lists = {name: min(len(model.nodes), count) for name, count in clients.items()}
@@ -100,38 +99,26 @@ def _compute_simulated_time_s(scenario: Scenario) -> float:
 
 
 def _list_endpoint_pair_traffic(
-    scenario: Scenario, load: WorkloadSpec, requests: float
+    scenario: Scenario, workload: str, requests: float
 ) -> Iterator[_EndpointPairTraffic]:
     """Yield a workload's traffic by sender and target, including the service calls it causes.
 
     `requests` is the number of requests that the workload itself sends.
     """
-    if load.bulk is not None:  # Each skb counts as a request. Transfers cause no calls.
-        yield _EndpointPairTraffic(
-            load.from_,
-            load.to,
-            requests,
-            (0, 0),
-            ConnectionPolicy.model_construct(pool=1, requests=1),
-        )
-        return
-    yield _EndpointPairTraffic(
-        load.from_,
-        load.to,
-        requests,
-        load.request_and_response_bytes,
-        load.connection,
-        load.datagram is not None,
-    )
-    for caused in RequestFanOut(scenario, load.to, load.from_, load.route).list_calls():
-        call = caused.call
-        yield _EndpointPairTraffic(
-            caused.caller,
-            call.to,
-            caused.expected_calls_per_request * requests,
-            (call.request_size.mean, call.response_size.mean),
-            call.connection,
-        )
+    load = scenario.load[workload]
+    counts: dict[AnyEdge, float] = {get_call_graph(scenario).workloads[workload]: 1.0}
+    if load.bulk is None:  # Transfers cause no calls.
+        counts.update(get_fan_out(scenario, workload).calls.items())
+    for edge, count in counts.items():
+        sizes = edge.spec.request_and_response_bytes
+        policy = edge.spec.connection
+        if load.bulk is not None:  # Each skb counts as a request.
+            sizes = 0, 0
+            policy = ConnectionPolicy.model_construct(pool=1, requests=1)
+        is_datagram = edge.spec is load and load.datagram is not None
+        for member in edge.serving:
+            own = requests * count * member.share
+            yield _EndpointPairTraffic(edge.source, member, own, sizes, policy, is_datagram)
 
 
 def _count_connections(model: Model, calls: _EndpointPairTraffic) -> CountsByWorkUnit:
@@ -147,9 +134,7 @@ def _count_connections(model: Model, calls: _EndpointPairTraffic) -> CountsByWor
         if model.tasks_of(calls.source) or calls.source in model.services
         else len(model.nodes)
     )
-    backends = (
-        len(model.tasks_of(resolve_target_to_endpoint(scenario, calls.target, calls.source))) or 1
-    )
+    backends = len(model.tasks_of(calls.member.name)) or 1
     is_short_lived = not calls.connection.max_kept_connections and not calls.is_datagram
     opened = (
         calls.request_count
@@ -228,33 +213,36 @@ def _count_started_tasks(model: Model) -> CountsByWorkUnit:
     return started
 
 
-def _estimate_request_rate(model: Model, load: WorkloadSpec) -> float:
+def _estimate_request_rate(model: Model, workload: str) -> float:
     """Estimate a workload's mean rate in requests per second.
 
     For a bulk transfer, each packet buffer (skb) counts as one request.
     """
     scenario = model.scenario
+    load = scenario.load[workload]
+    members = model.graph.workloads[workload].serving
+    target = max(members, key=lambda member: member.share).target
     if load.bulk is not None:
         all_nics_bytes_per_s = sum(node.nic.rate for node in model.nodes.values()) / 8
         return min(
             load.bulk / _compute_simulated_time_s(scenario), all_nics_bytes_per_s
-        ) / _estimate_skb_bytes(model, load)
+        ) / _estimate_skb_bytes(model, load, target)
     if load.rate is not None:
         return _compute_mean_rate(load.rate, -scenario.warmup_ps, scenario.duration)
     try:
         traced = trace(
-            model, load.from_, load.to, max(load.request_size.mean, load.response_size.mean)
+            model, load.from_, target, max(load.request_size.mean, load.response_size.mean)
         )
     except UnreachableError:
         return 0.0
     # Closed-loop users are assumed not to queue, up to the rate that saturates the response path.
-    work_ps = RequestFanOut(scenario, load.to, load.from_, load.route).compute_total_work_ps()
+    work_ps = get_fan_out(scenario, workload).work_ps
     cycle_s = (work_ps + load.think_time.mean) / PS_PER_S + traced["total_ns"] / NS_PER_S
     ns_by_resource = defaultdict[str, float](float)
     for stage in traced["reply"]:
         if stage["resource"] not in (None, "-"):
             ns_by_resource[stage["resource"]] += stage["ns"]
-    backends = len(model.tasks_of(resolve_target_to_endpoint(scenario, load.to, load.from_))) or 1
+    backends = sum(len(model.tasks_of(member.name)) for member in members) or 1
     max_rate = backends * NS_PER_S / max([1e-3, *ns_by_resource.values()])
     return float(min((load.users or 0) / max(cycle_s, 1e-9), max_rate))
 
@@ -267,11 +255,11 @@ def _compute_mean_rate(arrivals: ArrivalRate, start_ps: int, end_ps: int) -> flo
     return float(np.average(np.interp(middles_ps, times_ps, rates), weights=np.diff(edges_ps)))
 
 
-def _estimate_skb_bytes(model: Model, load: WorkloadSpec) -> float:
+def _estimate_skb_bytes(model: Model, load: WorkloadSpec, target: Target) -> float:
     """Estimate the size of a bulk transfer's packet buffers (skbs). Without GRO it is smaller."""
     source = next((task.name for task in model.tasks_of(load.from_)), load.from_)
     try:
-        reached = determine_how_target_is_reached(model, source, load.to)
+        reached = determine_how_target_is_reached(model, source, target)
         via = reached.entry_nodes[0] if reached.entry_nodes else None
         path = build_request_packet_path(model, reached, source, reached.candidates[0], via)
     except (UnreachableError, IndexError):
@@ -284,9 +272,9 @@ def _count_events_per_request(model: Model, calls: _EndpointPairTraffic) -> floa
 
     The estimate uses the route to the target's first backend.
     """
-    src, dst, _, sizes_bytes, connection, datagram = calls
+    src, member, _, sizes_bytes, connection, datagram = calls
     try:
-        traced = trace(model, src, dst)
+        traced = trace(model, src, member.target)
     except UnreachableError:
         return 0.0
     hops = [_count_hops(traced["request"]), _count_hops(traced["reply"])]

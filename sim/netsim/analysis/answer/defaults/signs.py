@@ -16,11 +16,7 @@ from netsim.results.schema.causes import ExplainedEvent
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.schema.workloads import WorkloadMetrics
 from netsim.scenario.assumptions import Guess, GuessKind
-from netsim.scenario.call_graph import (
-    iter_endpoint_calls,
-    list_callers_of,
-    resolve_target_to_endpoint,
-)
+from netsim.scenario.call_graph import iter_endpoint_calls, list_callers_of
 from netsim.scenario.guesses import list_guesses
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.work import CallSpec
@@ -121,11 +117,8 @@ def find_pools_to_crashed_tasks(
         policy = call.connection
         is_assumed = policy.is_pool_assumed and "min_size" not in policy.model_fields_set
         waits_forever = call.wait and not call.timeout and not policy.is_channel
-        if (
-            is_assumed
-            and waits_forever
-            and resolve_target_to_endpoint(scenario, call.to) in crashed
-        ):
+        callees = model.graph.edge_by_path[path].callees
+        if is_assumed and waits_forever and not crashed.isdisjoint(callees):
             yield UnwrittenKey((*path, "connection", "min_size"), caller)
 
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import chain
-from typing import Any
+from typing import Any, cast
 
 from netsim.core.cause import Cause, CauseCode, get_cause_kind, has_trait
 from netsim.core.data_files import load_data_table
@@ -21,8 +21,8 @@ from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.place import Place
 from netsim.results.schema.summary import BottleneckPart
+from netsim.scenario.call_graph import Call
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import CallSpec
 
@@ -212,14 +212,11 @@ class TrialMeasurements:
         """Return where requests have failed with a cause."""
         return {x.cause.where for run in self.records for x in run.failures if x.cause.code == code}
 
-    def get_connection_usage(self, path: PathTuple, client: ClientSpec) -> ConnectionUsage | None:
+    def get_connection_usage(self, path: PathTuple) -> ConnectionUsage | None:
         """Return how the call or workload at a key path used its connections in the first run."""
-        name = str(path[1])
-        place = (
-            Place.of_call(self.scenario, name, client)
-            if isinstance(client, CallSpec)
-            else Place("workload", name)
-        )
+        edge = self.model.graph.edge_by_path[path]
+        is_call = isinstance(edge.spec, CallSpec)
+        place = Place.of_call(cast(Call, edge)) if is_call else Place("workload", str(path[1]))
         return self.records[0].connections.get(place)
 
     def get_task_rps(self, task: str) -> float:

@@ -8,7 +8,6 @@ from netsim.analysis.capacity.bottlenecks.base import BottleneckCandidate, Trial
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.network.demand import compute_demand
-from netsim.scenario.call_graph import iter_calls
 from netsim.scenario.schema.call_limits import CallLimit, RateLimit
 
 
@@ -24,9 +23,9 @@ def find_call_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottleneck
         if rank < 1 and _is_overloaded_in_the_long_run(trial, caller, limit):
             rank = 1.0
         calls = {
-            (*trial.scenario.get_endpoint_path(caller), *path, limit.key): call
-            for path, call in iter_calls(trial.scenario.endpoints[caller])
-            if limit in call.limits
+            (*call.path, limit.key): call.spec
+            for call in trial.model.graph.calls_by_caller[caller]
+            if limit in call.spec.limits
         }
         if rank and calls:
             yield BottleneckCandidate(
@@ -36,7 +35,7 @@ def find_call_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottleneck
                     "bottleneck.call_limit",
                     is_rate=isinstance(limit, RateLimit),
                     service=caller,
-                    callees=sorted({call.to.group or call.to.name for call in calls.values()}),
+                    callees=sorted({call.to.short_label for call in calls.values()}),
                     size=limit.size,
                     per=limit.per,
                 ),

@@ -40,11 +40,6 @@ from netsim.results.metrics.connection_limits import add_response_time_to_think_
 from netsim.results.records.columns import LatencyColumn, OutcomeColumn
 from netsim.results.records.failures import Mechanism
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
-from netsim.scenario.call_graph import (
-    count_calls_per_request,
-    group_calls_by_pool,
-    resolve_target_to_endpoint,
-)
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.replace import iter_values_along_key_path
 from netsim.scenario.schema.connection import ConnectionPolicy
@@ -89,34 +84,36 @@ def find_service_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
 
     The utilization is that of the pool in the busiest calling task.
     """
-    for name, service in trial.scenario.endpoints.items():
+    graph = trial.model.graph
+    for calls in dict.fromkeys(graph.pools.values()):
+        name = calls[0].source
+        policy = calls[0].spec.connection
         tasks = trial.model.tasks_of(name)
-        if not tasks:
+        if not tasks or policy.kind != "pool":
             continue
-        for calls in group_calls_by_pool(service):
-            call = next(iter(calls.values()))
-            if call.connection.kind != "pool":
-                continue
-            if not any(_may_wait_for_connection(service.work, each) for each in calls.values()):
-                continue
-            task_rps = max(trial.get_task_rps(task.name) for task in tasks)
-            call_rps = task_rps * sum(count_calls_per_request(service, path) for path in calls)
-            callee = resolve_target_to_endpoint(trial.scenario, call.to)
-            response_s = max(
-                (
-                    _measure_mean_response_time_s(trial, task)
-                    for task in trial.model.tasks_of(callee)
-                ),
-                default=0.0,
-            )
-            if call.to.name in trial.scenario.external:
-                response_s = estimate_handling_ps(trial.scenario, call.to.name) / PS_PER_S
-            yield _build_pool_bottleneck_candidate(
-                [(*trial.scenario.get_endpoint_path(name), *path) for path in calls],
-                call.connection,
-                message("bottleneck.service_pool", service=name, callee=callee),
-                call_rps * response_s / call.connection.size / call.connection.streams,
-            )
+        if not any(_may_wait_for_connection(tasks[0].spec.work, call.spec) for call in calls):
+            continue
+        count = sum(
+            share * call.spec.mean_calls_per_request
+            for key, share in graph.list_handlers(name, None)
+            for call in graph.get_calls(key)
+            if call in calls
+        )
+        call_rps = count * max(trial.get_task_rps(task.name) for task in tasks)
+        response_s = sum(x.share * _measure_slowest_task_s(trial, x.name) for x in calls[0].serving)
+        yield _build_pool_bottleneck_candidate(
+            [call.path for call in calls],
+            policy,
+            message("bottleneck.service_pool", service=name, callee=calls[0].callee_label),
+            call_rps * response_s / policy.size / policy.streams,
+        )
+
+
+def _measure_slowest_task_s(trial: TrialMeasurements, callee: str) -> float:
+    if callee in trial.scenario.external:
+        return estimate_handling_ps(trial.scenario, callee) / PS_PER_S
+    tasks = trial.model.tasks_of(callee)
+    return max((_measure_mean_response_time_s(trial, task) for task in tasks), default=0.0)
 
 
 def _may_wait_for_connection(work: WorkSpec, call: CallSpec) -> bool:

@@ -16,7 +16,6 @@ from netsim.network.flows import Flow, get_node_name, list_flows
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.network.path.dns import plan_dns_lookup
 from netsim.results.metrics.attribution import compute_latency_breakdown_s
-from netsim.scenario.call_graph import resolve_target_to_endpoint
 from netsim.scenario.open_load import list_awaited_endpoints
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.distributions import ZERO_DURATION
@@ -191,7 +190,7 @@ def _find_resolver(trial: TrialMeasurements, delay: Delay) -> Iterator[Bottlenec
     lookups = {}
     for flow in list_awaited_flows(trial, delay.workload):
         for group, sender in _choose_sender_by_group(trial, flow).items():
-            lookup = plan_dns_lookup(model, flow.reachability, sender, flow.client.to)
+            lookup = plan_dns_lookup(model, flow.reachability, sender, flow.member.target)
             if lookup and lookup.upstream_ps:
                 lookups[flow, ("nodes", group, "resolver", "latency")] = lookup.upstream_ps
     if not lookups:
@@ -259,7 +258,7 @@ def _find_service_time(trial: TrialMeasurements, delay: Delay) -> Iterator[Bottl
     mean_ps = {name: getattr(spec.work, key).mean for name, spec in scenario.endpoints.items()}
     total_ps = Counter[str]()
     for flow in list_awaited_flows(trial, delay.workload):
-        name = resolve_target_to_endpoint(scenario, flow.client.to, flow.source)
+        name = flow.member.name
         if mean_ps.get(name):
             total_ps[name] += round(flow.visits[delay.workload] * mean_ps[name])
     for name, _ in total_ps.most_common(1):

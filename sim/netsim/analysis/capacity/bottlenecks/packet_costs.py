@@ -88,9 +88,10 @@ def _fills_link(trial: TrialMeasurements, workload: str) -> bool:
 def _split_skb_cost_s(model: Model, workload: str) -> Counter[str]:
     """Return the CPU seconds of each stage for one piece of a bulk transfer."""
     load = model.scenario.load[workload]
+    (target,) = load.to.members  # A bulk transfer has no group.
     parts_s = Counter[str]()
     try:
-        rows = trace(model, load.from_, load.to, load_tcp_constants().unit_bytes)["request"]
+        rows = trace(model, load.from_, target, load_tcp_constants().unit_bytes)["request"]
     except UnreachableError:
         return parts_s
     for row in rows:

@@ -19,17 +19,17 @@ from netsim.network.flows import list_flows
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 from netsim.network.model.mtu_checks import iter_largest_packet_per_network
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT
-from netsim.scenario.call_graph import (
-    iter_callers,
-    iter_endpoint_calls,
-    resolve_target_to_endpoint,
-)
+from netsim.scenario.call_graph import iter_callers, iter_endpoint_calls
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.client import ClientSpec, RetrySpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import CallSpec
-from netsim.scenario.server_timeouts import is_ended_by_server
-from netsim.scenario.time_scales import EXTREME_STANDARD_DEVIATIONS, estimate_handling_ps
+from netsim.scenario.server_timeouts import find_ending_server
+from netsim.scenario.time_scales import (
+    EXTREME_STANDARD_DEVIATIONS,
+    estimate_handling_ps,
+    estimate_response_ps,
+)
 
 # These candidates have no utilization. This value ranks them behind saturated resources.
 PLACEHOLDER_UTILIZATION_FOR_RANKING = 0.5
@@ -64,15 +64,10 @@ def find_timeout_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCan
         yield _build_timeout_bottleneck_candidate(trial.scenario, path, clients[path])
 
 
-def estimate_wait_ps(scenario: Scenario, client: ClientSpec) -> float:
-    """Return how long a call or workload usually waits for its server, without any queue."""
-    return estimate_handling_ps(scenario, resolve_target_to_endpoint(scenario, client.to))
-
-
 def rank_timeouts(scenario: Scenario, clients: Mapping[PathTuple, ClientSpec]) -> list[PathTuple]:
     """Return the key paths of the clients with a timeout, the least time to spare first."""
     spare_ps = {
-        k: x.timeout - estimate_wait_ps(scenario, x) for k, x in clients.items() if x.timeout
+        k: x.timeout - estimate_response_ps(scenario, k) for k, x in clients.items() if x.timeout
     }
     return sorted(spare_ps, key=spare_ps.__getitem__)
 
@@ -137,8 +132,8 @@ def _build_timeout_bottleneck_candidate(
     timeout_ps = spec.timeout or 0
     old_s = timeout_ps / PS_PER_S
     description = message("bottleneck.timeout", client=client, callee=callee, timeout_s=old_s)
-    if is_ended_by_server(scenario, spec):
-        description = message("bottleneck.server_timeout", service=spec.to.name, timeout_s=old_s)
+    if server := find_ending_server(scenario, path):
+        description = message("bottleneck.server_timeout", service=server, timeout_s=old_s)
     relief: dict[PathTuple, Any] = {
         (*path, "timeout"): timeout_ps * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK**2
     }

@@ -33,7 +33,6 @@ from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, SwarmNode
 from netsim.network.path.reachability import UnreachableError
 from netsim.network.path.trace import trace
 from netsim.scenario.problems import PathTuple, format_key_path
-from netsim.scenario.replace import iter_values_along_key_path
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.sysctls import MAX_SYSCTL_VALUE
 
@@ -150,20 +149,21 @@ def _find_lowest_ceiling(model: Model, owner: str, transfer: Transfer) -> _Ceili
 
 def find_transfer(model: Model, path: PathTuple) -> Transfer | None:
     """Return the transfer of the workload or call at a key path, or None without a TCP path."""
-    *_, client = iter_values_along_key_path(model.scenario, path)
-    is_workload = isinstance(client, WorkloadSpec)
-    found = find_stops(model, client.from_ if is_workload else str(path[1]), client.to)
-    if found is None or (is_workload and client.datagram):
+    edge = model.graph.edge_by_path[path]
+    client = edge.spec
+    member = max(edge.members, key=lambda each: (each.share, each.name))
+    found = find_stops(model, edge, member)
+    if found is None or getattr(client, "datagram", None):
         return None
     _, stops = found
     caller = stops[0][0]
     callee = stops[-1][0]
     try:
-        rtt_s = trace(model, caller, client.to)["total_ns"] * PS_PER_NS / PS_PER_S
+        rtt_s = trace(model, caller, member.target)["total_ns"] * PS_PER_NS / PS_PER_S
     except UnreachableError:
         return None
     rtt_s = max(rtt_s, 1 / PS_PER_S)  # A profile can make every stage free.
-    if is_workload and client.bulk:
+    if isinstance(client, WorkloadSpec) and client.bulk:
         return Transfer(caller, callee, rtt_s, client.bulk, client.flows)
     request_bytes, response_bytes = client.request_and_response_bytes
     if request_bytes > response_bytes:

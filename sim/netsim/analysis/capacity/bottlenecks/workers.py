@@ -85,7 +85,7 @@ def find_listen_backlog_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
     usages = (each for run in trial.records for each in run.connections.values())
     full = {each.callee for each in usages if each.delayed_by_reason.get("backlog_full")}
     for name in trial.scenario.services:
-        if name not in full:
+        if full.isdisjoint(edge.callee_label for edge in trial.model.graph.list_edges_to(name)):
             continue
         text = message("bottleneck.backlog", service=name)
         relief: dict[PathTuple, int] = {("services", name, "work", "backlog"): MAX_LISTEN_BACKLOG}

@@ -7,11 +7,7 @@ from collections.abc import Iterator
 from functools import reduce
 
 from netsim.analysis.capacity.bottlenecks.base import TARGET_UTILIZATION, get_proposed
-from netsim.analysis.capacity.bottlenecks.timeouts import (
-    estimate_wait_ps,
-    list_repeating_retries,
-    rank_timeouts,
-)
+from netsim.analysis.capacity.bottlenecks.timeouts import list_repeating_retries, rank_timeouts
 from netsim.analysis.capacity.diagnosis import Diagnosis
 from netsim.analysis.cures.change import ScenarioChange, can_scale, propose_settings
 from netsim.analysis.cures.load_generator import list_variants
@@ -19,7 +15,7 @@ from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import MAX_EVENT_RATE_PER_S
-from netsim.scenario.call_graph import iter_endpoint_calls, list_callers_of
+from netsim.scenario.call_graph import get_call_graph, iter_endpoint_calls, list_callers_of
 from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.programs import identify_endpoint
@@ -27,13 +23,13 @@ from netsim.scenario.safety import is_assumed_service
 from netsim.scenario.schema.call_limits import MAX_CALLS, CallLimit, RateLimit
 from netsim.scenario.schema.client import RetrySpec
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import list_targets
 from netsim.scenario.schema.work import CallSpec
 from netsim.scenario.server_timeouts import (
+    find_ending_server,
     get_timeout_option,
-    is_ended_by_server,
     iter_reached_timeouts,
 )
+from netsim.scenario.time_scales import estimate_response_ps
 
 # The factors by which a timeout is raised, until one is enough.
 TIMEOUT_INCREASE_FACTORS = (4, 16, 64, 256)
@@ -69,7 +65,7 @@ def _propose_connect_timeouts(scenario: Scenario, service: str) -> Iterator[Scen
     paths = [
         (*path, "connect_timeout")
         for path, each in list_callers_of(scenario, service)
-        if path[0] != "load" and not each.to.is_tasks
+        if path[0] != "load" and not all(target.is_tasks for target in each.to.members)
         if all(
             limit is None or limit > timeout_ps for limit in (each.connect_timeout, each.timeout)
         )
@@ -156,13 +152,13 @@ def propose_longer_timeout(cause: Diagnosis) -> Iterator[ScenarioChange]:
         waiting.extend(further)
     timeouts_ps = {path: each.timeout for path, each in calls.items() if each.timeout}
     ranked = rank_timeouts(scenario, calls)
-    if not ranked or is_ended_by_server(scenario, calls[ranked[0]]):
+    if not ranked or find_ending_server(scenario, ranked[0]):
         return
     path = ranked[0]
     callee = None if path[0] == "load" else calls[path].to.label
     old_ps = timeouts_ps[path]
     # Any less, and a short queue would make requests time out again.
-    least_ps = TIMEOUT_INCREASE_FACTORS[0] * estimate_wait_ps(scenario, calls[path])
+    least_ps = TIMEOUT_INCREASE_FACTORS[0] * estimate_response_ps(scenario, path)
     sizes_ps = [factor * old_ps for factor in TIMEOUT_INCREASE_FACTORS]
     sufficient_ps = [each for each in sizes_ps if each >= least_ps]
     proposed_ps = sufficient_ps[:2] if sufficient_ps else [sizes_ps[-1]]
@@ -191,11 +187,10 @@ def _is_behind_mesh(scenario: Scenario, service: str) -> bool:
 
 
 def _find_proxy_in_front(scenario: Scenario, service: str) -> str | None:
-    for _, caller, call in iter_endpoint_calls(scenario):
-        is_caller = any(target.name == service for target in list_targets(call.to))
-        if is_caller and identify_endpoint(scenario, caller).role in ("proxy", "tunnel"):
-            return caller
-    return None
+    callers = (call.source for call in get_call_graph(scenario).list_calls_to(service))
+    return next(
+        (x for x in callers if identify_endpoint(scenario, x).role in ("proxy", "tunnel")), None
+    )
 
 
 def _group_calls_by_limit(cause: Diagnosis) -> dict[CallLimit, list[PathTuple]]:

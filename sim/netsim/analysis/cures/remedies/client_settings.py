@@ -116,7 +116,8 @@ def propose_round_robin(scenario: Scenario, service: str) -> Iterator[ScenarioCh
         if not caller.connection.is_channel or source not in scenario.endpoints:
             continue
         name = str(path[1])
-        if scenario.services[service].endpoint_mode == "vip" and caller.to.host == service:
+        has_vip = scenario.services[service].endpoint_mode == "vip"
+        if has_vip and isinstance(caller.to, Target) and caller.to.host == service:
             step = message("change.call_tasks", caller=name, service=service)
             target = Target(service, caller.to.port, is_tasks=True)
             changes.append(

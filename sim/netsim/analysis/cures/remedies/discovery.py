@@ -10,16 +10,13 @@ from netsim.analysis.capacity.bottlenecks.base import get_proposed
 from netsim.analysis.cures.change import ScenarioChange
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.call_graph import (
-    iter_endpoint_calls,
-    list_callers_of,
-    resolve_target_to_endpoint,
-)
+from netsim.scenario.call_graph import get_call_graph, iter_endpoint_calls, list_callers_of
 from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.programs import identify_endpoint, parse_image_version
 from netsim.scenario.safety import is_assumed_service
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.targets import Destination, Target
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP, CallSpec
 
 
@@ -29,10 +26,9 @@ def find_services_discovered_by_polling(scenario: Scenario) -> dict[str, tuple[s
     Returns:
         The caller and its polling interval in picoseconds, by polled service.
     """
+    calls = get_call_graph(scenario).calls
     return {
-        resolve_target_to_endpoint(scenario, call.to): (name, call.discovery)
-        for _, name, call in iter_endpoint_calls(scenario)
-        if call.discovery
+        name: (x.source, x.spec.discovery) for x in calls if x.spec.discovery for name in x.callees
     }
 
 
@@ -51,8 +47,7 @@ def propose_proxy_vip(scenario: Scenario, where: str) -> Iterator[ScenarioChange
     overrides = {}
     options = service.proxy_options | {"lbswarm": "true"}
     for path, call in list_callers_of(scenario, where):
-        is_polled = isinstance(call, CallSpec) and call.discovery and not call.to.group
-        if not is_polled:
+        if not (isinstance(call, CallSpec) and call.discovery and isinstance(call.to, Target)):
             continue
         labels = identify_endpoint(scenario, str(path[1])).facts.get("labels", ())
         if "lbswarm" not in labels:
@@ -86,8 +81,8 @@ def propose_faster_polling(scenario: Scenario, where: str) -> Iterator[ScenarioC
     if not (polled := find_services_discovered_by_polling(scenario).get(where)):
         return
     caller = polled[0]
-    targets: dict[PathTuple, str] = {
-        path: str(call.to)
+    targets: dict[PathTuple, Destination] = {
+        path: call.to
         for path, name, call in iter_endpoint_calls(scenario)
         if name == caller and call.discovery and call.discovery > PS_PER_S
     }
@@ -102,7 +97,7 @@ def propose_resolving_again(scenario: Scenario, service: str) -> Iterator[Scenar
     """Propose that proxies which resolve a service's name only at startup do so regularly."""
     callers = list_callers_of(scenario, service)
     once = {
-        path: str(x.to)
+        path: x.to
         for path, x in callers
         if getattr(x, "discovery", None) == DISCOVERY_ONLY_AT_STARTUP
     }
@@ -114,12 +109,16 @@ def propose_resolving_again(scenario: Scenario, service: str) -> Iterator[Scenar
 
 
 def _change_discovery(
-    targets: dict[PathTuple, str], interval_s: int, step: Message, note: Message | None
+    targets: dict[PathTuple, Destination], interval_s: int, step: Message, note: Message | None
 ) -> ScenarioChange:
     paths = [(*path, "discovery") for path in targets]
     change = ScenarioChange.from_keys_and_value(
         paths, interval_s * PS_PER_S, step, f"{interval_s}s", note
     )
     # A call that comes from a preset can only be overridden together with its target.
-    overrides = {format_key_path((*path, "to")): target for path, target in targets.items()}
+    overrides = {
+        format_key_path((*path, "to")): str(to)
+        for path, to in targets.items()
+        if isinstance(to, Target)
+    }
     return change._replace(cli_overrides={**overrides, **change.cli_overrides})

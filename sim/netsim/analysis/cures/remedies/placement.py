@@ -15,10 +15,10 @@ from netsim.core.messages import Message, message
 from netsim.network.limits.alignment import find_aligned_entry
 from netsim.network.model.entities import Model
 from netsim.network.model.ranking import get_node_label_value, matches_constraint
-from netsim.scenario.call_graph import iter_callers, iter_calls, resolve_target_to_endpoint
+from netsim.scenario.call_graph import get_call_graph
+from netsim.scenario.calls import iter_calls
 from netsim.scenario.safety import can_move
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.work import CallSpec
 
 #: A constraint crowds a service if it could use this multiple of the cores without it.
 MIN_CORE_GAIN = 1.5
@@ -78,9 +78,9 @@ def propose_same_site(cause: Diagnosis) -> Iterator[ScenarioChange]:
         name: {task.node.labels.get(wan.label) for task in tasks}
         for name, tasks in cause.model.services.items()
     }
-    calls = [(str(path[1]), x) for path, x in cause.calls.items() if isinstance(x, CallSpec)]
-    for caller, call in sorted(calls, key=lambda pair: -pair[1].mean_calls_per_request):
-        ends = (caller, resolve_target_to_endpoint(scenario, call.to))
+    calls = [call for call in cause.model.graph.calls if call.path in cause.calls]
+    calls.sort(key=lambda call: -call.spec.mean_calls_per_request)
+    for ends in ((call.source, member.name) for call in calls for member in call.serving):
         ties = {}
         for name, other in permutations(ends):
             is_apart = name in sites and sites[name] != sites.get(other)
@@ -104,11 +104,10 @@ def _count_peers_elsewhere(
 ) -> int:
     """Count the workloads and calls of a service whose other end is not at the site of `other`."""
     peers = []
-    for path, client in iter_callers(scenario):
-        caller = getattr(client, "from_", str(path[1]))
-        callee = resolve_target_to_endpoint(scenario, client.to, caller)
-        if name in (caller, callee):
-            peers.append(callee if name == caller else caller)
+    for edge in get_call_graph(scenario).edges:
+        for callee in (member.name for member in edge.serving):
+            if name in (edge.source, callee):
+                peers.append(callee if name == edge.source else edge.source)
     return sum(sites.get(peer) != sites[other] for peer in peers)
 
 
@@ -164,13 +163,13 @@ def propose_balancer_algorithm(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose random entry nodes if the load balancer prefers some, or keeps them aligned."""
     is_biased = cause.scenario.outside.load_balancer.algorithm in ("first", "source-hash")
     aligned = find_aligned_entry(cause.model) if cause.trial else None
-    if is_biased or (aligned and (cause.node or cause.where in (aligned.client.to.name, "fabric"))):
+    if is_biased or (aligned and (cause.node or cause.where in (aligned.member.name, "fabric"))):
         path = ("outside", "load_balancer", "algorithm")
         step = message("change.balancer_algorithm")
         note = (
             message(
                 "change.aligned_entry",
-                service=aligned.client.to.name,
+                service=aligned.member.name,
                 nodes=len(aligned.reachability.entry_nodes),
             )
             if aligned

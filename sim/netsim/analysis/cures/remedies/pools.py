@@ -9,7 +9,6 @@ from typing import Any
 
 from netsim.analysis.capacity.bottlenecks.base import TARGET_UTILIZATION, get_proposed
 from netsim.analysis.capacity.bottlenecks.connections import MAX_POOL_SIZE
-from netsim.analysis.capacity.bottlenecks.timeouts import estimate_wait_ps
 from netsim.analysis.capacity.diagnosis import Diagnosis
 from netsim.analysis.cures.catalog import get_proposed_max_age_ps
 from netsim.analysis.cures.change import ScenarioChange, join_changes, propose_settings
@@ -19,11 +18,12 @@ from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_exact_duration
 from netsim.network.limits.max_connections import count_servers, find_connection_cap, list_pools_to
-from netsim.scenario.call_graph import iter_endpoint_calls, resolve_target_to_endpoint
+from netsim.scenario.call_graph import iter_endpoint_calls
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.work import CallSpec
+from netsim.scenario.time_scales import estimate_response_ps
 
 MAX_GROWTH_FACTOR = 16
 #: Keeping connections is proposed if this share of the requests has opened one.
@@ -47,7 +47,7 @@ def propose_larger_pool(cause: Diagnosis) -> Iterator[ScenarioChange]:
         new = math.ceil(old * min(max(cause.scale, 2.0), MAX_GROWTH_FACTOR))
         # By square-root staffing, a small pool needs relatively more room for random peaks.
         new = min(MAX_POOL_SIZE, max(new, math.ceil(new * TARGET_UTILIZATION + 2 * math.sqrt(new))))
-        callee = call.to.name if isinstance(call, CallSpec) else None
+        callee = call.to.short_label if isinstance(call, CallSpec) else None
         step = message("change.pool", client=client, callee=callee, old=old, new=new)
         if key == "streams":
             step = message("change.streams", client=client, old=old, new=new)
@@ -105,8 +105,11 @@ def propose_connection_reuse(cause: Diagnosis) -> Iterator[ScenarioChange]:
 
 
 def _is_expensive_to_accept(cause: Diagnosis, call: CallSpec) -> bool:
-    spec = cause.scenario.endpoints.get(resolve_target_to_endpoint(cause.scenario, call.to))
-    return bool(spec and spec.work.connect_cpu.mean > MIN_CONNECT_CPU_FRACTION * spec.work.cpu.mean)
+    specs = (
+        cause.scenario.endpoints.get(cause.model.graph.get_callee("", x)) for x in call.to.members
+    )
+    works = (spec.work for spec in specs if spec)
+    return any(x.connect_cpu.mean > MIN_CONNECT_CPU_FRACTION * x.cpu.mean for x in works)
 
 
 def _connects_often(cause: Diagnosis, path: PathTuple, client: ClientSpec) -> bool:
@@ -118,19 +121,19 @@ def _connects_often(cause: Diagnosis, path: PathTuple, client: ClientSpec) -> bo
         or policy.max_kept_connections < policy.size
     ):
         return True
-    usage = cause.trial.get_connection_usage(path, client) if cause.trial else None
+    usage = cause.trial.get_connection_usage(path) if cause.trial else None
     return not usage or usage.opened >= MIN_CONNECTING_SHARE * usage.requests
 
 
 def _estimate_busy_connections(cause: Diagnosis, path: PathTuple, client: ClientSpec) -> float:
     """Return the connections that each sender uses on average (Little's law), or 0 if unknown."""
     trial = cause.trial
-    usage = trial.get_connection_usage(path, client) if trial else None
+    usage = trial.get_connection_usage(path) if trial else None
     if not (trial and usage):
         return 0.0
     senders = len(trial.model.tasks_of(str(path[1]))) or 1
     period_ps = trial.scenario.warmup_ps + trial.scenario.duration
-    return usage.requests / senders * estimate_wait_ps(cause.scenario, client) / period_ps
+    return usage.requests / senders * estimate_response_ps(cause.scenario, path) / period_ps
 
 
 def _keep_connections(

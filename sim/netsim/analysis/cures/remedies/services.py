@@ -206,9 +206,10 @@ def propose_standby(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     copy = {key: value for key, value in original.items() if key != "ports"}
     copy |= {"placement": placement, "networks": list(scenario.services[where].networks)}
     failover = {"members": [where, standby], "voters": [], "failover": f"{ASSUMED_FAILOVER_S}s"}
+    paths = [path for path, x in list_callers_of(scenario, where) if len(x.to.members) == 1]
     yield ScenarioChange(
         {},
-        {format_key_path((*path, "to")): name for path, _ in list_callers_of(scenario, where)},
+        {format_key_path((*path, "to")): name for path in paths},
         (message("change.standby", service=where, failover_s=ASSUMED_FAILOVER_S),),
         cli_additions={
             f"services.{standby}": to_yaml_text(copy),

@@ -43,7 +43,9 @@ def _describe(
     """Return the instruction to set `values`. `shown` has them by their keys in the table."""
     names = list(dict.fromkeys(str(path[1]) for path in values))
     callees = {
-        x.to.name: None for k, x in cause.calls.items() if any(k == p[: len(k)] for p in values)
+        x.to.short_label: None
+        for k, x in cause.calls.items()
+        if any(k == p[: len(k)] for p in values)
     }
     settings = [
         f"{key.rpartition('.')[2]}: {format_flow_yaml(x)}"
@@ -66,7 +68,9 @@ def _list_owners(cause: Diagnosis, scope: str) -> Mapping[PathTuple, BaseModel]:
     names = {
         "services": cause.services,
         "callers": [str(path[1]) for path in cause.calls],
-        "udp_servers": [x.to.name for x in cause.calls.values() if getattr(x, "datagram", None)],
+        "udp_servers": [
+            x.to.short_label for x in cause.calls.values() if getattr(x, "datagram", None)
+        ],
     }
     if scope in names:
         own = (x for x in names[scope] if x in scenario.endpoints and not is_assumed_service(x))

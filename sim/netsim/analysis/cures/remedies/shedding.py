@@ -77,7 +77,7 @@ def propose_pool_timeout(cause: Diagnosis) -> Iterator[ScenarioChange]:
             step = message(
                 "change.pool_timeout",
                 service=caller,
-                callee=call.to.name,
+                callee=call.to.short_label,
                 timeout_s=wait_ps / PS_PER_S,
             )
             yield from propose_settings(scenario, values, step)

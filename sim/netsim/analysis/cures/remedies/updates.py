@@ -129,7 +129,8 @@ def propose_serving_after_sigterm(scenario: Scenario, where: str) -> Iterator[Sc
 
 def _keeps_first_tasks(caller: ClientSpec) -> bool:
     """Return whether a caller never stops sending to the tasks that it found at its start."""
-    return caller.to.is_tasks and getattr(caller, "discovery", None) == DISCOVERY_ONLY_AT_STARTUP
+    sees_tasks = any(target.is_tasks for target in caller.to.members)
+    return sees_tasks and getattr(caller, "discovery", None) == DISCOVERY_ONLY_AT_STARTUP
 
 
 def propose_graceful_shutdown(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:

@@ -73,12 +73,7 @@ class AsynchronousCalls(WorkKind):
 
     def list_default_checks(self, metrics: RunMetrics) -> Iterator[ThresholdResult]:
         """Yield the checks of the backlog and errors of each call with `wait: false`."""
-        scenario = metrics.model.scenario
-        places = (
-            Place.of_call(scenario, caller, call)
-            for _, caller, call in iter_endpoint_calls(scenario)
-            if not call.wait
-        )
+        places = (Place.of_call(call) for call in metrics.model.graph.calls if not call.spec.wait)
         for place in dict.fromkeys(places):
             yield from _judge_place(place, metrics)
 

@@ -23,7 +23,7 @@ from netsim.results.thresholds.verdict import (
     build_condition_verdict,
 )
 from netsim.results.thresholds.work_kinds.base import Reader, WorkKind
-from netsim.scenario.fan_out import list_session_calls
+from netsim.scenario.fan_out import count_session_calls
 from netsim.scenario.schema.root import Scenario
 
 #: Fewer sessions that keep being closed can all be connected by chance when a run ends.
@@ -85,13 +85,13 @@ class Sessions(WorkKind):
     def is_steady(self, scenario: Scenario) -> bool:
         """Return whether all sessions connect in the warm-up, and no proxy closes idle ones."""
         length_ps = scenario.warmup_ps + scenario.duration
-        for load in scenario.sessions.values():
+        for name, load in scenario.sessions.items():
             if load.start:
                 return False
             keepalive = load.connection.keepalive
             ping_interval_ps = keepalive.interval if keepalive else 0
-            for proxied in list_session_calls(scenario, load):
-                timeout_ps = proxied.call.timeout
+            for proxied in count_session_calls(scenario, name):
+                timeout_ps = proxied.spec.timeout
                 if timeout_ps and timeout_ps < min(ping_interval_ps, length_ps):
                     return False
         return True

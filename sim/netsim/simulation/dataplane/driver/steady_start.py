@@ -17,12 +17,13 @@ import math
 from collections.abc import Iterator, Sequence
 from copy import copy
 from dataclasses import dataclass, field
-from itertools import groupby
+from itertools import chain, groupby
 
 import numpy as np
 import numpy.typing as npt
 
 from netsim.core.arrays import Float64Array, Int64Array
+from netsim.core.grouping import group_by_key
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
@@ -39,7 +40,6 @@ from netsim.network.limits.pools import POOL_GROWTH_HORIZON_S
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
 from netsim.network.path.blockages import list_permanent_drop_rules
-from netsim.scenario.call_graph import group_calls_by_pool, iter_calls
 from netsim.scenario.clients import get_effective_policy
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.root import Scenario
@@ -150,31 +150,40 @@ def _iter_groups(memory: DataPlaneMemory) -> Iterator[_PoolGroup]:
     model = topology.initial_model
     loads = pools.compute_initial_loads(model)
     groups = [
-        _PoolGroup(loads["load", name], clients)
+        _PoolGroup(pools.merge_loads(loads["load", name]), clients)
         for name, clients in memory.builder.workload_sources.clients.items()
         if ("load", name) in loads
     ]
     groups.sort(key=lambda each: each.load.flow.source)
-    for caller in dict.fromkeys(x.flow.source for path, x in loads.items() if path[0] != "load"):
+    for caller in dict.fromkeys(str(path[1]) for path in loads if path[0] != "load"):
         servers = [topology.servers[task.name] for task in model.tasks_of(caller)]
-        spec = servers[0].task.spec
-        base = topology.scenario.get_endpoint_path(caller)
-        paths = [path for path, _ in iter_calls(spec)]
-        for pool in group_calls_by_pool(spec):
-            if calls := [loads[key] for path in pool if (key := (*base, *path)) in loads]:
-                index = paths.index(next(iter(pool)))
-                clients = [
-                    x for server in servers for x in _list_pools(server, server.call_clients[index])
-                ]
-                groups.append(_PoolGroup(pools.merge_loads(calls), clients))
+        for index, call in enumerate(model.graph.calls_by_caller[caller]):
+            shared = model.graph.pools[call]
+            if call is shared[0]:
+                own = [load for each in shared for load in loads.get(each.path, ())]
+                groups += _group_call_pools(servers, index, own)
     pooled = (x for x in groups if x.clients and not x.clients[0].spec.connection.is_channel)
     yield from (x for x in pooled if _can_connect(topology.scenario, x.load.flow))
+
+
+def _group_call_pools(
+    servers: list[SimulatedServer], index: int, loads: list[pools.InitialLoad]
+) -> Iterator[_PoolGroup]:
+    """Yield the pools of the call `index` of some tasks, by member if each has pools of its own."""
+    members = [each.target for each in servers[0].call_clients[index].members]
+    positions = (members.index(x.flow.member.target) if members else None for x in loads)
+    for position, own in group_by_key(zip(positions, loads, strict=True)).items():
+        clients = []
+        for server in servers:
+            client = server.call_clients[index]
+            clients += _list_pools(server, client if position is None else client.members[position])
+        yield _PoolGroup(pools.merge_loads(own), clients)
 
 
 def _can_connect(scenario: Scenario, flow: Flow) -> bool:
     """Return False if the connect timeout may be too short for a pool ever to have opened."""
     wan = scenario.fabric.wan
-    target = flow.client.to.name
+    target = flow.member.name
     rtt_ps = 2 * wan.latency if wan else 0
     if flow.source == OUTSIDE_ENDPOINT:
         rtt_ps += scenario.outside.rtt
@@ -187,7 +196,7 @@ def _list_pools(server: SimulatedServer, client: SimulatedClient) -> list[Simula
     """Return the client of a call, or its clients for each backend if it balances by itself."""
     if client.discovery_interval_ps is None:
         return [client]
-    parts = client.members or server.backend_clients[client]
+    parts = server.backend_clients[client]
     return [each for part in parts if part for each in _list_pools(server, part)]
 
 
@@ -227,7 +236,8 @@ class _Past:
         self.hold_ps = max(load_conntrack_timeouts_ps()["time_wait"], reuse_ps)
         #: The request rate of each task. The last item takes that of all other hosts.
         self.rps_by_server = np.zeros(len(memory.builder.servers) + 1)
-        for load in pools.compute_initial_loads(self.topology.initial_model).values():
+        loads = pools.compute_initial_loads(self.topology.initial_model)
+        for load in chain.from_iterable(loads.values()):
             self._spread_evenly(load.flow.stops[-1], load.rps)
 
     def _get_server_ids(self, names: Sequence[str]) -> list[int]:
@@ -375,7 +385,7 @@ class _Past:
                     balancer_id = tables.get_or_create_ipvs_service_id(node, backends, reach)
                     counts[balancer_id] = (counts.get(balancer_id, 0) + opened) % period
                     balancers[balancer_id] = None
-            if reach.entry_nodes and group.load.flow.client.to != aligned:
+            if reach.entry_nodes and group.load.flow.member.target != aligned:
                 drawn = self.rng.integers(period, size=len(balancers))
                 counts.update(zip(balancers, drawn.tolist(), strict=True))
             if group.is_realigned:

@@ -218,7 +218,7 @@ class TaskHistory:
             return ""
         if workload not in self._needed_by_workload:
             scenario = self._topology.scenario
-            needed = list_indispensable_endpoints(scenario, scenario.workloads[workload])
+            needed = list_indispensable_endpoints(scenario, workload)
             self._needed_by_workload[workload] = needed
         for service in self._needed_by_workload[workload]:
             if not self.count_serving(service, time_ps) and self.find_last_lost(service):

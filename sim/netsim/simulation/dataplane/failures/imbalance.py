@@ -19,8 +19,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.results.records.accounts import Account
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.place import Place
-from netsim.scenario.fan_out import RequestFanOut, count_requests_by_endpoint
-from netsim.scenario.schema.targets import Target
+from netsim.scenario.fan_out import get_endpoint_fan_out, get_fan_out
 from netsim.simulation.dataplane.failures.history import TaskHistory
 from netsim.simulation.dataplane.failures.named import NamedFailure
 from netsim.simulation.dataplane.setup.topology import Topology
@@ -85,8 +84,8 @@ class ImbalanceFinder:
         # Canceled requests end early, so count no more than its workers had time for.
         service = server.task.endpoint
         if service not in self._work_ps:
-            fan_out = RequestFanOut(self._topology.scenario, Target(service))
-            self._work_ps[service] = max(1.0, fan_out.compute_total_work_ps())
+            fan_out = get_endpoint_fan_out(self._topology.scenario, service)
+            self._work_ps[service] = max(1.0, fan_out.work_ps)
         period_ps = float(account.times_ps[last] - account.times_ps[first])
         return min(ended, server.work.workers * period_ps / self._work_ps[service])
 
@@ -114,10 +113,7 @@ class ImbalanceFinder:
         visits = {}
         for place in self._record.accounts:
             if place.kind == "workload":
-                load = scenario.load[place.name]
-                visits[place] = count_requests_by_endpoint(
-                    scenario, load.to, load.from_, load.route
-                )
+                visits[place] = dict(get_fan_out(scenario, place.name).requests_by_endpoint)
         return visits
 
     @cached_property

@@ -9,7 +9,6 @@ from netsim.results.records.failures import Mechanism
 from netsim.scenario.call_graph import iter_clients
 from netsim.scenario.problems import format_key_path
 from netsim.scenario.schema.services import EndpointSpec, estimate_startup_ps
-from netsim.scenario.schema.targets import get_replica_set_name
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 from netsim.simulation.dataplane.failures.failure import Failure
 from netsim.simulation.dataplane.failures.named import NamedFailure
@@ -82,16 +81,14 @@ def _is_task_missing(failure: Failure) -> bool:
     call = failure.call
     if reason in (Reason.RESET, Reason.IPVS_EXPIRED):
         is_gone = min(failure.life.stopped_ps, failure.life.removed_ps) < NEVER
-        return is_gone or (
-            reason == Reason.RESET and bool(get_replica_set_name(call.client.spec.to))
-        )
+        return is_gone or (reason == Reason.RESET and bool(call.client.spec.to.replica_set))
     if reason in (Reason.DNS, Reason.DISCONNECTED):  # A name is withdrawn with its last task.
         return bool(failure.task) and not failure.history.count_serving(
             call.callee, failure.time_ps
         )
     if reason == Reason.PORT_CLOSED and call.server and failure.life.stopped_ps == NEVER:
         is_new = failure.life.listening_ps > -NEVER
-        return is_new or bool(get_replica_set_name(call.client.spec.to))
+        return is_new or bool(call.client.spec.to.replica_set)
     return reason in _MISSING_TASK_REASONS
 
 
@@ -102,7 +99,7 @@ def _explain_missing_task(failure: Failure) -> NamedFailure:
     history = failure.history
     service = call.callee
     is_established = failure.row.connection_phase == ConnectionPhase.ESTABLISHED
-    if name := get_replica_set_name(call.client.spec.to):
+    if name := call.client.spec.to.replica_set:
         if is_established and life.lost_node and history.has_primary(name, failure.time_ps):
             text = message("impact.old_primary", caller=call.caller, replica_set=name)
             return failure.blame(CauseCode.DEAD_CONNECTION, name, text, Mechanism.OLD_PRIMARY)

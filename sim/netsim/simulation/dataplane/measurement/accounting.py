@@ -17,7 +17,7 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.accounts import Account, ConnectionUsage
 from netsim.results.schema.place import Place
-from netsim.scenario.call_graph import iter_endpoint_calls, resolve_target_to_endpoint
+from netsim.scenario.call_graph import iter_endpoint_calls
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.control.redelivery import Redelivery
 from netsim.simulation.dataplane.driver.memory import DataPlaneMemory
@@ -137,6 +137,7 @@ class Accounting:
     def collect_connection_usage(self) -> dict[Place, ConnectionUsage]:
         """Return how each workload and call has used its connections."""
         memory = self._memory
+        graph = memory.topology.model.graph
         usage = {}
         clients = memory.view_table("clients", tables.ClientRow)
         opened = clients["socket"]["opened_connection_count"]
@@ -146,7 +147,7 @@ class Accounting:
         for place, rows in group_by_key(places).items():
             client, network = memory.builder.client_and_network_by_row[rows[0]]
             usage[place] = ConnectionUsage(
-                resolve_target_to_endpoint(memory.topology.scenario, client.target, client.source),
+                place.name if place.caller else graph.workloads[place.name].callee_label,
                 _name_balancer(client, network),
                 int(clients["started_count"][rows].sum()),
                 int(opened[rows].sum()),
@@ -163,9 +164,8 @@ class Accounting:
         for client, row in builder.client_ids.items():
             if client.like in places:
                 yield places[client.like], 0, row
-            elif call := client.call:
-                caller = topology.servers[client.source].task.endpoint
-                places[client] = Place.of_call(scenario, caller, call)
+            elif client.edge:
+                places[client] = Place.of_call(client.edge)
                 yield places[client], 0, row
             elif not client.delivered_queue:
                 name = client.name.partition("@")[0]

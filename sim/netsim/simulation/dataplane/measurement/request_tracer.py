@@ -15,11 +15,6 @@ from netsim.results.records.attempt_trace import (
 )
 from netsim.results.records.latency_components import LATENCY_COMPONENTS, LatencyComponent
 from netsim.results.records.run_record import REQUEST_OUTCOMES, RequestOutcome
-from netsim.scenario.call_graph import (
-    get_endpoint_spec,
-    list_route_handlers,
-    resolve_target_to_endpoint,
-)
 from netsim.simulation.dataplane.driver.memory import DataPlaneMemory
 from netsim.simulation.dataplane.handlers.application.attempt import get_server_id
 from netsim.simulation.dataplane.handlers.engine.registry import Event
@@ -109,9 +104,8 @@ class RequestTracer:
                 self.traces.append(RequestTrace(workload, randomness, self._threshold, siblings))
         if siblings is None:
             return None
-        target = resolve_target_to_endpoint(topology.scenario, client.target, client.source)
-        spec = get_endpoint_spec(topology.scenario, target)
-        routes = [handler.route for handler in list_route_handlers(spec)] if spec else []
+        target = client.callee
+        routes = [handler.route for handler in topology.model.graph.handlers.get(target, ())]
         trace = self._attempts[attempt.entity_key] = AttemptTrace(
             self._locate(client.source) or TraceLocation(workload or client.source),
             TraceLocation(target),

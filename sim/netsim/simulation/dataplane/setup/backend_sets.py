@@ -16,7 +16,6 @@ from netsim.network.path.reachability import (
     determine_how_target_is_reached,
     uses_node_address,
 )
-from netsim.scenario.call_graph import find_endpoint_publishing_port, resolve_target_to_endpoint
 from netsim.scenario.schema.targets import Target
 
 
@@ -25,18 +24,13 @@ def _copy_model_with_only_these_tasks(model: Model, service: str, tasks: list[Ta
     return replace(model, services={name: [] for name in model.services} | {service: tasks})
 
 
-def _find_target_service(model: Model, target: Target) -> str | None:
+def _find_target_service(model: Model, source: str, target: Target) -> str | None:
     """Return the service that a destination such as `web:80` refers to.
 
     Return None if it refers to something else, such as a single task or container.
     """
-    name = target.host
-    endpoint = (
-        find_endpoint_publishing_port(model.scenario, target)
-        if name in model.nodes
-        else resolve_target_to_endpoint(model.scenario, target)
-    )
-    return endpoint if endpoint in model.services and name not in model.tasks else None
+    endpoint = model.graph.get_callee(source, target)
+    return endpoint if endpoint in model.services and target.host not in model.tasks else None
 
 
 def resolve_target(model: Model, source: str, target: Target, network: str | None) -> Reachability:
@@ -48,7 +42,7 @@ def resolve_target(model: Model, source: str, target: Target, network: str | Non
     try:
         reach = determine_how_target_is_reached(model, source, target, network)
     except UnreachableError:
-        if (service := _find_target_service(model, target)) is None:
+        if (service := _find_target_service(model, source, target)) is None:
             raise
         empty = _copy_model_with_only_these_tasks(model, service, [])
         return determine_how_target_is_reached(empty, source, target, network)
@@ -151,7 +145,7 @@ class BackendSets:
                 origin = self.model.tasks[source].node.name if is_local else ""
             key += (reach.kind, reach.network, origin)
         if key not in self._sets:
-            service = _find_target_service(self.model, target)
+            service = _find_target_service(self.model, source, target)
             task = self.model.tasks.get(target.host)
             endpoint = service or ("" if task is None else task.endpoint)
             if reach.balancer is None:

@@ -18,12 +18,8 @@ from netsim.network.path.dns import (
 )
 from netsim.network.path.frame_addresses import find_container_addresses
 from netsim.network.path.reachability import Reachability, uses_node_address
-from netsim.scenario.call_graph import (
-    has_custom_backend_selection,
-    list_broker_queues,
-    list_route_handlers,
-    resolve_target_to_endpoint,
-)
+from netsim.scenario.call_graph import list_broker_queues
+from netsim.scenario.calls import has_custom_backend_selection
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.client import RETRY_CONDITIONS, ClientSpec
 from netsim.scenario.schema.work import CANDIDATES_BY_ALGORITHM, DISCOVERY_ONLY_AT_STARTUP, CallSpec
@@ -74,14 +70,14 @@ def build_outgoing_call_fields(builder: TableRows, client: SimulatedClient) -> d
             "prefetched_messages": NULL_ROW_INDEX,
             "consumer_connects_at_ps": -tables.NEVER,
         }
-    endpoint = resolve_target_to_endpoint(builder.topology.scenario, client.target, client.node)
+    endpoint = client.callee
     service = builder.topology.scenario.services.get(endpoint)
+    works = builder.topology.model.graph.handlers.get(endpoint, ())
     if service is not None and call is not None and call.publish is not None:
         index = list_broker_queues(builder.topology.scenario, endpoint).index(call.publish)
-        return {**columns, "url_route_index": len(list_route_handlers(service)) + index}
+        return {**columns, "url_route_index": len(works) + index}
     if service is None or not service.routes:
         return columns
-    works = list_route_handlers(service)
     if client.spec.route is not None:
         return {
             **columns,

@@ -7,11 +7,8 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.sysctl import get_tcp_window_limits
 from netsim.network.linux.udp import requires_whole_datagram_to_fit
-from netsim.scenario.call_graph import (
-    RouteHandler,
-    list_broker_queues,
-    list_route_handlers,
-)
+from netsim.scenario.call_graph import list_broker_queues
+from netsim.scenario.calls import RouteHandler, list_route_handlers
 from netsim.scenario.schema.external import NatGatewaySpec
 from netsim.scenario.schema.work import DISCONNECT_REACTIONS
 from netsim.simulation.dataplane import tables
