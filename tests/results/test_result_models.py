@@ -24,7 +24,7 @@ from netsim.results.schema.summary import MonthlyCost, Summary
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.schema.workloads import ErrorsOverTime, LatencyHistogram
 from netsim.results.thresholds.verdict import build_condition_verdict
-from netsim.scenario.calls import iter_calls
+from netsim.scenario.call_graph import get_call_graph
 from tests.results.made_up import USERS, S, make_busy_run, make_metrics, make_model, make_resource
 
 
@@ -165,9 +165,7 @@ def test_place_of_a_call_depends_on_whether_it_is_awaited() -> None:
         services=f"{{web: {{ports: ['80:80'], calls: {calls}}}, api: {{}}}}"
     ).scenario
 
-    places = [
-        Place.of_call(scenario, "web", call) for _, call in iter_calls(scenario.services["web"])
-    ]
+    places = [Place.of_call(call) for call in get_call_graph(scenario).calls_by_caller["web"]]
 
     assert [each.kind for each in places] == ["call", "async_call", "optional_call"]
     assert [x.path for x in (places[0], USERS, Place("queue", "mail"))] == [

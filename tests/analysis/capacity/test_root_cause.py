@@ -325,7 +325,7 @@ def make_uneven_shop() -> Trial:
     model = make_web(
         "calls: [{to: db, response_size: 1MB}, {to: ads}]", "db: {replicas: 2}, ads: {}"
     )
-    call = Place.of_call(model.scenario, "web", model.scenario.services["web"].calls[0])
+    call = Place.of_call(model.graph.calls_by_caller["web"][0])
     connections = connect() | {call: ConnectionUsage("db", "vip", 20_000, 4, {})}
     endpoints = make_endpoints(db=[make_task(9000), make_task(1000)])
     return make_trial(model, connections=connections, endpoints=endpoints)

@@ -133,7 +133,7 @@ def test_each_of_several_targets_has_its_own_range_of_client_ports() -> None:
         for x in (text, SCENARIO)
     )
 
-    assert both == [pytest.approx(one[0] / 2, abs=1)]
+    assert both == [pytest.approx(one[0] / 2, abs=1)] * 2
 
 
 def test_connections_idle_longer_than_the_ipvs_timeout_are_a_risk() -> None:

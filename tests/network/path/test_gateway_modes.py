@@ -17,7 +17,7 @@ from netsim.network.path.reachability import (
     uses_node_address,
 )
 from netsim.network.path.trace import trace
-from netsim.scenario.schema.targets import Target
+from netsim.scenario.target_names import parse_target
 
 SCENARIO = """
 netsim: 1
@@ -51,7 +51,12 @@ def build(engine: str, option: str) -> Model:
 
 def connect(model: Model, source: str, target: str) -> str:
     try:
-        return determine_how_target_is_reached(model, source, Target.parse(target)).failure or "ok"
+        return (
+            determine_how_target_is_reached(
+                model, source, parse_target(model.scenario, target)
+            ).failure
+            or "ok"
+        )
     except UnreachableError:
         return "timeout"
 
@@ -143,7 +148,9 @@ def test_external_load_needs_no_published_port_on_an_unprotected_bridge() -> Non
 
     model = build_model(loads(SCENARIO % ("28.5", UNPROTECTED) + load))
 
-    reach = determine_how_target_is_reached(model, "outside", Target.parse("hidden"))
+    reach = determine_how_target_is_reached(
+        model, "outside", parse_target(model.scenario, "hidden")
+    )
     assert (reach.uses_container_address, uses_node_address(model, reach)) == (True, False)
 
 

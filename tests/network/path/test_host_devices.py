@@ -12,7 +12,7 @@ from netsim.network.linux.flow_hash import HashInput
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.network.path.routes import build_request_packet_path
 from netsim.network.stage import PacketPath, PacketStage
-from netsim.scenario.schema.targets import Target
+from netsim.scenario.target_names import parse_target
 from tests.network.limits.edges import build, managers
 
 CONTAINERS = """networks:
@@ -26,7 +26,7 @@ containers: {a: {node: m-1, networks: [%s]}, b: {node: m-2, networks: [%s]}}
 
 def build_path(node: str = "", network: str = "ov", more: str = "", to: str = "b") -> PacketPath:
     model = build(managers(2, node) + CONTAINERS % (network, network) + more)
-    reach = determine_how_target_is_reached(model, "a", Target.parse(to))
+    reach = determine_how_target_is_reached(model, "a", parse_target(model.scenario, to))
     return build_request_packet_path(model, reach, "a", reach.candidates[0], None)
 
 
@@ -97,7 +97,7 @@ def test_node_reaches_a_port_of_its_own_host_network_over_loopback(
         managers(2) + "containers: {web: {node: m-1, networks: [host], ports: ['80:80']}}"
     )
 
-    reach = determine_how_target_is_reached(model, source, Target.parse(target))
+    reach = determine_how_target_is_reached(model, source, parse_target(model.scenario, target))
 
     assert (reach.kind, reach.candidates) == ("loopback", ("web",))
 
@@ -110,7 +110,7 @@ def test_vlan_is_reachable_from_outside_only_through_its_gateway(
     model = build(managers(2) + CONTAINERS % ("ip", "ip") + fabric)
 
     with nullcontext() if is_reachable else pytest.raises(UnreachableError):
-        determine_how_target_is_reached(model, "outside", Target.parse("b"))
+        determine_how_target_is_reached(model, "outside", parse_target(model.scenario, "b"))
 
 
 def test_cpu_model_scales_each_cost_of_a_stage_but_no_wait() -> None:
@@ -147,7 +147,7 @@ def test_small_mtu_of_the_callers_bridge_limits_segments_to_a_published_port() -
 containers: {a: {node: m-1, networks: [small]}, b: {node: m-2, ports: ['81:80']}}
 """
     model = build(managers(2) + text)
-    reach = determine_how_target_is_reached(model, "a", Target.parse("m-2:81"))
+    reach = determine_how_target_is_reached(model, "a", parse_target(model.scenario, "m-2:81"))
 
     assert build_request_packet_path(model, reach, "a", "b", None).mss_bytes == 1300 - 52
 
@@ -165,6 +165,9 @@ containers: {{a: {{node: m-1, {keys}}}, b: {{node: m-2, {keys}}}}}
 """
     model = build(managers(2) + text)
 
-    found = (determine_how_target_is_reached(model, "outside", Target.parse(x)) for x in "ab")
+    found = (
+        determine_how_target_is_reached(model, "outside", parse_target(model.scenario, x))
+        for x in "ab"
+    )
 
     assert sum((each.candidates for each in found), ()) == candidates

@@ -11,6 +11,7 @@ from netsim.network.path.reachability import UnreachableError, determine_how_tar
 from netsim.network.path.routes import build_reply_packet_path, build_request_packet_path
 from netsim.scenario import ScenarioError
 from netsim.scenario.schema.targets import Target
+from netsim.scenario.target_names import parse_target
 from tests.helpers import load_scenario_text, simulate_with_log
 from tests.network.limits.edges import build, managers
 
@@ -60,7 +61,7 @@ def test_node_port_reaches_its_publisher_through_that_node(
     src: str, target: str, backend: str, stages_by_node: dict[str, str], tmp_path: Path
 ) -> None:
     model = build_model(load_scenario_text(SCENARIO, tmp_path))
-    reachability = determine_how_target_is_reached(model, src, Target.parse(target))
+    reachability = determine_how_target_is_reached(model, src, parse_target(model.scenario, target))
     assert reachability.candidates == (backend,)
     via = reachability.entry_nodes[0] if reachability.entry_nodes else None
     actual: dict[str, list[str]] = {}

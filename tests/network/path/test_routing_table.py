@@ -15,7 +15,7 @@ from netsim.network.path.obstacles import Obstacle, Rule
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.report.messages import render
 from netsim.scenario.replace import replace_values
-from netsim.scenario.schema.targets import Target
+from netsim.scenario.target_names import parse_target
 
 SCENARIO = """
 netsim: 1
@@ -74,7 +74,12 @@ def test_repair_opens_the_path(
 def test_similar_paths_are_open(engine: str, source: str, target: str) -> None:
     model = build_model(loads(SCENARIO % (engine, "true")))
 
-    assert determine_how_target_is_reached(model, source, Target.parse(target)).obstacle is None
+    assert (
+        determine_how_target_is_reached(
+            model, source, parse_target(model.scenario, target)
+        ).obstacle
+        is None
+    )
 
 
 @pytest.mark.parametrize(("has_proxy", "is_relayed"), [("true", True), ("false", False)])

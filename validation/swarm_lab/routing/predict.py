@@ -14,7 +14,7 @@ from netsim.network.model.entities import Model
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.results.records.run_record import REQUEST_OUTCOMES
 from netsim.scenario import ScenarioError
-from netsim.scenario.schema.targets import Target
+from netsim.scenario.target_names import parse_target
 from netsim.simulation.run import simulate
 from validation.swarm_lab.routing.generate import Data
 
@@ -69,7 +69,7 @@ def predict_pair(model: Model, source: str, target: str) -> str:
     """Return "on NETWORK" for the network on which a connection arrives, or "fails"."""
     sender = model.services[source][0].name if source in model.services else source
     try:
-        reach = determine_how_target_is_reached(model, sender, Target.parse(target))
+        reach = determine_how_target_is_reached(model, sender, parse_target(model.scenario, target))
     except UnreachableError:
         return "fails"
     if reach.failure:

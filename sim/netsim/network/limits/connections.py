@@ -503,23 +503,21 @@ def check_multiplexed_connection_spread(model: Model) -> Iterator[Limit]:
     reaches one task, so tasks stay idle if there are more tasks than connections.
     """
     scenario = model.scenario
-    for flow in list_flows(model):
-        path = flow.key_path
-        caller = flow.client
+    for edge, member in ((x, member) for x in model.graph.edges for member in x.serving):
+        path = edge.path
+        caller = edge.spec
         policy = caller.connection
-        source = flow.source
+        source = edge.source
         if (
             policy.streams == 1
             or source not in scenario.endpoints
             or getattr(caller, "discovery", None) is not None
         ):
             continue
-        service = flow.member.name
+        service = member.name
         if service not in scenario.services or policy.max_age or policy.max_requests_per_connection:
             continue
-        sees_tasks = (
-            flow.member.target.is_tasks or scenario.services[service].endpoint_mode == "dnsrr"
-        )
+        sees_tasks = member.target.is_tasks or scenario.services[service].endpoint_mode == "dnsrr"
         tasks = len(model.services[service])
         senders = len(model.tasks_of(source))
         is_total = path[0] == "load" and caller.client is None
