@@ -74,7 +74,7 @@ class SwarmCluster(SwarmComponent):
         self.members = Memberlist(context, self.traffic.sent_bits)
         self.views = PerNodeLoadBalancerBackends(context, self.members)
         self.networkdb = NetworkDB(context, self.members, self.views, self.traffic)
-        self.membership = MembershipLoop(context, self.networkdb, self.on_member_dead)
+        self.membership = MembershipLoop(context, self.networkdb, self.on_member_dead, self.on_deaths)
         self.joins = ClusterJoins(context, self.membership, self.raft.peers.keys())
         self.failovers = FailoverTimeline(context, self.members, self.views)
 
@@ -272,6 +272,9 @@ class SwarmCluster(SwarmComponent):
         """
         self.views.remove_backends_of_dead_node(observers, member)
         self.networkdb.attachments.forget_member_attachments_and_entries(observers, member)
+
+    def on_deaths(self, observers: Int64Array) -> None:
+        """Note the nodes that have declared any node dead in a step of gossip."""
         self.failovers.on_member_dead(observers)
 
     def on_topology_change(self) -> None:

@@ -23,7 +23,7 @@ class MembershipLoop(SwarmComponent):
     """Runs the memberlist gossip protocol step by step, and passes its results to NetworkDB.
 
     When nodes declare another node dead, the `on_member_dead` callback receives the declaring nodes
-    and the dead node.
+    and the dead node. After each step, `on_deaths` receives all declaring nodes at once.
     """
 
     def __init__(
@@ -31,11 +31,13 @@ class MembershipLoop(SwarmComponent):
         context: SwarmContext,
         networkdb: NetworkDB,
         on_member_dead: Callable[[Int64Array, int], None],
+        on_deaths: Callable[[Int64Array], None],
     ) -> None:
         super().__init__(context)
         self.networkdb = networkdb
         self.members = networkdb.members
         self.on_member_dead = on_member_dead
+        self.on_deaths = on_deaths
         self.is_running = False
         self._sleep_count = 0
         self._asleep_since_ps = self.env.now_ps
@@ -87,11 +89,18 @@ class MembershipLoop(SwarmComponent):
         flags = self.members.run_step(due_nodes)
         self.networkdb.traffic.on_packets_sent()
         if flags & STEP_HAS_STATE_CHANGES:
-            for member, declared_dead_by, revived_by in self.members.pop_member_liveness_changes():
-                if len(declared_dead_by):
-                    self.on_member_dead(declared_dead_by, member)
-                for observer in revived_by.tolist():
-                    self.networkdb.on_member_alive(observer, member)
+            self._report_liveness_changes()
         if flags & STEP_HAS_SYNC_REQUESTS:
             for node, peer in self.members.pop_bulk_sync_requests():
                 self.networkdb.run_bulk_sync(node, peer)
+
+    def _report_liveness_changes(self) -> None:
+        observers = []
+        for member, declared_dead_by, revived_by in self.members.pop_member_liveness_changes():
+            if len(declared_dead_by):
+                observers.append(declared_dead_by)
+                self.on_member_dead(declared_dead_by, member)
+            for observer in revived_by.tolist():
+                self.networkdb.on_member_alive(observer, member)
+        if observers:
+            self.on_deaths(np.unique(np.concatenate(observers)))

@@ -162,6 +162,9 @@ class KvCluster(SwarmCluster):
         containers.
         """
 
+    def on_deaths(self, observers: Int64Array) -> None:
+        """Record no milestone, because the hosts have removed nothing."""
+
     def can_force_disconnect(self) -> bool:
         """Return whether any host can reach the key-value store to force a network disconnect.
 
