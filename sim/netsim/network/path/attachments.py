@@ -27,20 +27,23 @@ def _networks_of(model: Model, name: str) -> set[str]:
     if name in model.tasks:
         return set(model.tasks[name].networks)
     if name in model.services:
-        return networks_of_services(model)[name]
+        return networks_of_service(model, name)
     return {network for task in model.tasks_of(name)[:1] for network in task.networks}
 
 
 @cached_per_model
-def networks_of_services(model: Model) -> dict[str, set[str]]:
-    """Return the networks that any task of each service is attached to."""
-    return {
-        name: {
-            *spec.networks,
-            *(network for task in model.tasks_of(name) for network in task.networks),
-        }
-        for name, spec in model.scenario.services.items()
-    }
+def _service_networks_cache(model: Model) -> dict[str, set[str]]:
+    return {}
+
+
+def networks_of_service(model: Model, name: str) -> set[str]:
+    """Return the networks that any task of a service is attached to. Callers share the set."""
+    known = _service_networks_cache(model)
+    if name not in known:
+        known[name] = set(model.scenario.services[name].networks)
+        for task in model.tasks_of(name):
+            known[name].update(task.networks)
+    return known[name]
 
 
 def is_on_host_network(model: Model, source: Task, name: str) -> bool:

@@ -29,7 +29,7 @@ from netsim.network.path.attachments import (
     find_published_port,
     is_on_host_network,
     is_vlan_routed,
-    networks_of_services,
+    networks_of_service,
     shared_networks,
     tasks_named,
 )
@@ -554,8 +554,8 @@ def _resolve_on_network(
     near = explain_isolation(model, deployed_network, same_node=True)
     far = explain_isolation(model, deployed_network, same_node=False)
     # The source's node rarely matters, so thousands of tasks can share one cached result.
-    known = _reachability_cache(model)
-    key = (name, network, use_vip, source.node.name if near != far else "")
+    known = _reachability_cache(model).setdefault(name, {})
+    key = (network, use_vip, source.node.name if near != far else "")
     if key in known:
         return known[key]
     tasks = tasks_named(model, name)
@@ -573,18 +573,16 @@ def _resolve_on_network(
 
 
 @cached_per_model
-def _reachability_cache(model: Model) -> dict[tuple[str, str, bool, str], Reachability]:
-    """Return the model's cache of how containers reach their targets over shared networks."""
+def _reachability_cache(model: Model) -> dict[str, dict[tuple[str, bool, str], Reachability]]:
+    """Return the model's cache of how containers reach each target over shared networks."""
     return {}
 
 
 def update_cached_reachability(model: Model, task: Task) -> None:
     """Update a model's caches after a task has been added to it or has joined a network."""
-    known = _reachability_cache(model)
-    for key in [key for key in known if key[0] == task.endpoint]:
-        del known[key]
+    _reachability_cache(model).pop(task.endpoint, None)
     if task.service is not None:
-        networks_of_services(model)[task.service].update(task.networks)
+        networks_of_service(model, task.service).update(task.networks)
 
 
 def _resolve_vip_or_task_addresses(

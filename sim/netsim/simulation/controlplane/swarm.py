@@ -74,7 +74,9 @@ class SwarmCluster(SwarmComponent):
         self.members = Memberlist(context, self.traffic.sent_bits)
         self.views = PerNodeLoadBalancerBackends(context, self.members)
         self.networkdb = NetworkDB(context, self.members, self.views, self.traffic)
-        self.membership = MembershipLoop(context, self.networkdb, self.on_member_dead, self.on_deaths)
+        self.membership = MembershipLoop(
+            context, self.networkdb, self.on_member_dead, self.on_deaths
+        )
         self.joins = ClusterJoins(context, self.membership, self.raft.peers.keys())
         self.failovers = FailoverTimeline(context, self.members, self.views)
 

@@ -6,6 +6,7 @@ from array import array
 from bisect import bisect_right
 from collections import defaultdict
 from dataclasses import dataclass, field
+from itertools import islice
 
 import numpy as np
 
@@ -83,6 +84,7 @@ class TaskHistory:
         self._hung_until_ps: dict[str, int] = {}
         self._down_nodes: set[str] = set()
         self._needed_by_workload: dict[str, list[str]] = {}
+        self._serving_examples: dict[str, TaskLife] = {}  # By service.
         # Valid until the next change.
         self._serving_counts: dict[tuple[str, int], int] = {}
         self._last_lost: dict[str, str] = {}
@@ -177,7 +179,7 @@ class TaskHistory:
 
     def find_periods(self, times_ps: Int64Array) -> Int64Array:
         """Return a number for each time that is equal for times with the same state."""
-        periods = np.searchsorted(np.array(self.change_times_ps, np.int64), times_ps, "right")
+        periods = np.frombuffer(self.change_times_ps, np.int64).searchsorted(times_ps, "right")
         for until_ps in self._hung_until_ps.values():
             periods += times_ps >= until_ps
         return periods
@@ -191,10 +193,25 @@ class TaskHistory:
         """Return all tasks that a service or container has had."""
         servers = self._topology.servers
         if self._indexed_count < len(servers):
-            for server in list(servers.values())[self._indexed_count :]:
+            newest_first = islice(reversed(servers.values()), len(servers) - self._indexed_count)
+            for server in reversed(list(newest_first)):
                 self._tasks_by_endpoint[server.task.endpoint].append(server.name)
             self._indexed_count = len(servers)
         return self._tasks_by_endpoint[endpoint]
+
+    def has_serving(self, endpoint: str, time_ps: int) -> bool:
+        """Return whether any task of a service could serve at that time."""
+        # The task that was found last time usually still serves, which saves the search.
+        known = self._serving_examples.get(endpoint)
+        if known is not None and known.serves_at(time_ps):
+            return True
+        if not self.count_serving(endpoint, time_ps):
+            return False
+        for task in self.list_tasks(endpoint):
+            if self.lives[task].serves_at(time_ps):
+                self._serving_examples[endpoint] = self.lives[task]
+                break
+        return True
 
     def count_serving(self, endpoint: str, time_ps: int) -> int:
         """Return how many tasks of a service could serve at that time."""
@@ -221,7 +238,7 @@ class TaskHistory:
             needed = list_indispensable_endpoints(scenario, workload)
             self._needed_by_workload[workload] = needed
         for service in self._needed_by_workload[workload]:
-            if not self.count_serving(service, time_ps) and self.find_last_lost(service):
+            if not self.has_serving(service, time_ps) and self.find_last_lost(service):
                 return service
         return ""
 
@@ -230,13 +247,13 @@ class TaskHistory:
 
         It could not if the service had already lost all of those when the starting ones appeared.
         """
-        if self.count_serving(endpoint, time_ps):
+        if self.has_serving(endpoint, time_ps):
             return True
         for task in self.list_tasks(endpoint):
             life = self.lives[task]
             is_starting = life.listed_ps <= time_ps < min(life.listening_ps, life.stopped_ps)
             is_new = not life.earlier_periods_ps
-            if is_starting and is_new and self.count_serving(endpoint, life.listed_ps):
+            if is_starting and is_new and self.has_serving(endpoint, life.listed_ps):
                 return True
         return False
 

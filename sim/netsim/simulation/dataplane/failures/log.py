@@ -35,6 +35,8 @@ _HASH_FACTORS = np.array([hash_name(name) | 1 for name in RecordedReason._fields
 _START, _FINISH, _OUTCOME, _HOP_COUNT = (
     FailureRow.PLACES[name] for name in ("start_ps", "finish_ps", "outcome", "hop_count")
 )
+#: A swarm that recovers changes after every few failures, and NumPy is slow on so few rows.
+MIN_ROWS_PER_TALLY = 1024
 #: These name a node, but are between nodes.
 _CAUSES_BETWEEN_NODES = (CauseCode.PARTITION, CauseCode.BLOCKED)
 
@@ -61,18 +63,34 @@ class FailureLog:
         self._change_count = 0
         # By the number of a failure and the second whose state explains it.
         self._tallies: dict[tuple[int, int], _Tally] = {}
+        # Rows that have been named but not tallied, with their numbers and explaining times.
+        self._named: list[tuple[Int64Array, Int64Array, Int64Array]] = []
+        self._named_count = 0
 
     def add(self, run: RunState, rows: Int64Array) -> None:
         """Count `FailureRow`s, all of which must have ended since the history last changed."""
         rows = rows[(rows[:, _START] >= 0) & (rows[:, _START] < self._stats.duration_ps)]
         start_ps = rows[:, _START]
         finish_ps = rows[:, _FINISH]
+        is_long = finish_ps - start_ps >= STALLED_REQUEST_AGE_PS
+        # A request that hangs is explained by the state during most of its wait.
+        explained_ps = np.where(is_long, (start_ps + finish_ps) // 2, start_ps)
+        self._named.append((rows, self._identify(run, rows, explained_ps), explained_ps))
+        self._named_count += len(rows)
+        if self._named_count >= MIN_ROWS_PER_TALLY:
+            self._tally_named_rows()
+
+    def _tally_named_rows(self) -> None:
+        if not self._named:
+            return
+        rows, numbers, explained_ps = map(np.concatenate, zip(*self._named, strict=True))
+        self._named, self._named_count = [], 0
+        tallies, indexes = self._add_to_tallies(rows, numbers, explained_ps)
+        start_ps = rows[:, _START]
+        finish_ps = rows[:, _FINISH]
         outcome = rows[:, _OUTCOME]
         is_long = finish_ps - start_ps >= STALLED_REQUEST_AGE_PS
         is_open = outcome == IN_FLIGHT_SENTINEL
-        # A request that hangs is explained by the state during most of its wait.
-        explained_ps = np.where(is_long, (start_ps + finish_ps) // 2, start_ps)
-        tallies, indexes = self._add_to_tallies(run, rows, explained_ps)
         is_stall = is_long & ~is_open
         deadlines_ps = self._stats.deadlines_ps[rows[:, FailureRow.PLACES["workload_id"]]]
         is_failed = outcome > 0  # Completed requests have 0, and open ones a negative number.
@@ -90,10 +108,9 @@ class FailureLog:
                 tallies[index].counts.setdefault(bucket, [0, 0, 0, 0])[column] += sign * count
 
     def _add_to_tallies(
-        self, run: RunState, rows: Int64Array, times_ps: Int64Array
+        self, rows: Int64Array, numbers: Int64Array, times_ps: Int64Array
     ) -> tuple[list[_Tally], Int64Array]:
         """Add rows to the totals. Return the tallies concerned, and each row's index in them."""
-        numbers = self._identify(run, rows, times_ps)
         keys, firsts, indexes, counts = np.unique(
             numbers << 32 | times_ps // PS_PER_S,
             return_index=True,
@@ -144,6 +161,7 @@ class FailureLog:
         `refine` adds what only the control plane knows. `find_events` receives a root cause and
         a second, and returns `FailedRequests.events`.
         """
+        self._tally_named_rows()
         if not self._tallies:
             return []
         names = list(self._numbers)

@@ -83,9 +83,7 @@ def _is_task_missing(failure: Failure) -> bool:
         is_gone = min(failure.life.stopped_ps, failure.life.removed_ps) < NEVER
         return is_gone or (reason == Reason.RESET and bool(call.client.spec.to.replica_set))
     if reason in (Reason.DNS, Reason.DISCONNECTED):  # A name is withdrawn with its last task.
-        return bool(failure.task) and not failure.history.count_serving(
-            call.callee, failure.time_ps
-        )
+        return bool(failure.task) and not failure.history.has_serving(call.callee, failure.time_ps)
     if reason == Reason.PORT_CLOSED and call.server and failure.life.stopped_ps == NEVER:
         is_new = failure.life.listening_ps > -NEVER
         return is_new or bool(call.client.spec.to.replica_set)
@@ -112,7 +110,7 @@ def _explain_missing_task(failure: Failure) -> NamedFailure:
     is_unlisted = failure.row.reason == Reason.NO_BACKEND
     # Swarm takes a task out of the load balancers a moment before it stops the task.
     is_leaving = is_unlisted and life.removed_ps < NEVER and life.serves_at(failure.time_ps)
-    if not was_cut_off and not is_leaving and not history.count_serving(service, failure.time_ps):
+    if not was_cut_off and not is_leaving and not history.has_serving(service, failure.time_ps):
         return explain_outage(failure, service, failure.task)
     if closed := _explain_closed_entry(failure):
         return closed

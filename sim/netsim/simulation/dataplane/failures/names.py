@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import cached_property
-from itertools import groupby
+from itertools import groupby, islice
 from typing import NamedTuple
 
 from netsim.core.jit.records import NULL_ROW_INDEX
@@ -64,8 +64,10 @@ class RowNames:
 
     def get_task_name(self, server_id: int) -> str:
         """Return the name of a task, or "" for an external host or an unused address."""
-        if len(self._tasks) < len(self._builder.server_ids):
-            self._tasks = {row: name for name, row in self._builder.server_ids.items()}
+        ids = self._builder.server_ids
+        if len(self._tasks) < len(ids):
+            new = islice(reversed(ids.items()), len(ids) - len(self._tasks))
+            self._tasks.update({row: name for name, row in new})
         return self._tasks.get(server_id, "")
 
     def get_server(self, server_id: int) -> SimulatedServer:
