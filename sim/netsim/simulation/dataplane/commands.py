@@ -193,12 +193,16 @@ class DataPlaneCommand:
 
 
 class PendingCommands:
-    """The commands for later times, in a heap. Commands for the same time keep their order."""
+    """The commands for later times, in a heap by time.
+
+    Commands for the same time apply in the order of the simulation times at which they were issued.
+    That is not the order of the calls if the control plane runs ahead of the data plane's timers.
+    """
 
     def __init__(self) -> None:
-        self.heap: list[tuple[int, int, DataPlaneCommand]] = []
+        self.heap: list[tuple[int, int, int, DataPlaneCommand]] = []
         self._numbers = count()
 
-    def add(self, command: DataPlaneCommand) -> None:
+    def add(self, command: DataPlaneCommand, issued_at_ps: int) -> None:
         """Keep a command until its time, `at_ps`."""
-        heappush(self.heap, (command.at_ps, next(self._numbers), command))
+        heappush(self.heap, (command.at_ps, issued_at_ps, next(self._numbers), command))

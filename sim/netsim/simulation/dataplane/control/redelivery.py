@@ -183,9 +183,10 @@ class Redelivery:
 
         Each call asks again for the times of all dead consumers, so a time gets only one timer.
         """
-        if self._memory.run.now_ps < at_ps < NEVER and at_ps not in self._timer_times_ps:
+        now_ps = self._memory.run.now_ps
+        if now_ps < at_ps < NEVER and at_ps not in self._timer_times_ps:
             self._timer_times_ps.add(at_ps)
-            self._commands.add(DataPlaneCommand(CommandKind.REDELIVERY_TIMER, "", at_ps))
+            self._commands.add(DataPlaneCommand(CommandKind.REDELIVERY_TIMER, "", at_ps), now_ps)
 
     def _draw_uniform(self, task: str, purpose: str) -> float:
         """Return a number between 0 and 1 that depends only on the run, the task and `purpose`."""
