@@ -24,7 +24,11 @@ from netsim.results.records.run_record import RunRecord
 from netsim.simulation.controlplane.simulate import build_control_plane
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.coupling.connect import connect_data_plane
-from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.commands import (
+    CommandKind,
+    DataPlaneCommand,
+    build_backend_command,
+)
 from netsim.simulation.environment import PicosecondEnvironment
 from netsim.simulation.run import simulate
 
@@ -143,7 +147,15 @@ def disable_gossip(cluster: SwarmCluster) -> SwarmCluster:
 def record_commands(cluster: SwarmCluster, until_s: float = 0) -> list[DataPlaneCommand]:
     """Run a new cluster until a time, and return the growing list of its data plane commands."""
     commands: list[DataPlaneCommand] = []
-    connect_data_plane(cluster, commands.append)
+
+    def record(command: DataPlaneCommand) -> None:
+        if command.backends is None:
+            commands.append(command)
+            return
+        for kind, task, nodes in command.backends:
+            commands.append(build_backend_command(kind, task, command.at_ps, nodes))
+
+    connect_data_plane(cluster, record)
     cluster.env.run_until_ps(round(until_s * PS_PER_S))
     return commands
 

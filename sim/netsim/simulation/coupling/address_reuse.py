@@ -29,7 +29,13 @@ from netsim.simulation.controlplane.gossip.views import NO_NODE
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.controlplane.network.reachability import Bools
 from netsim.simulation.controlplane.shared.context import SwarmComponent
-from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, ReusedIpAddressOwner
+from netsim.simulation.dataplane.commands import (
+    BackendChanges,
+    CommandKind,
+    DataPlaneCommand,
+    ReusedIpAddressOwner,
+    build_backend_command,
+)
 
 #: The holder ID of an address at which nothing answers. Task IDs start at 1.
 NO_TASK_ID = 0
@@ -68,6 +74,7 @@ class ReusedAddressTracker(SwarmComponent):
         self.views = views
         self._addresses: dict[str, dict[str, str]] = {}  # Of runtime tasks, by name and network.
         self._leases: dict[tuple[str, str], list[AddressLease]] = {}  # Oldest first.
+        self._leased_tasks: set[StoredTask] = set()  # All that have ever had a lease.
         self._cached_services: set[str | None] = set()  # Those that clients keep in a DNS cache.
         self._record_dns_cached_services(self.scenario.load.values())
         for spec in self.scenario.endpoints.values():
@@ -107,6 +114,7 @@ class ReusedAddressTracker(SwarmComponent):
                 self.channel.call_when_listening(task, partial(self._start, key, lease))
 
     def _create_lease(self, task: StoredTask) -> AddressLease:
+        self._leased_tasks.add(task)
         count = len(self.model.nodes)
         return AddressLease(task, np.full(count, task.id), np.zeros(count, np.bool_))
 
@@ -151,12 +159,36 @@ class ReusedAddressTracker(SwarmComponent):
                         old, network, old.answering_task_id_by_node == lease.task.id, None
                     )
 
-    def _on_backend_change(self, kind: CommandKind, task: StoredTask, nodes: Int64Array) -> None:
+    def _on_backend_change(self, changes: BackendChanges[StoredTask]) -> None:
+        """Pass the changes on together, apart from those of tasks with a reused address."""
+        names = self.channel.task_names
+        first = 0
+        for index, task in enumerate(changes.tasks):
+            if task in self._leased_tasks and self._find_leases(names[task]):
+                self._send_backend_changes(changes, first, index)
+                self._change_leased_backend(changes.kinds[index], task, changes.get_nodes(index))
+                first = index + 1
+        self._send_backend_changes(changes, first, len(changes.tasks))
+
+    def _send_backend_changes(
+        self, changes: BackendChanges[StoredTask], first: int, end: int
+    ) -> None:
+        if first == end:
+            return
+        names = [self.channel.task_names[task] for task in changes.tasks[first:end]]
+        bounds = changes.bounds[first : end + 1]
+        part = BackendChanges(changes.kinds[first:end], names, changes.nodes, bounds)
+        kind = CommandKind.BACKEND_CHANGES
+        self.channel.send(DataPlaneCommand(kind, "", self.env.now_ps, backends=part))
+
+    def _change_leased_backend(
+        self, kind: CommandKind, task: StoredTask, nodes: Int64Array
+    ) -> None:
         name = self.channel.task_names[task]
-        leases = self._find_leases(name) if self._leases else {}
+        leases = self._find_leases(name)
         is_addition = kind == CommandKind.BACKEND_ADD
         addresses = self._get_addresses(name)
-        for network in addresses if leases and is_addition else [""]:
+        for network in addresses if is_addition else [""]:
             if network not in leases:
                 self._send_backend_change(kind, task, nodes, network)
         for network, lease in leases.items():
@@ -167,10 +199,7 @@ class ReusedAddressTracker(SwarmComponent):
         self, kind: CommandKind, task: StoredTask, nodes: Int64Array, network: str
     ) -> None:
         name = self.channel.task_names[task]
-        weight = int(kind == CommandKind.BACKEND_ADD)
-        self.channel.send(
-            DataPlaneCommand(kind, name, self.env.now_ps, weight, nodes, network=network)
-        )
+        self.channel.send(build_backend_command(kind, name, self.env.now_ps, nodes, network))
 
     def _update_address(self, key: tuple[str, str]) -> None:
         """Tell the data plane where each node now sends traffic for a reused IP address.

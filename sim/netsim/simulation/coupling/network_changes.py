@@ -8,7 +8,6 @@ from functools import partial
 
 import numpy as np
 
-from netsim.core.arrays import Int64Array
 from netsim.network.build import TaskAddedDuringRun, add_container_network
 from netsim.network.model.entities import DEFAULT_BRIDGE_NAME, OUTSIDE_ENDPOINT, Model
 from netsim.network.path.attachments import HOST_NETWORK_NAME, shared_networks
@@ -28,7 +27,7 @@ from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalan
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.controlplane.network.reachability import Bools
 from netsim.simulation.controlplane.shared.context import SwarmComponent
-from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.commands import BackendChanges, CommandKind, DataPlaneCommand
 from netsim.simulation.environment import AFTER_OTHER_EVENTS
 
 
@@ -250,8 +249,11 @@ class ClientNetworkSelector(SwarmComponent):
             self._has_record[container, network] = np.full(len(self.model.nodes), is_initial)
         return self._has_record[container, network]
 
-    def _on_backend_change(self, _kind: CommandKind, task: StoredTask, _nodes: Int64Array) -> None:
-        self._schedule_dns_resolution(task.service, self.channel.task_names[task])
+    def _on_backend_change(self, changes: BackendChanges[StoredTask]) -> None:
+        if not self._choices:
+            return
+        for task in changes.tasks:
+            self._schedule_dns_resolution(task.service, self.channel.task_names[task])
 
     def _schedule_dns_resolution(self, *names: str) -> None:
         """Note that the DNS records or networks of the named containers or services have changed.

@@ -17,7 +17,12 @@ from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalan
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.controlplane.network.reachability import Bools
 from netsim.simulation.controlplane.shared.context import SwarmComponent
-from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, PeerEndpoint
+from netsim.simulation.dataplane.commands import (
+    BackendChanges,
+    CommandKind,
+    DataPlaneCommand,
+    PeerEndpoint,
+)
 from netsim.simulation.environment import AFTER_OTHER_EVENTS
 
 
@@ -75,11 +80,16 @@ class PeerEntryTracker(SwarmComponent):
             nodes = np.flatnonzero(self._lacking_by_owner[task.node])
             self._send(CommandKind.FDB_ENTRY_REMOVE, added.name, PeerEndpoint.NEW_CONTAINER, nodes)
 
-    def _on_backend_change(self, kind: CommandKind, task: StoredTask, nodes: Int64Array) -> None:
+    def _on_backend_change(self, changes: BackendChanges[StoredTask]) -> None:
         """Add the entries for a task on nodes that accept news before they have the older ones."""
-        if kind != CommandKind.BACKEND_ADD or task.node not in self._lacking_by_owner:
-            return
-        is_added = self._lacking_by_owner[task.node] & self.views.find_nodes_with_backend(task)
+        for index, task in enumerate(changes.tasks):
+            if task.node not in self._lacking_by_owner:
+                continue
+            if changes.kinds[index] == CommandKind.BACKEND_ADD:
+                self._add_entries(task, self._lacking_by_owner[task.node], changes.get_nodes(index))
+
+    def _add_entries(self, task: StoredTask, is_lacking: Bools, nodes: Int64Array) -> None:
+        is_added = is_lacking & self.views.find_nodes_with_backend(task)
         name = self.channel.task_names[task]
         self._send(CommandKind.FDB_ENTRY_ADD, name, PeerEndpoint.CONTAINER, nodes[is_added[nodes]])
 

@@ -7,14 +7,18 @@ one command for each group of nodes that learn of it at the same time.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 from enum import IntEnum, IntFlag
 from heapq import heappush
 from itertools import count
+from typing import Generic, TypeVar
 
 from netsim.core.arrays import Int64Array
 from netsim.network.build import TaskAddedDuringRun
 from netsim.network.traffic import DropRule
+
+_TaskT = TypeVar("_TaskT")
 
 
 class CommandKind(IntEnum):
@@ -28,6 +32,7 @@ class CommandKind(IntEnum):
     BACKEND_ADD = 1  # `value` is the IPVS weight.
     BACKEND_WEIGHT = 2  # With a weight of 0, only existing connections reach the task.
     BACKEND_REMOVE = 3  # Existing connections are reset at their next request (expire_nodest_conn).
+    BACKEND_CHANGES = 46  # `backends` has many of these three, and there is no subject.
     DNS_RECORD_ADD = 4  # The DNS record.
     DNS_RECORD_REMOVE = 5
     # The neighbor and FDB entries that map an overlay address to its node. `value` is a
@@ -171,6 +176,33 @@ class Degradation:
     refuses: bool = False
 
 
+@dataclass(frozen=True, slots=True)
+class BackendChanges(Generic[_TaskT]):
+    """The changes of backends that reach nodes at one instant, in the order in which they apply.
+
+    A step of gossip has hundreds of them in a large swarm, so they travel together.
+
+    Attributes:
+        kinds: For each change, `BACKEND_ADD`, `BACKEND_WEIGHT` (to 0) or `BACKEND_REMOVE`.
+        tasks: The task of each change.
+        nodes: The indexes of the nodes of all changes.
+        bounds: Change `i` reaches `nodes[bounds[i] : bounds[i + 1]]`.
+    """
+
+    kinds: list[CommandKind]
+    tasks: list[_TaskT]
+    nodes: Int64Array
+    bounds: list[int]
+
+    def get_nodes(self, index: int) -> Int64Array:
+        """Return the nodes that one of the changes reaches."""
+        return self.nodes[self.bounds[index] : self.bounds[index + 1]]
+
+    def __iter__(self) -> Iterator[tuple[CommandKind, _TaskT, Int64Array]]:
+        for index, task in enumerate(self.tasks):
+            yield self.kinds[index], task, self.get_nodes(index)
+
+
 @dataclass(slots=True)  # Gossip creates very many, and a frozen one takes four times as long.
 class DataPlaneCommand:
     """A change that Swarm or a fault makes to the simulated network at the time `at_ps`.
@@ -190,6 +222,15 @@ class DataPlaneCommand:
     task: TaskAddedDuringRun | None = None
     drop_rules: tuple[DropRule, ...] = ()
     degradation: Degradation | None = None
+    backends: BackendChanges[str] | None = None
+
+
+def build_backend_command(
+    kind: CommandKind, task: str, at_ps: int, nodes: Int64Array, network: str = ""
+) -> DataPlaneCommand:
+    """Return the command for one of the changes in `BackendChanges`."""
+    weight = int(kind == CommandKind.BACKEND_ADD)
+    return DataPlaneCommand(kind, task, at_ps, weight, nodes, network=network)
 
 
 class PendingCommands:

@@ -64,7 +64,7 @@ ALWAYS_PRECOMPILED_FUNCTIONS = (
 USUALLY_PRECOMPILED_FUNCTIONS = (
     batches.find_balancer_lacking_backend_slot,
     batches.change_destinations,
-    batches.try_change_on_nodes,
+    batches.change_on_nodes,
     batches.rehash_slots,
     batches.advance_scheduler,
     past_connections.replay_connections,
@@ -119,6 +119,7 @@ JIT_TYPE_BY_PARAMETER_NAME: dict[str, jit_types.JitType] = {
             "conn_ids",
             "attempt_ids",
             "session_ids",
+            "addresses",
         ),
         jit_types.get_array_type("i64", 1),
     ),

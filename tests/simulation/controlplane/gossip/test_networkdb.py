@@ -32,8 +32,9 @@ def build(*lines: str, engine: str = "29.7", **options) -> ExactSwarm:
     lab = ExactSwarm(NETWORK, swarm, web("replicas: 2, networks: [a]"), *lines, **options)
     lab.changes = []
 
-    def record(kind, task, nodes) -> None:
-        lab.changes += [(kind, task.slot, node, lab.env.now) for node in nodes.tolist()]
+    def record(changes) -> None:
+        for kind, task, nodes in changes:
+            lab.changes += [(kind, task.slot, node, lab.env.now) for node in nodes.tolist()]
 
     lab.swarm.views.on_backend_change.append(record)
     return lab

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from netsim.core.arrays import Int64Array
 from netsim.core.jit.compiled import entry_point, hot
-from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.core.jit.records import NULL_ROW_INDEX, view_ints_at
 from netsim.core.time_units import NEVER_PS
 from netsim.network.linux.conntrack import boot, destinations, layout, steps
 from netsim.network.linux.conntrack.keys import (
@@ -14,6 +14,9 @@ from netsim.network.linux.conntrack.templates import drop_all_persistence_templa
 from netsim.network.linux.ipvs import service
 from netsim.network.linux.ipvs.dispatch import notify_scheduler, run_scheduler
 from netsim.network.linux.ipvs.layout import EVENT_SERVICE_STARTED, virtual_service_at
+
+#: The numbers that describe one change for `change_on_nodes`.
+STEP_CELLS = 5
 
 
 @entry_point
@@ -87,23 +90,30 @@ def _lacks_backend_slot(tables: layout.ConntrackState, balancer_id: int, number:
 
 @entry_point
 @hot
-def try_change_on_nodes(
-    table: Int64Array, balancers: Int64Array, nodes: Int64Array, number: int, kind: int, weight: int
-) -> bool:
-    """Change a backend on some nodes, or return False if that needs more memory first.
+def change_on_nodes(
+    table: Int64Array, addresses: Int64Array, changes: Int64Array, nodes: Int64Array, first: int
+) -> int:
+    """Apply the changes of `FlowTable.change_backends_on_nodes`, from the index `first` on.
 
-    `balancers` has each node's balancer, or 0 if it has none.
+    `addresses` has the memory address of each change's array of balancers. Return the index of the
+    first change that needs more memory, or else the number of changes.
     """
     tables = layout.conntrack_state_at(table)
-    if tables.free_record_count < destinations.RECORDS_RESERVED_PER_BACKEND_CHANGE * len(nodes):
-        return False
-    for i in range(len(nodes)):
-        if balancers[nodes[i]] and _lacks_backend_slot(tables, balancers[nodes[i]], number):
-            return False
-    for i in range(len(nodes)):
-        if balancers[nodes[i]]:
-            destinations.change_destination(tables, balancers[nodes[i]], number, kind, weight)
-    return True
+    for index in range(first, len(addresses)):
+        balancers = view_ints_at(addresses[index], 0)
+        offset = STEP_CELLS * index
+        number, kind, weight = changes[offset], changes[offset + 1], changes[offset + 2]
+        start, end = changes[offset + 3], changes[offset + 4]
+        needed = destinations.RECORDS_RESERVED_PER_BACKEND_CHANGE * (end - start)
+        if tables.free_record_count < needed:
+            return index
+        for i in range(start, end):
+            if balancers[nodes[i]] and _lacks_backend_slot(tables, balancers[nodes[i]], number):
+                return index
+        for i in range(start, end):
+            if balancers[nodes[i]]:
+                destinations.change_destination(tables, balancers[nodes[i]], number, kind, weight)
+    return len(addresses)
 
 
 @entry_point

@@ -8,7 +8,7 @@ from typing import NamedTuple
 import numpy as np
 
 from netsim.core.arrays import Int64Array, allocate_aligned_zeros
-from netsim.core.jit.records import NULL_ROW_INDEX, init_row
+from netsim.core.jit.records import NULL_ROW_INDEX, get_address, init_row
 from netsim.core.time_units import NEVER_PS, PS_PER_S
 from netsim.network.linux.conntrack import destinations, layout
 from netsim.network.linux.conntrack.address_lists import (
@@ -18,14 +18,15 @@ from netsim.network.linux.conntrack.address_lists import (
     pack_entry,
 )
 from netsim.network.linux.conntrack.batches import (
+    STEP_CELLS,
     advance_scheduler,
     change_destinations,
+    change_on_nodes,
     clear_node_connections,
     find_balancer_lacking_backend_slot,
     rehash_slots,
     schedule_destination_changes,
     start_virtual_service,
-    try_change_on_nodes,
 )
 from netsim.network.linux.conntrack.scan import RANDOM_DROP_MAX_PACKETS
 from netsim.network.linux.ipvs.layout import (
@@ -507,14 +508,26 @@ class FlowTable:
         self._grow_backend_state_arrays(balancers, max(changes)[0])
         change_destinations(self.memory, balancers, np.array(changes, np.int64).ravel())
 
-    def change_backend_on_nodes(
-        self, balancer_by_node: Int64Array, nodes: Int64Array, change: tuple[int, int, int]
+    def change_backends_on_nodes(
+        self, balancers: Sequence[Int64Array], steps: Sequence[int], nodes: Int64Array
     ) -> None:
-        """Apply one change of `change_backends` on some nodes. Those without a balancer have 0."""
+        """Apply a series of changes, each on some nodes.
+
+        Args:
+            balancers: For each change, the balancer of each node, or 0 if it has none.
+            steps: Five numbers for each change: those of `change_backends`, and the start and the
+                end of its nodes in `nodes`.
+            nodes: The indexes of nodes.
+        """
+        addresses = np.array(list(map(get_address, balancers)), np.int64)
+        changes = np.array(steps, np.int64)
         nodes = np.ascontiguousarray(nodes, np.int64)
-        if not try_change_on_nodes(self.memory, balancer_by_node, nodes, *change):
-            balancers = balancer_by_node[nodes]
-            self.change_backends(balancers[balancers != 0], [change])
+        index = change_on_nodes(self.memory, addresses, changes, nodes, 0)
+        while index < len(balancers):
+            number, kind, weight, start, end = steps[STEP_CELLS * index : STEP_CELLS * (index + 1)]
+            ids = balancers[index][nodes[start:end]]
+            self.change_backends(ids[ids != 0], [(number, kind, weight)])  # It adds the memory.
+            index = change_on_nodes(self.memory, addresses, changes, nodes, index + 1)
 
     def schedule_backend_change(
         self,

@@ -1,17 +1,14 @@
 # mypy: disable-error-code="no-untyped-def,no-untyped-call"
 """Which backends each node's load balancers and DNS have, and when they learn of changes.
 
-A change reaches many nodes in each gossip step. It is reported once per step, with an array of
-those nodes, so its cost in Python does not grow with the size of the swarm.
+A change reaches many nodes in each gossip step. All changes of a step are reported together, as
+arrays, so their cost in Python does not grow with the number of nodes.
 """
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Sequence
 from functools import partial
-from itertools import groupby
-from operator import itemgetter
 from typing import NamedTuple
 
 import numpy as np
@@ -25,8 +22,15 @@ from netsim.simulation.controlplane.gossip.views import is_networkdb_peer
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.controlplane.network.reachability import Bools
 from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
-from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, PeerEndpoint
+from netsim.simulation.dataplane.commands import (
+    BackendChanges,
+    CommandKind,
+    DataPlaneCommand,
+    PeerEndpoint,
+)
 from netsim.simulation.environment import AFTER_OTHER_EVENTS
+
+_KIND_BY_VALUE = {kind.value: kind for kind in CommandKind}
 
 
 class BackendTable(NamedTuple):
@@ -37,6 +41,7 @@ class BackendTable(NamedTuple):
     # Whether some node's view differs from the latest entry that it has received.
     needs_networkdb_entry_redelivery: Bools
     latest_entry_kind: Int64Array  # The `CommandKind` of the latest entry, or 0 without one.
+    write_number: Int64Array  # The position of that entry among all that were written.
     owner_node: Int64Array  # The task's node.
     # The memory address of an array with each node's number of backends of the task's service.
     backend_counts_array_address: Int64Array
@@ -65,7 +70,7 @@ def create_backend_table(
     table = BackendTable(
         np.zeros((task_count, node_count), np.bool_),
         np.zeros(task_count, np.bool_),
-        *np.zeros((3, task_count), np.int64),
+        *np.zeros((4, task_count), np.int64),
     )
     for column, old_column in zip(table, old or (), strict=False):
         # Zero pages use no memory until they are written, so only nonzero rows are copied.
@@ -126,8 +131,8 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         select_ready_nodes: Given a new backend and the nodes that have received it, returns the
             nodes that can use it at once. The others get it through `release_withheld_backend`.
         on_backend_removed: Callbacks that receive task IDs, and the node that got each removal.
-        on_backend_change: Callbacks that receive the kind of a change, its task, and the nodes that
-            have just applied it. A node may be reported again for a change that it already has.
+        on_backend_change: Callbacks that receive the changes that nodes have applied at this
+            instant. A node may be reported again for a change that it already has.
         on_member_change: Callbacks that receive a node whose entries others have lost or regained.
     """
 
@@ -142,15 +147,15 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
             lambda task, nodes: nodes
         )
         self.on_backend_removed: list[Callable[[Int64Array, Int64Array], None]] = []
-        self.on_backend_change: list[Callable[[CommandKind, StoredTask, Int64Array], None]] = []
+        self.on_backend_change: list[Callable[[BackendChanges[StoredTask]], None]] = []
         self.on_member_change: list[Callable[[int], None]] = []
         self._tasks: dict[int, StoredTask] = {}
         self._draining_tasks: set[StoredTask] = set()
         self._latest_entry_kinds: dict[int, CommandKind] = {}  # By task ID.
-        self._write_numbers: dict[int, int] = {}  # The order of the latest entries, by task ID.
         self._write_count = 0
         self._endpoint_entries: dict[int, EndpointEntry] = {}
-        self._unreported_changes: list[tuple[CommandKind, int, Int64Array]] = []
+        # Arrays with the rows kind, task ID and node.
+        self._unreported_changes: list[Int64Array] = []
 
     def add_tasks(self, tasks: Sequence[StoredTask]) -> None:
         """Start tracking started tasks of one service as load balancer backends.
@@ -179,7 +184,7 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         assert task.node is not None
         self._write_count += 1
         self._latest_entry_kinds[task.id] = kind
-        self._write_numbers[task.id] = self._write_count
+        self._table.write_number[task.id] = self._write_count
         if kind == CommandKind.BACKEND_WEIGHT:
             self._draining_tasks.add(task)
         self._table.latest_entry_kind[task.id] = kind
@@ -266,13 +271,7 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         if len(removals):
             for callback in self.on_backend_removed:
                 callback(task_ids[removals], nodes[removals])
-        if self.on_backend_change:
-            nodes = nodes[is_reported]
-            first = 0
-            for task_id, count in Counter(task_ids[is_reported].tolist()).items():
-                kind = self._latest_entry_kinds[task_id]
-                self._report_change(kind, task_id, nodes[first : first + count])
-                first += count
+        self._report_changes(kinds[is_reported], task_ids[is_reported], nodes[is_reported])
 
     def deliver_entry(
         self, entry_id: int, nodes: Sequence[int] | Int64Array, *, is_query_reply: bool = False
@@ -306,7 +305,7 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
             if len(receivers) < len(nodes):
                 self._table.needs_networkdb_entry_redelivery[entry_id] = True
         if kind == CommandKind.BACKEND_WEIGHT:
-            self._report_change(kind, entry_id, receivers)
+            self._report_changes(kind, entry_id, receivers)
         else:
             self._update_backend_presence_on_nodes(kind, task, receivers)
         if kind == CommandKind.BACKEND_REMOVE:
@@ -343,12 +342,12 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
 
     def remove_backends_of_dead_node(self, observers: Int64Array, dead_node: int) -> None:
         """Remove the tasks of `dead_node` from the load balancers of the nodes in `observers`."""
-        task_ids = [task.id for task in self.channel.tasks_by_node.get(dead_node, ())]
-        if self.on_backend_change:
-            for task_id in task_ids:
-                holders = observers[~self._table.is_missing_on_node[task_id, observers]]
-                self._report_change(CommandKind.BACKEND_REMOVE, task_id, holders)
-        remove_backends_from_node_views(self._table, np.array(task_ids, np.int64), observers)
+        tasks = self.channel.tasks_by_node.get(dead_node, ())
+        task_ids = np.array([task.id for task in tasks], np.int64)
+        is_missing = self._table.is_missing_on_node[np.ix_(task_ids, observers)]
+        rows, columns = np.nonzero(~is_missing)
+        self._report_changes(CommandKind.BACKEND_REMOVE, task_ids[rows], observers[columns])
+        remove_backends_from_node_views(self._table, task_ids, observers)
         self.report_member_change(dead_node)
 
     def report_member_change(self, member: int) -> None:
@@ -419,30 +418,42 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         changed = indices[is_missing[indices] == is_added]
         is_missing[changed] = not is_added
         self.backend_counts[task.service][changed] += 1 if is_added else -1
-        self._report_change(kind, task.id, changed)
+        self._report_changes(kind, task.id, changed)
 
-    def _report_change(self, kind: CommandKind, task_id: int, nodes: Int64Array) -> None:
-        """Note that the given nodes have added, drained or removed a backend, to report it later.
+    def _report_changes(
+        self, kinds: int | Int64Array, task_ids: int | Int64Array, nodes: Int64Array
+    ) -> None:
+        """Note that each of the nodes has added, drained or removed a backend, to report it later.
 
         The `on_backend_change` callbacks receive all changes at the end of the current instant.
         """
-        if self.on_backend_change and len(nodes):
-            if not self._unreported_changes:
-                self.env.call_later(0, self._flush_backend_changes, AFTER_OTHER_EVENTS)
-            self._unreported_changes.append((kind, task_id, nodes))
+        if not self.on_backend_change or not len(nodes):
+            return
+        if not self._unreported_changes:
+            self.env.call_later(0, self._flush_backend_changes, AFTER_OTHER_EVENTS)
+        changes = np.empty((3, len(nodes)), np.int64)
+        changes[0], changes[1], changes[2] = kinds, task_ids, nodes
+        self._unreported_changes.append(changes)
 
     def _flush_backend_changes(self) -> None:
         """Pass the queued backend changes to the `on_backend_change` callbacks.
 
-        Changes of the same kind and task are merged into one call.
+        Changes of the same kind and task are merged into one.
 
         The order in which backends are added affects IPVS. Changes that reach a node at the same
         time apply in the order in which their entries were written.
         """
-        changes, self._unreported_changes = self._unreported_changes, []
-        changes.sort(key=lambda change: (self._write_numbers.get(change[1], 0), change[1]))
-        for (kind, task_id), group in groupby(changes, itemgetter(0, 1)):
-            parts = [nodes for _, _, nodes in group]
-            nodes = np.concatenate(parts) if len(parts) > 1 else parts[0]
-            for callback in self.on_backend_change:
-                callback(kind, self._tasks[task_id], nodes)
+        queued = np.concatenate(self._unreported_changes, axis=1)
+        self._unreported_changes = []
+        order = np.lexsort((queued[1], self._table.write_number[queued[1]]))
+        kinds, task_ids, nodes = (row[order] for row in queued)
+        is_first = np.ones(len(nodes), np.bool_)
+        is_first[1:] = (kinds[1:] != kinds[:-1]) | (task_ids[1:] != task_ids[:-1])
+        changes = BackendChanges(
+            [_KIND_BY_VALUE[kind] for kind in kinds[is_first].tolist()],
+            [self._tasks[task_id] for task_id in task_ids[is_first].tolist()],
+            nodes,
+            [*is_first.nonzero()[0].tolist(), len(nodes)],
+        )
+        for callback in self.on_backend_change:
+            callback(changes)

@@ -303,6 +303,7 @@ def _move_floating_vip(plane: DataPlaneState, command: DataPlaneCommand) -> None
     CommandKind.BACKEND_ADD,
     CommandKind.BACKEND_WEIGHT,
     CommandKind.BACKEND_REMOVE,
+    CommandKind.BACKEND_CHANGES,
     CommandKind.HOST_PORT_ADD,
     CommandKind.HOST_PORT_REMOVE,
     CommandKind.DISCOVERED_BACKEND_ADD,

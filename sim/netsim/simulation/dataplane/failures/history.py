@@ -5,6 +5,7 @@ from __future__ import annotations
 from array import array
 from bisect import bisect_right
 from collections import defaultdict
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from itertools import islice
 
@@ -13,7 +14,11 @@ import numpy as np
 from netsim.core.arrays import Int64Array
 from netsim.network.model.names import parse_task_name
 from netsim.scenario.fan_out import list_indispensable_endpoints
-from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from netsim.simulation.dataplane.commands import (
+    CommandKind,
+    DataPlaneCommand,
+    build_backend_command,
+)
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import NEVER
 
@@ -93,10 +98,20 @@ class TaskHistory:
         """Return whether a container has started, but does not accept connections yet."""
         return any(life.listening_ps == life.stopped_ps == NEVER for life in self.lives.values())
 
-    def is_repetition(self, command: DataPlaneCommand) -> bool:
-        """Return whether a command only brings the latest change of a backend to more nodes."""
-        latest = self._latest_by_subject.get(command.subject)
-        return command.kind in _GOSSIPED_KINDS and latest == (command.kind, command.value)
+    def iter_news(self, command: DataPlaneCommand) -> Iterator[DataPlaneCommand]:
+        """Yield the parts of a command that do more than bring a known change to further nodes.
+
+        Each must be passed to `observe` before the next is taken.
+        """
+        latest = self._latest_by_subject
+        if changes := command.backends:
+            for index, (kind, task) in enumerate(zip(changes.kinds, changes.tasks, strict=True)):
+                if task not in latest or latest[task][0] is not kind:
+                    yield build_backend_command(kind, task, command.at_ps, changes.get_nodes(index))
+            return
+        is_known = latest.get(command.subject) == (command.kind, command.value)
+        if not is_known or command.kind not in _GOSSIPED_KINDS:
+            yield command
 
     def observe(self, command: DataPlaneCommand, now_ps: int) -> None:
         """Take note of a command that is about to be applied."""

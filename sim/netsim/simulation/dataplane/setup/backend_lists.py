@@ -98,10 +98,10 @@ class ChangeLog:
         self._changes: list[BackendChange] = []
         self._nodes = array("i")
 
-    def add(self, change: BackendChange, nodes: Int64Array) -> None:
+    def add(self, change: BackendChange, nodes: list[int]) -> None:
         """Note that a change has reached the nodes with these indexes."""
         self._changes += [change] * len(nodes)
-        self._nodes.fromlist(nodes.tolist())
+        self._nodes.fromlist(nodes)
 
     def list_changes(self, node: int) -> list[BackendChange]:
         """Return the changes that have reached a node, oldest first."""
@@ -114,7 +114,8 @@ class ChangePlan(NamedTuple):
 
     change: BackendChange
     log: ChangeLog
-    lists: list[ReplicatedBackendList]
+    #: Each with the arguments of its change: the backend's number, the operation and the weight.
+    lists: list[tuple[ReplicatedBackendList, tuple[int, int, int]]]
 
 
 def compute_next_poll_times(schedules: Sequence[tuple[int, int]], at_ps: int) -> Int64Array:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
+from itertools import pairwise
 
 import numpy as np
 
@@ -47,6 +48,8 @@ _IPVS_FLAGS = {"fallback": SCHEDULER_FLAG_FALLBACK, "port": SCHEDULER_FLAG_HASH_
 
 #: Identifies a backend list: its owner, the target and the network.
 BackendListKey = tuple[str, Target, str]
+#: The kind, subject, value and network of a command that changes a backend.
+_ChangeKey = tuple[CommandKind, str, int, str]
 
 
 def _make_backend_list_name(owner: str, target: Target, reach: Reachability) -> str:
@@ -86,7 +89,7 @@ class ConntrackAndIpvsRegistry:
         # By service, then by kind, backend set and network.
         self._copies: dict[str, dict[tuple[object, ...], ReplicatedBackendList]] = {}
         self._change_logs: dict[str, ChangeLog] = {}  # By service.
-        self._plans: dict[tuple[CommandKind, str, int, str], ChangePlan] = {}
+        self._plans: dict[_ChangeKey, ChangePlan] = {}
 
     def build_client_kernel_fields(self, source: str) -> dict[str, int]:
         """Return the `Reach` fields for the network namespace of a task or node, `source`."""
@@ -380,26 +383,48 @@ class ConntrackAndIpvsRegistry:
         change = BackendChange(list_kind, operation, name, value * task.ipvs_weight, network)
         log = self._change_logs.setdefault(task.endpoint, ChangeLog())
         lists = self._copies.get(task.endpoint, {}).values()
-        affected = [each for each in lists if self._does_change_apply_to_list(each, change)]
+        affected = [
+            (copies, (copies.backends.numbers[name], change.change, change.weight))
+            for copies in lists
+            if self._does_change_apply_to_list(copies, change)
+        ]
         return ChangePlan(change, log, affected)
 
     def apply_backend_command(self, command: DataPlaneCommand) -> None:
-        """Add, remove or reweight a task in the lists of backends on the command's nodes.
+        """Add, remove or reweight tasks in the lists of backends on the command's nodes.
 
         A caller with `discovery` sees the change at its next poll.
         """
+        if changes := command.backends:
+            addition = CommandKind.BACKEND_ADD
+            pairs = zip(changes.kinds, changes.tasks, strict=True)
+            keys = [(kind, task, int(kind is addition), "") for kind, task in pairs]
+            self._apply_changes(keys, changes.nodes, changes.bounds, command.at_ps)
+            return
         key = command.kind, command.subject, command.value, command.network
-        if key not in self._plans:
-            self._plans[key] = self._plan_change(*key)
-        change, log, lists = self._plans[key]
         nodes = np.arange(len(self.model.nodes)) if command.nodes is None else command.nodes
-        log.add(change, nodes)
-        for copies in lists:
-            step = copies.backends.numbers[change.task], change.change, change.weight
-            if copies.kind is BackendListKind.NODE:
-                self.table.change_backend_on_nodes(copies.backend_list_id_by_node, nodes, step)
-            else:
-                self._change_lists_of_callers(copies, nodes.tolist(), step, command.at_ps)
+        self._apply_changes([key], nodes, [0, len(nodes)], command.at_ps)
+
+    def _apply_changes(
+        self, keys: Sequence[_ChangeKey], nodes: Int64Array, bounds: Sequence[int], at_ps: int
+    ) -> None:
+        """Apply change `i` on `nodes[bounds[i] : bounds[i + 1]]`, for each `i`."""
+        lists_by_node = []
+        steps: list[int] = []
+        for key, (start, end) in zip(keys, pairwise(bounds), strict=True):
+            plan = self._plans.get(key)
+            if plan is None:
+                plan = self._plans[key] = self._plan_change(*key)
+            reached = nodes[start:end].tolist()
+            plan.log.add(plan.change, reached)
+            for copies, step in plan.lists:
+                if copies.kind is BackendListKind.NODE:
+                    lists_by_node.append(copies.backend_list_id_by_node)
+                    steps += (*step, start, end)
+                else:
+                    self._change_lists_of_callers(copies, reached, step, at_ps)
+        if steps:
+            self.table.change_backends_on_nodes(lists_by_node, steps, nodes)
 
     def _change_lists_of_callers(
         self,
