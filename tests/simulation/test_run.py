@@ -70,6 +70,24 @@ def test_a_lagging_data_plane_pauses_less_often_and_changes_nothing(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("retries", [1, 3])
+def test_running_ahead_of_health_checks_misses_no_unhealthy_task(retries, tmp_path):
+    """The tasks that remain after the crash are overloaded, so their checks time out."""
+    check = f"{{interval: 1s, timeout: 300ms, retries: {retries}, test: curl localhost}}"
+    work = f"healthcheck: {check}, work: {{io_wait: 90ms, workers: 1}}"
+    source = QUIET_YAML.replace("work: {cpu: 2ms}", work) + CRASH_YAML
+    results = []
+    pauses = []
+    for may_lag in (False, True):
+        pauses.append([])
+        run = build_run(source, tmp_path, may_lag=may_lag, progress=pauses[-1].append)
+        results.append(finish(run))
+    assert not list_differences(*results)
+    assert any(task.unhealthy_count for task in run.record.endpoints["web"].tasks.values())
+    assert len(pauses[1]) < len(pauses[0]) / 2
+
+
+@pytest.mark.slow
 def test_run_until_and_step_advance_the_packets(tmp_path):
     run = build_run(QUIET_YAML, tmp_path)
     run.env.run(until=10)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -13,6 +14,7 @@ from netsim.network.build import build_model
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.queues import resolve_consumer_queue_settings
+from netsim.simulation.dataplane.control.redelivery import Redelivery
 from netsim.simulation.run import SimulationRun, simulate
 
 SCENARIO = """
@@ -75,6 +77,17 @@ def test_each_dead_consumer_has_at_most_one_timer() -> None:
 
     assert simulation.data_plane is not None
     assert 0 < len(simulation.data_plane.pending_commands.heap) <= 4
+
+
+@pytest.mark.slow
+def test_the_sweep_for_a_dead_consumer_is_not_computed_again_at_each_timer() -> None:
+    worker = {"services.worker.software": "dramatiq", "services.worker.replicas": 20}
+    find = Redelivery._find_first_sweep_ps
+
+    with patch.object(Redelivery, "_find_first_sweep_ps", autospec=True, side_effect=find) as spy:
+        record = run(worker | {"load.users.rate": "20/s", "duration": "100s"})
+
+    assert 0 < spy.call_count <= sum(each.redelivered for each in record.job_interruptions)
 
 
 @pytest.mark.slow

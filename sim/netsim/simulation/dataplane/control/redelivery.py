@@ -31,6 +31,9 @@ from netsim.simulation.dataplane.tables.ids import ClientId, Ps, RequestId
 #: The publish time, number and delivery time of a message. The number is None for a job that is
 #: only assumed, because nothing publishes to its queue.
 UnackedMessage = tuple[int, int | None, int]
+#: The consumers that can scan a queue for expired messages, oldest first. Each has its name and
+#: its start time, which is None if that was before the run.
+Sweepers = list[tuple[str, int | None]]
 
 
 @dataclass
@@ -45,6 +48,8 @@ class _DeadConsumer:
             An entry without a message stands for a connection that the broker will close.
         published_count: The number of messages that the queue had received at the exit.
         messages_per_ps: The rate of new messages from the exit to the first expiry, once known.
+        forecast: The latest expiry time and sweepers for which a redelivery time was computed, and
+            that time. It saves asking every consumer again at each timer.
     """
 
     client: SimulatedClient
@@ -53,6 +58,7 @@ class _DeadConsumer:
     expiring: list[tuple[int, UnackedMessage | None]]
     published_count: int
     messages_per_ps: float | None = field(default=None, init=False)
+    forecast: tuple[int, Sweepers, int] | None = field(default=None, init=False)
 
 
 class Redelivery:
@@ -69,6 +75,7 @@ class Redelivery:
         self._stopping: set[str] = set()  # The tasks that have begun a graceful shutdown.
         self._started_at_ps: dict[str, int] = {}  # By task that started during the run.
         self._connects_at_ps: dict[str, int] = {}  # By consumer task whose broker went silent.
+        self._sweepers: dict[tuple[str, str], Sweepers] = {}  # By queue and broker, for one call.
         self._timer_times_ps: set[int] = set()
 
     def on_task_started(self, task: str) -> None:
@@ -118,8 +125,11 @@ class Redelivery:
         A timer is set to call this method again when the next message is due.
         """
         now_ps = self._memory.run.now_ps
+        self._sweepers.clear()
         for dead in self._dead:
-            if dead.messages_per_ps is None and now_ps >= dead.expiring[0][0]:
+            if dead.expiring[0][0] > now_ps:
+                continue
+            if dead.messages_per_ps is None:
                 dead.messages_per_ps = self._measure_publish_rate_per_ps(dead)
             while (
                 dead.expiring and self._find_redelivery_time_ps(dead, dead.expiring[0][0]) <= now_ps
@@ -153,6 +163,7 @@ class Redelivery:
         Call this once, at the end of the run. Messages that still await redelivery are counted with
         their predicted redelivery time.
         """
+        self._sweepers.clear()
         for dead in self._dead:
             expiry_ps = dead.expiring[-1][0]
             due_ps = self._find_redelivery_time_ps(dead, expiry_ps)
@@ -367,24 +378,39 @@ class Redelivery:
         consumer. Return `expiry_ps` if no scan is needed, or `NEVER` if no task can run one.
         """
         rule = dead.rule
-        broker = dead.client.source
         if not rule.sweep and not rule.sweep_chance:
             return expiry_ps
         if rule.from_ == "disconnect":
             task = dead.client.target.name  # The broker's checks start with its connection.
             started_ps = self._started_at_ps.get(task)
             return self._find_next_expiry_scan_time_ps(task, rule.sweep, expiry_ps, started_ps)
-        clients = self._topology.deliveries[dead.interruption.queue, broker]
-        tasks = [*filter(self._is_listening, (client.target.name for client in clients))]
-        tasks.sort(key=lambda task: self._started_at_ps.get(task, -NEVER))
+        sweepers = self._list_sweepers(dead.interruption.queue, dead.client.source)
+        if dead.forecast is None or dead.forecast[:2] != (expiry_ps, sweepers):
+            dead.forecast = (
+                expiry_ps,
+                sweepers,
+                self._find_first_sweep_ps(dead, expiry_ps, sweepers),
+            )
+        return dead.forecast[2]
+
+    def _list_sweepers(self, queue: str, broker: str) -> Sweepers:
+        if (queue, broker) not in self._sweepers:
+            clients = self._topology.deliveries[queue, broker]
+            tasks = [*filter(self._is_listening, (client.target.name for client in clients))]
+            tasks.sort(key=lambda task: self._started_at_ps.get(task, -NEVER))
+            self._sweepers[queue, broker] = [(x, self._started_at_ps.get(x)) for x in tasks]
+        return self._sweepers[queue, broker]
+
+    def _find_first_sweep_ps(self, dead: _DeadConsumer, expiry_ps: int, tasks: Sweepers) -> int:
+        """Return when the first of the other consumers finds an expired message, or `NEVER`."""
+        rule = dead.rule
         messages_per_ps = dead.messages_per_ps
         if messages_per_ps is None:
             messages_per_ps = self._measure_publish_rate_per_ps(dead)
         wakeups_per_ps = (1 / rule.poll if rule.poll else 0) + messages_per_ps / max(1, len(tasks))
         times_ps = []
         sweeping_tasks = tasks[:1] if rule.shared_sweep else tasks
-        for task in sweeping_tasks:
-            started_ps = self._started_at_ps.get(task)
+        for task, started_ps in sweeping_tasks:
             if rule.sweep_chance and wakeups_per_ps:
                 draw = self._draw_uniform(task, f"sweep for {dead.client.target.name}")
                 wait_ps = round(-math.log(draw) / (rule.sweep_chance * wakeups_per_ps))

@@ -6,8 +6,6 @@ from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.failures import Mechanism
-from netsim.scenario.call_graph import iter_clients
-from netsim.scenario.problems import format_key_path
 from netsim.scenario.schema.services import EndpointSpec, estimate_startup_ps
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 from netsim.simulation.dataplane.failures.failure import Failure
@@ -52,11 +50,11 @@ def explain_unavailable_task(failure: Failure) -> NamedFailure | None:
 
 def _find_client_setting(failure: Failure, mechanism: Mechanism | None) -> str | None:
     """Return the scenario key that decides how long the caller lags behind the swarm."""
-    if key := _CLIENT_KEY_BY_MECHANISM.get(mechanism):
-        for path, source, spec in iter_clients(failure.topology.model.scenario):
-            if failure.call.caller in (path[1], source) and spec.to == failure.call.client.spec.to:
-                return f"{format_key_path(path)}.{key}"
-    return None
+    key = _CLIENT_KEY_BY_MECHANISM.get(mechanism)
+    if key is None:
+        return None
+    path = failure.names.client_paths.get((failure.call.caller, failure.call.client.spec.to))
+    return None if path is None else f"{path}.{key}"
 
 
 def _is_per_connection(failure: Failure, cause: Cause) -> bool:

@@ -11,7 +11,10 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.model.names import parse_task_name
 from netsim.network.stage import StageExecutionContext
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
+from netsim.scenario.call_graph import iter_clients
+from netsim.scenario.problems import format_key_path
 from netsim.scenario.schema.load import WorkloadSpec
+from netsim.scenario.schema.targets import Target
 from netsim.simulation.dataplane.handlers.devices.skb import get_hop
 from netsim.simulation.dataplane.setup.builder import TableBuilder
 from netsim.simulation.dataplane.setup.client import SimulatedClient
@@ -61,6 +64,15 @@ class RowNames:
     def links(self) -> dict[int, str]:
         """The names of the links."""
         return {row: name for name, row in self._builder.link_ids.items()}
+
+    @cached_property
+    def client_paths(self) -> dict[tuple[object, Target], str]:
+        """The scenario key of the first call or workload, by its caller and its target."""
+        paths: dict[tuple[object, Target], str] = {}
+        for path, source, spec in iter_clients(self.topology.model.scenario):
+            for caller in (path[1], source):
+                paths.setdefault((caller, spec.to), format_key_path(path))
+        return paths
 
     def get_task_name(self, server_id: int) -> str:
         """Return the name of a task, or "" for an external host or an unused address."""
