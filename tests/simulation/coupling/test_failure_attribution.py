@@ -8,6 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from netsim.core.cause import Cause, CauseCode
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.results.records.failures import Mechanism
 from netsim.simulation.coupling.failure_causes import CauseRefiner
@@ -53,10 +54,12 @@ def replay_history(lab: ExactSwarm) -> TaskHistory:
         for task, name in lab.swarm.channel.task_names.items()
     }
     later = {each.subject: servers.pop(each.subject) for each in lab.sent(CommandKind.TASK_CREATED)}
-    history = TaskHistory(SimpleNamespace(primaries={}, servers=servers))
+    by_node = group_by_key((server.node, name) for name, server in servers.items())
+    history = TaskHistory(SimpleNamespace(primaries={}, servers=servers, tasks_by_node=by_node))
     for command in lab.commands:
         if command.kind == CommandKind.TASK_CREATED:
             servers[command.subject] = later[command.subject]
+            by_node.setdefault(later[command.subject].node, []).append(command.subject)
         history.observe(command, command.at_ps)
     return history
 

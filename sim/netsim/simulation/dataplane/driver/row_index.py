@@ -27,7 +27,7 @@ class RowIndex:
         """Return the IDs of the rows with this value, in ascending order."""
         if self.scan_count < SCANS_BEFORE_SORTING:
             self.scan_count += 1
-            return (self.values == value).nonzero()[0]
+            return np.flatnonzero(self.values == value)
         if self._order is None:
             self._order = np.argsort(self.values, kind="stable")
         first, end = self.values.searchsorted([value, value + 1], sorter=self._order)
