@@ -32,7 +32,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.results.build import build_result
-from netsim.results.findings import collect_findings
+from netsim.results.findings import collect_run_findings
 from netsim.results.io import load_result
 from netsim.results.records.run_record import RunRecord
 from netsim.results.result import ResultData
@@ -233,7 +233,7 @@ class OpenRun:
         trials = max(0, answer.runner.runs - original.runs)
         manifest = self._describe_runs() | {"interrupted": interruption is not None}
         update = {
-            "findings": collect_findings(original.metrics.measured_model, warnings),
+            "findings": collect_run_findings(original.metrics, warnings),
             "thresholds": list_reported_checks(answer.verdict, summary, answer.redundancy_checks),
             "manifest": result.manifest.model_copy(update=manifest),
         }

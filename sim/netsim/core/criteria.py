@@ -13,6 +13,8 @@ MIN_THROTTLED_FRACTION = 0.01
 MIN_IMBALANCE_RATIO = 1.3
 #: The fraction of requests, calls, jobs or sessions that may fail, unless a threshold sets another.
 MAX_ERROR_RATE = 0.01
+#: A call usually fails from this error rate on, which is a problem even if it is optional.
+FAILING_CALL_ERROR_RATE = 0.5
 #: With a higher error rate while all nodes are up, the impact of an event cannot be measured.
 MAX_BASELINE_ERROR_RATE = 0.05
 #: The fraction of the arriving work by which a backlog may grow.

@@ -183,6 +183,7 @@ METRICS: dict[str, dict[str, Metric]] = {
         _matrix("disconnected", "s"),
         _matrix("reconnect_rate", "/s"),
     ),
+    "call": _index(ERROR_RATE._replace(allows_ramp=False)),
     "queue": _index(_count("lost"), Metric("redelivery", "s", limits_load=False)),
     "session": _index(  # A steady state loses none.
         Metric("disconnected", "s", is_steady=True),

@@ -344,6 +344,13 @@ scenario:
     title: Service name looks misspelled
     why: The scenario defines a service whose name is close to one in the stack file. netsim simulates both.
     fix: Use the name from the stack file.
+  failing-call:
+    title: A call usually fails
+    harm: lasting_outage
+    rests_on: [load, cpu]
+    quotes_repeats: true
+    why: At least half of the calls from one service to another fail while all nodes are up. If the call is optional, requests succeed without it, and may even get faster.
+    fix: Check the call's timeout and the capacity of the called service. To fail the run, add a threshold such as `calls.web.recs.errors < 1%`.
   upstream-never-called:
     title: A proxy's upstream gets no requests
     why: Requests follow only the `calls` of the scenario, so the result leaves out the latency, errors and load of this upstream. If the proxy has no calls at all, a run cannot pass.

@@ -11,7 +11,7 @@ from netsim.core.stats.intervals import CONFIDENCE_LEVEL
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits import check_limits
 from netsim.network.model.names import parse_resource_name, parse_task_name
-from netsim.results.findings import collect_findings
+from netsim.results.findings import collect_run_findings
 from netsim.results.metrics.burst_credit import compute_nic_burst_credit_metrics
 from netsim.results.metrics.cost_range import (
     add_latency_and_throughput_ranges,
@@ -24,7 +24,7 @@ from netsim.results.metrics.request_path import trace_request_paths
 from netsim.results.metrics.resource_columns import ColumnarResourceMetrics
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.metrics.samples import collect_per_run_values_by_metric, explain_missing_values
-from netsim.results.metrics.services import compute_call_metrics, compute_service_metrics
+from netsim.results.metrics.services import compute_service_metrics
 from netsim.results.metrics.timeseries import compute_timeseries
 from netsim.results.metrics.warmup_warnings import find_size_warnings, find_warmup_warnings
 from netsim.results.result import MAX_RESOURCES_IN_JSON, ResultData
@@ -73,7 +73,7 @@ def build_result(
     if not any(nic.exhausted_runs for nic in burst_credit):
         warnings = [*find_warmup_warnings(scenario, records), *warnings]
     warnings = [*warnings, *find_size_warnings(scenario, records)]
-    findings = collect_findings(measured_model, warnings)
+    findings = collect_run_findings(metrics, warnings)
     busiest = dict(islice(metrics.resources.items(), MAX_RESOURCES_IN_JSON))
     sections: dict[str, Any] = {}
     for kind in work_kinds.KINDS:
@@ -93,7 +93,6 @@ def build_result(
         failure_domains=compute_failure_domain_metrics(model, metrics.resources, records),
         burst_credit=burst_credit,
         services={name: compute_service_metrics(metrics, name) for name in scenario.services},
-        calls=list(compute_call_metrics(records)),
         **sections,
         failovers=metrics.failovers,
         timeline=[TimelineEvent.model_validate(event) for event in first.timeline],

@@ -12,6 +12,8 @@ from netsim.network.model.required_ports import list_required_ports
 from netsim.network.model.rescheduling import can_change_node
 from netsim.results.docker_releases import list_docker_bug_findings
 from netsim.results.merged_findings import merge_findings
+from netsim.results.metrics.calls import find_failing_calls
+from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.scenario.assumptions import Unknown
 from netsim.scenario.call_graph import iter_clients
 from netsim.scenario.findings import Finding, get_finding_kind, load_finding_kinds, make_finding
@@ -35,7 +37,9 @@ _SCENARIO_SECTIONS_KEYED_BY_NAME = (
 )
 
 
-def collect_findings(model: Model, warnings: Iterable[Message] = ()) -> list[Finding]:
+def collect_findings(
+    model: Model, warnings: Iterable[Message] = (), measured: Iterable[Finding] = ()
+) -> list[Finding]:
     """Return the errors, warnings and notes to report about a scenario, the most serious first.
 
     They come from the input files, the capacity limits and the simulation. Those that match the
@@ -45,6 +49,7 @@ def collect_findings(model: Model, warnings: Iterable[Message] = ()) -> list[Fin
     Args:
         model: The model whose scenario and limits are reported.
         warnings: The warnings of a simulation of the model.
+        measured: The findings that its runs have shown.
     """
     scenario = model.scenario
     unknowns = list_unknowns(scenario)
@@ -62,10 +67,17 @@ def collect_findings(model: Model, warnings: Iterable[Message] = ()) -> list[Fin
         *_list_firewall_findings(model),
         *_list_egress_findings(model),
         *convert_warnings_to_findings(warnings, scenario),
+        *measured,
     ]
     known = [each for each in others if each.kind.applies(unknowns)]
     findings += drop_ignored_findings(known, scenario.ignore_rules)
     return merge_findings(sorted(findings, key=lambda finding: finding.rank), scenario.endpoints)
+
+
+def collect_run_findings(metrics: RunMetrics, warnings: Iterable[Message]) -> list[Finding]:
+    """Return `collect_findings` for a result, including what only its runs have shown."""
+    failing = find_failing_calls(metrics.model.scenario, metrics.records)
+    return collect_findings(metrics.measured_model, warnings, failing)
 
 
 def _is_limit_known(limit: Limit, unknowns: Collection[Unknown]) -> bool:

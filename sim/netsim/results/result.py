@@ -106,8 +106,8 @@ class ResultData(ResultModel):
     inputs: dict[str, Any] = {}
     """The explicit settings of the scenario, by key path."""
     samples: SamplesByMetric = {}
-    """The value of each run by the path of its estimate, for workloads, nodes and the busiest
-    resources. Null where a run has no value."""
+    """The value of each run by the path of its estimate, for workloads, calls, nodes and the
+    busiest resources. Null where a run has no value."""
 
     _all_resources: ColumnarResourceMetrics | None = PrivateAttr(default=None)
     _series: list[WorkloadTimeSeriesRow] = PrivateAttr(default_factory=list)

@@ -45,6 +45,8 @@ FINDING_OVERRIDE_FILE = "override-file"
 FINDING_REQUEST_PATH = "request-path"
 #: Code of the note on the variables and files that the deployment supplies, and the checkout lacks.
 FINDING_NOT_CHECKED = "not-checked"
+#: Code of a finding about a call that usually fails while all nodes are up.
+FINDING_FAILING_CALL = "failing-call"
 #: The message parameters that name what a finding is about, in order of preference.
 _FINDING_SUBJECT_PARAMETER_NAMES = ("service", "caller", "services", "workload")
 #: The parameters that change what a message says. Other names and numbers are only its details.

@@ -42,7 +42,7 @@ from netsim.analysis.compare.summary_diff import (
     list_new_findings,
 )
 from netsim.core.messages import Message, message
-from netsim.core.metrics import METRICS, list_compared_metrics
+from netsim.core.metrics import ERROR_RATE, METRICS, list_compared_metrics
 from netsim.core.stats.compare import (
     MAX_NEGLIGIBLE_RELATIVE_CHANGE,
     PerRunValues,
@@ -153,6 +153,7 @@ def _test_own_runs(
         pair
         for pair in (
             *_pair_workload_metrics_across_results(a, b, renames, inputs),
+            *_pair_call_errors(a, b, renames),
             *_pair_failover_times_across_results(a, b, renames),
             *_pair_utilizations_across_results(a, b, renames),
         )
@@ -204,6 +205,19 @@ def _pair_workload_metrics_across_results(
                 higher_is_worse=False,
                 quantity="completion_rate",
             )
+
+
+def _pair_call_errors(
+    a: ResultData, b: ResultData, renames: Renames
+) -> Iterator[_MetricSamplePair]:
+    """Pair up the error rates of the calls that fail on either side. Others would dilute tests."""
+    for call in a.calls:
+        name = ".".join(renames.get("services", each) for each in (call.caller, call.callee))
+        before = a.samples.get(f"calls.{call.caller}.{call.callee}.error_rate", ())
+        after = b.samples.get(f"calls.{name}.error_rate", ())
+        if before and after and any((*before, *after)):
+            pair = _MetricSamplePair(f"calls.{name}.errors", "share", before, after)
+            yield pair._replace(quantity="errors", clear_difference=ERROR_RATE.clear_difference)
 
 
 def _list_completion_rates(result: ResultData, workload: str) -> PerRunValues:

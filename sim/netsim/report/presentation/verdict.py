@@ -31,7 +31,7 @@ from netsim.report.presentation.unknowns import name_assumed
 from netsim.report.presentation.view import Tone, Verdict
 from netsim.results.result import ResultData
 from netsim.results.schema.thresholds import ThresholdResult
-from netsim.scenario.findings import FINDING_WILL_NOT_DEPLOY
+from netsim.scenario.findings import FINDING_FAILING_CALL, FINDING_WILL_NOT_DEPLOY
 
 _RUNS_BY_QUANTILE = {0.5: "half of the runs", 0.95: "95% of runs", 1.0: "all runs"}
 _REJECTED = "Docker would reject this stack file."
@@ -327,6 +327,7 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
             yield f"The swarm did not recover from {refer_to_event(result, event)}."
     if errors := _describe_high_error_rate(result):
         yield errors
+    yield from _describe_failing_calls(result)
     yield from _iter_load_problems(result)
     for event in result.failovers:
         if event.outcome == "degraded" and event.rolled_back:
@@ -359,6 +360,18 @@ def _describe_high_error_rate(result: ResultData) -> str:
     if has_passed and result.thresholds and not is_checked:
         return f"{failed}, but no threshold limits that."
     return f"{failed}."
+
+
+def _describe_failing_calls(result: ResultData) -> Iterator[str]:
+    """Yield a sentence on the calls that usually fail, unless errors decide the verdict."""
+    if any(each.kind == "errors" for each in _list_deciding_thresholds(result)):
+        return
+    for finding in result.findings:
+        if finding.code == FINDING_FAILING_CALL:
+            sentence = render(finding.detail)
+            if finding.repeats:
+                sentence += f" So do most of {format_count(len(finding.repeats), 'other call')}."
+            yield sentence
 
 
 def _describe_growing_queues(result: ResultData) -> list[str]:

@@ -180,6 +180,9 @@ def label_metric(change: MetricChange) -> str:
         case, _, name = name.rpartition(".")
         figure = "error duration" if name == "errors_for" else name.replace("_", " ")
         return f"{figure} {_name_event(change, case)}"
+    if owner == "calls" and change.quantity == "errors" and name != "errors":
+        caller, _, callee = name.removesuffix(".errors").partition(".")
+        return f"error rate of the calls from {caller} to {callee}"
     if owner == "nodes" and change.can_be_regression:
         return f"CPU usage of {name.removesuffix('-*.cpu')} nodes".replace(
             " node nodes", " the nodes"

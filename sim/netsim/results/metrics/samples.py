@@ -7,6 +7,7 @@ from itertools import islice, product
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate
+from netsim.results.metrics.calls import collect_call_error_rates
 from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS, list_node_resources
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.base import SamplesByMetric
@@ -18,9 +19,9 @@ SAMPLE_SIGNIFICANT_DIGITS = 7
 def collect_per_run_values_by_metric(metrics: RunMetrics, max_resources: int) -> SamplesByMetric:
     """Return the per-run values of each metric, keyed by the metric's path in `result.json`.
 
-    All workloads are included. A resource is included only if it is among the `max_resources`
-    busiest and is of a kind that can be a bottleneck. CPU and NIC utilization is stored under the
-    node's name.
+    All workloads and calls are included. A resource is included only if it is among the
+    `max_resources` busiest and is of a kind that can be a bottleneck. CPU and NIC utilization is
+    stored under the node's name.
     """
     resources = metrics.resources
     samples = {
@@ -28,6 +29,7 @@ def collect_per_run_values_by_metric(metrics: RunMetrics, max_resources: int) ->
         for name, workload in metrics.workloads.items()
         for path, values in workload.samples.items()
     }
+    samples |= collect_call_error_rates(metrics.records)
     node_paths = {}
     for node in metrics.model.nodes.values():
         if not node.is_virtual_machine:

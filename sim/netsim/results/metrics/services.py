@@ -4,21 +4,19 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Any
 
-from netsim.core.grouping import group_by_key
 from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.core.stats.quantiles import min_samples_for_quantile
 from netsim.core.time_units import PS_PER_S
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.records.histogram import compute_sparse_quantile
 from netsim.results.records.latency import ps_to_seconds
-from netsim.results.records.run_record import EndpointRecord, RunRecord
+from netsim.results.records.run_record import EndpointRecord
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.services import (
     AutoscalingMetrics,
-    CallMetrics,
     JobMetrics,
     ServiceMetrics,
 )
@@ -68,21 +66,6 @@ def compute_service_metrics(metrics: RunMetrics, name: str) -> ServiceMetrics:
     if "completed" in fields:
         return JobMetrics(**fields)
     return AutoscalingMetrics(**fields) if "decisions" in fields else ServiceMetrics(**fields)
-
-
-def compute_call_metrics(records: Sequence[RunRecord]) -> Iterator[CallMetrics]:
-    """Yield the rate and error rate of the calls between each pair of services."""
-    total_s = sum(record.duration_ps for record in records) / PS_PER_S
-    accounts = (item for record in records for item in record.accounts.items())
-    calls = group_by_key(((at.caller, at.name), each) for at, each in accounts if at.caller)
-    for (caller, callee), runs in calls.items():
-        failed = sum(run.failed[-1] for run in runs)
-        yield CallMetrics(
-            caller=caller,
-            callee=callee,
-            rps=sum(run.started[-1] - run.started[0] for run in runs) / total_s,
-            error_rate=failed / max(1, failed + sum(run.completed[-1] for run in runs)),
-        )
 
 
 def _estimate_latency_s(runs: Sequence[EndpointRecord]) -> dict[str, Estimate]:

@@ -1,18 +1,19 @@
 """The kinds of work that a swarm does, each with its default checks and its time to settle.
 
-`base` has the interface, and `requests`, `sessions` and `background` implement it. The code that
-judges runs or chooses their length asks all of `KINDS`, through the functions below.
+`base` has the interface, and `requests`, `calls`, `sessions` and `background` implement it. The
+code that judges runs or chooses their length asks all of `KINDS`, through the functions below.
 """
 
 from netsim.results.records.run_record import RunRecord
 from netsim.results.thresholds.work_kinds.background import AsynchronousCalls, Jobs
 from netsim.results.thresholds.work_kinds.base import WorkKind
+from netsim.results.thresholds.work_kinds.calls import Calls
 from netsim.results.thresholds.work_kinds.requests import Requests
 from netsim.results.thresholds.work_kinds.sessions import Sessions
 from netsim.scenario.schema.root import Scenario
 
 #: In the order of their verdicts.
-KINDS: tuple[WorkKind, ...] = (Requests(), Sessions(), Jobs(), AsynchronousCalls())
+KINDS: tuple[WorkKind, ...] = (Requests(), Sessions(), Jobs(), AsynchronousCalls(), Calls())
 
 
 def needs_whole_warmup(scenario: Scenario) -> bool:
