@@ -15,6 +15,7 @@ from netsim.scenario.schema.root import Scenario
 def build_schema() -> dict[str, Any]:
     """Generate the JSON Schema (draft 7) of scenario files from the Pydantic models."""
     schema = _convert_to_draft07(Scenario.model_json_schema(by_alias=True))
+    schema["patternProperties"] = {"^x-": {"description": "Ignored, so it can hold YAML anchors."}}
     return {"$schema": JSON_SCHEMA_DRAFT_URL, **schema, "title": "netsim scenario"}
 
 

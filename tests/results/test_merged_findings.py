@@ -45,3 +45,36 @@ services:
     assert finding.code == "single-point.placement"
     assert set(finding.subjects) == {"db", "cache"}
     assert ("single-point.service", "cache") in finding.keys
+
+
+def test_equal_hypervisors_give_one_finding_that_names_them() -> None:
+    scenario = loads("""
+netsim: 1
+nodes: {node: {count: 3, role: manager, cores: 4}}
+hypervisors:
+  a: {cores: 3, nodes: [node-1]}
+  b: {cores: 3, nodes: [node-2]}
+  c: {cores: 2, nodes: [node-3]}
+""")
+
+    findings = [x for x in netsim.check(scenario).findings if x.code == "hypervisor.cores"]
+
+    assert [each.subjects for each in findings] == [("a", "b"), ("c",)]
+
+
+def test_one_caller_with_equal_callees_gets_one_sentence() -> None:
+    scenario = loads("""
+netsim: 1
+nodes: {node: {role: manager}}
+x-call: &call {connection: {pool: 2, idle: 90s}}
+services:
+  proxy: {calls: [{<<: *call, to: a}, {<<: *call, to: b}, {<<: *call, to: c}]}
+  a: &server {work: {keepalive_timeout: 5s}}
+  b: *server
+  c: *server
+""")
+
+    (finding,) = (each for each in netsim.check(scenario).findings if each.code == "idle-race")
+
+    first, others = finding.full_detail.params["sentences"]
+    assert (first.params["callee"], others.params["services"]) == ("a", ("b", "c"))

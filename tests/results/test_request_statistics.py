@@ -14,6 +14,7 @@ import pytest
 from netsim.core.stats.intervals import Estimate
 from netsim.results.metrics.active_periods import list_active_periods_ps
 from netsim.results.metrics.attribution import compute_latency_breakdown_s
+from netsim.results.metrics.calls import compute_call_metrics
 from netsim.results.metrics.cost_range import (
     NetworkStackTimeUncertainty,
     add_latency_and_throughput_ranges,
@@ -23,7 +24,7 @@ from netsim.results.metrics.cost_range import (
 from netsim.results.metrics.over_time import build_latency_histogram
 from netsim.results.metrics.queues import compute_queue_metrics
 from netsim.results.metrics.resources import ResourceStatistics
-from netsim.results.metrics.services import compute_call_metrics, compute_service_metrics
+from netsim.results.metrics.services import compute_service_metrics
 from netsim.results.metrics.sessions import compute_session_metrics
 from netsim.results.metrics.timeseries import compute_timeseries
 from netsim.results.metrics.transfers import compute_per_run_transfer_metrics

@@ -160,6 +160,8 @@ def find_stops(model: Model, edge: AnyEdge, member: Member) -> Stops | None:
         backends = (OUTSIDE_ENDPOINT,) * len(backends)
     if model.outside.load_balancer.effective_algorithm == "first":
         entries = entries[:1]
+        if source == OUTSIDE_ENDPOINT and reach.kind == "host":
+            backends = backends[:1]
     if replica_set := edge.spec.to.replica_set:
         primary = model.find_initial_replica_set_primary(replica_set)
         backends = (primary.name,) if primary and primary.name in backends else backends

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Hashable, Sequence
 
 from netsim.core.grouping import group_by_key
-from netsim.scenario.findings import Finding
+from netsim.scenario.findings import Finding, identify_apart_from_names
 
 #: Each of these findings says all that the later ones say about the same service.
 _SINGLE_POINT_CODES = (
@@ -19,7 +19,8 @@ _SINGLE_POINT_CODES = (
 def merge_findings(findings: Sequence[Finding], services: Collection[str]) -> list[Finding]:
     """Return each kind of finding once, with the later ones as its `repeats`.
 
-    Only findings about a stack file or about one of `services` are merged.
+    Findings about a stack file or about one of `services` are merged. So are risks that differ
+    only in a name, as those of equal hypervisors do.
     """
     by_service = group_by_key(
         (finding.subjects if _is_single_point(finding) else index, finding)
@@ -54,9 +55,13 @@ def _identify_kind(finding: Finding, services: Collection[str]) -> Hashable:
         finding.kind.group == "limit" or finding.severity == "error" or finding.proxy_without_calls
     )
     is_about_services = any(subject in services for subject in finding.subjects)
-    if is_decisive or not (is_about_services or finding.kind.group == "stack"):
+    if is_decisive:
         return None
-    return finding.code, finding.severity
+    if is_about_services or finding.kind.group == "stack":
+        return finding.code, finding.severity
+    if finding.kind.group == "risk":
+        return finding.code, finding.severity, identify_apart_from_names(finding.detail)
+    return None
 
 
 def _combine(findings: Sequence[Finding]) -> Finding:

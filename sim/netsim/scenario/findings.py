@@ -49,6 +49,8 @@ FINDING_NOT_CHECKED = "not-checked"
 FINDING_FAILING_CALL = "failing-call"
 #: The message parameters that name what a finding is about, in order of preference.
 _FINDING_SUBJECT_PARAMETER_NAMES = ("service", "caller", "services", "workload")
+#: The other parameters that hold a name, so that a sentence can list several of them.
+_NAME_PARAMETER_NAMES = ("callee", "server", "network", "node", "rack", "site", "hypervisor")
 #: The parameters that change what a message says. Other names and numbers are only its details.
 _ESSENTIAL_PARAMETER_NAMES = ("key", "outcome", "cause", "name", "role", "front")
 
@@ -289,9 +291,28 @@ def _summarize(findings: Sequence[Finding]) -> list[Message]:
     subjects = dict.fromkeys(name for each in others for name in each.subjects)
     services = [name for name in subjects if name not in first.subjects]
     if not services:
-        return list(dict.fromkeys(each.detail for each in findings))
+        details = dict.fromkeys(each.detail for each in findings)
+        equal = group_by_key((identify_apart_from_names(each), each) for each in details)
+        return [sentence for same in equal.values() for sentence in _name_others(same)]
     nodes = {each.detail.params.get("node") or each.detail.params.get("nodes") for each in findings}
     return [first.detail, message("merged.services", services=services, nodes=len(nodes))]
+
+
+def identify_apart_from_names(detail: Message) -> Hashable:
+    """Return a key that is equal for messages that differ only in what they name."""
+    values = (x for x in detail.params.items() if not isinstance(x[1], str | tuple))
+    return detail.code, *values
+
+
+def _name_others(details: Sequence[Message]) -> list[Message]:
+    """Return the first of some messages that differ in one name, and the names of the others."""
+    first, *others = details
+    keys = {key for each in others for key, x in each.params.items() if x != first.params.get(key)}
+    key = next(iter(keys), "")
+    if len(keys) != 1 or key not in _NAME_PARAMETER_NAMES:
+        return list(details)
+    names = [each.params[key] for each in others]
+    return [first, message("merged.services", services=names, nodes=1)]
 
 
 def _list_subjects(detail: Message) -> tuple[str, ...]:

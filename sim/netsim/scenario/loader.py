@@ -25,7 +25,12 @@ from netsim.scenario.file_scope import FileScope
 from netsim.scenario.findings import Finding
 from netsim.scenario.guesses import list_guesses
 from netsim.scenario.hostnames import replace_hostnames_with_node_names
-from netsim.scenario.ignore_rules import IgnoreRule, drop_ignored_findings, read_ignore_rules
+from netsim.scenario.ignore_rules import (
+    NETSIM_EXTENSION_KEY,
+    IgnoreRule,
+    drop_ignored_findings,
+    read_ignore_rules,
+)
 from netsim.scenario.key_paths import apply_overrides
 from netsim.scenario.load_factor import (
     compute_load_factor_for_rate,
@@ -145,6 +150,7 @@ def parse_scenario(
     problems: list[Problem] = []
     text = decode_text(text.encode("utf-8", "surrogatepass"), file)
     tree = parse_yaml(text, file, problems)
+    _drop_extensions(tree)
     overrides = Overrides.coerce(overrides).convert_to_yaml(problems)
     apply_overrides(tree, overrides.filter_by_top_key(KEYS_NAMING_INCLUDED_FILES), problems)
     scope = FileScope(None if source is None else os.path.dirname(source), tuple(given_files))
@@ -206,6 +212,16 @@ def parse_scenario(
     if has_assumed_load and overrides.load == 1:
         scenario._stated_load_rps = overrides.load_rps
     return scenario
+
+
+def _drop_extensions(tree: YamlNode) -> None:
+    """Remove the top-level `x-` keys, which hold anchors as in Compose. Aliases are expanded."""
+    if isinstance(tree.value, dict):
+        tree.value = {
+            key: entry
+            for key, entry in tree.value.items()
+            if key == NETSIM_EXTENSION_KEY or not key.startswith("x-")
+        }
 
 
 def _name_after_file(tree: YamlNode, source: str | None) -> None:

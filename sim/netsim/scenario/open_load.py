@@ -53,7 +53,7 @@ def split_endpoints_by_load(scenario: Scenario) -> tuple[set[str], set[str]]:
             pending += ((callee, is_call_open) for callee in call.callees)
             is_job_open = is_call_open or not _waits_for_consumers(scenario, call.spec)
             pending += ((consumer, is_job_open) for consumer in call.consumers)
-    busy = {name for name, spec in specs.items() if spec.work.background_threads}
+    busy = {name for name, spec in specs.items() if spec.work.background_cpus}
     return reached[True], reached[False] | busy
 
 

@@ -122,7 +122,7 @@ def _check_pools(model: Model, server: str, maximum: int, pools: list[CallerPool
     """Compare full pools with a server's limit. The detail says what they hold at this load."""
     scenario = model.scenario
     tasks = count_servers(model, server)
-    connections, calling_tasks, assumed_pool = 0, 0, 0
+    connections = known_connections = assuming_tasks = assumed_pool = 0
     for name, own in group_by_key((each.caller, each) for each in pools).items():
         policies = ((each.call.connection, each.share) for each in own)
         sizes = [
@@ -131,8 +131,10 @@ def _check_pools(model: Model, server: str, maximum: int, pools: list[CallerPool
             if not x.is_pool_assumed
         ]
         default = _estimate_pool_size(scenario, name)
-        assumed_pool = max(assumed_pool, default * (len(sizes) < len(own)))
-        calling_tasks += own[0].task_count
+        if len(sizes) < len(own):
+            assumed_pool = max(assumed_pool, default)
+            assuming_tasks += own[0].task_count
+        known_connections += own[0].task_count * sum(sizes)
         connections += own[0].task_count * (sum(sizes) or default)
     used = round(connections / tasks)
     held = min(used, round(_count_held_connections(model, server, pools) / tasks))
@@ -143,14 +145,13 @@ def _check_pools(model: Model, server: str, maximum: int, pools: list[CallerPool
         held=held,
         is_external=server in scenario.external,
         max=maximum,
-        calling_tasks=calling_tasks,
+        calling_tasks=assuming_tasks,
         assumed_pool=assumed_pool or None,
     )
-    fix = (
-        message("limit.fix_unknown_pool", server=server, max_pool=maximum * tasks // calling_tasks)
-        if assumed_pool
-        else message("limit.fix_max_connections")
-    )
+    fix = message("limit.fix_max_connections")
+    room = maximum * tasks - known_connections
+    if 0 < assuming_tasks <= room:
+        fix = message("limit.fix_unknown_pool", server=server, max_pool=room // assuming_tasks)
     path = scenario.get_endpoint_path(server)
     limit = make_limit("connections", server, used, maximum, path, detail, fix)
     return limit.model_copy(update={"held": held, "is_assumed": bool(assumed_pool)})

@@ -6,6 +6,7 @@ is an `UnreachableError`. A path that exists, but on which every connection fail
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Literal
 
@@ -321,7 +322,10 @@ def _resolve_for_external_client(
         model, OUTSIDE_ENDPOINT, HOST_NETWORK_NAME, tasks[0], network
     )
     # Keep the tasks of each node together, in the order in which the nodes first appear.
-    order = {node: i for i, node in enumerate(dict.fromkeys(task.node.name for task in tasks))}
+    hosts = list(dict.fromkeys(task.node.name for task in tasks))
+    if model.outside.load_balancer.vrrp:
+        hosts = _sort_by_vrrp_priority(model, name, hosts)
+    order = {node: i for i, node in enumerate(hosts)}
     return replace(
         local,
         obstacle=obstacle,
@@ -329,6 +333,17 @@ def _resolve_for_external_client(
             sorted(local.candidates, key=lambda name: order[model.tasks[name].node.name])
         ),
     )
+
+
+def _sort_by_vrrp_priority(model: Model, service: str, hosts: Sequence[str]) -> list[str]:
+    """Return the nodes that can hold the VRRP address in election order, for a host-mode port."""
+    members = model.entry_nodes()
+    if members[0] not in hosts and not model.down_nodes:
+        raise UnreachableError(
+            f'"{service}" publishes its port in host mode, but has no task on {members[0]}, which '
+            'holds the VRRP address; give it "mode: global" on the nodes of the load balancer'
+        )
+    return list(members)
 
 
 def uses_node_address(model: Model, reachability: Reachability) -> bool:

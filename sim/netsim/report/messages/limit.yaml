@@ -204,7 +204,7 @@ max_connections: >-
   {{ used | plural("connection") }} open to {{ "each task of " if not is_external }}{{ server }}, which accepts {{ max | number }}.
   {%- if 0 < held < used %} Within an hour at this load, they open about {{ held | number }}.{% endif %}
   {%- if assumed_pool %} This assumes a pool of {{ assumed_pool }} in each calling task
-  ({{ calling_tasks | plural("task") }}).{% endif %}
+  that sets none ({{ calling_tasks | plural("task") }}).{% endif %}
 fix_max_connections: >-
   Use smaller pools, add a connection pooler, or raise the server's connection limit.
 fix_unknown_pool: >-

@@ -1,16 +1,18 @@
 """The limits that a caller, such as a proxy or a pooler, puts on its own calls."""
 
-from typing import Annotated, ClassVar, Self
+from typing import Annotated, Any, ClassVar, Self
 
 from pydantic import field_validator, model_validator
 
 from netsim.scenario.schema.effects import Effect, declare_key
 from netsim.scenario.schema.types import (
+    PER_SECOND_PATTERN,
     DurationPs,
     NonEmptyText,
     PositiveDurationPs,
     RatePerSecond,
     SchemaModel,
+    build_string_json_schema,
     choice,
     make_integer_range_parser,
     make_schema_error,
@@ -93,10 +95,17 @@ class TokenBucket(SchemaModel):
     """The base of the rate limits."""
 
     rate: RatePerSecond = declare_key(
-        Effect.STEADY, description="Rate at which the bucket is refilled."
+        Effect.STEADY,
+        description="Rate at which the bucket is refilled. A rate alone is the short form.",
     )
 
     expected_description = "a rate limit such as {rate: 20/s, burst: 10}"
+    short_form_json_schema = build_string_json_schema(PER_SECOND_PATTERN)
+
+    @classmethod
+    def expand_short_form(cls, value: Any) -> Any:
+        """Expand a rate such as `100/s` to `{rate: 100/s}`."""
+        return {"rate": value} if isinstance(value, str) else value
 
     @field_validator("rate")
     @classmethod

@@ -25,12 +25,14 @@ from netsim.scenario.schema.types import (
     SIZE_PATTERN,
     DurationPs,
     InputForm,
+    JsonSchema,
     NonEmptyText,
     ParsedFromInputForm,
     PositiveDurationPs,
     PositiveSizeBytes,
     SchemaModel,
     SizeBytes,
+    build_any_of_json_schema,
     build_string_json_schema,
     make_number_range_parser,
     make_schema_error,
@@ -40,6 +42,7 @@ from netsim.scenario.schema.types import (
 _NORMAL = NormalDist()
 #: The share of values at each end of an empirical distribution, unless a percentile is near that.
 EXTREME_SHARE = 1e-4
+_PERCENTILE_KEY_PATTERN = r"p[0-9.]+"
 
 
 @dataclass(frozen=True, slots=True)
@@ -142,6 +145,23 @@ def _compute_moment(knots: Sequence[tuple[float, float]], order: int, steps: int
     return total
 
 
+def _is_percentile_mapping(value: Mapping[str, Any]) -> bool:
+    """Return whether keys are meant as percentiles. `min` and `max` alone may mean `uniform`."""
+    names = [str(key) for key in value if key not in ("min", "max")]
+    return bool(names) and all(re.fullmatch(_PERCENTILE_KEY_PATTERN, name) for name in names)
+
+
+def _build_short_form_json_schema(pattern: str) -> JsonSchema:
+    amount = build_string_json_schema(pattern)
+    percentiles = {
+        "type": "object",
+        "patternProperties": {f"^(min|max|{_PERCENTILE_KEY_PATTERN})$": amount},
+        "additionalProperties": False,
+        "minProperties": 2,
+    }
+    return build_any_of_json_schema(amount, percentiles)
+
+
 def _check_percentiles(values: Mapping[str, int], format_value: Callable[[int], str]) -> None:
     for name in values:
         if not re.fullmatch(r"min|max|p([1-9]\d?|[1-9]?\d\.\d?[1-9])", name):
@@ -201,19 +221,22 @@ class DistributionForm(InputForm):
         Effect.STEADY,
         default=None,
         description="Measured distribution, such as `{p50: 2ms, p99: 40ms, max: 1s}`. Between and "
-        "beyond its points it is lognormal. One value in 10,000 is the `min`, and one the `max`.",
+        "beyond its points it is lognormal. One value in 10,000 is the `min`, and one the `max`. "
+        "The key `percentiles` can be left out.",
     )
 
     is_size: ClassVar[bool] = False
-    short_form_json_schema = build_string_json_schema(DURATION_PATTERN)
+    short_form_json_schema = _build_short_form_json_schema(DURATION_PATTERN)
     expected_description = (
         "a duration or a distribution, such as 2ms or {lognormal: {mean: 2ms, cv: 1}}"
     )
 
     @classmethod
     def expand_short_form(cls, value: Any) -> Any:
-        """Expand a plain value to `{constant: VALUE}`."""
+        """Expand a plain value to `{constant: VALUE}`, and `{p50: ...}` to `percentiles`."""
         if isinstance(value, dict):
+            if _is_percentile_mapping(value):
+                return {"percentiles": value}
             require_single_key(value, cls.model_fields)
             return value
         try:
@@ -288,7 +311,7 @@ class SizeForm(DistributionForm):
     )
 
     is_size = True
-    short_form_json_schema = build_string_json_schema(SIZE_PATTERN)
+    short_form_json_schema = _build_short_form_json_schema(SIZE_PATTERN)
     expected_description = "a size or a distribution, such as 4KiB or {lognormal: {mean: 4KiB}}"
 
 

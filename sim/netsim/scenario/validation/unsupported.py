@@ -109,9 +109,9 @@ def _iter_unsupported_workload_features(scenario: Scenario) -> Iterator[Unsuppor
         port = to.port
         modes = _get_port_publish_modes(endpoints.get(target), port)
         uses_vrrp = workload.from_ == "outside" and scenario.outside.load_balancer.vrrp
-        if uses_vrrp and not (target in scenario.services and "ingress" in modes):
-            text = "traffic through a VRRP address to a port outside the routing mesh"
-            yield UnsupportedFeature(path, text, 'publish the port with "mode: ingress"')
+        if uses_vrrp and not (target in scenario.services and modes):
+            text = "traffic through a VRRP address to anything but a service's published port"
+            yield UnsupportedFeature(path, text, 'publish the port under "ports" of a service')
         if workload.datagram is not None and len(modes) > 1:
             text = f'datagrams to "{workload.to}", which is published in both ingress and host mode'
             yield UnsupportedFeature(path, text, "publish the port in one mode")

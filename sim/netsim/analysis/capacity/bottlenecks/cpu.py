@@ -136,7 +136,7 @@ def _find_top_cpu_consumers(
         tasks = _list_service_tasks_on_node(trial, name, node)
         request_cpus[name] = math.fsum(_measure_request_cpus(trial, task) for task in tasks)
         limit_cpus = service.resources.limits.cpus or math.inf
-        background_cpus[name] = len(tasks) * min(service.work.background_threads, limit_cpus)
+        background_cpus[name] = len(tasks) * min(service.work.background_cpus, limit_cpus)
     top = max(request_cpus, key=request_cpus.__getitem__, default="")
     top_background = max(background_cpus, key=background_cpus.__getitem__, default="")
     dominates = background_cpus.get(top_background, 0.0) > math.fsum(request_cpus.values())
@@ -149,7 +149,7 @@ def _measure_request_cpus(trial: TrialMeasurements, task: Task) -> float:
     """Return the CPUs that a task's requests use, including its routes and system calls."""
     runs = [run.endpoints[task.endpoint] for run in trial.records if task.endpoint in run.endpoints]
     rps = trial.get_task_rps(task.name)
-    if task.spec.work.background_threads or not rps:  # The counter includes other work.
+    if task.spec.work.background_cpus or not rps:  # The counter includes other work.
         return rps * task.spec.work.cpu.mean / PS_PER_S
     cpu_ps = sum(run.tasks[task.name].cpu_ps for run in runs if task.name in run.tasks)
     return cpu_ps / PS_PER_S / trial.duration_s / len(trial.records)
@@ -172,7 +172,7 @@ def find_cpu_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
         # The highest of many equal rates is too high by about two standard errors.
         noise_rps = 2 * math.sqrt(max(rates) / trial.duration_s / len(trial.records))
         rps = max(math.fsum(rates) / len(rates), max(rates) - noise_rps)
-        demand = (rps * service.work.cpu.mean / PS_PER_S + service.work.background_threads) / cpus
+        demand = (rps * service.work.cpu.mean / PS_PER_S + service.work.background_cpus) / cpus
         # The measurement includes the work of routes and of the kernel, but cannot exceed 1.
         limits = (f"{task.name}/cpu_limit" for task in tasks)
         measured = fmean(map(trial.metrics.resources.get_utilization, limits))

@@ -30,6 +30,7 @@ from netsim.simulation.dataplane.handlers.application.workloads.bulk import sche
 from netsim.simulation.dataplane.handlers.application.workloads.senders import (
     schedule_closed_loop_user_request,
 )
+from netsim.simulation.dataplane.handlers.cpu.threads import BACKGROUND_PERIOD_PS
 from netsim.simulation.dataplane.handlers.devices import route_cache, routing
 from netsim.simulation.dataplane.handlers.engine.opcodes import LoopStatus
 from netsim.simulation.dataplane.setup.row_buffer import (
@@ -189,7 +190,7 @@ class DataPlaneMemory(TableLayout):
     def start_workloads(self) -> None:
         """Start the tasks' background threads, and schedule each workload's first requests."""
         for server in self.topology.servers.values():
-            if server.work.background_threads:
+            if server.work.background_threads or server.work.background_cpu:
                 self.start_background_threads(server.name)
         for number, (_, load) in enumerate(sorted(self.topology.scenario.load.items())):
             if load.rate is not None:
@@ -205,6 +206,9 @@ class DataPlaneMemory(TableLayout):
     def start_background_threads(self, task: str) -> None:
         """Start the background threads of a task whose process has just started."""
         server = self.topology.servers[task]
+        if cost_ps := round(server.work.background_cpu * BACKGROUND_PERIOD_PS):
+            server_id = self.builder.server_ids[task]
+            self.call_after_reserving_rows(changes.start_background_cpu, server_id, cost_ps)
         for _ in range(
             server.work.background_threads if self.run.now_ps < self.run.duration_ps else 0
         ):

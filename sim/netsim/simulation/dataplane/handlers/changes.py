@@ -37,9 +37,11 @@ from netsim.simulation.dataplane.handlers.application.workloads.bulk import (
     is_bulk_flow,
 )
 from netsim.simulation.dataplane.handlers.cpu.threads import (
+    BACKGROUND_PERIOD_PS,
     STARTUP_STEP_PS,
     create_non_worker_thread,
     create_thread,
+    schedule_periodic_work,
     start_cpu_work,
 )
 from netsim.simulation.dataplane.handlers.devices.conntrack import track_server_reset
@@ -62,6 +64,7 @@ from netsim.simulation.dataplane.randomness.keys import (
     SimultaneousEventPriority,
     derive_key,
 )
+from netsim.simulation.dataplane.randomness.random_streams import uniform
 from netsim.simulation.dataplane.tables import (
     EVENT_NOT_QUEUED,
     NEVER,
@@ -95,6 +98,13 @@ def start_background_cpu_load_thread(run: RunState, server_id: ServerId) -> None
     start_cpu_work(
         run, thread_id, run.duration_ps - run.now_ps, Event.finish_background_work(thread_id)
     )
+
+
+@entry_point
+def start_background_cpu(run: RunState, server_id: ServerId, cost_ps: Ps) -> None:
+    """Let a task work for `cost_ps` in each period, from a random point in the first one."""
+    phase_ps = Ps(BACKGROUND_PERIOD_PS * uniform(run.servers[server_id].entity_key, 0))
+    schedule_periodic_work(run, server_id, run.now_ps + phase_ps, cost_ps)
 
 
 @entry_point

@@ -12,12 +12,18 @@ from netsim.simulation.dataplane.handlers.cpu.scheduler import (
 from netsim.simulation.dataplane.handlers.cpu.speed import compute_duration_with_steal_and_smt_ps
 from netsim.simulation.dataplane.handlers.engine import primitives
 from netsim.simulation.dataplane.handlers.engine.registry import Event, Work, event
-from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose, derive_key
+from netsim.simulation.dataplane.randomness.keys import (
+    RandomKeyPurpose,
+    SimultaneousEventPriority,
+    derive_key,
+)
 from netsim.simulation.dataplane.tables import NEVER, Operation, RunState, has_exited
 from netsim.simulation.dataplane.tables.ids import CoreId, NodeId, Ps, QuotaId, ServerId, ThreadId
 
 #: The CPU time after which a startup's thread checks whether it is still needed (5 ms).
 STARTUP_STEP_PS = Ps(5_000_000_000)
+#: The period of `work.background_cpu` (100 ms), which is also that of a CPU limit.
+BACKGROUND_PERIOD_PS = Ps(100_000_000_000)
 
 
 def create_thread(
@@ -82,6 +88,35 @@ def finish_background_work(run: RunState, thread_id: ThreadId, is_startup: int =
         start_cpu_work(run, thread_id, STARTUP_STEP_PS, Event.finish_background_work(thread_id, 1))
     else:
         primitives.free_row(run, run.threads, thread_id)
+
+
+@event()
+def start_periodic_work(run: RunState, server_id: ServerId, cost_ps: Ps, epoch: int) -> None:
+    """Begin one period of `work.background_cpu`, unless the process of `epoch` has exited."""
+    if run.servers[server_id].process_epoch == epoch and run.now_ps < run.duration_ps:
+        thread_id = create_non_worker_thread(run, server_id)
+        start_cpu_work(run, thread_id, cost_ps, Event.finish_periodic_work(thread_id, cost_ps))
+
+
+@event(work=Work.ENDS_THREAD | Work.IGNORES_THREAD_LIMIT)
+def finish_periodic_work(run: RunState, thread_id: ThreadId, cost_ps: Ps) -> None:
+    """Wait for the next period of `work.background_cpu`. Work that is late does not pile up."""
+    thread = run.threads[thread_id]
+    server_id = thread.server_id
+    next_ps = max(run.now_ps, thread.work_started_ps + BACKGROUND_PERIOD_PS)
+    primitives.free_row(run, run.threads, thread_id)
+    schedule_periodic_work(run, server_id, next_ps, cost_ps)
+
+
+def schedule_periodic_work(run: RunState, server_id: ServerId, at_ps: Ps, cost_ps: Ps) -> None:
+    """Let a task's current process begin `cost_ps` of background work at `at_ps`."""
+    server = run.servers[server_id]
+    if has_exited(server.process_epoch):
+        return
+    work = Event.start_periodic_work(server_id, cost_ps, server.process_epoch)
+    primitives.schedule_event(
+        run, at_ps, SimultaneousEventPriority.ARRIVAL, server.entity_key, work
+    )
 
 
 @event(work=Work.ENDS_THREAD)

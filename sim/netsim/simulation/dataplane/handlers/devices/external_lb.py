@@ -11,6 +11,7 @@ from netsim.simulation.dataplane.handlers.engine.opcodes import ExternalLbPolicy
 from netsim.simulation.dataplane.randomness.random_streams import uniform
 from netsim.simulation.dataplane.tables import RunState
 from netsim.simulation.dataplane.tables.ids import ConnectionId
+from netsim.simulation.dataplane.tables.reaches import Reach
 
 
 def choose_ingress_node(
@@ -82,6 +83,11 @@ def is_node_in_external_lb_rotation(
     """
     state = run.nodes[run.int_lists[nodes_offset + index]].is_out_of_external_lb_rotation
     return state != 1 if is_host_port else state == 0
+
+
+def is_host_port_of_external_lb(reach: Reach) -> bool:
+    """Return whether external clients connect to a host-mode port, so that a backend is a node."""
+    return reach.uses_host_port != 0 and reach.ephemeral_port_range_key < 0
 
 
 def pick_node_index_by_lb_policy(run: RunState, count: int, machine_index: int) -> int:

@@ -21,6 +21,7 @@ from netsim.simulation.dataplane.handlers.devices import conntrack, nat_gateway
 from netsim.simulation.dataplane.handlers.devices.drops import note_connection_drop
 from netsim.simulation.dataplane.handlers.devices.external_lb import (
     choose_ingress_node,
+    is_host_port_of_external_lb,
     is_node_in_external_lb_rotation,
 )
 from netsim.simulation.dataplane.handlers.devices.ipvs import VERDICT_ROUTES_NOT_CACHED
@@ -121,18 +122,28 @@ def reselect_ingress_node(run: RunState, conn: ConnectionRow) -> None:
     """Send a retransmitted SYN to another ingress node if the first one is no longer used."""
     reach = run.reaches[conn.reach_id]
     offset = reach.ingress_node_list_offset
-    count = reach.ingress_node_count
-    if count == 0 or is_node_in_external_lb_rotation(run, offset, conn.ingress_node_index):
+    index = conn.ingress_node_index
+    backend_index = conn.backend_index
+    if is_host_port_of_external_lb(reach):
+        if is_node_in_external_lb_rotation(run, offset, backend_index, is_host_port=True):
+            return
+        backend_index = choose_ingress_node(
+            run, offset, reach.backend_count, conn.machine_index, reach.dns_address_list_id
+        )
+    else:
+        count = reach.ingress_node_count
+        if count == 0 or is_node_in_external_lb_rotation(run, offset, index):
+            return
+        index = choose_ingress_node(run, offset, count, conn.machine_index)
+    if index < 0 or backend_index < 0:
         return
-    index = choose_ingress_node(run, offset, count, conn.machine_index)
-    if index < 0:
-        return
-    routes_id = find_or_create_connection_routes(run, conn.reach_id, index, conn.backend_index)
+    routes_id = find_or_create_connection_routes(run, conn.reach_id, index, backend_index)
     if routes_id == NULL_ROW_INDEX:
         return
     run.external_lb.connection_count += 1
     conntrack.close_flow(run, conn, CLOSED_BY_CLIENT)
     conn.connection_routes_id, conn.ingress_node_index = routes_id, index
+    conn.backend_index = backend_index
     conn.last_conntrack_verdict = RESULT_ACCEPTED
     conn.flow_id = conntrack.open_flow(run, reach, index, conn.machine_index, routes_id)
 

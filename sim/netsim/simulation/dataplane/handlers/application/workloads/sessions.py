@@ -19,6 +19,7 @@ from netsim.simulation.dataplane.handlers.application.connections import (
 )
 from netsim.simulation.dataplane.handlers.devices.conntrack import refresh_flow
 from netsim.simulation.dataplane.handlers.devices.drops import is_traffic_blocked
+from netsim.simulation.dataplane.handlers.devices.external_lb import is_host_port_of_external_lb
 from netsim.simulation.dataplane.handlers.devices.link_faults import is_stuck_on_dead_path
 from netsim.simulation.dataplane.handlers.devices.route_cache import get_first_node
 from netsim.simulation.dataplane.handlers.engine import primitives
@@ -306,11 +307,13 @@ def get_entry_node_id(run: RunState, conn: ConnectionRow) -> NodeId:
 
 def has_floating_vip_moved(run: RunState, conn: ConnectionRow) -> bool:
     """Return whether another node now has the VRRP address through which a connection came."""
-    return (
-        run.reaches[conn.reach_id].ingress_node_count > 0
-        and run.external_lb.floating_vip_node_id >= 0
-        and run.external_lb.floating_vip_node_id != get_entry_node_id(run, conn)
-    )
+    reach = run.reaches[conn.reach_id]
+    holder_id = run.external_lb.floating_vip_node_id
+    if holder_id < 0:
+        return False
+    if is_host_port_of_external_lb(reach):
+        return holder_id != run.int_lists[reach.ingress_node_list_offset + conn.backend_index]
+    return reach.ingress_node_count > 0 and holder_id != get_entry_node_id(run, conn)
 
 
 def are_nodes_separated(
@@ -339,8 +342,10 @@ def get_server_state_seen_by_client(run: RunState, conn: ConnectionRow) -> int:
     stored in the connection, which never recovers.
     """
     entry_node_id = get_entry_node_id(run, conn)
+    if has_floating_vip_moved(run, conn):
+        conn.server_socket_state = ServerSocketState.SILENT
     if entry_node_id != NULL_ROW_INDEX:
-        if run.nodes[entry_node_id].is_down or has_floating_vip_moved(run, conn):
+        if run.nodes[entry_node_id].is_down:
             conn.server_socket_state = ServerSocketState.SILENT  # Its IPVS entry is gone for good.
         if run.nodes[entry_node_id].is_cut_off:
             return ServerSocketState.SILENT
