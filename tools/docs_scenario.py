@@ -23,8 +23,8 @@ meet. This page lists every key. Each example is a complete scenario that you ca
 Most scenarios need only the [core keys](core.md). Keys that are marked as
 [experimental](core.md#experimental-features) may still change.
 
-Top-level keys that begin with `x-` are ignored, as in Compose, except for `x-netsim`. Use them to share
-settings: define `x-app: &app {replicas: 3}`, and write `web: {<<: *app}` under `services`.
+Top-level keys that begin with `x-` are ignored, as in Compose, except for `x-netsim`. To share
+settings, define `x-app: &app {replicas: 3}`, and write `web: {<<: *app}` under `services`.
 
 Quantities always need a unit:
 
