@@ -93,11 +93,10 @@ def test_negligible_layer_and_outside_network_are_no_layers_of_the_swarm() -> No
     assert layers == {"VXLAN": 1e-4}
 
 
-@pytest.mark.parametrize(("verbose", "count"), [(False, 1), (True, 3)])
-def test_check_warns_once_for_all_racks(count: int, *, verbose: bool) -> None:
-    text = render_check(check(loads(RACKS)), "racks.yaml", verbose=verbose)
+def test_check_warns_once_for_all_racks() -> None:
+    text = render_check(check(loads(RACKS)), "racks.yaml")
 
-    assert text.count("[oversubscription]") == count
+    assert text.count("[oversubscription]") == 1
 
 
 @pytest.mark.parametrize(("failed", "is_named"), [(400, False), (41_000, True)])

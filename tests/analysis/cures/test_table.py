@@ -132,9 +132,9 @@ def test_change_is_invalid_if_its_options_would_not_load() -> None:
         "outside.load_balancer": BALANCERS["faster_vrrp"],
         "services.proxy.ports": "['80:80']",
     }
-    ports = {"services.proxy.ports[0]": "{published: 80, target: 80, mode: host}"}
+    options = {"outside.load_balancer.algorithm": "round-robin"}
 
-    change = ScenarioChange({}, ports, ())
+    change = ScenarioChange({}, options, ())
 
     assert (change.is_valid(load(FILE)), change.is_valid(load(FILE, balancer))) == (True, False)
 

@@ -78,6 +78,21 @@ def test_pool_holds_its_high_water_mark(web: str, call: str, db: str, rps: int, 
     assert estimate_held_connections(model, demand) == held
 
 
+def test_only_callers_without_a_pool_size_are_assumed_to_have_one() -> None:
+    text = """
+nodes: {m: {role: manager}}
+services:
+  known: {replicas: 4, calls: [{to: db, connection: {pool: 10}}]}
+  unknown: {replicas: 3, work: {workers: 30}, calls: [{to: db}]}
+  db: {work: {connections: 70}}
+"""
+
+    (limit,) = find(text, "connections")
+
+    assert limit.detail.params["calling_tasks"] == 3
+    assert limit.fix.params["max_pool"] == (70 - 4 * 10) // 3
+
+
 def test_full_pools_are_compared_with_the_limit_of_each_server_task() -> None:
     text = TIERS % ("", POOL, "replicas: 3, work: {io_wait: 100ms, connections: 8}", 2)
 
@@ -87,7 +102,7 @@ def test_full_pools_are_compared_with_the_limit_of_each_server_task() -> None:
 
     assert row(limit) == ("db", 10, 8, "risk", "services.db")
     assert (limit.held, limit.used_at_load, limit.is_assumed) == (3, 3, False)
-    assert (limit.detail.params["calling_tasks"], limit.detail.params["is_external"]) == (3, False)
+    assert (limit.detail.params["calling_tasks"], limit.detail.params["is_external"]) == (0, False)
     assert limit.fix.code == "limit.fix_max_connections"
     assert (at_load.used, overloaded.used) == (3, 10)
     assert not find(text.replace("replicas: 3, work", "replicas: 0, work"), "connections")

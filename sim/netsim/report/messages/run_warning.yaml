@@ -37,8 +37,3 @@ scheduler_interpreted: >-
 scheduler_failed: >-
   The IPVS scheduler {{ scheduler }} raised an exception, so no backend was selected:
   {{ exception }}: {{ detail }}
-failing_call: >-
-  {{ share | percent }} of the {{ "optional " if is_optional }}calls from {{ caller }} to {{ service }} fail
-  {{- " (timeout: %s)" % timeout_s | duration if timeout_s }}.
-fix_failing_call: >-
-  Check that {{ service }} can answer in time. To fail the run on this, add the threshold "calls.{{ call }}.errors < 1%".

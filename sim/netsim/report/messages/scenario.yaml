@@ -54,3 +54,8 @@ proxy_without_calls: >-
   {{ proxy }} is configured to forward to {{ services | listed(limit=4) }}, but has no "calls" in the scenario,
   so it answers every request itself.
 fix_upstreams: Add the missing calls to services.{{ proxy }}.calls, or a workload for their route.
+failing_call: >-
+  {{ share | percent }} of the {{ "optional " if is_optional }}calls from {{ caller }} to {{ service }} fail
+  {{- " (timeout: %s)" % timeout_s | duration if timeout_s }}.
+fix_failing_call: >-
+  Check that {{ service }} can answer in time. To fail the run on this, add the threshold "calls.{{ call }}.errors < 1%".

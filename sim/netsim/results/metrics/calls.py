@@ -22,7 +22,7 @@ from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.base import SamplesByMetric
 from netsim.results.schema.place import Place
 from netsim.results.schema.services import CallMetrics
-from netsim.scenario.call_graph import iter_endpoint_calls
+from netsim.scenario.call_graph import get_call_graph
 from netsim.scenario.findings import FINDING_FAILING_CALL, Finding, make_finding
 from netsim.scenario.schema.root import Scenario
 
@@ -115,24 +115,21 @@ def estimate_call_error_rate(name: str, records: Sequence[RunRecord]) -> Estimat
 
 def find_failing_calls(scenario: Scenario, records: Sequence[RunRecord]) -> Iterator[Finding]:
     """Yield a finding for each call that usually fails before any fault or operation."""
-    calls = group_by_key(
-        (Place.of_call(scenario, caller, call), (path, call))
-        for path, caller, call in iter_endpoint_calls(scenario)
-    )
-    for place, specs in calls.items():
+    by_place = group_by_key((Place.of_call(call), call) for call in get_call_graph(scenario).calls)
+    for place, calls in by_place.items():
         accounts = [record.accounts[place] for record in records if place in record.accounts]
         counts = CallCounts.add_up(accounts, max(0, scenario.undisturbed_ps))
         error_rate = counts.error_rate or 0.0
         if counts.ended < MIN_CALLS_FOR_FINDING or error_rate < FAILING_CALL_ERROR_RATE:
             continue
-        path, call = specs[0]
+        timeout_ps = calls[0].spec.timeout
         detail = message(
-            "run_warning.failing_call",
+            "scenario.failing_call",
             service=place.name,
             caller=place.caller,
             share=error_rate,
-            is_optional=all(each.optional for _, each in specs),
-            timeout_s=call.timeout / PS_PER_S if call.timeout else None,
+            is_optional=all(call.spec.optional for call in calls),
+            timeout_s=timeout_ps / PS_PER_S if timeout_ps else None,
         )
-        fix = message("run_warning.fix_failing_call", service=place.name, call=name_call(place))
-        yield make_finding(FINDING_FAILING_CALL, scenario.get_location(path), detail, fix)
+        fix = message("scenario.fix_failing_call", service=place.name, call=name_call(place))
+        yield make_finding(FINDING_FAILING_CALL, scenario.get_location(calls[0].path), detail, fix)

@@ -15,7 +15,7 @@ from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.place import Place
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.work_kinds.base import Reader, WorkKind
-from netsim.scenario.call_graph import iter_endpoint_calls
+from netsim.scenario.call_graph import get_call_graph
 from netsim.scenario.schema.root import Scenario
 
 
@@ -30,8 +30,8 @@ class Calls(WorkKind):
 
     def list_names(self, scenario: Scenario) -> Collection[str]:
         """Return the calls."""
-        calls = iter_endpoint_calls(scenario)
-        return dict.fromkeys(name_call(Place.of_call(scenario, x, call)) for _, x, call in calls)
+        calls = get_call_graph(scenario).calls
+        return dict.fromkeys(name_call(Place.of_call(call)) for call in calls)
 
     def summarize(self, records: Sequence[RunRecord]) -> dict[str, Any]:
         """Return the section `calls`."""
