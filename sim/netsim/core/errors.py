@@ -48,6 +48,22 @@ class StalledSimulationError(InternalError):
         return f"the simulation makes no progress: its clock stays at {self.args[0] / PS_PER_S} s"
 
 
+class RunawayError(InternalError):
+    """A run has taken far more time or memory than its work explains, and was stopped."""
+
+    def __str__(self) -> str:
+        """Say what happened."""
+        return "a run was stopped, because it took far more time or memory than its size explains"
+
+
+class TimeLimitError(NetsimError):
+    """The time that the user has allowed ended before the first run did. Commands exit with 98."""
+
+    def __str__(self) -> str:
+        """Say what happened and what to do."""
+        return "no run finished within --max-time, so nothing is known; allow more time"
+
+
 class Interrupted(KeyboardInterrupt):
     """The user pressed Ctrl-C before the first run was complete, so there is no result."""
 

@@ -15,6 +15,8 @@ connected_task_s: {value: 7.0e-3, unit: s, source: "fitted: the data plane remov
 session_s: {value: 1.0e-5, unit: s, source: "measured: opening and keeping one of 320,000 sessions", confidence: low}
 past_connection_s: {value: 1.0e-6, unit: s, source: "measured: replaying a connection that is still tracked when a run starts", confidence: low}
 failed_request_s: {value: 4.0e-4, unit: s, source: "measured: the further time of a failed request and its cause, in a collapse of 540 tasks", confidence: low}
+timer_s: {value: 1.0e-5, unit: s, source: "estimated: twice the 5 us that were measured for a SimPy timeout whose process does nothing", confidence: low}
+command_s: {value: 1.0e-5, unit: s, source: "assumed: a change that the control plane passes to the data plane costs as much as a timer", confidence: low}
 calculation_per_setup: {value: 0.25, unit: ratio, source: "measured: building a model and computing its demand, over the fixed cost of its run", confidence: low}
 startup_s: {value: 1.5, unit: s, source: "measured: a nearly empty run with the engine already compiled", confidence: medium}
 port_search_s: {value: 4.0e-5, unit: s, source: "measured: a NAT port search in a nearly full range (scenarios/limits/time-wait-ceiling.yaml)", confidence: low}
@@ -35,3 +37,9 @@ max_cached_tasks: {value: 100, unit: count, source: "measured: a model up to thi
 min_uncached_tasks: {value: 10000, unit: count, source: "measured: from this size on nearly every event misses the cache (benchmarks/event_cost.py)", confidence: low}
 task_update_s: {value: 5, unit: s, source: "assumed: simulated time to replace one task in a rolling update", confidence: low}
 skbs_per_full_skb: {value: 1.9, unit: ratio, source: "counted: TSO autosizing sends 2.6 times the minimum number of skbs in scenarios/networks/encrypted-overlay.yaml and 1.4 times in leaf-spine.yaml", confidence: low}
+
+# A run is stopped if it exceeds these rates by more than the allowances (simulation/runner/guard.py).
+guard_s_per_work_s: {value: 20, unit: ratio, source: "chosen: several times the ratio of unoptimized code on a slow machine", confidence: low}
+guard_allowance_s: {value: 120, unit: s, source: "chosen: a run may have to compile a part of the engine", confidence: low}
+guard_bytes_per_work_s: {value: 3.0e+8, unit: B, source: "chosen: a request that stays open for every ten events, at the peak of table growth", confidence: low}
+guard_allowance_bytes: {value: 1.5e+9, unit: B, source: "chosen: large tables double at once", confidence: low}

@@ -34,12 +34,14 @@ class PicosecondEnvironment(simpy.Environment):
     Attributes:
         now_ps: The current time in picoseconds.
         ended_at_ps: The time at which `end` was first called, or None.
+        processed_events: The number of events so far.
     """
 
     def __init__(self, initial_time_ps: int = 0) -> None:
         super().__init__()
         self.now_ps = initial_time_ps
         self.ended_at_ps: int | None = None
+        self.processed_events = 0
         self._events_at_this_instant = 0
         #: Keeps canceled processes alive, so that garbage collection runs no `finally` block.
         self._canceled: list[object] = []
@@ -159,6 +161,7 @@ class PicosecondEnvironment(simpy.Environment):
                 callback(event)
         if self._queue[0][0] > self.now_ps:
             self._events_at_this_instant = 0
+        self.processed_events += 1
         self._events_at_this_instant += 1
         if self._events_at_this_instant > MAX_EVENTS_PER_INSTANT:
             raise StalledSimulationError(self.now_ps)

@@ -84,11 +84,6 @@ class RunTimeAndMemoryEstimate(NamedTuple):
         free_bytes = min(get_memory_limit_bytes(), sys.maxsize) / 2 - shared_bytes
         return max(1, int(free_bytes / run_bytes))
 
-    @property
-    def setup_time_fraction(self) -> float:
-        """The fraction of one simulation run's wall-clock time that is spent on setup."""
-        return self.setup_time_s / (self.setup_time_s + self.simulation_time_s or 1)
-
 
 def estimate_run_time_and_memory(size: CountsByWorkUnit, engine: str) -> RunTimeAndMemoryEstimate:
     """Estimate the wall-clock time and memory that an engine needs for a scenario.

@@ -84,6 +84,11 @@ class Executor:
         """Whether local workers are in use, and another call would keep none from its work."""
         return 0 < len(self._busy) + len(self._queued) < self.jobs
 
+    @property
+    def uses_workers(self) -> bool:
+        """Whether calls are long enough to go to workers, so that two can overlap."""
+        return self.jobs > 1 and (bool(self._cluster) or self.call_time_s >= MIN_WORKER_CALL_S)
+
     def map(
         self,
         function: Callable[[Item], Value],

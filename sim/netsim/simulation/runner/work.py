@@ -16,6 +16,7 @@ from netsim.core.data_files import load_data_table
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RunRecord
+from netsim.simulation.run import SimulationRun
 
 #: What is counted. `data/run_costs.yaml` describes each item.
 WORK_ITEMS = (
@@ -32,6 +33,8 @@ WORK_ITEMS = (
     "session",
     "past_connection",
     "failed_request",
+    "timer",
+    "command",
 )
 
 
@@ -56,6 +59,8 @@ class RunSize(NamedTuple):
         sessions: The connections that clients open in the warm-up, and keep.
         past_connections: Those that fill the tables before it. Only a finished run knows them.
         failed_requests: The requests that fail. Each one gets its cause.
+        timers: The events of SimPy processes. Only a finished run knows them.
+        commands: The changes that the data plane is told of. The same holds for them.
     """
 
     nodes: int
@@ -69,6 +74,8 @@ class RunSize(NamedTuple):
     sessions: int = 0
     past_connections: int = 0
     failed_requests: int = 0
+    timers: int = 0
+    commands: int = 0
 
     @classmethod
     def of_setup(cls, model: Model) -> RunSize:
@@ -85,6 +92,8 @@ class RunSize(NamedTuple):
         """Return the number of each item that has a unit cost `ITEM_s`."""
         counts = dict.fromkeys(WORK_ITEMS, 0.0)
         counts["run"] = 1
+        counts["timer"] = self.timers
+        counts["command"] = self.commands
         counts["started_task"] = self.started_tasks
         counts["task_notification"] = self.started_tasks * self.nodes
         if self.has_control_plane:
@@ -152,8 +161,26 @@ def measure_run(model: Model, record: RunRecord) -> RunSize:
         events=record.events,
         failed_requests=sum(int(each[:, 1].sum()) for each in counts),
         past_connections=record.past_connections,
+        timers=record.timers,
+        commands=record.commands,
         length_s=record.simulated_ps / PS_PER_S,
         has_control_plane=model.scenario.has_task_changes,
         has_data_plane=bool(model.scenario.workloads),
         started_tasks=sum(entry["what"] == "running" for entry in record.timeline),
+    )
+
+
+def measure_open_run(run: SimulationRun) -> RunSize:
+    """Return the size of a run so far. This does not disturb it."""
+    plane = run.data_plane
+    size = RunSize.of_setup(run.model)._replace(
+        length_s=run.env.now + run.scenario.warmup_ps / PS_PER_S,
+        has_control_plane=run.scenario.has_task_changes,
+        started_tasks=run.count_started_tasks(),
+        timers=run.env.processed_events,
+    )
+    if plane is None:
+        return size
+    return size._replace(
+        events=plane.memory.run.handled_resource_event_count, commands=plane.command_count
     )
