@@ -573,6 +573,13 @@ risk:
     harm: lasting_outage
     why: Swarm counts each drain and each lost node toward max_attempts. A replica without attempts left stays down until the service is updated.
     fix: Remove restart_policy.max_attempts, or allow several attempts within a window.
+  crash-loop:
+    title: Service is in a crash loop
+    short: "{} is in a crash loop"
+    rests_on: []
+    harm: cannot_serve
+    why: Its tasks exit before they serve a request, and Swarm keeps replacing them. The rows of the failure matrix do not wait for such a service to recover.
+    fix: Correct the image, or scale the service to 0.
   unhealthy-not-replaced:
     title: Unhealthy task may not be replaced
     short: "If unhealthy, {} may stay down: use condition any"

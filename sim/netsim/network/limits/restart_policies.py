@@ -1,10 +1,11 @@
-"""Restart policies that leave a replica down after maintenance or a failed health check."""
+"""Restart policies that leave a replica down after maintenance or a failure, or never end."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
 from netsim.core.messages import message
+from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.model.entities import Model
 from netsim.scenario.schema.services import ServiceSpec
@@ -63,4 +64,22 @@ def check_unhealthy_tasks_are_replaced(model: Model) -> Iterator[Limit]:
                 ("services", name, "restart_policy", "condition"),
                 message("limit.unhealthy_not_replaced", service=name),
                 message("limit.fix_unhealthy_not_replaced"),
+            )
+
+
+@limit_rule
+def check_crash_loops(model: Model) -> Iterator[Limit]:
+    """Report services whose current image never serves a request."""
+    for name, spec in model.scenario.services.items():
+        if model.services[name] and spec.image.fails_after is not None:
+            yield make_limit(
+                "crash-loop",
+                name,
+                len(model.services[name]),
+                None,
+                ("services", name, "image", "fails_after"),
+                message(
+                    "limit.crash_loop", service=name, after_s=spec.image.fails_after / PS_PER_S
+                ),
+                message("limit.fix_crash_loop"),
             )

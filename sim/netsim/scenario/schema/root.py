@@ -486,8 +486,9 @@ class Scenario(SchemaModel):
 
     @property
     def has_task_changes(self) -> bool:
-        """Whether tasks or nodes can change during the run, by an event or by an OOM kill."""
-        return self.has_planned_events or self._can_run_out_of_memory
+        """Whether tasks or nodes can change during the run, by an event or by themselves."""
+        fails = any(spec.image.fails_after is not None for spec in self.services.values())
+        return self.has_planned_events or fails or self._can_run_out_of_memory
 
     @property
     def has_planned_events(self) -> bool:

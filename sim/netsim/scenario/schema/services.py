@@ -332,6 +332,17 @@ class ServiceSpec(SchemaModel):
         return self.mode.startswith("global")
 
     @property
+    def is_in_crash_loop(self) -> bool:
+        """Whether every task exits with an error soon after its start, whatever else happens."""
+        limit_bytes = self.resources.limits.memory or self.memory.base
+        return self.image.fails_after is not None or self.memory.base > limit_bytes
+
+    @property
+    def exits_by_itself(self) -> bool:
+        """Whether its tasks end and are replaced without any event."""
+        return self.is_in_crash_loop or self.image.job_duration is not None
+
+    @property
     def is_job(self) -> bool:
         """Whether the service's tasks run to completion."""
         return self.mode.endswith("-job")

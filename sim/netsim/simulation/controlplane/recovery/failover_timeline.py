@@ -294,6 +294,8 @@ class FailoverTimeline(SwarmComponent):
         """
         service = self.store.services[service_name]
         ended = record.ended_tasks
+        if service.spec.is_in_crash_loop and (record.failed_nodes or record.drained_nodes):
+            return True  # It had no replicas to get back.
         if service.spec.is_job and record.waits_for_job_completion:
             return self.store.is_job_complete(service)
         lost_nodes = (record.failed_nodes | record.drained_nodes) - record.nodes_returned

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.grouping import group_by_key
@@ -63,25 +63,31 @@ def evaluate_recovery_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
 def is_swarm_changing(swarm: SwarmCluster) -> bool:
     """Return whether a fault has yet to be detected, or tasks have yet to stop or to start.
 
-    Gossip about new tasks may still be on its way, because it only adds backends.
+    Gossip about new tasks may still be on its way, because it only adds backends. Tasks that
+    come and go without any event do not count.
     """
     if swarm.agents.has_stopping_tasks():  # A start-first update is complete before that.
         return True
     if not swarm.failovers.has_unrecovered_failovers():
         return False
-    outcomes = evaluate_recovery_outcomes(swarm)
+    restless = {name for name, spec in swarm.scenario.services.items() if spec.exits_by_itself}
+    pairs = zip(swarm.failovers.records, evaluate_recovery_outcomes(swarm), strict=True)
+    outcomes = [x for event, x in pairs if event.verb != "oom_kill" or event.target not in restless]
     if any(x.state is None or "gossip_removed_s" in x.missed_milestones for x in outcomes):
         return True
     if all(x.is_permanent or x.state != "not_recovered" for x in outcomes):
-        return _has_starting_tasks(swarm)
-    return swarm.env.now - float(str(swarm.timeline[-1]["t_s"])) < MAX_SILENCE_S
+        return _has_starting_tasks(swarm, restless)
+    for entry in reversed(swarm.timeline):
+        if str(entry["who"]).partition(".")[0] not in restless:
+            return swarm.env.now - float(str(entry["t_s"])) < MAX_SILENCE_S
+    return False
 
 
-def _has_starting_tasks(swarm: SwarmCluster) -> bool:
+def _has_starting_tasks(swarm: SwarmCluster, ignored: Container[str]) -> bool:
     if swarm.raft.leader_with_quorum is None:
         return False
     reachable = swarm.raft.find_reachable_nodes()
-    services = (each for each in swarm.store.services.values() if not each.spec.is_job)
+    services = (each for name, each in swarm.store.services.items() if name not in ignored)
     tasks = (task for service in services for task in service.tasks if task.is_runnable)
     return any(x.started_at_ps is None and x.node is not None and reachable[x.node] for x in tasks)
 

@@ -95,8 +95,16 @@ class TaskHistory:
         self._last_lost: dict[str, str] = {}
 
     def has_starting_tasks(self) -> bool:
-        """Return whether a container has started, but does not accept connections yet."""
-        return any(life.listening_ps == life.stopped_ps == NEVER for life in self.lives.values())
+        """Return whether a container has started, but does not accept connections yet.
+
+        Those of a job or a crash loop do not count, because one of them nearly always has.
+        """
+        specs = self._topology.scenario.services
+        ignored = {name for name, spec in specs.items() if spec.exits_by_itself}
+        return any(
+            life.listening_ps == life.stopped_ps == NEVER and name.partition(".")[0] not in ignored
+            for name, life in self.lives.items()
+        )
 
     def iter_news(self, command: DataPlaneCommand) -> Iterator[DataPlaneCommand]:
         """Yield the parts of a command that do more than bring a known change to further nodes.
