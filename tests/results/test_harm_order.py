@@ -56,11 +56,13 @@ def test_lost_data_outranks_a_recovery(
     assert (ending.result, ending.outcome) == (result, outcome)
 
 
-def test_scaled_figure_is_marked_and_has_its_range() -> None:
-    row = make_row(Outcome.MAY_BE_OVERLOADED, 2_600, method="estimated", may_be_overloaded=True)
+def test_partial_figure_is_a_lower_bound() -> None:
+    row = make_row(Outcome.MAY_BE_OVERLOADED, 2_600, method="partial", may_be_overloaded=True)
 
-    assert format_failures(row, {}) == ("~2,600", "(scaled, 650 to 10,000)")
-    assert format_error_duration(row) == ("~8 s", "(scaled, 2 to 32 s)")
+    row = row.model_copy(update={"steps": (3, 500)})
+
+    assert format_failures(row, {}).value == "at least 2,600, in 3 of 500 steps"
+    assert format_error_duration(row).value == "at least 8 s"
 
 
 @pytest.mark.parametrize(

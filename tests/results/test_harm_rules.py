@@ -12,7 +12,7 @@ import pytest
 from netsim.core.cause import CauseCode
 from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate
-from netsim.results.impact.harm import UNSCALED, Harm, Scale, Segment
+from netsim.results.impact.harm import Harm
 from netsim.results.impact.jobs import (
     explain_job_interruptions,
     summarize_fault_impact_on_jobs,
@@ -83,8 +83,8 @@ def crash(users: WorkloadRecord | None, recovered_s: float = 10, **fields: Any) 
     return make_run(users, **{"failovers": [make_event(20, recovered_s)]} | fields)
 
 
-def measure(run: RunRecord, scale: Scale = UNSCALED) -> Harm:
-    return measure_harms(run, 0, scale)[USERS]
+def measure(run: RunRecord) -> Harm:
+    return measure_harms(run, 0)[USERS]
 
 
 def find_problem(users: WorkloadRecord, settled_s: int = 30, **fields: Any) -> Any:
@@ -231,7 +231,7 @@ def test_harm_of_an_outage_that_ends() -> None:
     harm = measure(run)
 
     assert harm._replace(losses=(), slow_periods_ps=()) == Harm(
-        1200, 1200, 12, [(20 * S, 32 * S)], None, 0
+        1200, 12, [(20 * S, 32 * S)], None, 0
     )
     assert [each.total for each in harm.losses] == [1200]
     assert not harm.is_ongoing
@@ -303,21 +303,21 @@ def test_delay_counts_from_two_seconds_beyond_a_slow_request() -> None:
     assert measure_delay_s(5, rps=1) == 0
 
 
-def test_harm_is_extrapolated_to_the_real_event() -> None:
-    run = crash(make_outage(20, 30))
-    batches = Scale(segments=(Segment(), Segment(26 * S, repeats=5)))
+def cut_off(run: RunRecord) -> RunRecord:
+    return replace(run, cut_short_by="steps")
 
-    assert measure(run, batches)[:3] == (1200 + 5 * 800, 2000, 6 + 4 * 5)
-    assert measure(crash(make_outage(20, 100)), Scale(is_cut_off=True)).problem is None
+
+def test_errors_at_the_end_of_some_steps_are_no_lasting_problem() -> None:
+    assert measure(cut_off(crash(make_outage(20, 100)))).problem is None
 
 
 def test_asynchronous_calls_fail_or_hang_beyond_the_usual() -> None:
-    def count(scale: Scale = UNSCALED, **totals: Any) -> float:
+    def count(**totals: Any) -> float:
         run = crash(None, accounts={CALLS: make_account(10 * SECONDS + 30, **totals)})
-        return measure_harms(run, 0, scale)[CALLS].failed
+        return measure_harms(run, 0)[CALLS].failed
 
     lost = 10 * np.clip(SECONDS - 20, 0, 10)
-    assert [count(failed=lost), count(Scale([Segment(repeats=3)]), failed=lost)] == [100, 300]
+    assert count(failed=lost) == 100
     assert count(in_progress=30 + lost) == 70  # Twice the usual 30 may be in progress.
 
 
@@ -354,8 +354,8 @@ def test_sessions_fail_if_over_one_percent_stay_disconnected() -> None:
     lasting = measure_sessions(OUTAGE_CONTINUES, OUTAGE_IS_PERMANENT)
 
     assert measure_sessions() == Harm(outages_ps=[], final_error_rate=0)
-    assert measure_sessions(25, 30) == Harm(0, 0, 9, [(20 * S, 30 * S)], None, 0)
-    assert measure_sessions(OUTAGE_CONTINUES) == Harm(1, 1, 79, [(20 * S, 100 * S)], None, 0.01)
+    assert measure_sessions(25, 30) == Harm(0, 9, [(20 * S, 30 * S)], None, 0)
+    assert measure_sessions(OUTAGE_CONTINUES) == Harm(1, 79, [(20 * S, 100 * S)], None, 0.01)
     assert (lasting.problem.error_rate, lasting.problem.is_final) == (0.02, False)
     assert measure_sessions(OUTAGE_IS_PERMANENT, OUTAGE_IS_PERMANENT).problem.is_final
 
@@ -468,11 +468,10 @@ def test_jobs_that_an_event_really_loses_degrade_a_recovery() -> None:
 def test_update_that_was_cut_off_on_purpose_counts_as_recovered() -> None:
     unfinished = crash(None, outcomes=[])
     stuck = crash(None, outcomes=[RecoveryOutcome(Outcome.STUCK)])
-    cut_off = Scale(is_cut_off=True)
 
     assert measure_client_impact(unfinished, 0).outcome.result is None
-    assert measure_client_impact(unfinished, 0, cut_off).outcome.result == "recovers"
-    assert measure_client_impact(stuck, 0, cut_off).outcome.result == "stuck"
+    assert measure_client_impact(cut_off(unfinished), 0).outcome.result == "recovers"
+    assert measure_client_impact(cut_off(stuck), 0).outcome.result == "stuck"
 
 
 def test_exhausted_limit_turns_a_recovery_into_an_overload() -> None:
@@ -589,10 +588,7 @@ def test_final_error_rate_is_that_beyond_the_usual_one() -> None:
 def test_single_failed_call_is_counted() -> None:
     run = crash(None, accounts={CALLS: make_account(10 * SECONDS, 1 * (SECONDS > 25))})
 
-    assert [measure_harms(run, 0, Scale([Segment(repeats=x)]))[CALLS].failed for x in (1, 0.5)] == [
-        1,
-        0.5,
-    ]
+    assert measure_harms(run, 0)[CALLS].failed == 1
 
 
 def test_delay_and_outage_after_the_next_event_are_not_those_of_the_first() -> None:
@@ -644,9 +640,9 @@ def test_collapse_is_final_although_the_run_ends_within_a_minute() -> None:
 @pytest.mark.parametrize(
     ("run", "known", "result"),
     [
-        (Outcome.RECOVERS, {"method": "estimated"}, Outcome.OVERLOADED),
+        (Outcome.RECOVERS, {"method": "partial"}, Outcome.OVERLOADED),
         (Outcome.RECOVERS, {"method": "simulated"}, Outcome.MAY_BE_OVERLOADED),
-        (Outcome.RECOVERS, {"method": "estimated", "has_passed": True}, Outcome.RECOVERS),
+        (Outcome.RECOVERS, {"method": "partial", "has_passed": True}, Outcome.RECOVERS),
         (Outcome.FEWER_REPLICAS, {"has_passed": True}, Outcome.FEWER_REPLICAS),
         (Outcome.FEWER_REPLICAS, {"is_unfinished": True}, Outcome.MAY_BE_OVERLOADED),
     ],

@@ -398,9 +398,7 @@ def test_zero_failures_need_three_runs_of_a_finished_event() -> None:
 
 def test_estimate_can_only_fail() -> None:
     def judge_row(limit: str, **fields: Any) -> str:
-        return judge_rows(
-            f"node.errors_for < {limit}", make_row(method="estimated", **fields)
-        ).status
+        return judge_rows(f"node.errors_for < {limit}", make_row(method="partial", **fields)).status
 
     assert [judge_row("6s"), judge_row("5s"), judge_row("6s", is_ongoing=True)] == [
         "inconclusive",

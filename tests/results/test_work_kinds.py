@@ -11,8 +11,9 @@ from netsim.analysis.experiment.short_runs import choose_first_period
 from netsim.analysis.loading import loads
 from netsim.core.cause import CauseCode
 from netsim.core.messages import message
+from netsim.network.build import build_model
 from netsim.results.impact import meters
-from netsim.results.impact.harm import Harm, Scale
+from netsim.results.impact.harm import Harm
 from netsim.results.impact.meter import HarmMeter
 from netsim.results.impact.outcome import Circumstances, classify, measure_client_impact
 from netsim.results.impact.recovery import ClientProblem
@@ -49,7 +50,7 @@ class Backups(WorkKind):
 class BackupMeter(HarmMeter):
     """After any event, backups fail for good."""
 
-    def measure_harms(self, record: RunRecord, index: int, scale: Scale) -> dict[Place, Harm]:
+    def measure_harms(self, record: RunRecord, index: int) -> dict[Place, Harm]:
         problem = ClientProblem(CauseCode.UNSERVED, message("impact.unexplained"), is_final=True)
         return {Place("backup", "nightly"): Harm(failed=1, problem=problem)}
 
@@ -63,11 +64,11 @@ def add_backups(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_short_runs_keep_the_warmup_that_it_needs(monkeypatch: pytest.MonkeyPatch) -> None:
     scenario = loads(SCENARIO)
-    assert choose_first_period(scenario, 1e8).warmup_ps == SECOND_PS
+    assert choose_first_period(build_model(scenario), 1e8).warmup_ps == SECOND_PS
 
     add_backups(monkeypatch)
 
-    assert choose_first_period(scenario, 1e8).warmup_ps == 6 * SECOND_PS
+    assert choose_first_period(build_model(scenario), 1e8).warmup_ps == 6 * SECOND_PS
 
 
 @pytest.mark.slow

@@ -160,7 +160,8 @@ class ResultData(ResultModel):
         status = combine_statuses(threshold.status for threshold in self.thresholds)
         if status != "pass":
             return status
-        if self.interrupted or any(part.affects_verdict for part in self.summary.missing_parts):
+        is_unfinished = self.interrupted or "thresholds" in self.summary.skipped_steps
+        if is_unfinished or any(part.affects_verdict for part in self.summary.missing_parts):
             return "inconclusive"
         is_unchecked = all(threshold.implicit for threshold in self.thresholds)
         has_no_load = self.summary.unknowns and not (

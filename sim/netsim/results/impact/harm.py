@@ -10,19 +10,15 @@ three parts:
 2. The outages: the times in which more than 1% of the work failed for that reason.
 3. The problem that remains at the end, if any. It is *final* if it is severe and still there a
    minute after the swarm has recovered.
-
-The failure matrix may simulate only some steps of a long update or drain. A `Scale` describes such
-a run, and its harm is extrapolated to the whole event.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import NamedTuple
 
 import numpy as np
 
-from netsim.core.arrays import Float64Array
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.time_units import PS_PER_S
 from netsim.results.impact.causes import Loss, rank_causes
@@ -39,60 +35,12 @@ from netsim.results.impact.recovery import (
 from netsim.results.records.run_record import RecordedEvent
 
 
-class Segment(NamedTuple):
-    """A part of a shortened update or drain, which lasts until the next part.
-
-    Attributes:
-        since_ps: Its start.
-        repeats: The number of real tasks or nodes that each simulated one stands for.
-    """
-
-    since_ps: int = 0
-    repeats: float = 1.0
-
-
-class Scale(NamedTuple):
-    """How a run relates to the event that it stands for. By default, it is that event.
-
-    Attributes:
-        segments: The parts of the run, in time order.
-        is_cut_off: Whether the run ended on purpose while the event went on.
-    """
-
-    segments: Sequence[Segment] = (Segment(),)
-    is_cut_off: bool = False
-
-    @property
-    def max_weight(self) -> float:
-        """The most real failures that one simulated failure stands for."""
-        return max(each.repeats for each in self.segments)
-
-    def compute_weights(self, history: History) -> Float64Array:
-        """Return how many real failures a simulated one stands for, in each time bucket."""
-        weights = np.ones(len(history.demand))
-        for segment in self.segments:
-            first_bucket = segment.since_ps // history.bucket_ps
-            weights[first_bucket:] = segment.repeats
-        return weights
-
-    def iter_periods(self, since_ps: int, until_ps: int) -> Iterator[tuple[int, int, Segment]]:
-        """Yield the start and the end of each segment within a period, and the segment."""
-        ends_ps = [segment.since_ps for segment in self.segments[1:]]
-        ends_ps.append(until_ps)
-        for segment, end_ps in zip(self.segments, ends_ps, strict=True):
-            yield max(since_ps, segment.since_ps), max(since_ps, end_ps), segment
-
-
-UNSCALED = Scale()
-
-
 class Harm(NamedTuple):
     """What an event did at one place in one run, beyond the errors that are usual there.
 
     Attributes:
         failed: The requests, calls or jobs that were not served, or the sessions that did not
             come back.
-        counted: The failures in the run itself, before they are extrapolated to `failed`.
         outage_s: How long more than 1% were not served, or the longest disconnection.
         outages_ps: The start and end of each outage in the run.
         problem: Why the place is still badly served at the end, if it is.
@@ -104,7 +52,6 @@ class Harm(NamedTuple):
     """
 
     failed: float = 0.0
-    counted: float = 0.0
     outage_s: float = 0.0
     outages_ps: Sequence[tuple[int, int]] = ()
     problem: ClientProblem | None = None
@@ -120,37 +67,30 @@ class Harm(NamedTuple):
         return self.problem is not None and self.problem.code == CauseCode.UNSERVED
 
 
-def measure_work_harm(recovery: Recovery, index: int, scale: Scale) -> Harm:
+def measure_work_harm(recovery: Recovery, index: int) -> Harm:
     """Return the harm to the requests, calls or jobs of one place."""
     record = recovery.record
     start_ps, next_ps = get_fault_and_next_fault_times_ps(record, index)
     until_ps = get_observation_end_ps(record, next_ps)
 
     own_history = None
-    losses = recovery.list_event_losses(index) if scale == UNSCALED else None
+    losses = recovery.list_event_losses(index)
     if losses is None:
         failures, losses = recovery.measure_failures(start_ps, next_ps)
     else:
         failures = sum((each.by_bucket for each in losses), np.zeros(len(recovery.history.demand)))
         own_history = recovery.history._replace(unserved=failures)
-    counted = float(failures.sum())
-    failed = counted
-    if scale != UNSCALED:
-        failed, losses = _extrapolate_failures(recovery.history, failures, losses, scale)
 
     if own_history is None:
-        outage_s, outages_ps = _measure_outages(recovery, start_ps, next_ps, scale)
+        outages_ps = _list_outages_ps(recovery, start_ps, next_ps)
     else:
         outages_ps = own_history.list_outages_ps(start_ps, record.duration_ps)
-        outage_s = sum(last_ps - first_ps for first_ps, last_ps in outages_ps) / PS_PER_S
-    problem = (
-        None
-        if scale.is_cut_off
-        else _find_remaining_problem(recovery, recovery.record.failovers[index], next_ps)
-    )
+    outage_s = sum(last_ps - first_ps for first_ps, last_ps in outages_ps) / PS_PER_S
+    problem = None
+    if record.cut_short_by != "steps":  # The event itself is still going on.
+        problem = _find_remaining_problem(recovery, record.failovers[index], next_ps)
     return Harm(
-        failed=round(failed, 4),
-        counted=round(counted, 4),
+        failed=round(float(failures.sum()), 4),
         outage_s=outage_s,
         outages_ps=outages_ps,
         problem=problem,
@@ -184,35 +124,20 @@ def _measure_final_error_rate(
     return recovery.measure_excess_error_rate(back_ps, until_ps) or rate
 
 
-def _extrapolate_failures(
-    history: History, failures: Float64Array, losses: Sequence[Loss], scale: Scale
-) -> tuple[float, list[Loss]]:
-    """Return the number of failures in the real event, and their causes if these are recorded."""
-    weights = scale.compute_weights(history)
-    if not losses:
-        return max(0.0, float((failures * weights).sum())), []
-    real_losses = [loss.weigh(weights) for loss in losses]
-    return sum(loss.total for loss in real_losses), real_losses
-
-
-def _measure_outages(
-    recovery: Recovery, start_ps: int, next_ps: int | None, scale: Scale
-) -> tuple[float, list[tuple[int, int]]]:
-    """Return the seconds of outage in the real event, and the start and end of each in the run."""
+def _list_outages_ps(
+    recovery: Recovery, start_ps: int, next_ps: int | None
+) -> list[tuple[int, int]]:
+    """Return the start and end of each outage that an event has caused."""
     until_ps = get_observation_end_ps(recovery.record, next_ps)
-    total_ps = 0.0
     outages_ps = []
-    for begin_ps, end_ps, segment in scale.iter_periods(start_ps, until_ps):
-        for first_ps, last_ps in recovery.list_outages_ps(begin_ps, end_ps):
-            length_ps = last_ps - first_ps
-            if last_ps == next_ps:
-                # The next event also hits the requests that started shortly before it.
-                began_ps = _find_first_error_ps(recovery.history, first_ps, last_ps)
-                if began_ps > start_ps and last_ps - began_ps <= recovery.lead_ps:
-                    continue
-            total_ps += length_ps * segment.repeats
-            outages_ps.append((first_ps, last_ps))
-    return total_ps / PS_PER_S, outages_ps
+    for first_ps, last_ps in recovery.list_outages_ps(start_ps, max(start_ps, until_ps)):
+        if last_ps == next_ps:
+            # The next event also hits the requests that started shortly before it.
+            began_ps = _find_first_error_ps(recovery.history, first_ps, last_ps)
+            if began_ps > start_ps and last_ps - began_ps <= recovery.lead_ps:
+                continue
+        outages_ps.append((first_ps, last_ps))
+    return outages_ps
 
 
 def _find_first_error_ps(history: History, since_ps: int, until_ps: int) -> int:

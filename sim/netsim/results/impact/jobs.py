@@ -9,7 +9,6 @@ from typing import Any
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.results.impact.harm import Scale
 from netsim.results.impact.meter import HarmMeter
 from netsim.results.impact.recovery import (
     get_fault_and_next_fault_times_ps,
@@ -33,14 +32,9 @@ class JobMeter(HarmMeter):
         """Return why simulated jobs were lost or long delayed. Assumed ones decide nothing."""
         return explain_job_interruptions(each for each in interruptions if not each.is_assumed)
 
-    def summarize(self, runs: Sequence[Sequence[JobInterruption]], scale: Scale) -> dict[str, Any]:
-        """Return the field `jobs`, with the counts of the real event."""
-        jobs = summarize_fault_impact_on_jobs(runs)
-        if jobs is None:
-            return {}
-        weight = scale.max_weight
-        counts = {"lost": weight * jobs.lost, "redelivered": weight * jobs.redelivered}
-        return {"jobs": jobs.model_copy(update=counts)}
+    def summarize(self, runs: Sequence[Sequence[JobInterruption]]) -> dict[str, Any]:
+        """Return the field `jobs`."""
+        return {"jobs": summarize_fault_impact_on_jobs(runs)}
 
 
 def find_longest_redelivery_s(interruptions: Iterable[JobInterruption]) -> float:

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from netsim.core.cause import Cause
-from netsim.results.impact.harm import Harm, Scale, measure_work_harm
+from netsim.results.impact.harm import Harm, measure_work_harm
 from netsim.results.impact.recovery import list_recoveries
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.outcome import Outcome
@@ -30,10 +30,10 @@ class HarmMeter:
         self.place_kind = place_kind
         self.failing_outcome = failing_outcome
 
-    def measure_harms(self, record: RunRecord, index: int, scale: Scale) -> dict[Place, Harm]:
+    def measure_harms(self, record: RunRecord, index: int) -> dict[Place, Harm]:
         """Return the harm of the event at `index` at each place of this work."""
         recoveries = list_recoveries(record, [self.place_kind])
-        return {each.place: measure_work_harm(each, index, scale) for each in recoveries}
+        return {each.place: measure_work_harm(each, index) for each in recoveries}
 
     def list_interruptions(self, record: RunRecord, index: int) -> Sequence[Any]:
         """Return the interruptions that the event at `index` caused."""
@@ -43,6 +43,6 @@ class HarmMeter:
         """Return why the interruptions of a run spoil the swarm's recovery, if they do."""
         return None
 
-    def summarize(self, runs: Sequence[Sequence[Any]], scale: Scale) -> dict[str, Any]:
+    def summarize(self, runs: Sequence[Sequence[Any]]) -> dict[str, Any]:
         """Return its fields of `OtherWork`, from the interruptions of each run."""
         return {}

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.results.impact.harm import UNSCALED, Harm, Scale
+from netsim.results.impact.harm import Harm
 from netsim.results.impact.jobs import JobMeter
 from netsim.results.impact.meter import HarmMeter
 from netsim.results.impact.sessions import SessionMeter
@@ -20,9 +20,9 @@ METERS = (
 )
 
 
-def measure_harms(record: RunRecord, index: int, scale: Scale = UNSCALED) -> dict[Place, Harm]:
+def measure_harms(record: RunRecord, index: int) -> dict[Place, Harm]:
     """Return the harm of the event at `index` at every place."""
     harms: dict[Place, Harm] = {}
     for meter in METERS:
-        harms |= meter.measure_harms(record, index, scale)
+        harms |= meter.measure_harms(record, index)
     return harms

@@ -24,7 +24,7 @@ from netsim.core.criteria import MAX_NEGLIGIBLE_FAILURES
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.results.impact import meters
-from netsim.results.impact.harm import UNSCALED, Harm, Scale
+from netsim.results.impact.harm import Harm
 from netsim.results.impact.health_checks import is_health_check_cause
 from netsim.results.impact.recovery import (
     RECOVERY_CHECK_WINDOW_PS,
@@ -149,14 +149,14 @@ class Ending(NamedTuple):
         return fields | {"outcome": self.outcome}
 
 
-def measure_client_impact(record: RunRecord, index: int, scale: Scale = UNSCALED) -> ClientImpact:
+def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
     """Measure the impact of the fault or operation at `index` in one run."""
     event = record.failovers[index]
-    harms = meters.measure_harms(record, index, scale)
+    harms = meters.measure_harms(record, index)
     interruptions = {
         meter.place_kind: meter.list_interruptions(record, index) for meter in meters.METERS
     }
-    swarm = _get_swarm_outcome(record, index, scale)
+    swarm = _get_swarm_outcome(record, index)
     where = event["target"] or event["kind"]
     has_collapsed = record.cut_short_by == "collapse"
     worse = _downgrade_for_clients(swarm, harms, where, has_collapsed=has_collapsed)
@@ -181,10 +181,10 @@ def find_event_end_ps(record: RunRecord, index: int) -> int:
     return round((event["at_s"] + recovered_s) * PS_PER_S)
 
 
-def _get_swarm_outcome(record: RunRecord, index: int, scale: Scale) -> RecoveryOutcome:
+def _get_swarm_outcome(record: RunRecord, index: int) -> RecoveryOutcome:
     """Return the control plane's view of an event, which ignores the clients."""
     swarm = record.outcomes[index] if index < len(record.outcomes) else RecoveryOutcome(None)
-    if scale.is_cut_off and swarm.state is None:
+    if record.cut_short_by == "steps" and swarm.state is None:
         return RecoveryOutcome(Outcome.RECOVERS)  # The other batches would go as the first did.
     return swarm
 
@@ -228,15 +228,11 @@ def _downgrade_for_interruptions(
     return None
 
 
-def summarize_interruptions(
-    runs: Sequence[ClientImpact], scale: Scale = UNSCALED
-) -> dict[str, Any]:
+def summarize_interruptions(runs: Sequence[ClientImpact]) -> dict[str, Any]:
     """Return the fields of `OtherWork` for the runs of one event."""
     fields: dict[str, Any] = {}
     for meter in meters.METERS:
-        fields |= meter.summarize(
-            [run.interruptions.get(meter.place_kind, ()) for run in runs], scale
-        )
+        fields |= meter.summarize([run.interruptions.get(meter.place_kind, ()) for run in runs])
     return fields
 
 
@@ -403,7 +399,7 @@ def _classify_recovery(
         return Outcome.SHOULD_RECOVER
     if is_harmless and any(harm.delay_s for run in runs for harm in run.select("workload")):
         return Outcome.DELAYS_REQUESTS
-    if not is_harmless or known.has_too_few_runs or known.method == "estimated":
+    if not is_harmless or known.has_too_few_runs or known.method == "partial":
         return Outcome.RECOVERS
     if known.coverage == "all":
         return Outcome.NO_IMPACT
@@ -431,7 +427,7 @@ def _name_damage(
         return Outcome(get_cause_kind(cause.code).outcome)
     if any(each.status == "fail" for each in known.checks_after):
         return Outcome.MISSES_THRESHOLDS
-    if is_final or (cause and cause.code == CauseCode.MEMBER_LOST):
+    if is_final or (cause and cause.code in (CauseCode.MEMBER_LOST, CauseCode.NO_SUITABLE_NODE)):
         if known.is_nearly_full and not known.checks_after:
             return Outcome.MAY_BE_OVERLOADED
         return Outcome.FEWER_REPLICAS

@@ -15,7 +15,7 @@ from netsim.core.cause import Cause, CauseCode
 from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.results.impact.harm import Harm, Scale
+from netsim.results.impact.harm import Harm
 from netsim.results.impact.meter import HarmMeter
 from netsim.results.impact.recovery import (
     ClientProblem,
@@ -72,8 +72,8 @@ class SessionDisconnections(NamedTuple):
 class SessionMeter(HarmMeter):
     """Sessions are interrupted while they are disconnected, and fail if they never come back."""
 
-    def measure_harms(self, record: RunRecord, index: int, scale: Scale) -> dict[Place, Harm]:
-        """Return the harm to each workload's sessions. A sample keeps all of them."""
+    def measure_harms(self, record: RunRecord, index: int) -> dict[Place, Harm]:
+        """Return the harm to each workload's sessions."""
         start_ps, next_ps = get_fault_and_next_fault_times_ps(record, index)
         harms = {}
         for name in record.sessions:
@@ -87,9 +87,7 @@ class SessionMeter(HarmMeter):
         losses = [measure_session_disconnections(record, x, *period_ps) for x in record.sessions]
         return losses if any(each.lengths_s for each in losses) else []
 
-    def summarize(
-        self, runs: Sequence[Sequence[SessionDisconnections]], scale: Scale
-    ) -> dict[str, Any]:
+    def summarize(self, runs: Sequence[Sequence[SessionDisconnections]]) -> dict[str, Any]:
         """Return the field `sessions`."""
         return {"sessions": summarize_fault_impact_on_sessions(runs)}
 
@@ -102,7 +100,6 @@ def _measure_session_harm(disconnections: SessionDisconnections, start_ps: int) 
         outages_ps.append((start_ps, disconnections.last_end_ps))
     return Harm(
         failed=disconnections.ongoing,
-        counted=disconnections.ongoing,
         outage_s=max(disconnections.lengths_s, default=0.0),
         outages_ps=outages_ps,
         problem=_find_session_problem(disconnections, disconnected_share),

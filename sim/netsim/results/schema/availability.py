@@ -25,13 +25,15 @@ class Availability(ResultModel):
     """The availability of a workload at its peak load. Overlapping events are left out."""
 
     value: RoundedFloat | None
-    """The share of the requests that succeed. Null if an event with a rate has no figure."""
+    """The share of the requests that succeed. Null if an event with a rate lacks a figure."""
     low: RoundedFloat
     """The lower end of the range that the rows of the matrix give. It is no confidence interval."""
     high: RoundedFloat
     """The upper end."""
     caveat: Message | None = None
-    """Why it cannot pass a threshold, such as a row that was only estimated."""
+    """Why it cannot pass a threshold, such as a row that was not simulated."""
+    missing: tuple[FailureCase, ...] = ()
+    """The events with a rate that were not simulated in full. `high` is then the only bound."""
     usual_error_rate: RoundedFloat
     """The share of the requests that fail without any event."""
     events: tuple[BudgetUse, ...]

@@ -13,7 +13,7 @@ from netsim.results.schema.other_work import OtherWork
 from netsim.results.schema.outcome import MATRIX_OUTCOMES_WORST_FIRST, MatrixOutcome, Outcome
 from netsim.results.schema.thresholds import ThresholdResult
 
-MatrixMethod = Literal["simulated", "estimated", "screened"]
+MatrixMethod = Literal["simulated", "partial", "screened"]
 #: The target of the case in which the Raft leader crashes.
 LEADER_TARGET = "leader"
 #: The target of the case in which every node is drained in turn.
@@ -137,9 +137,10 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     """
 
     method: MatrixMethod = "simulated"
-    """`simulated`: plain runs at the full load. `estimated`: some steps of a long update or drain
-    at the full load, scaled up. `screened`: only the scheduler and the demand model, so there are
-    no figures. If the nodes are assumed, a row of a service can have the range of its downtime."""
+    """`simulated`: plain runs at the full load. `partial`: some steps of a long update or drain
+    at the full load, so the figures are lower bounds. `screened`: only the scheduler and the demand
+    model, so there are no figures. If the nodes are assumed, a row of a service can have the range
+    of its downtime."""
     screening: Screening | None = None
     """What screening says about the case, even if it was then simulated."""
     imbalance: Imbalance | None = None
@@ -184,8 +185,9 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     observed_s: RoundedFloat
     """How long the longest run went on after the event."""
     simulated_fraction: RoundedFloat = 1.0
-    """1 for a simulated row, and 0 for a screened one. For a scaled row, the smallest share of the
-    steps that it simulated in any part of the event."""
+    """1 for a simulated row, 0 for a screened one, and the share of its steps for a partial one."""
+    steps: tuple[int, int] | None = None
+    """For a partial row: the batches or nodes that were simulated, and those of the whole event."""
     thresholds: tuple[ThresholdResult, ...] = ()
     """The checks that held before the event, evaluated on the last part of its runs. A row that is
     not simulated in full has them only if the state that it leaves was. Empty if clients did not

@@ -5,6 +5,7 @@ from __future__ import annotations
 from decimal import Decimal
 from typing import Any, Literal
 
+from netsim.core.messages import Message
 from netsim.core.portability import quote_arguments
 from netsim.core.stats.intervals import RoundedFloat
 from netsim.results.schema.base import ResultModel
@@ -145,6 +146,10 @@ class Manifest(ResultModel):
     """The CPU time of the answer on a reference machine, computed from counts of what it did."""
     interrupted: bool = False
     """Whether the simulation was stopped before its last run."""
+    timed_out: bool = False
+    """Whether `--max-time` ended the answer. `summary.skipped_steps` has what is missing."""
+    long_runs_reason: Message | None = None
+    """Why the runs of a large scenario kept their full length."""
     command: RunCommand | None = None
     """The command that reproduces the result."""
     precision: PrecisionReport | None = None

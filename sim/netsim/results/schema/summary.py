@@ -272,8 +272,8 @@ class Recommendation(ResultModel):
     """For the goal failure_matrix: the index of the row in summary.failure_matrix."""
     is_first_step: bool = False
     """Whether it removes only the main cause. Its notes name the problem that remains."""
-    is_estimate: bool = False
-    """Whether the figures before and after are both scaled up from some steps of the event."""
+    is_partial: bool = False
+    """Whether the figures before and after cover only the first steps of the event."""
     runs: int | None = None
     """The number of runs behind the figures after the change, if the result has more."""
     duration_s: RoundedFloat | None = None
@@ -282,6 +282,15 @@ class Recommendation(ResultModel):
     period_s: RoundedFloat | None = None
     """The time after the event over which both counts of failed requests are taken, if an outage
     that does not end was extrapolated to it."""
+
+
+class UntestedCure(ResultModel):
+    """A change that the evidence suggests, but whose simulation did not fit the budget."""
+
+    title: Message
+    """The change, as an instruction."""
+    set: dict[str, str]
+    """The change as values for --set, by path."""
 
 
 class Problem(ResultModel):
@@ -308,6 +317,8 @@ class Problem(ResultModel):
     """The indexes of the changes in summary.recommendations that help."""
     reason: Message | None = None
     """Why a search found none."""
+    untested_cure: UntestedCure | None = None
+    """The next change that a search would have tried. Nothing shows that it helps."""
     client_change: Recommendation | None = None
     """A change that helped, but is not recommended because it edits a load generator."""
 

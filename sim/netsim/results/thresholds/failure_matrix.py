@@ -104,7 +104,7 @@ def _judge_data(threshold: Threshold, row: FailureImpact) -> ThresholdResult | N
 
 
 def _judge_availability(threshold: Threshold, name: str, summary: Summary) -> ThresholdResult:
-    """Judge the range of a workload's availability. Estimates can fail it, but not pass it."""
+    """Judge the range of a workload's availability. A bound can fail it, but not pass it."""
     if (found := summary.availability.get(name)) is None:
         reason = message("matrix.not_simulated", has_rows=bool(summary.failure_matrix))
         return build_verdict(threshold, "inconclusive", summary.failure_matrix_note or reason)
@@ -124,10 +124,10 @@ def _judge_without_plain_runs(threshold: Threshold, row: FailureImpact) -> Thres
     if row.is_ongoing:
         reason = message("matrix.screened_outage", target=row.target, method=row.method)
         return build_verdict(threshold, "fail", reason, match=row.target)
-    if row.method == "estimated":
+    if row.method == "partial":
         estimate = get_estimate(row, threshold.metric)
         may_pass = meets_limit(estimate.low or 0, threshold.op, threshold.limit)
-        reason = message("matrix.only_estimated", target=row.target)
+        reason = message("matrix.only_partial", target=row.target)
         status: Status = "inconclusive" if may_pass else "fail"
         return build_verdict(threshold, status, reason, estimate=estimate, match=row.target)
     reason = message("matrix.only_screened", target=row.target)
