@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 import time
 from collections.abc import Callable, Collection, Iterator, Sequence
@@ -10,11 +11,14 @@ from dataclasses import replace
 from typing import Any
 
 from netsim.analysis.answer.capacity_range import CAPACITY_RANGE
+from netsim.analysis.answer.figures import FIGURES
+from netsim.analysis.answer.guesses import GUESSES
 from netsim.analysis.answer.plan import run_steps, select_steps
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.answer.thresholds import THRESHOLDS
 from netsim.analysis.answer.verdict_summary import summarize_verdict
+from netsim.analysis.experiment.budget import Share, spend
 from netsim.analysis.experiment.effort import get_effort
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
@@ -25,7 +29,8 @@ from netsim.analysis.experiment.stopping import Stopping, read_stopping_rule
 from netsim.analysis.first_estimate import FirstEstimate, estimate_capacity
 from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.progress import ProgressCallbacks, ProgressTracker
-from netsim.core.errors import EngineError, Interrupted
+from netsim.core.errors import EngineError, Interrupted, TimeLimitError
+from netsim.core.interrupt import stop_promptly
 from netsim.core.messages import Message, message
 from netsim.core.missing_parts import collect_missing_parts, list_missing_parts
 from netsim.core.time_units import PS_PER_S
@@ -43,6 +48,9 @@ from netsim.scenario.schema.root import Scenario
 from netsim.scenario.unknowns import list_unknowns
 from netsim.simulation.runner.engines import select_and_compile_engine
 from netsim.simulation.runner.work import RunSize, load_unit_costs
+
+#: The limits, the demand and the size of a run are each calculated once before the first run.
+CALCULATIONS_BEFORE_RUNS = 3
 
 
 @collect_missing_parts()
@@ -73,6 +81,7 @@ def open_run(
     In addition to what `netsim.run` accepts, `scenario` can be a model that is already built.
     Without `tries_changes`, the result has no recommendations.
     """
+    started_at_s = time.monotonic()
     execution = execution or Execution()
     progress = progress or ProgressCallbacks()
     stopping = stopping or Stopping()
@@ -105,15 +114,17 @@ def open_run(
     limits = limits.for_tasks(len(model.tasks))
     with open_runner(replace(execution, jobs=workers), limits, command.seed, chosen) as runner:
         runner.models.add(model)
-        rule = runner.choose_rule(base, runs, stopping)
-        run_size = _shorten(cost.run_size, runner.shorten(base, rule))
-        runner.setup_fraction = cost.setup_time_fraction
+        with stop_promptly(runner.stop), spend(Share.VERDICT):
+            runner.count_calculations(model, CALCULATIONS_BEFORE_RUNS)
+            rule = runner.choose_rule(base, runs, stopping)
+            run_size = _shorten(cost.run_size, runner.shorten(base, rule))
         runner.executor.call_time_s = run_size.work_s
         answer = Answer(runner, base, run_size, rule, wants_all_figures=bool(failure_matrix))
         steps = select_steps(
             limits, failure_matrix=failure_matrix, unknowns=unknowns, tries_changes=tries_changes
         )
-        yield OpenRun(answer, command, steps, progress)
+        deadline_s = started_at_s + (stopping.max_time_s or math.inf)
+        yield OpenRun(answer, command, steps, progress, deadline_s)
 
 
 def _has_nothing_to_judge(scenario: Scenario, unknowns: Collection[Unknown]) -> bool:
@@ -156,8 +167,11 @@ class OpenRun:
         command: RunCommand,
         steps: Sequence[Step],
         progress: ProgressCallbacks,
+        deadline_s: float = math.inf,
     ) -> None:
         self.answer = answer
+        self._deadline_s = deadline_s
+        self._is_timed_out = False
         self._command = command
         self._steps = steps
         self._progress = progress
@@ -166,25 +180,37 @@ class OpenRun:
 
     def run_steps(self) -> ResultData:
         """Run the steps, and show each early part of the result. Ctrl-C keeps what is finished."""
-        steps = self._steps
-        show = self._progress.on_partial_result
-        tracker = ProgressTracker(self._progress, self.answer, steps)
-        self.answer.runner.on_progress = tracker.add_runs
+        steps_left = list(self._steps)
+        runner = self.answer.runner
+        tracker = ProgressTracker(self._progress, self.answer, steps_left)
+        runner.on_progress = tracker.update
         tracker.report_forecast()
+        is_interrupted = runner.stop
+        runner.stop = lambda: is_interrupted() or self._is_time_up()
 
         def finish(step: Step) -> None:
+            steps_left.remove(step)
             tracker.finish_step()
             if step is THRESHOLDS:
                 self.finish_own_runs()
-            is_section_complete = step in (THRESHOLDS, CAPACITY_RANGE)
-            if show and is_section_complete and CAPACITY_RANGE in steps:
-                show(self.build())
+            is_long_wait = step is FIGURES and tracker.expected_s > runner.effort.cheap_step_s
+            is_section = is_long_wait or step in (GUESSES, CAPACITY_RANGE)
+            if self._progress.on_partial_result and is_section and CAPACITY_RANGE in self._steps:
+                self._progress.on_partial_result(self.build(has_matrix=is_long_wait))
 
         try:
-            run_steps(self.answer, steps, finish)
+            with stop_promptly(runner.stop):
+                run_steps(self.answer, self._steps, finish)
         except Interrupted:
-            return self.build_incomplete()
+            if self._is_time_up() and not is_interrupted():
+                return self._build_timed_out(steps_left)
+            return self.build_incomplete(*steps_left[:1])
         return self.build()
+
+    def _is_time_up(self) -> bool:
+        # The runs for a precision end by themselves, and keep their first batch.
+        is_waiting = self.answer.rule.precision and not self.answer.verdict
+        return time.monotonic() > self._deadline_s and not is_waiting
 
     def replace_own_runs(self, evidence: Evidence) -> None:
         """Take the figures and checks of the scenario itself from further runs."""
@@ -200,27 +226,44 @@ class OpenRun:
             self._own_result = build_result(metrics, [], self.answer.runner.engine, wall_s)
         return self._own_result
 
-    def build_incomplete(self) -> ResultData:
-        """Return the result after Ctrl-C.
+    def build_incomplete(self, step: Step = THRESHOLDS) -> ResultData:
+        """Return the result after Ctrl-C during a step.
 
         Raises:
             Interrupted: No run has finished.
         """
         answer = self.answer
         if answer.verdict:
-            has_capacity = answer.summary.capacity is not None
-            return self.build(message("run_warning.advice_interrupted", has_capacity=has_capacity))
-        finished = answer.runner.recall()
-        answer.verdict.append(finished)
-        answer.summary = summarize_verdict(answer.verdict)
+            return self.build(message("run_warning.advice_interrupted", step=step.name))
+        finished = self._recall_runs()
         planned = max(answer.rule.runs, finished.runs + 1)
         return self.build(
             message("run_warning.interrupted", completed=finished.runs, planned=planned)
         )
 
-    def build(self, interruption: Message | None = None) -> ResultData:
-        """Return the result so far."""
+    def _recall_runs(self) -> Evidence:
         answer = self.answer
+        answer.verdict.append(answer.runner.recall())
+        answer.summary = summarize_verdict(answer.verdict)
+        return answer.original
+
+    def _build_timed_out(self, steps_left: Sequence[Step]) -> ResultData:
+        """Return what is known when the user's time is up. Without a run, raise an error."""
+        answer = self.answer
+        try:
+            if not answer.verdict:
+                self._recall_runs()
+        except Interrupted:
+            raise TimeLimitError from None
+        for step in steps_left:
+            if step.is_needed(answer):
+                answer.skip(step.name)
+        self._is_timed_out = True
+        return self.build()
+
+    def build(self, interruption: Message | None = None, *, has_matrix: bool = True) -> ResultData:
+        """Return the result so far. Its matrix may be unfinished, unless it is left out."""
+        answer = self.answer if has_matrix else replace(self.answer, matrix=None)
         original = answer.original
         assert original.metrics is not None
         result = self.finish_own_runs()
@@ -231,7 +274,8 @@ class OpenRun:
             duration_s = original.longer.scenario.duration / PS_PER_S
             warnings.append(message("run_warning.followed_up", duration_s=duration_s))
         trials = max(0, answer.runner.runs - original.runs)
-        manifest = self._describe_runs() | {"interrupted": interruption is not None}
+        manifest = self._describe_runs()
+        manifest |= {"interrupted": interruption is not None, "timed_out": self._is_timed_out}
         update = {
             "findings": collect_run_findings(original.metrics, warnings),
             "thresholds": list_reported_checks(answer.verdict, summary, answer.redundancy_checks),
@@ -253,6 +297,7 @@ class OpenRun:
         return {
             "command": self._command.model_copy(update={"runs": runs}),
             "precision": precision,
+            "long_runs_reason": runner.long_runs_reason,
             "totals": Totals(runs=runner.runs, events=runner.events),
             "work_s": load_unit_costs()["startup_s"] + runner.work_s,
         }

@@ -46,7 +46,7 @@ def run(
             service, and a drain of all nodes. With True, every row gets a figure. By default, only
             the effort "verdict" leaves the matrix out.
         baseline: An earlier result, or its path, for thresholds that are relative to a baseline.
-        stopping: A rule that adds runs until a target precision is reached.
+        stopping: A rule that adds runs until a target precision is reached, and a time limit.
         execution: The number of threads or a Dask address. By default, all cores are used.
             This does not affect the results.
         progress: Functions that receive progress updates.
@@ -61,6 +61,7 @@ def run(
         EngineError: An option is invalid, or the engine cannot run the scenario in the available
             memory.
         ResultError: The baseline cannot be read.
+        TimeLimitError: The time limit ended before the first run was complete.
         KeyboardInterrupt: Ctrl-C was pressed before the first run was complete.
 
     Example:

@@ -12,6 +12,7 @@ import pytest
 from netsim.analysis.answer import possible_problems, present_problems
 from netsim.analysis.answer.cures import Search, seek_cures
 from netsim.analysis.answer.state import Answer
+from netsim.analysis.cures.change import change_replicas
 from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.core.harm_levels import HarmLevel
@@ -25,10 +26,11 @@ UNTESTED = message("summary.rare_failure")
 
 
 def start_answer(**effort: Any) -> Answer:
-    """Return an answer with 100 s of work left, of which one step may take 30 s."""
-    runner = SimpleNamespace(effort=Effort(**effort), runs=0, work_s=0, left_s=100, share_s=30)
+    """Return an answer with 100 s of work left."""
+    runner = SimpleNamespace(effort=Effort(**effort), runs=0, work_s=0, left_s=100)
     runner.can_afford = lambda work_s: work_s <= 100
-    return Answer(runner, Experiment(make_model().scenario), mock.Mock(work_s=1))
+    base = Experiment(make_model().scenario)
+    return Answer(runner, base, mock.Mock(work_s=1))
 
 
 def make_fix(*keys: str, **fields: Any) -> Recommendation:
@@ -67,32 +69,37 @@ def test_cure_that_an_earlier_one_includes_is_not_repeated() -> None:
         ({"work_s": 99}, True),
         ({"work_s": 101}, False),
         ({"work_s": 9, "max_work_s": 8}, False),
-        ({"work_s": 101, "is_required": True}, True),
     ],
 )
-def test_search_beyond_the_budget_is_skipped_unless_it_is_required(
+def test_search_beyond_the_budget_names_its_first_change_as_untested(
     fields: dict[str, Any], *, is_tried: bool
 ) -> None:
     answer = start_answer()
 
-    problem = seek(answer, lambda _: [make_fix("seed")], **fields)
+    changes = [change_replicas("web", 1, 7)]
 
-    expected = ((0,), None, ()) if is_tried else ((), UNTESTED, ("cure",))
-    assert (problem.cures, problem.reason, answer.summary.skipped_steps) == expected
+    problem = seek(answer, lambda _: [make_fix("seed")], propose=lambda: changes, **fields)
+
+    untested = problem.untested_cure and problem.untested_cure.set
+    expected = ((0,), None, ()) if is_tried else ((), {"services.web.replicas": "7"}, ("cure",))
+    assert (problem.cures, untested, answer.summary.skipped_steps) == expected
 
 
-@pytest.mark.parametrize(("source", "spent_s"), [("thresholds", 100), ("capacity", 30)])
-def test_only_the_cure_of_the_verdict_may_use_all_of_the_budget(source: str, spent_s: int) -> None:
+def test_only_the_first_search_may_use_all_of_the_share() -> None:
     answer = start_answer()
+    spent_s = []
 
     def try_in_vain(attempt: Any) -> list[Recommendation]:
-        while not attempt.stop() and answer.runner.work_s < 1000:
+        while not attempt.stop():
             answer.runner.work_s += 10
+        spent_s.append(answer.runner.work_s)
         return []
 
-    seek(answer, try_in_vain, source)
+    for _ in range(2):
+        answer.runner.work_s = 0
+        seek(answer, try_in_vain, "capacity")
 
-    assert (answer.runner.work_s, len(answer.summary.skipped_steps)) == (spent_s, 1)
+    assert spent_s == [100, 50]
 
 
 @pytest.mark.parametrize(("source", "is_named"), [("fault", True), ("capacity", False)])
@@ -126,6 +133,7 @@ def list_searched_rows(rows: list[tuple[str, str, int]], work_s: float = 1) -> d
             possible_problems,
             list_row_problems=lambda _: problems,
             iter_row_fixes=iter_fixes,
+            propose_row_changes=lambda *_: [],
             estimate_fix_work_s=lambda *_: work_s,
         ),
     ):

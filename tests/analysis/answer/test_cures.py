@@ -165,12 +165,13 @@ def test_full_conntrack_table_gets_a_larger_one() -> None:
     assert list(summary.recommendations[0].set) == ["nodes.box.sysctls.nf_conntrack_max"]
 
 
-def test_fix_of_a_finding_is_quoted_if_no_run_can_test_it(monkeypatch) -> None:
+def test_cure_is_named_as_untested_if_no_run_can_test_it(monkeypatch) -> None:
     set_effort(monkeypatch, budget_s=0)
 
     summary = netsim.run(loads(SOCKETS), effort="quick", runs=1, failure_matrix=False).summary
 
-    assert [each.reason.params["finding"] for each in summary.open_problems] == ["conntrack"]
+    (cure,) = [each.untested_cure for each in summary.problems if each.source == "thresholds"]
+    assert ["nf_conntrack_max" in key for key in cure.set] == [True]
 
 
 @pytest.mark.full

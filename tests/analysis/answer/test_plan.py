@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import fields
 from functools import cache
+from itertools import permutations
 from typing import Any
 from unittest import mock
 
@@ -11,11 +12,13 @@ import pytest
 
 import netsim
 from netsim.analysis.answer.plan import STEPS, select_steps
+from netsim.analysis.experiment.budget import Share, spend
 from netsim.analysis.experiment.effort import EFFORTS, Effort, get_effort
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.loading import loads
 from netsim.analysis.run import open_run
 from netsim.report.presentation import build_run_view
+from netsim.simulation.runner import executor
 from tests.analysis.experiments import set_effort
 from tests.analysis.failures.scenarios import SHOP
 from tests.results.made_up import make_model
@@ -69,15 +72,28 @@ def test_budget_grows_only_for_swarms_beyond_its_size() -> None:
     assert quick.for_tasks(3 * quick.budget_tasks).budget_s == 3 * quick.budget_s
 
 
-@pytest.mark.parametrize(("spent_s", "left_s"), [(2, 8), (7, 3), (15, 3)])
-def test_reserved_work_is_left_even_after_an_overrun(spent_s: float, left_s: float) -> None:
-    runner = Runner(effort=Effort(budget_s=10))
+@pytest.mark.parametrize(("spent_s", "left_s"), [(5, 40), (20, 25), (500, 25)])
+def test_verdict_passes_on_what_it_leaves_but_cannot_use_the_share_of_the_max_load(
+    spent_s: float, left_s: float
+) -> None:
+    runner = Runner(effort=Effort(budget_s=100))
+    with spend(Share.VERDICT):
+        runner.ledger.charge(spent_s)
 
-    with runner.reserve(3):
-        assert runner.left_s == 7
-        runner.work_s = spent_s
+    with spend(Share.MAX_LOAD):
+        assert runner.left_s == pytest.approx(left_s)
 
-    assert runner.left_s == left_s
+
+@pytest.mark.parametrize("order", permutations([Share.MAX_LOAD, Share.FAILURES]))
+def test_run_that_two_parts_need_costs_the_earlier_one_in_any_order(order: list[Share]) -> None:
+    runner = Runner(effort=Effort(budget_s=100))
+    for share in order:
+        with spend(share):
+            if not runner.ledger.claim("pilot"):
+                runner.ledger.charge(7, "pilot")
+
+    with spend(Share.MAX_LOAD):
+        assert (runner.work_s, runner.ledger.total_s) == (7, 7)
 
 
 def test_work_outside_the_budget_leaves_it_untouched() -> None:
@@ -109,15 +125,18 @@ def test_higher_effort_has_the_same_thresholds_and_more_runs() -> None:
     assert quick.summary.skipped_steps == ()
 
 
-@pytest.mark.slow
-def test_steps_beyond_the_budget_are_named_once(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.full
+def test_answer_without_a_budget_has_a_max_load_the_worst_row_and_an_untested_cure(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     set_effort(monkeypatch, budget_s=0)
 
     result = run(effort="quick")
 
     assert result.thresholds == run_with("verdict").thresholds
-    assert result.summary.skipped_steps == ("max_load",)
-    assert result.summary.capacity is None
+    assert result.summary.capacity.factor.low < result.summary.capacity.factor.high
+    assert result.summary.recommendations == ()
+    assert any(each.untested_cure for each in result.summary.problems)
     worst, *others = result.summary.failure_matrix
     assert (worst.method, {row.method for row in others}) == ("simulated", {"screened"})
     notes = build_run_view(result).advice_notes
@@ -125,15 +144,26 @@ def test_steps_beyond_the_budget_are_named_once(monkeypatch: pytest.MonkeyPatch)
 
 
 @pytest.mark.full
-def test_budget_is_exceeded_by_less_than_a_step(monkeypatch: pytest.MonkeyPatch) -> None:
-    usual_s = run_with("quick").manifest.work_s
-    startup_s = run_with("verdict").manifest.work_s
-    set_effort(monkeypatch, budget_s=(usual_s - startup_s) / 2)
+def test_rates_add_nothing_to_the_budget(monkeypatch: pytest.MonkeyPatch) -> None:
+    set_effort(monkeypatch, budget_s=0)
+    rates = {"availability": "{node: {mtbf: 365d, mttr: 1h}, update: {every: 7d}}"}
 
-    result = run(effort="quick")
+    result = run(rates, effort="quick")
 
-    assert result.summary.capacity == run_with("quick").summary.capacity
-    assert result.manifest.work_s < 0.8 * usual_s
+    assert result.manifest.totals == run(effort="quick").manifest.totals
+    (availability,) = result.summary.availability.values()
+    assert (availability.value, availability.low, bool(availability.missing)) == (None, 0, True)
+
+
+@pytest.mark.full
+def test_worst_row_beside_the_max_load_changes_no_result(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(executor, "MIN_WORKER_CALL_S", 0)
+    one, two = (netsim.Execution(jobs=jobs, cache=False) for jobs in (1, 2))
+
+    results = [run(effort="quick", execution=each) for each in (one, two)]
+
+    assert results[0].summary == results[1].summary
+    assert results[0].manifest.work_s == results[1].manifest.work_s
 
 
 @pytest.mark.full

@@ -12,7 +12,6 @@ from netsim.analysis.answer import curve, figures, max_load, other_values, plan,
 from netsim.analysis.answer.defaults import alternatives, table
 from netsim.analysis.answer.defaults.signs import UnwrittenKey
 from netsim.analysis.answer.state import Answer
-from netsim.analysis.answer.step import Step
 from netsim.analysis.capacity import ramp
 from netsim.analysis.capacity.bisection import SearchResult
 from netsim.analysis.capacity.result import MaxLoad
@@ -142,34 +141,6 @@ def test_default_that_limits_the_max_load_gets_that_of_its_other_value(
     assert [each and (each.with_default, each.with_alternative) for each in found] == results
 
 
-def test_step_beyond_the_budget_is_named_once_unless_it_always_starts() -> None:
-    answer = Answer(Runner(effort=Effort(budget_s=10)), BASE, None)
-    started = []
-
-    def make_step(name: str, work_s: float, *, is_needed: bool = True, **fields: Any) -> Step:
-        return Step(
-            name=name,
-            is_needed=lambda _: is_needed,
-            estimate_work_s=lambda _: work_s,
-            run=lambda _: started.append(name),
-            **fields,
-        )
-
-    steps = [
-        make_step("thresholds", 99, always_starts=True),
-        make_step("max_load", 99),
-        make_step("max_load", 98),
-        make_step("capacity_range", 1),
-        make_step("figures", 99, is_needed=False),
-    ]
-    plan.run_steps(answer, steps)
-
-    assert (started, answer.summary.skipped_steps) == (
-        ["thresholds", "capacity_range"],
-        ("max_load",),
-    )
-
-
 def test_unknown_inputs_and_options_remove_their_steps() -> None:
     def list_removed(**options: Any) -> set[str]:
         steps = plan.select_steps(EFFORTS["quick"], failure_matrix=None, **options)
@@ -180,39 +151,13 @@ def test_unknown_inputs_and_options_remove_their_steps() -> None:
     assert list_removed(tries_changes=False) == {"cure", "other_values", "failure_fix"}
 
 
-@pytest.mark.parametrize(
-    ("sections", "wants_all", "asked", "skipped"),
-    [
-        ({}, False, [], ()),
-        ({"availability": "{node: {mtbf: 30d, mttr: 1h}}"}, False, ["node"], ()),
-        ({}, True, ["node", "update"], ("figures",)),
-    ],
-)
-def test_rows_that_the_user_asks_for_are_simulated_outside_the_budget(
-    sections: dict[str, str], asked: list[str], skipped: tuple[str, ...], *, wants_all: bool
-) -> None:
-    base = Experiment(make_model(**sections).scenario)
-    series = [mock.Mock(row=mock.Mock(kind=x), during=x == "node") for x in ("node", "update")]
-    answer = Answer(
-        Runner(), base, None, wants_all_figures=wants_all, matrix=mock.Mock(series=series)
-    )
-
-    with mock.patch.multiple(
-        figures, simulate_all=mock.DEFAULT, simulate_rows=mock.DEFAULT
-    ) as made:
-        figures.FIGURES.run(answer)
-
-    assert [each.row.kind for each in made["simulate_all"].call_args.args[1]] == asked
-    assert (made["simulate_rows"].call_count, answer.summary.skipped_steps) == (1, skipped)
-
-
 @pytest.mark.parametrize("has_threshold", [False, True])
 def test_threshold_on_the_matrix_gets_crashes_even_of_assumed_nodes(*, has_threshold: bool) -> None:
     model = make_web(
         assumed="{nodes.node.count: {value: 2}, load.users.rate: {value: 200/s}}",
         thresholds="[failure_matrix.node.errors_for < 9s]" if has_threshold else "",
     )
-    original = judge(make_trial(model))
+    original = judge(make_trial(model), make_check(-0.5, "errors"))
     answer = Answer(Runner(), original.experiment, None, verdict=[original])
     answer.update(failing_workloads=("admin",))
 

@@ -10,7 +10,7 @@ from unittest import mock
 
 import pytest
 
-from netsim.analysis.capacity import placement_range
+from netsim.analysis.capacity import interval, placement_range
 from netsim.analysis.capacity.bisection import SearchResult
 from netsim.analysis.capacity.bound import LoadBound, compute_load_bound
 from netsim.analysis.capacity.caveats import list_capacity_caveats
@@ -117,11 +117,11 @@ def test_errors_lower_the_low_end_by_a_tenth_unless_the_interval_is_wide() -> No
     assert estimate(crossing=2.34, kind="errors", tolerance=0.44) == near((2.34, 1.95, 2.4))
 
 
-def test_collapse_is_estimated_below_the_load_that_passed() -> None:
-    keys = "memory: {per_request: 1MB}, resources: {limits: {memory: 1GB}}"
+def test_collapse_is_estimated_below_the_load_that_passed(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(interval, "find_feedback_period_ps", lambda *_: 1)
 
-    assert estimate(crossing=2.3, kind="errors", keys=keys) == near((3.6**0.5, 1.8, 2.4))
-    assert estimate(1, 1.2, kind="errors", keys=keys) == near((1, 0.9, 1.2))
+    assert estimate(crossing=2.3, kind="errors") == near((3.6**0.5, 1.8, 2.4))
+    assert estimate(1, 1.2, kind="errors") == near((1, 0.9, 1.2))
 
 
 def test_errors_at_a_load_with_few_requests_leave_no_safe_load() -> None:

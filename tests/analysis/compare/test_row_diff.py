@@ -122,8 +122,8 @@ def test_figures_that_rest_on_assumed_inputs_are_withheld(
     ("old", "new", "metrics", "is_lacking"),
     [
         ({}, {}, ["failed_requests", "errors_for"], False),
-        ({"method": "estimated"}, {"method": "estimated"}, ["failed_requests"], False),
-        ({"method": "estimated"}, {}, [], True),
+        ({"method": "partial"}, {"method": "partial"}, ["failed_requests"], False),
+        ({"method": "partial"}, {}, [], True),
         ({"method": "screened"}, {"method": "screened"}, [], True),
         ({}, {"method": "screened", "outcome": "not_simulated"}, [], False),
         ({}, UNFINISHED, [], False),
@@ -308,7 +308,7 @@ def test_rows_are_simulated_if_the_change_can_have_made_them_worse(
         ({"failed": [160]}, False, [3]),
         ({"failed": [900]}, True, [3]),  # A regression is confirmed once.
         ({"failed": [100], "outcome": "degraded"}, True, [3]),
-        ({"failed": [100], "method": "estimated"}, True, [1]),
+        ({"failed": [100], "method": "partial"}, True, [1]),
     ],
 )
 def test_row_that_looks_worse_gets_more_runs(

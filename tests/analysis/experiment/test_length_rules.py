@@ -15,6 +15,7 @@ from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.run_length import RunLength, estimate_sampling_ps
 from netsim.core.messages import message
+from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.results.thresholds.verdict import build_condition_verdict
 from netsim.scenario.schema.root import Scenario
@@ -98,6 +99,13 @@ def test_rare_workload_gets_its_mean_to_within_a_sixth() -> None:
     requests = estimate_sampling_ps(scenario, {"users": 1000, "admin": 1}) / S
 
     assert 2 / math.sqrt(requests) == pytest.approx(1 / 6, rel=0.05)
+
+
+def test_short_run_does_not_wait_for_the_mean_of_a_rare_workload() -> None:
+    admin = "{from: outside, to: 'web:80', rate: 1/s}"
+    scenario = make_scenario(load=f"{{users: {admin}, admin: {admin}}}")
+
+    assert estimate_sampling_ps(scenario, {"users": 999, "admin": 1}, max_requests=9000) == 9 * S
 
 
 def test_run_without_errors_proves_a_tiny_error_rate() -> None:
@@ -215,7 +223,7 @@ def test_nic_that_can_spend_its_credit_keeps_the_duration(credit: str, *, is_sho
     nic = f"{{rate: 1Gbit, burst: {{baseline: 100Mbit, credit: {credit}}}}}"
     scenario = make_scenario(nodes=f"{{node: {{role: manager, nic: {nic}}}}}", duration="")
 
-    assert (short_runs.choose_first_period(scenario, 1e8) is not None) == is_short
+    assert (short_runs.choose_first_period(build_model(scenario), 1e8) is not None) == is_short
 
 
 def test_search_of_a_large_swarm_is_budgeted_with_eight_runs_of_3_s() -> None:
@@ -242,24 +250,6 @@ def test_period_follows_the_scenario_where_its_length_matters(
     sections: dict[str, str], period_s: tuple[float, float]
 ) -> None:
     assert choose_s(make_scenario(**sections), make_pilot()) == near(period_s)
-
-
-@pytest.mark.parametrize(
-    ("keys", "period_s"),
-    [
-        ("healthcheck: {interval: 5s, timeout: 1s, retries: 4}", 4 * 6),
-        ("healthcheck: {interval: 5s, timeout: 2s, retries: 4}", 0),
-        ("memory: {per_request: 1MB}, resources: {limits: {memory: 1GB}}", 1.2),
-        ("memory: {per_request: 1MB}", 0),
-    ],
-)
-def test_health_checks_and_memory_limits_are_feedback_loops(keys: str, period_s: float) -> None:
-    """Requests of 0.6 s come close to timeouts of up to 1.2 s."""
-    scenario = make_scenario(services=f"{{web: {{ports: ['80:80'], {keys}}}}}")
-
-    period_ps = run_length.find_feedback_period_ps(scenario, make_pilot(1e3, 0.6))
-
-    assert period_ps / S == near(period_s)
 
 
 @pytest.mark.parametrize(

@@ -61,7 +61,7 @@ def drain_three_nodes() -> CaseRun:
     runner = Runner()
     (peak,) = runner.list_peaks(Experiment(model.scenario))
     (case,) = list_drains(model)
-    part = Part(nodes=(("node-1", 2), ("node-2", 1), ("node-3", 5)))
+    part = Part(nodes=("node-1", "node-2", "node-3"))
     return runner.decide(peak.during(case, part)).case_runs[0]
 
 
@@ -79,13 +79,12 @@ def test_operator_waits_for_the_tasks_to_stop_and_skips_an_empty_node() -> None:
     assert (len(run.record.failovers), run.impact.outcome.result) == (1, Outcome.RECOVERS)
 
 
-def test_run_of_a_drain_has_its_commands_and_their_weights() -> None:
+def test_run_of_a_drain_has_its_commands() -> None:
     run = drain_three_nodes()
 
     times_ps = [run.at_ps + ps for ps, _, _ in run.case.steps]
 
     assert [each.at for each in run.scenario.operations] == times_ps
-    assert run.scale.segments[1:] == ((times_ps[0], 2), (times_ps[2], 5))
 
 
 @pytest.mark.parametrize(("first_s", "recovered_s"), [(4, 50 + 7 - 20), (None, None)])

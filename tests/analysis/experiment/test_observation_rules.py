@@ -21,6 +21,7 @@ from netsim.results.impact.recovery import list_recoveries
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failure_matrix import FailureCase
 from netsim.scenario.schema.root import Scenario
+from netsim.simulation.runner.work import RunSize
 from tests.analysis.experiment.test_length_rules import make_scenario
 from tests.results import made_up
 from tests.results.made_up import S, Sent
@@ -158,7 +159,15 @@ class MadeUpRun:
             status = "fail" if ratio > 1 else "pass"
             return [SimpleNamespace(text="p99", status=status, margin=1 / ratio - 1)]
 
+        size = RunSize.of_setup(model)._replace(has_control_plane=True)
+
+        def measure(_: object) -> RunSize:
+            length_s = env.now + model.scenario.warmup_ps / S
+            events = plane.memory.run.handled_resource_event_count
+            return size._replace(events=events, length_s=length_s)
+
         monkeypatch.setattr(recovery_watch, "Window", open_window)
+        monkeypatch.setattr(recovery_watch, "measure_open_run", measure)
         monkeypatch.setattr(
             recovery_watch, "count_dead_connections", lambda _: {"web": self.dead(env.now)}
         )

@@ -11,6 +11,7 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.stopping import SHORT
 from netsim.analysis.loading import loads
 from netsim.core.stats.intervals import Estimate
+from netsim.network.build import build_model
 from netsim.results.thresholds.verdict import judge_estimate_against_threshold
 from netsim.scenario.thresholds import parse_threshold
 from tests.analysis.experiments import set_effort
@@ -103,7 +104,7 @@ def test_short_runs_pass_a_queue_only_if_its_consumers_keep_up(
 def test_sessions_get_short_runs_with_their_whole_warm_up() -> None:
     scenario = loads(SESSIONS)
 
-    period = short_runs.choose_first_period(scenario, 1e8)
+    period = short_runs.choose_first_period(build_model(scenario), 1e8)
 
     assert period.duration_ps < scenario.duration / 4
     assert period.warmup_ps == scenario.warmup_ps
@@ -112,7 +113,7 @@ def test_sessions_get_short_runs_with_their_whole_warm_up() -> None:
 def test_sessions_that_a_proxy_closes_as_idle_keep_their_duration() -> None:
     """socket-io pings every 25 s."""
     scenario = loads(SESSIONS, overrides={"services.proxy.calls[0].timeout": "10s"})
-    assert short_runs.choose_first_period(scenario, 1e8) is None
+    assert short_runs.choose_first_period(build_model(scenario), 1e8) is None
 
 
 @pytest.mark.parametrize(("latency_s", "runs"), [(0.74, 1), (0.75, 3), (0.99, 3)])
@@ -130,9 +131,7 @@ def test_one_run_passes_only_with_a_margin_of_a_quarter(latency_s: float, runs: 
     "overrides",
     [
         {"load.users.rate": "{poisson: [[0s, 9000/s], [30s, 10000/s]]}"},
-        {"load.users": "{from: outside, to: 'proxy:80', users: 500}"},
         {"load.chat.start": "20s"},
-        {"services.proxy.calls[0].active_check": "{timeout: 500ms}"},
         {"runs": "7"},
         {"precision": "5%"},
     ],
@@ -141,12 +140,15 @@ def test_one_run_passes_only_with_a_margin_of_a_quarter(latency_s: float, runs: 
 def test_scenario_that_changes_over_time_or_sets_its_runs_is_not_shortened(
     overrides: dict[str, str],
 ) -> None:
-    assert short_runs.choose_first_period(loads(SESSIONS, overrides=overrides), 1e8) is None
+    assert (
+        short_runs.choose_first_period(build_model(loads(SESSIONS, overrides=overrides)), 1e8)
+        is None
+    )
 
 
 def test_short_runs_keep_a_written_warm_up_and_need_not_decide_the_matrix() -> None:
     values = {"warmup": "9s", "thresholds": "[failure_matrix.node.errors_for < 9s]"}
 
-    period = short_runs.choose_first_period(loads(STEADY, overrides=values), 1e9)
+    period = short_runs.choose_first_period(build_model(loads(STEADY, overrides=values)), 1e9)
 
     assert (period.warmup_ps, period.duration_ps < 9 * made_up.S) == (9 * made_up.S, True)

@@ -6,12 +6,8 @@ import pytest
 
 import netsim
 from netsim.analysis.capacity.trial import Trial, get_trial
-from netsim.analysis.experiment.run_length import (
-    RunPeriod,
-    find_feedback_period_ps,
-    limit_idle_time,
-    may_fail_in_bursts,
-)
+from netsim.analysis.experiment.run_length import RunPeriod, limit_idle_time
+from netsim.analysis.experiment.slow_reactions import find_feedback_period_ps, may_fail_in_bursts
 from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 from tests.analysis.experiments import decide

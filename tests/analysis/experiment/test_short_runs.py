@@ -13,6 +13,7 @@ from netsim.analysis.experiment import runner, short_runs
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.loading import loads
+from netsim.network.build import build_model
 from tests.analysis.experiment.single_queue import (
     MEAN_LATENCY_S,
     count_covering_intervals,
@@ -49,11 +50,6 @@ def test_key_that_no_run_reads_leaves_the_runs_short() -> None:
     assert list_planned_durations_s(assumed) == list_planned_durations_s({}) == [3, 60]
 
 
-def test_window_has_enough_requests_to_decide_a_tiny_error_rate() -> None:
-    window_s = list_planned_durations_s({"thresholds": "['users.errors < 0.001%']"})[0]
-    assert 3 * 10_000 * window_s >= 3 / 0.00001
-
-
 def test_small_workload_gets_only_the_requests_that_its_threshold_needs() -> None:
     """At 50 req/s, three runs of 7 s have the 1,000 requests that bound a p99."""
     overrides = {
@@ -84,7 +80,6 @@ def test_scenario_is_never_cut_short(overrides: dict[str, str]) -> None:
         {"faults": "[{at: 1s, crash: node-2}]"},
         {"load.users.start": "1s"},
         {"start": "cold"},
-        {"services.web.healthcheck": "{timeout: 10ms}"},
         {"thresholds": "['users.failed < 10']"},
         {"thresholds": "['users.latency.max < 1s']"},
         {"duration": "60s"},
@@ -100,7 +95,7 @@ def test_warm_up_lets_large_congestion_windows_settle(size: str, warmup_s: int) 
     """Each connection is used every 0.6 s, which takes seven eighths of its window."""
     values = {"load.users.connection.pool": "6000", "load.users.response_size": size}
 
-    period = short_runs.choose_first_period(loads(BUSY, overrides=values), 1e8)
+    period = short_runs.choose_first_period(build_model(loads(BUSY, overrides=values)), 1e8)
 
     assert period.warmup_ps == warmup_s * SECOND_PS
 

@@ -130,12 +130,13 @@ def test_one_run_of_an_unlucky_draw_decides_by_its_value(value: float, statuses:
     ("limit", "timeout", "runs", "bound"),
     [
         ("0.02%", "1s", 1, ("pass", 0)),
-        ("0.014%", "1s", 2, ("pass", 0)),
-        ("0.004%", "1s", 4, ("pass", 3 / 20_000)),
+        ("0.014%", "1500us", 1, ("pass", 0)),
+        ("0.012%", "1500us", 2, ("inconclusive", 3 / 20_000)),
+        ("0.004%", "1s", 1, ("pass", 3 / 20_000)),
         ("0.004%", "1500us", 4, ("inconclusive", 3 / 20_000)),
     ],
 )
-def test_error_limit_needs_three_over_the_limit_requests(
+def test_error_limit_needs_three_over_the_limit_requests_near_a_timeout(
     limit: str, timeout: str, runs: int, bound: tuple[str, float]
 ) -> None:
     """A run has 20,000 requests of 1 ms. Nine tenths of those that are needed will do."""

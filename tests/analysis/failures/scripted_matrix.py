@@ -18,7 +18,6 @@ from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.failures.matrix import FailureMatrix
 from netsim.analysis.failures.series import CaseSeries
-from netsim.results.impact.harm import UNSCALED, Scale
 from netsim.results.impact.outcome import ClientImpact, measure_client_impact
 from netsim.results.records.recovery_steps import RecoveryStep, Repair
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord
@@ -34,7 +33,6 @@ class Errors(NamedTuple):
     for_s: float = 0
     share: float = 1
     outcome: Outcome = Outcome.RECOVERS
-    scale: Scale = UNSCALED
     step: RecoveryStep | None = None
 
 
@@ -47,15 +45,13 @@ def _measure(errors: Errors) -> tuple[RunRecord, ClientImpact]:
         outcomes=[RecoveryOutcome(errors.outcome)],
         repairs=[Repair((errors.step,))] if errors.step else [],
     )
-    return record, measure_client_impact(record, 0, errors.scale)
+    return record, measure_client_impact(record, 0)
 
 
 def make_case_run(experiment: Experiment, errors: Errors, index: int = 0) -> CaseRun:
     record, impact = _measure(errors)
     scenario = experiment.case.add_to(experiment.observed, 20 * made_up.S)
-    return CaseRun(
-        scenario, replace(record, replication=index), impact, experiment.case, errors.scale
-    )
+    return CaseRun(scenario, replace(record, replication=index), impact, experiment.case)
 
 
 class ScriptedRunner(Runner):
@@ -66,7 +62,7 @@ class ScriptedRunner(Runner):
 
     def decide(self, experiment: Experiment, rule: StoppingRule | None = None) -> Evidence:
         self.runs += 1
-        self._charge(1)
+        self.ledger.charge(1)
         if not isinstance(experiment.event, Event):
             record = self.calm or made_up.make_busy_run()
             return judge_runs(experiment, self.models.get(experiment.build()), [record])

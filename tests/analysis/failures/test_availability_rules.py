@@ -120,10 +120,11 @@ def test_event_without_a_run_leaves_only_an_upper_bound() -> None:
     assert 1 - 2e-5 < found.high < 1
 
 
-def test_scaled_event_counts_with_a_caveat() -> None:
+def test_partial_event_is_named_and_leaves_only_an_upper_bound() -> None:
     found = weigh(add_runs(get("web"), Errors(2), part=Part()))
 
-    assert (1 - found.value, found.caveat.code) == (near(2e-5), "matrix.only_estimated")
+    assert (found.value, found.low, [x.target for x in found.missing]) == (None, 0, ["web"])
+    assert 1 - 2e-5 < found.high < 1
 
 
 def test_update_of_a_service_without_requests_costs_nothing() -> None:

@@ -85,3 +85,30 @@ def test_fix_names_the_manual_step_that_another_guess_needs(unchecked_stack: Pat
 
     assert found.status == "inconclusive"
     assert "services.app.healthcheck" in found.manual_steps[0].set
+
+
+CRASH_LOOP = """netsim: 1
+duration: 5s
+nodes: {manager: {role: manager, availability: drain}, worker: {count: 3}}
+outside: {load_balancer: {nodes: manager}}
+services:
+  web: {replicas: 6, ports: ["80:80"], work: {cpu: 2ms}}
+  sync: {replicas: 6, image: {name: sync, fails_after: 8s}}
+load: {users: {from: outside, to: "web:80", rate: 100/s, timeout: 2s}}
+"""
+
+
+@pytest.mark.full
+def test_crash_loop_is_reported_by_itself_and_changes_no_other_row() -> None:
+    def run(fails_after: str) -> netsim.Result:
+        scenario = loads(CRASH_LOOP, overrides={"services.sync.image.fails_after": fails_after})
+        return netsim.run(scenario, effort="verdict", failure_matrix=True)
+
+    def list_endings(result: netsim.Result) -> dict[tuple[str, str], object]:
+        rows = (row for row in result.summary.failure_matrix if row.target != "sync")
+        return {(row.kind, row.target): (row.outcome, row.observed_s < 150) for row in rows}
+
+    with_loop = run("8s")
+
+    assert list_endings(with_loop) == list_endings(run("null"))
+    assert "crash-loop" in {each.cause for each in with_loop.summary.problems}

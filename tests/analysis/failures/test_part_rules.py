@@ -8,7 +8,6 @@ from typing import Any
 
 import pytest
 
-from netsim.analysis.experiment.maintenance import estimate_batch_s
 from netsim.analysis.experiment.part import Batches, _count_batches_per_beat, plan_batches
 from netsim.analysis.failures.cases import list_cases
 from netsim.analysis.failures.extent import choose_part
@@ -47,19 +46,12 @@ def screen(
     )
 
 
-def plan(series: Any) -> Batches:
-    return plan_batches(series.screener.model, "api", choose_part(series))
+def test_part_of_an_update_covers_the_same_tasks_with_smaller_batches() -> None:
+    part = choose_part(screen(api=f"replicas: 100, update_config: {{parallelism: 5}}, {SAFE}"))
 
+    batches = plan_batches(screen().screener.model, "api", part)
 
-def test_part_of_an_update_has_three_batches_after_its_harm_has_built_up() -> None:
-    batches = plan(screen())
-    assert (batches.simulated - batches.lag, batches.size, batches.total) == (3, 1, 100)
-
-
-def test_harm_builds_up_for_half_of_a_polling_interval() -> None:
-    series = screen(api=f"replicas: 100, {SAFE}", call="to: tasks.api, discovery: 30s")
-    batch_s = estimate_batch_s(series.screener.model.scenario.services["api"])
-    assert (plan(series).lag - 1) * batch_s == pytest.approx(15, abs=batch_s / 2)
+    assert 15 <= batches.size * batches.simulated <= 20
 
 
 def test_screening_counts_the_requests_that_a_polling_proxy_sends_to_old_tasks() -> None:
@@ -76,16 +68,6 @@ def test_batches_meet_a_list_that_is_polled_every_15_s_at_every_age(
     Three parts give 232 to 316. With only four batches, two of them give 0.
     """
     assert _count_batches_per_beat(batch_s, 15) == batches
-
-
-def test_first_batches_count_half() -> None:
-    """Of 100 batches, four build up the harm of two, so the next three stand for 98."""
-    batches = Batches(size=1, total=100, simulated=7, lag=4)
-    record = made_up.make_busy_run(readings={"batch_times_ps": [x * S for x in range(8)]})
-
-    scale = batches.find_scale(record)
-
-    assert scale.segments[-1].repeats == pytest.approx(98 / 3)
 
 
 @pytest.mark.parametrize(
@@ -105,7 +87,7 @@ def test_clean_runs_miss_a_loss_in_at_most_5_percent(api: str, call: str, chance
 
 def test_update_is_cut_off_when_the_batch_after_its_part_begins() -> None:
     def find_end_s(batches: Batches) -> int | None:
-        run: Any = SimpleNamespace(readings={})
+        run: Any = SimpleNamespace()
         for time_s in range(1, 40):  # Two tasks start every 5 s.
             channel = SimpleNamespace(runtime_tasks=range(2 * (1 + time_s // 5)))
             run.env = SimpleNamespace(now_ps=time_s * S)

@@ -1,4 +1,4 @@
-"""Classes of events, and the scaled parts of long ones against arithmetic and plain runs."""
+"""Classes of events, and the parts of long ones against arithmetic and plain runs."""
 
 from __future__ import annotations
 
@@ -64,20 +64,20 @@ def estimate(matrix: FailureMatrix, label: str) -> CaseSeries:
 
 @pytest.mark.full
 @pytest.mark.parametrize("label", ["update web", "drain"])
-def test_scaled_part_is_close_to_a_plain_run_and_equals_its_chart(label: str) -> None:
+def test_part_fails_fewer_requests_than_a_plain_run_and_equals_its_chart(label: str) -> None:
     matrix = screen()
     series = estimate(matrix, label)
     row = series.row
     series.add(matrix.runner.decide(series.peak.during(series.case)))
     full = series.row
-    assert (row.method, row.result, row.has_interval) == ("estimated", full.result, False)
-    assert 1 / 1.5 < row.failed.value / full.failed.value < 1.5
+    assert (row.method, row.result, row.has_interval) == ("partial", full.result, False)
+    assert 0 < row.failed.value < full.failed.value
     chart = row.errors_by_cause
     assert chart.step_s * np.sum(chart.failed_per_s) == pytest.approx(row.failed.value)
 
 
 @pytest.mark.full
-def test_estimate_can_fail_a_threshold_but_not_pass_it() -> None:
+def test_part_can_fail_a_threshold_but_not_pass_it() -> None:
     row = estimate(screen(), "update web").row
     limits = (
         parse_threshold(f"failure_matrix.*.failed_requests < {x}", [], []) for x in (9, 99999)
@@ -86,7 +86,7 @@ def test_estimate_can_fail_a_threshold_but_not_pass_it() -> None:
     verdicts = [evaluate_failure_matrix_threshold(x, Summary(failure_matrix=[row])) for x in limits]
 
     # Each task refuses its share of the requests for nearly 4 s.
-    assert row.failed.value == pytest.approx(4 * 400, rel=0.4)
+    assert row.failed.value == pytest.approx(4 * 400 * row.simulated_fraction, rel=0.4)
     assert [each.status for each in verdicts] == ["fail", "inconclusive"]
 
 

@@ -15,8 +15,6 @@ from netsim.analysis.failures.runs import plan_final_state
 from netsim.analysis.failures.series import CaseSeries
 from netsim.core.messages import message
 from netsim.network.model.entities import PlacedService
-from netsim.results.impact.harm import Scale, Segment
-from netsim.results.impact.outcome import measure_client_impact
 from netsim.results.records.recovery_steps import (
     BALANCER_CHECK_SETTING,
     HEARTBEAT_SETTING,
@@ -90,16 +88,13 @@ def test_range_of_one_run_grows_with_the_interval_of_the_awaited_timer(
     assert get_ends(failed) == pytest.approx(ends, rel=0.001)
 
 
-def test_part_of_an_update_is_stretched_to_the_whole() -> None:
-    """The 70 s after the first 10 s stand for five times as much, and have 2 s of errors."""
-    scale = Scale((Segment(), Segment(30 * S, 5)), is_cut_off=True)
+def test_part_of_a_drain_reports_what_it_saw_as_a_lower_bound() -> None:
+    drain = get("all")
 
-    row = add_runs(get("web"), Errors(12, scale=scale), part=Part()).row
+    row = add_runs(drain, Errors(12), part=Part(nodes=drain.case.drained[:1])).row
 
-    assert (row.method, row.simulated_fraction, row.observed_s) == ("estimated", 0.2, 10 + 350)
-    assert (row.failed.value, row.errors_for_s.value) == near((200 * 20, 20))
-    # It is uncertain by one of its three steps, and by 4% for a count of 2,400.
-    assert row.failed.high == pytest.approx(4000 * 4 / 3 * 1.04, rel=0.002)
+    assert (row.method, row.steps) == ("partial", (1, len(drain.case.drained)))
+    assert (row.failed.value, row.failed.high, row.observed_s) == (near(200 * 12), None, 80)
 
 
 @pytest.mark.parametrize(
@@ -361,30 +356,9 @@ def test_matrix_has_a_row_for_a_spine() -> None:
     assert [row.kind for row, _ in screen(values).list_rows()].count("spine") == 1
 
 
-def test_nodes_in_the_part_of_a_drain_stand_for_all_similar_ones() -> None:
+def test_part_of_a_drain_has_nodes_of_each_kind() -> None:
     """Each of twelve workers has one task of web, which stays there, and db runs on the first."""
     values = {"nodes.manager.count": "1", "nodes.worker.count": "12", "services.web.mode": "global"}
     drain = find_series(screen(values | PINNED_DB | {"services.web.replicas": "null"}), "all")
 
-    repeats = dict(choose_part(drain).nodes)
-
-    assert repeats == near(
-        {"worker-1": 1} | dict.fromkeys(("worker-2", "worker-3", "worker-4"), 11 / 3)
-    )
-
-
-def test_part_of_an_update_has_no_phases_and_stretches_its_errors() -> None:
-    """The run of 80 s stands for 360 s."""
-    scale = Scale((Segment(), Segment(30 * S, 5)), is_cut_off=True)
-    rows = []
-    for each, part in ((Errors(12), None), (Errors(12, scale=scale), Part())):
-        series = add_runs(get("web"), each, part=part)
-        (run,) = series.figure_runs
-        record = replace(run.record, failures=[made_up.make_failure("no_backend", 20, 32)])
-        run = replace(run, record=record, impact=measure_client_impact(record, 0, each.scale))
-        rows.append(replace(series, during=replace(series.during, case_runs=[run])).row)
-    whole, stretched = (row.errors_by_cause for row in rows)
-
-    assert stretched.step_s == near(whole.step_s * 360 / 80)
-    assert sum(stretched.failed_per_s[0]) * stretched.step_s == pytest.approx(200 * 20, rel=0.01)
-    assert rows[1].phases == ()
+    assert choose_part(drain).nodes == ("worker-1", "worker-2", "worker-3")

@@ -15,7 +15,12 @@ from netsim.analysis.failures.runs import (
     refine,
     rule_out_rare_losses,
 )
-from netsim.analysis.failures.selection import list_by_priority, simulate_all, simulate_rows
+from netsim.analysis.failures.selection import (
+    list_by_priority,
+    simulate_all,
+    simulate_rows,
+    simulate_worst_row,
+)
 from netsim.analysis.failures.thresholds import decide_thresholds, estimate_thresholds_work_s
 from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.summary import Summary
@@ -51,24 +56,24 @@ def list_statuses(matrix: FailureMatrix) -> list[str]:
     return [each.status for each in matrix.list_checks()]
 
 
-@pytest.mark.parametrize(("utilization", "fifth"), [(0.5, "web"), (0.95, "manager-1")])
+@pytest.mark.parametrize(("utilization", "fourth"), [(0.5, "web"), (0.95, "manager-1")])
 def test_worst_of_each_kind_comes_first_and_then_a_nearly_full_swarm(
-    utilization: float, fifth: str
+    utilization: float, fourth: str
 ) -> None:
     *others, last = screen().series
 
     ordered = list_by_priority([*others, predict_utilization(last, utilization)])
 
     targets = [each.case.description.target for each in ordered]
-    assert targets[:5] == ["worker-1", "all", "db", "leader", fifth]
+    assert targets[:4] == ["worker-1", "all", "db", fourth]
 
 
 @pytest.mark.parametrize(
     ("effort", "targets"),
     [
         ({"budget_s": 0}, "worker-1"),
-        ({"matrix_s": 50}, "worker-1 all db leader"),
-        ({"minor_rows_s": 5.5}, "worker-1 all db leader web"),
+        ({"matrix_s": 50}, "worker-1 all db web"),
+        ({"minor_rows_s": 4.5}, "worker-1 all db web worker-2"),
         ({"minor_rows_s": 50}, "worker-1 all db leader web worker-2 manager-1"),
     ],
 )
@@ -77,6 +82,7 @@ def test_rows_are_simulated_by_priority_and_the_worst_even_without_a_budget(
 ) -> None:
     matrix = screen(**NO_BUDGET | effort)
 
+    simulate_worst_row(matrix)
     simulate_rows(matrix)
 
     assert count_runs(matrix) == dict.fromkeys(targets.split(), 1)
@@ -145,9 +151,9 @@ def test_update_is_repeated_only_while_it_has_failed_nothing() -> None:
     ("target", "work_s", "is_sticky", "method"),
     [
         ("web", 5, False, "simulated"),
-        ("web", 6, False, "estimated"),
+        ("web", 6, False, "partial"),
         ("web", 65, True, "simulated"),
-        ("web", 66, True, "estimated"),
+        ("web", 66, True, "partial"),
         ("worker-1", 66, False, "simulated"),
     ],
 )
@@ -244,11 +250,11 @@ def test_summary_lists_the_rows_without_runs_by_their_risk(note: str, *, is_stop
     assert (summary.failure_matrix_note.code, summary.unreached_services) == (note, ("admin",))
 
 
-def test_calculated_crash_of_the_leader_ranks_above_that_of_a_follower() -> None:
+def test_calculated_crash_of_the_leader_follows_the_simulated_one_of_a_follower() -> None:
     matrix = screen()
     add_runs(find_series(matrix, "manager-1"), Errors(50))
 
-    assert [row.target for row, _ in matrix.list_rows()[:3]] == ["leader", "manager-1", "worker-1"]
+    assert [row.target for row, _ in matrix.list_rows()[:3]] == ["manager-1", "leader", "worker-1"]
 
 
 def test_only_the_worst_crash_of_the_leader_is_listed() -> None:
@@ -371,11 +377,11 @@ def test_every_crash_of_the_leader_that_a_threshold_covers_is_listed() -> None:
 
 def test_rows_get_their_budget_whatever_earlier_steps_have_cost() -> None:
     matrix = screen(**NO_BUDGET | {"matrix_s": 4.5, "budget_s": 1000})
-    matrix.runner._charge(100)
+    matrix.runner.ledger.charge(100)
 
     simulate_rows(matrix)
 
-    assert count_runs(matrix).keys() == {"worker-1", "all", "db", "leader"}
+    assert count_runs(matrix).keys() == {"worker-1", "all", "db", "web"}
 
 
 def test_chosen_cases_all_get_a_run() -> None:

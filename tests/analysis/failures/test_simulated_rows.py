@@ -131,20 +131,6 @@ def test_run_that_reaches_the_bound_on_its_work_has_no_outcome() -> None:
     assert (row.result, crash.row.result) == (Outcome.UNFINISHED, Outcome.RECOVERS)
 
 
-def test_only_a_scaled_row_that_misses_a_threshold_loses_its_upper_bound() -> None:
-    crash = simulate_crash("worker-2")
-    missed = crash.calm.checks[0].model_copy(update={"status": "fail"})
-    event = replace(crash.during.experiment.event, part=SimpleNamespace())
-    scaled = replace(crash.during, experiment=replace(crash.during.experiment, event=event))
-
-    rows = [replace(crash, during=each).build_row([missed]) for each in (crash.during, scaled)]
-
-    assert [(x.method, x.failed.high is None) for x in rows] == [
-        ("simulated", False),
-        ("estimated", True),
-    ]
-
-
 def test_command_of_a_calculated_row_counts_its_runs_from_one() -> None:
     update = next(x for x in screen_shop().series if x.case.description.kind == "update")
 

@@ -330,7 +330,7 @@ def test_guess_decides_if_it_turns_the_result_by_more_than_chance(
 
 @pytest.mark.parametrize(
     ("kind", "method", "failed"),
-    [("update", "simulated", 2.5), ("update", "estimated", 0), ("external", "simulated", 0)],
+    [("update", "simulated", 2.5), ("update", "partial", 0), ("external", "simulated", 0)],
 )
 def test_only_a_simulated_update_in_the_matrix_gives_its_loss(
     kind: str, method: str, failed: float

@@ -182,7 +182,9 @@ def test_forecast_has_the_max_load_after_the_crash_of_a_worker() -> None:
         evidence = decide_at_once(runner, experiment, rule)
         event = experiment.event
         if isinstance(event, Event) and not event.after:
-            return replace(evidence, case_runs=[Mock(case=event.case, record=evidence.records[0])])
+            run = Mock(case=event.case, record=evidence.records[0], at_ps=0)
+            run.scenario = experiment.build()
+            return replace(evidence, case_runs=[run])
         return evidence
 
     decide_at_once = FakeRunner.decide

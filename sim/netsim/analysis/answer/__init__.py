@@ -1,4 +1,4 @@
-"""The plan of `netsim run`: a list of steps, in order of priority, under one budget of work.
+"""The plan of `netsim run`: a list of steps, in order of priority, with shares of one budget.
 
 | Step                | `verdict`     | `quick`                        | `full`                   |
 |---------------------|---------------|--------------------------------|--------------------------|
@@ -6,10 +6,10 @@
 | `redundancy`        | If required   | The same                       | The same                 |
 | `max_load`          |               | With its bottleneck            | Never with low precision |
 | `capacity_range`    |               | If some inputs are assumed     | The same                 |
-| `present_problems`  |               | One cure for each              | Several for the verdict  |
-| `other_values`      |               | Of defaults, as far as it fits | All                      |
 | `node_loss`         |               | If the nodes are assumed       | The same                 |
 | `figures`           |               | The rows that matter most      | More rows, and repeated  |
+| `present_problems`  |               | One cure for each              | Several for the verdict  |
+| `other_values`      |               | Of defaults, as far as it fits | All                      |
 | `possible_problems` |               | A cure for the worst           | Several                  |
 
 Both kinds of problem go through the loop in `cures`.

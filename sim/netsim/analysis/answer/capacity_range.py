@@ -10,6 +10,7 @@ from netsim.analysis.capacity.assumption_ranges import (
     estimate_capacity_range,
     list_assumed_inputs,
 )
+from netsim.analysis.experiment.budget import Share
 
 #: One trial confirms each end of the range.
 USUAL_TRIALS = 2
@@ -38,6 +39,7 @@ def _run(answer: Answer) -> None:
 
 CAPACITY_RANGE = Step(
     name="capacity_range",
+    share=Share.MAX_LOAD,
     is_needed=lambda answer: bool(answer.limits),
     estimate_work_s=_estimate_work_s,
     run=_run,

@@ -94,7 +94,8 @@ def _list_notes(found: MaxLoad) -> list[Message]:
     notes = list(list_capacity_caveats(found.evidence[1.0].experiment.system, found))
     if found.is_low_precision and found.factor.value:
         notes.append(message("summary.low_precision"))
-    return notes
+    checks = found.highest_pass.checks if found.highest_pass else ()
+    return notes + [x.reason for x in checks if x.kind == "latency" and x.reason and not x.value]
 
 
 def _describe_capacity(

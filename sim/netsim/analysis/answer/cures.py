@@ -9,9 +9,9 @@ from typing import NamedTuple
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.cures.change import ScenarioChange
 from netsim.analysis.cures.load_generator import edits_load_generator
-from netsim.analysis.cures.search import Attempt
+from netsim.analysis.cures.search import Attempt, ChangeSearch
 from netsim.core.messages import Message, message
-from netsim.results.schema.summary import Problem, Recommendation, StepName
+from netsim.results.schema.summary import Problem, Recommendation, StepName, UntestedCure
 
 _STEP_BY_SOURCE: dict[str, StepName] = {
     "thresholds": "cure",
@@ -31,7 +31,7 @@ class Search(NamedTuple):
         explain: Returns why there is none, given the titles of those that were tried.
         work_s: The work of a search in which the first change helps.
         max_work_s: The most work for it, whatever budget is left.
-        is_required: Whether one change is simulated even if it does not fit.
+        propose: Yields the changes that the search begins with, and simulates nothing.
         untested: What to do about the problem, if that is known without a run.
     """
 
@@ -40,7 +40,7 @@ class Search(NamedTuple):
     explain: Callable[[Sequence[Message]], Message | None]
     work_s: float
     max_work_s: float = math.inf
-    is_required: bool = False
+    propose: Callable[[], Iterable[ScenarioChange]] = tuple
     untested: Message | None = None
 
 
@@ -57,17 +57,16 @@ def seek_cures(answer: Answer, searches: Iterable[Search]) -> None:
 def _seek(answer: Answer, search: Search) -> Problem:
     runner = answer.runner
     problem = search.problem
-    fits = runner.can_afford(search.work_s) and search.work_s <= search.max_work_s
-    if not (fits or search.is_required):
-        return _give_up(answer, search)
-    # Only the cure of the verdict may leave nothing for the later problems.
-    budget_s = runner.left_s if problem.source == "thresholds" else runner.share_s
-    limit_s = runner.work_s + min(max(budget_s, search.work_s / 2), search.max_work_s)
+    # Only the first problem, or that of the verdict, may leave nothing for the later ones.
+    is_first = problem.source == "thresholds" or not answer.summary.problems
+    budget_s = runner.left_s if is_first else max(runner.left_s / 2, search.work_s)
+    budget_s = min(budget_s, runner.left_s, search.max_work_s)
+    last_start_s = runner.work_s + budget_s - search.work_s
     tried = list[ScenarioChange]()
-    attempt = Attempt(lambda: runner.work_s >= limit_s, tried.append)
-    fixes = _take_fixes(answer, search, attempt)
-    if not fixes and attempt.stop():
-        return _give_up(answer, search)
+    attempt = Attempt(lambda: runner.work_s > last_start_s, tried.append)
+    fixes = [] if search.work_s and attempt.stop() else _take_fixes(answer, search, attempt)
+    if not fixes and search.work_s and attempt.stop():
+        return _give_up(answer, search, attempt, tried)
     if not fixes and problem.source in ("thresholds", "fault"):
         with_clients = attempt._replace(may_edit_load=True, on_try=lambda change: None)
         fixes = _take_fixes(answer, search, with_clients)
@@ -93,6 +92,17 @@ def _take_fixes(answer: Answer, search: Search, attempt: Attempt) -> list[Recomm
     return fixes
 
 
-def _give_up(answer: Answer, search: Search) -> Problem:
-    answer.skip(_STEP_BY_SOURCE[search.problem.source])
-    return search.problem.model_copy(update={"reason": search.untested})
+def _give_up(
+    answer: Answer, search: Search, attempt: Attempt, tried: Sequence[ScenarioChange]
+) -> Problem:
+    """Return a problem with the next change that a larger budget would have tested."""
+    base = answer.base
+    changes = ChangeSearch(base.with_changes, admits=lambda _, x: attempt.admits(base.system, x))
+    known = [each.cli_overrides for each in tried]
+    for change in changes.iter_admitted(search.propose()):
+        if change.cli_overrides not in known:
+            answer.skip(_STEP_BY_SOURCE[search.problem.source])
+            cure = UntestedCure(title=change.title, set=dict(change.cli_overrides))
+            return search.problem.model_copy(update={"untested_cure": cure})
+    reason = search.untested or search.explain([each.title for each in tried])
+    return search.problem.model_copy(update={"reason": reason})

@@ -13,6 +13,7 @@ from dataclasses import replace
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.capacity.assumption_ranges import name_subject
+from netsim.analysis.experiment.budget import Share
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.stopping import CHANGE
 from netsim.core.messages import Message, message
@@ -218,6 +219,7 @@ def _is_needed(answer: Answer) -> bool:
 
 GUESSES = Step(
     name="thresholds",
+    share=Share.VERDICT,
     is_needed=_is_needed,
     estimate_work_s=lambda answer: 0.0,
     run=_run,

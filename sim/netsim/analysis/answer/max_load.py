@@ -19,6 +19,7 @@ from netsim.analysis.capacity.explain import list_failing_workloads
 from netsim.analysis.capacity.low_end import confirm_low_end
 from netsim.analysis.capacity.search import TOLERANCE, LoadSearch
 from netsim.analysis.cures.recommendations import CapacityLimit
+from netsim.analysis.experiment.budget import Share
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.rates import has_only_users_without_think_time
@@ -86,7 +87,11 @@ def prepare_search(runner: Runner, base: Experiment, original: Evidence) -> Load
         return None
     effort = runner.effort
     budget_events = math.inf if effort.is_thorough else effort.large_scenario_events
-    return LoadSearch(runner, peaks, LOAD, TOLERANCE, budget_events)
+
+    def stop() -> bool:
+        return not runner.can_afford(effort.experiment_s)  # The bottleneck needs runs too.
+
+    return LoadSearch(runner, peaks, LOAD, TOLERANCE, budget_events, stop=stop)
 
 
 def _search(answer: Answer, base: Experiment, summary: Summary) -> CapacityLimit | None:
@@ -118,8 +123,10 @@ def _list_workloads_that_hide_capacity(limit: CapacityLimit) -> list[str]:
 
 MAX_LOAD = Step(
     name="max_load",
+    share=Share.MAX_LOAD,
     is_needed=_is_needed,
     estimate_work_s=_estimate_work_s,
     run=_run,
+    always_starts=True,
     rests_on=("cpu",),
 )

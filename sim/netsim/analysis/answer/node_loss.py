@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
+from netsim.analysis.experiment.budget import Share
 from netsim.analysis.failures.by_service import list_rows_by_service
 
 
@@ -13,6 +14,7 @@ def _run(answer: Answer) -> None:
 
 NODE_LOSS = Step(
     name="figures",
+    share=Share.FAILURES,
     is_needed=lambda answer: not answer.simulates_nodes,
     estimate_work_s=lambda answer: 0.0,
     run=_run,

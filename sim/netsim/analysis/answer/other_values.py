@@ -12,6 +12,7 @@ from netsim.analysis.answer.defaults.alternatives import (
 from netsim.analysis.answer.defaults.table import DefaultUse
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
+from netsim.analysis.experiment.budget import Share
 
 
 class _Trial(NamedTuple):
@@ -62,6 +63,7 @@ def _run(answer: Answer) -> None:
 
 OTHER_VALUES = Step(
     name="other_values",
+    share=Share.CURES,
     is_needed=lambda answer: bool(_plan_trials(answer)),
     estimate_work_s=lambda answer: sum(trial.work_s for trial in _plan_trials(answer)),
     run=_run,

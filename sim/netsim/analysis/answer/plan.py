@@ -1,4 +1,4 @@
-"""Selects the steps of an answer, and runs them one after the other."""
+"""Selects the steps of an answer, and runs them."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from contextlib import nullcontext
 from itertools import groupby
 
 from netsim.analysis.answer.capacity_range import CAPACITY_RANGE
-from netsim.analysis.answer.figures import FIGURES
+from netsim.analysis.answer.figures import FIGURES, WORST_ROW
 from netsim.analysis.answer.guesses import GUESSES
 from netsim.analysis.answer.max_load import MAX_LOAD
 from netsim.analysis.answer.node_loss import NODE_LOSS
@@ -18,6 +18,7 @@ from netsim.analysis.answer.redundancy import REDUNDANCY
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.answer.thresholds import MATRIX_THRESHOLDS, THRESHOLDS
+from netsim.analysis.experiment.budget import spend
 from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.runner import Runner
@@ -26,26 +27,26 @@ from netsim.results.schema.summary import Summary
 from netsim.scenario.assumptions import Unknown
 from netsim.simulation.runner.work import RunSize
 
-#: All steps in their order. The thresholds on the matrix are outside the budget, so it costs them
-#: nothing to follow the max load, which finds the workloads that the matrix must leave out.
+#: All steps in their order.
 STEPS = (
     THRESHOLDS,
     GUESSES,
     MAX_LOAD,
     CAPACITY_RANGE,
-    FINAL_STATE,
-    PRESENT_PROBLEMS,
-    OTHER_VALUES,
+    WORST_ROW,
     MATRIX_THRESHOLDS,
     REDUNDANCY,
     NODE_LOSS,
     FIGURES,
+    FINAL_STATE,
+    PRESENT_PROBLEMS,
+    OTHER_VALUES,
     POSSIBLE_PROBLEMS,
 )
 #: The steps that give the failure matrix, without a recommendation.
-MATRIX_STEPS = (MATRIX_THRESHOLDS, NODE_LOSS, FIGURES)
-#: The steps before the matrix that try changes until the budget is spent.
-_SEARCH_STEPS = (FINAL_STATE, PRESENT_PROBLEMS, OTHER_VALUES)
+MATRIX_STEPS = (WORST_ROW, MATRIX_THRESHOLDS, NODE_LOSS, FIGURES)
+#: The worst row needs only the verdict, and no decision of these steps depends on its work.
+_BESIDE_WORST_ROW = (MAX_LOAD, CAPACITY_RANGE)
 
 
 def select_steps(
@@ -90,9 +91,11 @@ def simulate_matrix(runner: Runner, original: Evidence) -> Summary:
 
 
 def run_steps(
-    answer: Answer, steps: Sequence[Step], on_step: Callable[[Step], None] = lambda step: None
+    answer: Answer,
+    steps: Sequence[Step],
+    on_step: Callable[[Step], None] = lambda step: None,
 ) -> None:
-    """Run each step that is needed and fits the budget. `on_step` is called after each one.
+    """Run each step that is needed and fits its share. `on_step` is called after each, in order.
 
     An internal error ends only its step, once the scenario's own runs have given something to
     report. A later step that needs what is missing then finds nothing to do.
@@ -100,24 +103,35 @@ def run_steps(
     Raises:
         Interrupted: The user has pressed Ctrl-C. The answer keeps what is finished.
     """
-    for is_search, group in groupby(steps, _SEARCH_STEPS.__contains__):
-        kept_s = _estimate_figures_s(answer) if is_search and FIGURES in steps else 0.0
-        with answer.runner.reserve(kept_s):
-            for step in group:
-                with contain_errors("step", step.name) if answer.verdict else nullcontext():
-                    _run_step(answer, step)
+
+    def run_lane(lane: Sequence[Step]) -> None:
+        for step in lane:
+            _run_step(answer, step)
+            if step is not WORST_ROW:
                 on_step(step)
 
+    for is_parallel, group in groupby(steps, (*_BESIDE_WORST_ROW, WORST_ROW).__contains__):
+        found = list(group)
+        if is_parallel and _may_start_row_early(answer, found):
+            # The first lane gets a free worker first, and one long run decides the wait.
+            answer.runner.map(run_lane, [found[-1:], found[:-1]])
+        else:
+            run_lane(found)
+        if WORST_ROW in found:
+            on_step(WORST_ROW)
 
-def _estimate_figures_s(answer: Answer) -> float:
-    """Return the work that the searches must leave for the figures of the matrix."""
-    return max(0.0, min(FIGURES.estimate_work_s(answer), answer.runner.share_s))
+
+def _may_start_row_early(answer: Answer, steps: Sequence[Step]) -> bool:
+    # After a failure, the search for the max load finds the workloads that the matrix leaves out.
+    has_passed = answer.original.point_status != "fail"
+    return WORST_ROW in steps and has_passed and answer.runner.executor.uses_workers
 
 
 def _run_step(answer: Answer, step: Step) -> None:
-    if not step.is_needed(answer):
-        return
-    work_s = step.estimate_work_s(answer)
-    if step.always_starts or answer.fits(step.name, work_s):
-        answer.runner.page_out()
-        step.run(answer)
+    guard = contain_errors("step", step.name) if answer.verdict else nullcontext()
+    with spend(step.share), guard:
+        if not step.is_needed(answer):
+            return
+        if step.always_starts or answer.fits(step.name, step.estimate_work_s(answer)):
+            answer.runner.page_out()
+            step.run(answer)

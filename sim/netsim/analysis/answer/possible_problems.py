@@ -17,8 +17,10 @@ from netsim.analysis.cures.matrix_fixes import (
     explain_lack_of_fix,
     iter_row_fixes,
     list_row_problems,
+    propose_row_changes,
 )
 from netsim.analysis.cures.recommendations import CapacityLimit, iter_headroom_fixes
+from netsim.analysis.experiment.budget import Share
 from netsim.core.criteria import BUSY_UTILIZATION, MIN_FAR_WORSE_RATIO
 from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import Message
@@ -70,12 +72,13 @@ def _iter_rows(answer: Answer) -> Iterator[Search]:
             (lambda _: None) if is_explained else partial(explain_lack_of_fix, row),
             estimate_fix_work_s(runner, row),
             max_work_s=math.inf if is_major else further_s,
-            is_required=not tried,
+            propose=partial(propose_row_changes, runner, row),
         )
         if not is_major:
             further_s -= runner.work_s - started_s
         is_explained |= not row.is_external  # An external outage hides none of the swarm's own.
-        if runner.runs > runs:  # Otherwise it had no remedy to try.
+        # Otherwise it had no remedy to try.
+        if runner.runs > runs or answer.summary.problems[-1].untested_cure:
             tried.append(row)
         if answer.summary.problems[-1].cures:
             max_cured = max(max_cured or 0.0, row.failed)
@@ -109,6 +112,7 @@ def _iter_limits(answer: Answer) -> Iterator[Search]:
             explain,
             # A change needs another search for the max load.
             min(answer.max_load_work_s, MAX_LOAD.estimate_work_s(answer)),
+            propose=limit.propose_changes,
         )
 
 
@@ -146,6 +150,7 @@ def _run(answer: Answer) -> None:
 
 POSSIBLE_PROBLEMS = Step(
     name="failure_fix",
+    share=Share.CURES,
     is_needed=lambda answer: answer.matrix is not None or bool(answer.limits),
     estimate_work_s=lambda answer: USUAL_TRIALS * estimate_trial_work_s(answer),
     run=_run,

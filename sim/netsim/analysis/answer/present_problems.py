@@ -12,6 +12,7 @@ from netsim.analysis.capacity.root_cause import find_cause_of_failure
 from netsim.analysis.cures.catalog import explain_lack_of_remedy
 from netsim.analysis.cures.final_state import judge_final_state, try_forced_update
 from netsim.analysis.cures.harm import (
+    EventImpact,
     find_harmful_faults_and_operations,
     is_overload,
     iter_event_fixes,
@@ -19,11 +20,13 @@ from netsim.analysis.cures.harm import (
 from netsim.analysis.cures.recommendations import CapacityLimit, iter_verdict_fixes
 from netsim.analysis.cures.retry_storm import find_retry_storm, may_have_retry_storm
 from netsim.analysis.cures.violations import (
+    Misses,
     list_causes_to_fix,
     list_exhausted,
     list_failed_findings,
 )
 from netsim.analysis.cures.worth import is_about_requests, is_worth_recommending
+from netsim.analysis.experiment.budget import Share
 from netsim.core.cause import Cause, has_trait
 from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import Message, message
@@ -103,6 +106,7 @@ def _iter_verdict(answer: Answer) -> Iterator[Search]:
         partial(iter_verdict_fixes, answer.runner, answer.verdict, summary.workload, limit),
         partial(explain_lack_of_remedy, answer.base.scenario, causes),
         work_s,
+        propose=limit.propose_changes if limit else Misses(answer.verdict).propose_changes,
         untested=_quote_fix_of_finding(answer),
     )
 
@@ -157,6 +161,7 @@ def _iter_events(answer: Answer) -> Iterator[Search]:
             partial(iter_event_fixes, runner, original, cause, index, workload=workload),
             partial(explain_lack_of_remedy, answer.base.scenario, [(cause.code, cause.where)]),
             work_s,
+            propose=EventImpact(runner, original, index, cause).propose_changes,
         )
 
 
@@ -173,12 +178,14 @@ def _is_needed(answer: Answer) -> bool:
 
 FINAL_STATE = Step(
     name="event_fixes",
+    share=Share.CURES,
     is_needed=_is_final_state_in_doubt,
     estimate_work_s=_estimate_work_s,
     run=lambda answer: seek_cures(answer, _iter_final_state(answer)),
 )
 PRESENT_PROBLEMS = Step(
     name="cure",
+    share=Share.CURES,
     is_needed=_is_needed,
     estimate_work_s=_estimate_work_s,
     run=_run,

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from netsim.analysis.answer.figures import FIGURES
+from netsim.analysis.answer.figures import WORST_ROW
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.cures.goals import NPlus, explain_outcome, iter_n_plus, list_nodes_down
+from netsim.analysis.experiment.budget import Share
 from netsim.analysis.experiment.evidence import find_worst, take_until_failure
 from netsim.analysis.experiment.stopping import SPARES
 from netsim.core.messages import message
@@ -20,7 +21,7 @@ def _list_thresholds(answer: Answer) -> list[Threshold]:
 
 
 def _estimate_work_s(answer: Answer) -> float:
-    return sum(FIGURES.estimate_work_s(answer) for _ in _list_thresholds(answer))
+    return sum(WORST_ROW.estimate_work_s(answer) for _ in _list_thresholds(answer))
 
 
 def _run(answer: Answer) -> None:
@@ -48,6 +49,7 @@ def _decide(answer: Answer, threshold: Threshold) -> ThresholdResult:
 
 REDUNDANCY = Step(
     name="thresholds",
+    share=Share.FAILURES,
     is_needed=lambda answer: bool(_list_thresholds(answer)),
     estimate_work_s=_estimate_work_s,
     run=_run,

@@ -77,7 +77,9 @@ class Answer:
     def screen_matrix(self) -> FailureMatrix:
         """Return the failure matrix. The first call lists its cases and screens them."""
         if self.matrix is None:
-            base = replace(self.original.experiment, left_out=self.summary.failing_workloads)
+            base = self.original.experiment
+            if self.original.point_status == "fail":
+                base = replace(base, left_out=self.summary.failing_workloads)
             self.matrix = FailureMatrix(
                 self.runner, base, self.original, only_updates=not self.simulates_nodes
             )

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from netsim.analysis.answer.state import Answer
+from netsim.analysis.experiment.budget import Share
 from netsim.results.schema.summary import StepName
 from netsim.scenario.assumptions import Unknown
 
@@ -16,6 +17,7 @@ class Step:
 
     Attributes:
         name: Its name in `summary.skipped_steps`.
+        share: The part of the budget that it spends.
         is_needed: Returns whether there is anything to do, once the earlier steps are finished.
         estimate_work_s: Returns the expected work. It simulates nothing, and can be called at any
             time, so that the progress bar can use it.
@@ -26,6 +28,7 @@ class Step:
     """
 
     name: StepName
+    share: Share
     is_needed: Callable[[Answer], bool]
     estimate_work_s: Callable[[Answer], float]
     run: Callable[[Answer], None]

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from netsim.analysis.answer.defaults.table import find_in_own_runs
-from netsim.analysis.answer.figures import FIGURES
+from netsim.analysis.answer.figures import WORST_ROW
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.answer.verdict_summary import summarize_verdict
+from netsim.analysis.experiment.budget import Share
 from netsim.analysis.failures.thresholds import (
     decide_thresholds,
     estimate_thresholds_work_s,
@@ -47,7 +48,7 @@ def _estimate_matrix_s(answer: Answer) -> float:
     if not _needs_matrix(answer):
         return 0.0
     if answer.matrix is None:
-        return FIGURES.estimate_work_s(answer)
+        return WORST_ROW.estimate_work_s(answer)
     return estimate_thresholds_work_s(answer.matrix)
 
 
@@ -58,6 +59,7 @@ def _decide_matrix(answer: Answer) -> None:
 
 THRESHOLDS = Step(
     name="thresholds",
+    share=Share.VERDICT,
     is_needed=lambda answer: True,
     estimate_work_s=_estimate_own_runs_s,
     run=_decide_own_runs,
@@ -66,6 +68,7 @@ THRESHOLDS = Step(
 #: The thresholds on the failure matrix and on the availability.
 MATRIX_THRESHOLDS = Step(
     name="thresholds",
+    share=Share.FAILURES,
     is_needed=_needs_matrix,
     estimate_work_s=_estimate_matrix_s,
     run=_decide_matrix,

@@ -88,6 +88,7 @@ def find_pass_fail_boundary(
     evaluate: Callable[[float], SearchPointVerdict],
     space: SearchSpace,
     start: Iterable[float],
+    stop: Callable[[], bool] = lambda: False,
 ) -> SearchResult:
     """Find where `evaluate` turns from pass to fail.
 
@@ -95,6 +96,7 @@ def find_pass_fail_boundary(
         evaluate: Tests one point. It is called at most once for each.
         space: The points to search.
         start: The first points to test. Those outside the bracket found so far are skipped.
+        stop: Returns True if a point that passes is enough, however wide the bracket is.
     """
     search = _Search(space)
     for x in map(space.clamp, start):
@@ -102,7 +104,7 @@ def find_pass_fail_boundary(
             search.verdicts[x] = evaluate(x)
     while len(search.verdicts) < MAX_SEARCH_POINTS:
         x = search.choose_point()
-        if not x:
+        if not x or (stop() and search.get_bracket()[0]):
             break
         search.verdicts[x] = evaluate(x)
     return search.summarize()

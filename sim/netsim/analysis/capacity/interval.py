@@ -16,10 +16,7 @@ from netsim.analysis.capacity.bound import LoadBound
 from netsim.analysis.capacity.tester import MAX_RUN_STRETCH, LoadTester
 from netsim.analysis.capacity.trial import get_trial
 from netsim.analysis.experiment.evidence import Evidence
-from netsim.analysis.experiment.run_length import (
-    find_feedback_period_ps,
-    may_fail_in_bursts,
-)
+from netsim.analysis.experiment.slow_reactions import find_feedback_period_ps, may_fail_in_bursts
 from netsim.analysis.experiment.stopping import MIN_RUNS_FOR_VERDICT
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.stats.intervals import Estimate

@@ -16,6 +16,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from netsim.analysis.capacity.bisection import (
@@ -73,6 +74,7 @@ class LoadSearch:
         budget_events: If a load takes more events, it gets fewer runs and the interval is wider.
         events: Yields the further evidence that a peak must pass, such as that after crashes.
         on_load: Receives each load, with all of its evidence.
+        stop: Returns True once the bracket should be narrowed no further.
     """
 
     runner: Runner
@@ -82,6 +84,7 @@ class LoadSearch:
     budget_events: float = math.inf
     events: Callable[[Experiment, StoppingRule], Iterable[Evidence]] | None = None
     on_load: Callable[[float, Sequence[Evidence]], None] = lambda factor, evidence: None
+    stop: Callable[[], bool] = lambda: False
 
     def run(
         self, known: Sequence[Evidence] = (), *, first_load: float = 1.0, min_load: float = 0.0
@@ -115,7 +118,7 @@ class LoadSearch:
             estimate = estimate_from_single_runs(bracket, tester.bound)
         is_at_bound = (estimate.value or 0) * (1 + self.tolerance) >= tester.bound.factor
         exhausted = tester.bound.exhausted if is_at_bound else None
-        is_low_precision = is_over_budget or rule.runs == 1
+        is_low_precision = is_over_budget or rule.runs == 1 or self.stop()
         return MaxLoad(
             estimate, bracket, tester.peaks, tester.evidence, exhausted, is_low_precision, ramp
         )
@@ -124,6 +127,7 @@ class LoadSearch:
         """Measure the first load. Return a tester with what that shows, and the first guess."""
         peaks = [replace(peak, scope="load") for peak in self.peaks]
         tester = LoadTester(self.runner, peaks, self.events, self.on_load, first_load=load)
+        tester.stop = self.stop
         first = [self._measure(peak.at_load(load), known) for peak in peaks]
         tester.record(load, first, PROBE)
         bound = min(map(compute_load_bound, first), key=lambda each: each.factor)
@@ -156,6 +160,9 @@ class LoadSearch:
         rule = self.rule
         if (is_over_budget or has_long_runs) and rule.runs > EXPENSIVE_LOAD.runs:
             rule = EXPENSIVE_LOAD._replace(max_runs=min(EXPENSIVE_LOAD.max_runs, rule.runs))
+        for peak in self.peaks:
+            with suppress(ScenarioError):  # The guess can be more than a scenario allows.
+                rule = self.runner.fit_rule(peak.at_load(guess), rule)
         # A mean utilization is not precise enough for the ends of a narrow interval.
         has_room = math.sqrt(1 + tolerance) * MIN_PASSING_FRACTION >= 1
         return rule._replace(brackets_load=has_room)

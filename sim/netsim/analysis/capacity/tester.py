@@ -45,6 +45,7 @@ class LoadTester:
         bound: The load from which nothing is simulated.
         evidence: The worst evidence at each load that was tested.
         first_load: The load that is measured before the search.
+        stop: Returns True once the search should do no more than find a load that passes.
     """
 
     runner: Runner
@@ -54,6 +55,7 @@ class LoadTester:
     bound: LoadBound = field(default_factory=LoadBound)
     evidence: dict[float, Evidence] = field(default_factory=dict)
     first_load: float = 1.0
+    stop: Callable[[], bool] = lambda: False
 
     @property
     def first_evidence(self) -> Evidence:
@@ -113,7 +115,13 @@ class LoadTester:
         self, space: SearchSpace, start: Iterable[float], rule: StoppingRule
     ) -> SearchResult:
         """Return the loads between which the verdict changes, testing those of `start` first."""
-        return find_pass_fail_boundary(partial(self.test, rule), space, start)
+        test = partial(self.test, rule)
+        found = find_pass_fail_boundary(test, space, start, self.stop)
+        if found.failing_bound or not (self.stop() and self.bound.factor < math.inf):
+            return found
+        # The calculated bound fails without a run.
+        ends = [found.passing_bound or self.first_load, self.bound.factor]
+        return find_pass_fail_boundary(test, space._replace(hardest=ends[1]), ends, self.stop)
 
     def probe(self, space: SearchSpace, guess: float, rule: StoppingRule) -> float:
         """Return where single runs begin to fail."""

@@ -41,7 +41,7 @@ def list_row_changes(pair: RowPair, a: Summary, b: Summary) -> Iterator[MetricCh
         return
     if new.is_by_service:
         yield from _list_downtime_changes(pair)
-    if old.method != new.method or new.method == "screened":
+    if not _have_like_runs(pair):
         return
     unknowns = {*a.unknowns, *b.unknowns}
     # More load alone fails more requests, so they are compared as seconds of the load.
@@ -188,10 +188,15 @@ def is_riskier(pair: RowPair) -> bool:
 
 def lacks_figures(pair: RowPair) -> bool:
     """Return whether a row could have comparable figures, but a side has not simulated it."""
-    old, new = pair
+    _, new = pair
     if any(map(is_open_ended, pair)) or new.is_by_service or not new.is_tested:
         return False
-    return old.method != new.method or new.method == "screened"
+    return not _have_like_runs(pair)
+
+
+def _have_like_runs(pair: RowPair) -> bool:
+    old, new = pair
+    return old.method == new.method != "screened" and old.steps == new.steps
 
 
 def name_rows(pairs: Collection[RowPair]) -> list[Message]:

@@ -266,11 +266,9 @@ class _Gate:
     def _simulate_rows(self, pairs: Sequence[RowPair]) -> None:
         for index, side in enumerate(self._sides):
             side.simulate_rows([pair[index] for pair in pairs])
-        # A row that one side has scaled up cannot be compared with a plain run of the other.
-        methods = {"simulated", "estimated"}
-        self._repeat_rows(
-            [x for x in self._pair_rows() if {x[0].method, x[1].method} == methods], 1
-        )
+        # Runs can be compared only if they cover the same part of their events.
+        with_runs = (x for x in self._pair_rows() if all(row.method != "screened" for row in x))
+        self._repeat_rows([pair for pair in with_runs if lacks_figures(pair)], 1)
 
     def _repeat_rows(self, pairs: Sequence[RowPair], total: int) -> None:
         for index, side in enumerate(self._sides):

@@ -308,7 +308,7 @@ def iter_event_fixes(
     return iter_cures(known.experiment, goals, attempt, describe, batches, guards=guards)
 
 
-def _is_estimate(evidence: Evidence) -> bool:
+def _is_partial(evidence: Evidence) -> bool:
     event = evidence.experiment.event
     return isinstance(event, Event) and event.part is not None
 
@@ -337,7 +337,7 @@ def recommend(
         update={
             "failover_index": event_index,
             "period_s": find_common_period_s(before, after),
-            "is_estimate": _is_estimate(after),
+            "is_partial": _is_partial(after),
             "runs": runs if runs < known.runs else None,
             "duration_s": after.scenario.duration / PS_PER_S if is_extended else None,
         }

@@ -52,6 +52,11 @@ class CapacityLimit(NamedTuple):
         names = {each.top_service or each.owner_name for each in self.suspects}
         return any(list_scaled_counts(self.found.peaks[0].system, name) for name in names)
 
+    def propose_changes(self) -> Iterator[ScenarioChange]:
+        """Yield the changes that may relieve the suspects, without a run."""
+        evidence = self.found.lowest_failure or self.found.evidence[1.0]
+        return Misses([evidence], self.suspects).propose_changes()
+
 
 def iter_verdict_fixes(
     runner: Runner,

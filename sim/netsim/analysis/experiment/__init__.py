@@ -4,12 +4,12 @@ An answer is a plain run of a scenario that the user could have written. A short
 experiment comes next, but changes neither the system nor the checks. Read these modules first:
 
 1. `experiment` decides what is simulated, for how long, and which thresholds apply. Its parts are
-   `run_length`, `short_runs` and `autoscaling`, and for events `case`, `observation`,
-   `recovery_watch`, `maintenance` and `part`. `new_values` loads the values that it changes.
+   `run_length`, `short_runs`, `slow_reactions` and `autoscaling`, and for events `case`,
+   `observation`, `recovery_watch`, `maintenance` and `part`. `new_values` loads changed values.
 2. `runner` chooses the runs, and `peak_rules` the peaks of a verdict. `batches` and `event_runs`
    get runs from `run_store` until `stopping`, with `one_run`, is satisfied.
    `judging` checks them.
-3. `effort` has the budget, to which `run_store` charges each run.
+3. `effort` has the budget, and `budget` its shares, to which `run_store` charges each run.
 4. `evidence` holds the checks and measurements, and `replay` writes them as `netsim run` commands.
    `improvement` says whether the figures of one experiment are better than those of another.
 """

@@ -22,6 +22,7 @@ from netsim.analysis.experiment.run_store import NoRunError, RunStore, fingerpri
 from netsim.analysis.experiment.short_runs import (
     is_too_short,
 )
+from netsim.analysis.experiment.slow_reactions import explain_near_reaction
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.core.errors import NetsimError
 from netsim.core.stats.sequential import INITIAL_REPLICATIONS
@@ -55,7 +56,7 @@ class BatchSampler:
         self.is_short = bool(experiment.period and rule.early_precision)
 
     def sample(self) -> Evidence:
-        """Add batches until the rule wants no more, time is up, or short runs prove too short."""
+        """Add batches until the rule wants no more, time is up, or the runs prove too short."""
         while True:
             self._simulate_batch()
             finished = self._list_consecutive_runs()
@@ -67,8 +68,18 @@ class BatchSampler:
             self._wanted_runs = self._rule.count_runs(evidence)
             if self._wanted_runs <= len(finished) or self._is_late():
                 return evidence
-            if self.is_short and is_too_short(evidence):
+            if self._will_be_replaced(evidence):
                 return evidence
+
+    def _will_be_replaced(self, evidence: Evidence) -> bool:
+        """Return whether longer runs must follow, so that more of these would be wasted."""
+        assert evidence.metrics is not None
+        if self.is_short:
+            return is_too_short(evidence) or explain_near_reaction(evidence.metrics) is not None
+        may_grow = self._rule.may_extend and self._experiment.length is not None
+        if not may_grow or evidence.point_status == "fail":
+            return False
+        return self._experiment.extend(evidence.metrics, evidence.checks) is not None
 
     def _simulate_batch(self) -> None:
         """Simulate the runs that are missing, and let idle workers start on the next batch."""
@@ -86,9 +97,11 @@ class BatchSampler:
             self._simulate_ahead(index)
             return
         run_key = (self._scenario_key, self._job.seed, index)
-        create = partial(self._fetch_and_count, index)
+        create = partial(self._fetch, index)
         with suppress(NoRunError):  # Time is up.
-            self.records[number] = self._store.get_or_create_run(run_key, self._model, create)
+            record = self._store.get_or_create_run(run_key, self._model, create)
+            self._store.count_run(self._job, self._scenario_key, record)
+            self.records[number] = record
 
     def _simulate_ahead(self, index: int) -> None:
         """Simulate a run that is not wanted yet, if a worker would otherwise wait for the batch."""
@@ -99,12 +112,9 @@ class BatchSampler:
         with suppress(NetsimError):  # It is raised again if the run is needed.
             self._ahead_by_index[index] = self._store.fetch_run(self._job, index, self._is_late)
 
-    def _fetch_and_count(self, index: int) -> RunRecord:
+    def _fetch(self, index: int) -> RunRecord:
         record = self._ahead_by_index.get(index)
-        if record is None:
-            record = self._store.fetch_run(self._job, index, self._is_late)
-        self._store.count_run(self._job, self._scenario_key, record)
-        return record
+        return record or self._store.fetch_run(self._job, index, self._is_late)
 
     def _list_consecutive_runs(self) -> list[RunRecord]:
         """Return the runs before the first gap. Keeping later ones would favor the quick ones."""

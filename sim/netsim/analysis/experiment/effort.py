@@ -12,6 +12,8 @@ from typing import Literal
 from netsim.core.errors import EngineError
 
 EffortLevel = Literal["verdict", "quick", "full"]
+#: The share of the max load thus has room for about three loads.
+EXPERIMENTS_PER_BUDGET = 12
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -20,15 +22,14 @@ class Effort:
 
     Attributes:
         level: The name for `--effort`, which selects the steps of the plan.
-        budget_s: The work after which no optional step or run starts.
+        budget_s: The work for the whole answer, of which each part has a share.
         budget_tasks: A swarm with more tasks gets a larger budget, in proportion.
         cheap_step_s: A step or a refinement of the matrix with at most this work is cheap.
         cheap_runs_s: The runs of an experiment with at most this work are cheap to repeat.
         matrix_s: The work for the first rows of the failure matrix. The worst is always simulated.
             A swarm with under half of `budget_tasks` gets half, to keep its answer quick.
         minor_rows_s: Further rows are simulated as long as the matrix has taken less work.
-        rare_cases_s: The work that a verdict may add to have enough requests for its error limits,
-            and again to find a run in which callers make an unlucky choice.
+        rare_cases_s: The work to find a run in which callers make an unlucky choice.
         large_scenario_events: A scenario whose runs have more events in total gets fewer or
             shorter ones. Only events count here, because no shorter run saves its setup.
         lossless_events: If the runs of an update would have more events, each batch counts as one.
@@ -60,6 +61,11 @@ class Effort:
     def is_thorough(self) -> bool:
         """Whether rows are repeated and changes are sought, whatever that costs."""
         return self.level == "full"
+
+    @property
+    def experiment_s(self) -> float:
+        """The work that the runs of one peak, or of one load in a search, should take at most."""
+        return self.budget_s / EXPERIMENTS_PER_BUDGET
 
     def for_tasks(self, tasks: int) -> Effort:
         """Return a copy with the budgets for a swarm of this size."""

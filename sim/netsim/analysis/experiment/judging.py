@@ -25,11 +25,13 @@ from netsim.analysis.experiment.run_length import (
     RunPeriod,
 )
 from netsim.core.messages import Message, message
+from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from netsim.network.model.entities import Model
 from netsim.results.metrics.run_metrics import RunMetrics, compute_run_metrics
 from netsim.results.metrics.samples import collect_per_run_values_by_metric
+from netsim.results.records.latency import measure_max_latency_ps
 from netsim.results.records.run_record import RunRecord
 from netsim.results.result import MAX_RESOURCES_IN_JSON
 from netsim.results.schema.summary import Summary
@@ -56,8 +58,34 @@ def judge_runs(experiment: Experiment, model: Model, records: Sequence[RunRecord
         current = collect_per_run_values_by_metric(metrics, MAX_RESOURCES_IN_JSON)
         is_paired = baseline.manifest.seed == records[0].seed
         samples = BaselineAndCurrentSamples(baseline.samples, current, is_paired=is_paired)
-    checks = [check for check in judge(metrics, samples) if experiment.counts(check)]
-    return Evidence(experiment, checks, metrics)
+    return _select_checks(experiment, judge(metrics, samples), metrics)
+
+
+def _select_checks(
+    experiment: Experiment, checks: Sequence[ThresholdResult], metrics: RunMetrics
+) -> Evidence:
+    kept = [check for check in checks if experiment.counts(check)]
+    if experiment.scope != "all":
+        kept = [_bound_by_slowest(check, metrics) for check in kept]
+    return Evidence(experiment, kept, metrics)
+
+
+def _bound_by_slowest(check: ThresholdResult, metrics: RunMetrics) -> ThresholdResult:
+    """Let a search pass a percentile of a rare workload if none of its requests was that slow."""
+    if check.kind != "latency" or check.value is not None or check.status != "inconclusive":
+        return check
+    thresholds = parse_thresholds(metrics.model.scenario)
+    threshold = next(each for each in thresholds if each.text == check.text)
+    if threshold.kind != "workload":
+        return check
+    for name in threshold.filter_matching_names(metrics.workloads):
+        runs = metrics.records
+        times_ps = (measure_max_latency_ps(run.workloads[name], run.duration_ps) for run in runs)
+        known_s = metrics.workloads[name].latency_s[threshold.detail].value
+        if (known_s or max(times_ps) / PS_PER_S) >= check.limit:
+            return check
+    reason = message("summary.too_few_for_percentile", threshold=check.text)
+    return check.model_copy(update={"status": "pass", "reason": reason})
 
 
 def _compute_metrics(
@@ -85,8 +113,7 @@ def judge_as(experiment: Experiment, known: Evidence) -> Evidence:
     model = replace(known.metrics.model, scenario=experiment.build())
     model.cached_function_results.update(known.metrics.model.cached_function_results)
     metrics = replace(known.metrics, model=model)
-    checks = [check for check in judge(metrics) if experiment.counts(check)]
-    return Evidence(experiment, checks, metrics)
+    return _select_checks(experiment, judge(metrics), metrics)
 
 
 def judge_matrix(base: Experiment, matrix: Summary) -> Evidence:

@@ -8,7 +8,7 @@ it works.
 from __future__ import annotations
 
 from netsim.analysis.experiment.evidence import Evidence
-from netsim.analysis.experiment.run_length import find_feedback_period_ps
+from netsim.analysis.experiment.slow_reactions import find_feedback_period_ps
 from netsim.network.demand import compute_demand
 from netsim.network.limits import check_limits
 from netsim.network.limits.alignment import list_hot_spots

@@ -1,6 +1,6 @@
 """Simulates only some steps of a long update or drain, at the full load.
 
-The steps of such an event are alike, so their harm is scaled up to all of them.
+Harm can build up over the steps, so what such a run shows is a lower bound.
 """
 
 from __future__ import annotations
@@ -12,15 +12,12 @@ from typing import NamedTuple
 from netsim.analysis.experiment.case import Case
 from netsim.analysis.experiment.maintenance import estimate_batch_s, estimate_replacement_s
 from netsim.network.model.entities import Model
-from netsim.results.impact.harm import UNSCALED, Scale, Segment
-from netsim.results.records.run_record import RunRecord
 from netsim.simulation.run import SimulationRun
 
-#: A part has this many steps. For an update, they follow once the harm has built up.
+#: A part has this many steps. An update goes on until their harm has unfolded.
 MIN_STEPS = 3
 #: The time from one batch to the next is known only this well.
 BATCH_TIME_ERROR_S = 1
-_BATCH_TIMES = "batch_times_ps"
 
 
 class Batches(NamedTuple):
@@ -30,56 +27,44 @@ class Batches(NamedTuple):
         size: The tasks that are updated at once.
         total: The batches of the whole update.
         simulated: Those after which the run ends.
-        lag: The first of them, whose time the harm of a batch needs to unfold.
     """
 
     size: int
-    total: float
-    simulated: float
-    lag: int = 0
+    total: int
+    simulated: int
 
     def has_enough(self, run: SimulationRun) -> bool:
-        """Look at a run once a second, and return whether to cut its update off."""
-        if self.simulated >= self.total:
-            return False
-        # The run keeps the readings, because a worker process has only a copy of this object.
-        times_ps = run.readings.setdefault(_BATCH_TIMES, [])
+        """Return whether to cut the update of a run off now."""
         begun = math.ceil(len(run.swarm.channel.runtime_tasks) / self.size)
-        times_ps += [run.env.now_ps] * (begun - len(times_ps))
-        return len(times_ps) > self.simulated
-
-    def find_scale(self, record: RunRecord) -> Scale:
-        """Return how to scale up a finished run."""
-        times_ps = record.readings.get(_BATCH_TIMES, [])
-        if len(times_ps) <= self.simulated:
-            return UNSCALED
-        # Until the harm has built up, the batches show about half of theirs.
-        repeats = (self.total - self.lag / 2) / (len(times_ps) - 1 - self.lag)
-        return Scale((Segment(), Segment(times_ps[self.lag], repeats)), is_cut_off=True)
+        return self.simulated < min(begun, self.total)
 
 
 class Part(NamedTuple):
     """The steps of an event that are simulated.
 
     Attributes:
+        tasks: For an update: the tasks whose replacement is seen to its end. A change to the size
+            of the batches thus leaves the figures comparable.
         polling_s: For an update: the longest interval at which a caller polls for the tasks.
-        nodes: For a drain: its nodes, each with the number of real steps that it stands for.
+        nodes: For a drain: its nodes.
     """
 
+    tasks: int = 0
     polling_s: float = 0.0
-    nodes: tuple[tuple[str, float], ...] = ()
+    nodes: tuple[str, ...] = ()
 
     def shorten(self, case: Case) -> Case:
         """Return a drain with only these nodes. An update is cut off during its run instead."""
         if not self.nodes:
             return case
-        return replace(case, subject=",".join(node for node, _ in self.nodes), steps=())
+        return replace(case, subject=",".join(self.nodes), steps=())
 
-    def find_drain_scale(self, case: Case, at_ps: int) -> Scale:
-        """Return how to scale up the run of a drain that began at a time and had these steps."""
-        repeats = dict(self.nodes)
-        drains = [(ps, node) for ps, verb, node in case.steps if verb == "drain"]
-        return Scale((Segment(), *(Segment(at_ps + ps, repeats[node]) for ps, node in drains)))
+    def count_steps(self, model: Model, case: Case) -> tuple[int, int]:
+        """Return the steps of a case that are simulated, and all of them."""
+        if case.description.kind != "update":
+            return len(self.nodes), len(case.subject.split(","))
+        batches = plan_batches(model, case.subject, self)
+        return batches.simulated, batches.total
 
 
 def plan_batches(model: Model, service: str, part: Part | None) -> Batches:
@@ -87,13 +72,14 @@ def plan_batches(model: Model, service: str, part: Part | None) -> Batches:
     spec = model.scenario.services[service]
     tasks = max(1, len(model.services[service]))
     size = min(spec.update_config.parallelism or tasks, tasks)
+    total = math.ceil(tasks / size)
     if part is None:
-        return Batches(size, tasks / size, math.ceil(tasks / size))
+        return Batches(size, total, total)
     batch_s = estimate_batch_s(spec)
     # On average, a proxy notices a change after half of its polling interval.
     lag = max(1, round((estimate_replacement_s(spec) + part.polling_s / 2) / batch_s))
-    count = lag + max(MIN_STEPS, _count_batches_per_beat(batch_s, part.polling_s))
-    return Batches(size, tasks / size, min(count, math.ceil(tasks / size)), lag)
+    count = max(math.ceil(part.tasks / size), _count_batches_per_beat(batch_s, part.polling_s))
+    return Batches(size, total, min(lag + count, total))
 
 
 def _count_batches_per_beat(batch_s: float, polling_s: float) -> int:

@@ -11,9 +11,7 @@ from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import (
     Experiment,
 )
-from netsim.analysis.experiment.run_length import (
-    find_longest_feedback_ps,
-)
+from netsim.analysis.experiment.slow_reactions import find_longest_feedback_ps
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.scenario.load_factor import list_request_workloads
 from netsim.scenario.peaks import list_peaks
@@ -43,14 +41,15 @@ def choose_peak_base(base: Experiment, original: Evidence, rule: StoppingRule) -
     return None
 
 
-def adds_to_original(peak: Experiment, original: Evidence) -> bool:
-    """Return whether the runs at the peak of a constant load can tell more than the original ones.
+def adds_to_original(peak: Experiment, original: Evidence, runs: float) -> bool:
+    """Return whether some runs at the peak of a constant load tell more than the original ones.
 
     Shorter runs of the same thing cannot decide an inconclusive verdict, because they may end
     before requests time out.
     """
     is_longer = peak.build().duration > original.scenario.duration
-    return is_longer or original.experiment.system.has_planned_events or original.status == "pass"
+    has_more_chances = original.status == "pass" and runs > original.runs
+    return is_longer or original.experiment.system.has_events or has_more_chances
 
 
 def _may_fail_later(original: Evidence) -> bool:

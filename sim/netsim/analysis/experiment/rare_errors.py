@@ -2,6 +2,7 @@
 
 If none of n requests fails, the error rate is below 3 / n with 95% confidence (Hanley and
 Lippman-Hand, JAMA 249, 1983). An interval over the runs is 0 to 0, however few requests they have.
+That matters only if the runs give a reason to expect rare errors.
 """
 
 from __future__ import annotations
@@ -9,13 +10,13 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator
 from dataclasses import replace
+from typing import NamedTuple
 
 from netsim.analysis.experiment.evidence import Evidence
-from netsim.analysis.experiment.run_length import may_fail_in_bursts
+from netsim.analysis.experiment.slow_reactions import list_rarely_failing
 from netsim.core.messages import message
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.scenario.thresholds import parse_thresholds
-from netsim.simulation.runner.work import measure_run
 
 RULE_OF_THREE = 3
 #: This share of the requests is enough, because their number varies by chance.
@@ -24,25 +25,38 @@ ENOUGH_SHARE = 0.9
 MAX_RUNS = 200
 
 
-def _iter_unproven(evidence: Evidence) -> Iterator[tuple[ThresholdResult, int]]:
-    """Yield each error limit that passes with too few requests, and their number."""
+class _Lack(NamedTuple):
+    """An error limit that passes with too few requests of a workload, and the runs it needs."""
+
+    check: ThresholdResult
+    workload: str
+    sent: int
+    is_near: bool
+    runs: int
+
+
+def _iter_lacks(evidence: Evidence) -> Iterator[_Lack]:
+    """Yield the workload that matters most for each limit: one near a timeout, or the rarest."""
     workloads = evidence.workloads
     checks = {check.text: check for check in evidence.checks if check.status == "pass"}
     for each in parse_thresholds(evidence.scenario):
-        if each.limits_error_rate and each.text in checks and not each.relative:
-            counts = (workloads[name].sent for name in each.filter_matching_names(workloads))
-            sent = min(filter(None, counts), default=0)
-            if 0 < sent * each.limit < RULE_OF_THREE and each.op in ("<", "<="):
-                yield checks[each.text], sent
+        is_limit = each.limits_error_rate and each.op in ("<", "<=") and not each.relative
+        if not (is_limit and each.text in checks):
+            continue
+        sent = {name: workloads[name].sent for name in each.filter_matching_names(workloads)}
+        rare = [x for x in sent if 0 < sent[x] * each.limit < ENOUGH_SHARE * RULE_OF_THREE]
+        if not rare:
+            continue
+        near = list_rarely_failing(evidence.scenario, evidence.records, rare)
+        name = min(near or rare, key=sent.__getitem__)
+        runs = math.ceil(evidence.runs * RULE_OF_THREE / (each.limit * sent[name]))
+        yield _Lack(checks[each.text], name, sent[name], bool(near), runs)
 
 
-def count_runs_for_error_limits(evidence: Evidence, max_work_s: float) -> int:
-    """Return the runs that have enough requests for every error limit, or that some work buys."""
-    factors = [RULE_OF_THREE / (check.limit * sent) for check, sent in _iter_unproven(evidence)]
-    if not factors or not evidence.metrics:
-        return evidence.runs
-    affordable = max_work_s / measure_run(evidence.metrics.model, evidence.records[0]).work_s
-    return min(math.ceil(max(factors) * evidence.runs), int(affordable), MAX_RUNS)
+def count_runs_for_error_limits(evidence: Evidence, max_runs: float) -> int:
+    """Return the runs that decide the limits which are in doubt, unless that is over `max_runs`."""
+    runs = max((lack.runs for lack in _iter_lacks(evidence) if lack.is_near), default=0)
+    return runs if evidence.runs < runs <= min(max_runs, MAX_RUNS) else evidence.runs
 
 
 def bound_error_rates(evidence: Evidence) -> Evidence:
@@ -51,14 +65,19 @@ def bound_error_rates(evidence: Evidence) -> Evidence:
     They are inconclusive only if a request came close to a timeout.
     """
     bounded = {}
-    for check, sent in _iter_unproven(evidence):
-        if sent * check.limit >= ENOUGH_SHARE * RULE_OF_THREE:
-            continue
-        is_near = any(may_fail_in_bursts(evidence.scenario, each) for each in evidence.records)
+    for check, workload, sent, is_near, runs in _iter_lacks(evidence):
+        reason = message(
+            "threshold_reason.few_requests",
+            workload=workload,
+            sent=sent,
+            is_near=is_near,
+            runs=math.ceil(runs * evidence.scenario.duration / evidence.experiment.system.duration),
+        )
         update = {
             "high": min(1.0, (check.value or 0) + RULE_OF_THREE / sent),
             "status": "inconclusive" if is_near else "pass",
-            "reason": message("threshold_reason.few_requests", sent=sent, is_near=is_near),
+            "reason": reason,
+            "worst_match": check.worst_match and workload,
         }
         bounded[check.text] = check.model_copy(update=update)
     if not bounded:

@@ -8,7 +8,7 @@ gives the period for any multiple of that load, within a budget of events.
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
@@ -20,12 +20,9 @@ from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import Model
 from netsim.results.impact.health_checks import list_unhealthy_services
 from netsim.results.metrics.run_metrics import RunMetrics
-from netsim.results.records.columns import LatencyColumn
-from netsim.results.records.histogram import get_bucket_start
 from netsim.results.records.latency import compute_mean_latency_ps
 from netsim.results.records.run_record import RunRecord
 from netsim.results.thresholds import work_kinds
-from netsim.scenario.call_graph import iter_callers
 from netsim.scenario.clients import get_effective_policy
 from netsim.scenario.load_factor import list_request_workloads
 from netsim.scenario.peaks import has_constant_load
@@ -40,7 +37,7 @@ from netsim.simulation.runner.workload_size import estimate_workload_size
 MIN_DURATION_PS = PS_PER_S // 4
 MAX_DURATION_PS = 86_400 * PS_PER_S
 #: A run must outlast many requests, or it starts and ends with the same few.
-MIN_DURATION_TO_LATENCY_RATIO = 20
+MIN_DURATION_TO_LATENCY_RATIO, MIN_BUSY_DURATION_TO_LATENCY_RATIO = 20, 5
 #: Busy queues fill far more slowly than a request is served, and each of many tasks sees only a few
 #: of a run's requests. The warm-up therefore grows with the duration, by this fraction of it.
 WARMUP_FRACTION = 0.25
@@ -52,6 +49,8 @@ UTILIZATION_AT_MAX_LOAD = 0.8
 #: A run has at least this many requests, and this many of each workload. A rare workload can set
 #: the max load, and its mean latency is then known to about a sixth.
 MIN_REQUESTS, MIN_REQUESTS_PER_WORKLOAD = 3000, 150
+#: With hundreds of workloads, some are always rare. Short runs and windows end at this many.
+MAX_USEFUL_REQUESTS = 12_000
 #: Setting up a run costs about half as much as the first number of events, so none has fewer. Only
 #: a time scale justifies more than the second. No load is tried that needs more than the third.
 MIN_EVENTS, EXPENSIVE_EVENTS, MAX_EVENTS = 1e5, 5e5, 4e6
@@ -78,18 +77,29 @@ class RunPeriod(NamedTuple):
     duration_ps: int
 
 
-def estimate_sampling_ps(scenario: Scenario, rates: Mapping[str, float], runs: int = 1) -> float:
+def estimate_sampling_ps(
+    scenario: Scenario, rates: Mapping[str, float], runs: int = 1, max_requests: float = math.inf
+) -> float:
     """Return the time in which a run has enough requests, in total and for each threshold.
 
     Args:
         scenario: Has the thresholds and the message sizes.
         rates: The req/s of each workload.
         runs: The number of runs whose requests are pooled for a threshold.
+        max_requests: Beyond these in total, only a percentile makes a run wait for a rare workload.
     """
-    needed_s = MIN_REQUESTS / (sum(rates.values()) or 1)
+    total_rps = sum(rates.values()) or 1
+    limits = [each for each in parse_thresholds(scenario) if each.kind == "workload"]
+    planned_s = scenario.runs * scenario.duration / PS_PER_S
+    needed_s = MIN_REQUESTS / total_rps
     for name, rps in rates.items():
-        if rps:
-            needed_s = max(needed_s, _count_needed_requests(scenario, name, runs) / rps)
+        if not rps:
+            continue
+        needed, useful = _count_needed_requests(scenario, name, limits)
+        wanted_s = max(needed / runs, useful / runs, MIN_REQUESTS_PER_WORKLOAD) / rps
+        needed_s = max(needed_s, min(wanted_s, max_requests / total_rps))
+        if needed <= rps * planned_s:  # Otherwise, the scenario's own runs are too short as well.
+            needed_s = max(needed_s, needed / runs / rps)
     return PS_PER_S * needed_s
 
 
@@ -130,53 +140,6 @@ def _may_work_outlast_requests(metrics: RunMetrics) -> bool:
     if work_kinds.may_outlast_requests(metrics.model.scenario):
         return True
     return any(each.sent != each.completed for each in metrics.workloads.values())
-
-
-def _measure_timer_reach_ps(record: RunRecord) -> int:
-    """Return the longest timeout that a run came close to: some request took half of it.
-
-    Service latencies count too, because no workload waits for jobs and asynchronous calls.
-    """
-    slowest_bucket = max(
-        (bucket for each in record.endpoints.values() for bucket in each.latency_histogram),
-        default=0,
-    )
-    slowest_ps = get_bucket_start(slowest_bucket)
-    for workload in record.workloads.values():
-        maxima_ps = workload.latency_sum_and_max_by_start_slice[:, LatencyColumn.MAX_PS]
-        slowest_ps = max(slowest_ps, int(maxima_ps.max()))
-    return 2 * slowest_ps
-
-
-def may_fail_in_bursts(scenario: Scenario, record: RunRecord) -> bool:
-    """Return whether a run came close to a timeout, or to starting a feedback loop."""
-    reach_ps = _measure_timer_reach_ps(record)
-    timeouts_ps = (client.timeout for _, client in iter_callers(scenario) if client.timeout)
-    if any(timeout_ps <= reach_ps for timeout_ps in timeouts_ps):
-        return True
-    return find_feedback_period_ps(scenario, record) > 0
-
-
-def find_feedback_period_ps(scenario: Scenario, record: RunRecord) -> int:
-    """Return the period of the slowest feedback loop that a run came close to starting, or 0.
-
-    Retries, health checks and out-of-memory kills turn a rare burst into a lasting overload, which
-    a run without such a burst does not show (Bronson et al., Metastable Failures in Distributed
-    Systems, HotOS 2021).
-    """
-    reach_ps = _measure_timer_reach_ps(record)
-    periods_ps = [
-        client.patience_ps
-        for _, client in iter_callers(scenario)
-        if client.retries.max and client.timeout and client.timeout <= reach_ps
-    ]
-    for service in scenario.services.values():
-        check = service.enabled_healthcheck
-        if check and check.timeout <= reach_ps:
-            periods_ps.append(check.retries * (check.interval + check.timeout))
-        if service.memory.per_request and service.resources.limits.memory:
-            periods_ps.append(reach_ps)
-    return max(periods_ps, default=0)
 
 
 @dataclass(frozen=True, slots=True)
@@ -305,6 +268,9 @@ def _find_min_duration_ps(scenario: Scenario, record: RunRecord, settling_ps: in
     latency_ps = max((compute_mean_latency_ps(each) or 0.0 for each in workloads), default=0.0)
     # With a growing backlog, latency grows with the run and is no time scale of the system.
     useful_ps = min(MIN_DURATION_TO_LATENCY_RATIO * latency_ps, record.duration_ps)
+    # With thousands of requests at once, a few generations of them are a large sample.
+    cheap_ps = 2 * EXPENSIVE_EVENTS * record.simulated_ps / max(1, record.events)
+    useful_ps = min(useful_ps, max(cheap_ps, MIN_BUSY_DURATION_TO_LATENCY_RATIO * latency_ps))
     return max(useful_ps, settling_ps)
 
 
@@ -378,22 +344,17 @@ def estimate_longest_pool_cycle_s(scenario: Scenario, pilot: RunRecord) -> float
     return min(longest_s, MAX_POOL_CYCLE_S)
 
 
-def find_longest_feedback_ps(metrics: RunMetrics) -> int:
-    """Return the longest `find_feedback_period_ps` of any run."""
-    return max(find_feedback_period_ps(metrics.model.scenario, each) for each in metrics.records)
-
-
-def _count_needed_requests(scenario: Scenario, workload: str, runs: int) -> float:
-    """Return the requests of a workload that each of `runs` runs needs for its thresholds."""
-    counts: list[float] = [
-        MIN_REQUESTS_PER_WORKLOAD,
-        count_requests_for_sizes(scenario, workload) / runs,
-    ]
-    for each in parse_thresholds(scenario):
-        if each.kind == "workload" and workload in each.filter_matching_names([workload]):
+def _count_needed_requests(
+    scenario: Scenario, workload: str, limits: Sequence[Threshold]
+) -> tuple[float, float]:
+    """Return the requests of a workload that its percentiles need, and those that are useful."""
+    needed = [0.0]
+    useful = [count_requests_for_sizes(scenario, workload)]
+    for each in limits:
+        if workload in each.filter_matching_names([workload]):
             quantile = LATENCY_QUANTILES.get(each.detail, 1)
             if quantile < 1:
-                counts.append(min_samples_for_quantile_ci(quantile) / runs)
+                needed.append(min_samples_for_quantile_ci(quantile))
             elif each.limits_error_rate and each.limit:
-                counts.append(3 / each.limit / runs)  # The rule of three, if none of them fails.
-    return max(counts)
+                useful.append(3 / each.limit)  # The rule of three, if none of them fails.
+    return max(needed), max(useful)

@@ -17,6 +17,7 @@ from functools import partial
 from typing import Any, TypeVar
 from weakref import WeakValueDictionary
 
+from netsim.analysis.experiment.budget import Ledger
 from netsim.analysis.experiment.effort import EFFORTS, Effort
 from netsim.analysis.experiment.experiment import (
     Experiment,
@@ -43,7 +44,6 @@ MAX_KEPT_TASKS = 20_000
 MIN_TASKS_PER_RUN = 200
 #: A run with this many resources leaves about 2 MB behind. Fewer are not worth a file.
 MIN_PAGED_RESOURCES = 300
-US_PER_S = 1_000_000
 
 _Run = TypeVar("_Run", RunRecord, CaseRun)
 
@@ -65,13 +65,11 @@ class RunStore:
         seed: The seed that all experiments share, so that they differ only by their changes.
         engine: The simulation engine.
         stop: Returns True to interrupt.
-        on_progress: Receives each further fraction of a run that is done.
-        setup_fraction: The part of a run that is done when its clock starts.
+        on_progress: Called regularly while a run is simulated.
         cache: Where runs are kept between commands.
         fitted_size: The number of jobs is fitted again to a swarm with more nodes and tasks.
         runs: The distinct runs so far.
         events: Their events.
-        work_s: Their work, and that of the calculations between them.
     """
 
     executor: Executor = field(default_factory=Executor)
@@ -79,28 +77,29 @@ class RunStore:
     seed: int = 1
     engine: str = "fast"
     stop: Callable[[], bool] = lambda: False
-    on_progress: Callable[[float], None] = lambda runs: None
-    setup_fraction: float = 0.0
+    on_progress: Callable[[], None] = lambda: None
     cache: RunCache | None = None
     fitted_size: float = math.inf
     runs: int = 0
     events: int = 0
-    work_s: float = 0.0
 
     def __post_init__(self) -> None:
         """Start without models and runs."""
         self.models = ModelCache()
         self._kept = WeakValueDictionary[Hashable, Any]()
         self._latest = deque[object]()
-        self._counted = set[Hashable]()
+        self.ledger = Ledger()
         self._pager = Pager()
-        self._work_us = 0
-        self._extra_budget_s = 0.0
+
+    @property
+    def work_s(self) -> float:
+        """The work of the runs so far, and of the calculations between them."""
+        return self.ledger.work_s
 
     @property
     def left_s(self) -> float:
-        """The work that is left of the budget. It is negative once the budget is exceeded."""
-        return self.effort.budget_s + self._extra_budget_s - self.work_s
+        """The work that is left of the current share. It is negative once that is exceeded."""
+        return self.ledger.compute_left_s(self.effort.budget_s)
 
     def can_afford(self, work_s: float) -> bool:
         """Return whether the budget has room for this much work."""
@@ -110,31 +109,15 @@ class RunStore:
         """Return whether the budget is spent."""
         return self.left_s <= 0
 
-    @property
-    def share_s(self) -> float:
-        """The work for a step that could use up the budget: half of what is left."""
-        return self.left_s / 2
-
     @contextmanager
     def outside_budget(self) -> Iterator[None]:
         """Do work that the user has asked for. Only the largest budget limits it."""
         started_s = self.work_s
-        usual_s = self._extra_budget_s
-        self._extra_budget_s += EFFORTS["full"].budget_s
+        self.ledger.grant(EFFORTS["full"].budget_s)
         try:
             yield
         finally:
-            self._extra_budget_s = usual_s + self.work_s - started_s
-
-    @contextmanager
-    def reserve(self, work_s: float) -> Iterator[None]:
-        """Keep a part of the budget for later. It is left even if the last runs exceed the rest."""
-        self._extra_budget_s -= work_s
-        try:
-            yield
-        finally:
-            if work_s:
-                self._extra_budget_s += work_s + max(0.0, -self.left_s)
+            self.ledger.grant(self.work_s - started_s - EFFORTS["full"].budget_s)
 
     def create_job(self, experiment: Experiment, model: Model) -> SimulationJob:
         """Return the job for an experiment's runs, and fit the executor to its swarm."""
@@ -159,19 +142,13 @@ class RunStore:
             Interrupted: `stop` returned True before the run had finished.
             NoRunError: `is_late` returned True before the run had finished.
         """
-        reported = 0.0
-
-        def report(fraction: float) -> None:
-            nonlocal reported
-            fraction += self.setup_fraction * (1 - fraction)
-            self.on_progress(max(0.0, fraction - reported))
-            reported = max(reported, fraction)
 
         def should_stop() -> bool:
+            self.on_progress()
             return self.stop() or is_late()
 
         self.page_out()
-        simulate = partial(simulate_replication, job, index, self.executor, should_stop, report)
+        simulate = partial(simulate_replication, job, index, self.executor, should_stop)
         if self.cache and not should_stop():
             record = self.cache.get(job, index, simulate)
         else:
@@ -180,7 +157,6 @@ class RunStore:
             if is_late() and not self.stop():
                 raise NoRunError
             raise Interrupted
-        report(1.0)
         return self._page_record(record)
 
     def _page_record(self, record: RunRecord) -> RunRecord:
@@ -221,21 +197,15 @@ class RunStore:
     def count_run(self, job: SimulationJob, scenario_key: Hashable, record: RunRecord) -> None:
         """Charge a run to the budget, unless it has been charged before."""
         run_key = (scenario_key, job.seed, record.replication, record.events)
-        if run_key in self._counted:  # It was dropped from memory, and has been fetched again.
+        if self.ledger.claim(run_key):
             return
-        self._counted.add(run_key)
         self.runs += 1
         self.events += record.events
-        self._charge(measure_run(job.model, record).work_s)
+        self.ledger.charge(measure_run(job.model, record).work_s, run_key)
 
     def count_calculations(self, model: Model, count: int) -> None:
         """Charge the budget for variants of a swarm that were built and calculated, but not run."""
-        self._charge(count * RunSize.of_setup(model).calculation_work_s)
-
-    def _charge(self, work_s: float) -> None:
-        # Whole microseconds add up to the same sum in any order, so with any number of jobs.
-        self._work_us += round(work_s * US_PER_S)
-        self.work_s = self._work_us / US_PER_S
+        self.ledger.charge(count * RunSize.of_setup(model).calculation_work_s)
 
     def get_or_create_run(self, key: Hashable, model: Model, create: Callable[[], _Run]) -> _Run:
         """Return the run that is in memory under a key, or else create it and keep it there."""

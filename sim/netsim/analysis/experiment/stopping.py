@@ -55,7 +55,7 @@ class Stopping:
         precision: The target half-width of the 95% confidence intervals of each workload's
             throughput, mean latency and p99 latency, as a fraction of the value.
         max_runs: The maximum number of runs.
-        max_time_s: The wall-clock time after which no more runs are started.
+        max_time_s: The wall-clock time after which the answer ends with what is known by then.
         allow_early_stop: Whether a scenario may get fewer, shorter or more runs to decide its
             thresholds. This never happens if the number of runs, a precision or a baseline is set.
         until_decided: Whether the number of runs is only a minimum. An inconclusive verdict then
@@ -94,6 +94,7 @@ class StoppingRule(NamedTuple):
         needs_all_runs: Whether only a first run that serves nothing ends it before `runs`.
         brackets_load: Whether a load only has to bound the max load. The utilization over `runs` is
             then enough; see `rules_out_pass` and `nearly_passes`.
+        may_shrink: Whether the size of the swarm decides the number of runs; see `within`.
     """
 
     min_runs: int
@@ -110,6 +111,7 @@ class StoppingRule(NamedTuple):
     trusts_one_pass: bool = False
     needs_all_runs: bool = False
     brackets_load: bool = False
+    may_shrink: bool = False
 
     @classmethod
     def exactly(cls, runs: int) -> StoppingRule:
@@ -121,6 +123,17 @@ class StoppingRule(NamedTuple):
         return self._replace(
             min_runs=min(self.min_runs, runs), runs=min(self.runs, runs), max_runs=0
         )
+
+    def within(self, max_work_s: float, run_work_s: float) -> StoppingRule:
+        """Return a copy with the runs that fit into some work, if it may shrink.
+
+        Expensive runs have many requests and vary little, so the fewest that give an interval are
+        enough.
+        """
+        if not self.may_shrink:
+            return self
+        runs = max(MIN_RUNS_FOR_T_INTERVAL, int(max_work_s / run_work_s))
+        return self.at_most(runs)._replace(max_runs=min(self.max_runs, runs))
 
     def rules_out_pass(self, evidence: Evidence) -> bool:
         """Return whether a resource is too busy for other runs to pass, even if none fails."""
@@ -239,11 +252,11 @@ class StoppingRule(NamedTuple):
 #: One run, which guides a search and proves nothing.
 PROBE = StoppingRule.exactly(1)
 #: The peak of a load, and each load of the search for the max load.
-PEAK = StoppingRule(4, 8, 20, may_extend=True)
-LOAD = StoppingRule(4, 8, may_extend=True)
+PEAK = StoppingRule(4, 8, 20, may_extend=True, may_shrink=True)
+LOAD = StoppingRule(4, 8, may_extend=True, may_shrink=True)
 #: The short runs of a large scenario, and a load in the search for its max load.
 SHORT = StoppingRule(1, 5, 16, batch_runs=2)
-EXPENSIVE_LOAD = StoppingRule(2, 3, 5, may_extend=True)
+EXPENSIVE_LOAD = StoppingRule(2, 3, 5, may_extend=True, may_shrink=True)
 #: A change that `run` may recommend, and one that `fix` may put into a patch.
 CHANGE = StoppingRule(1, 4, may_extend=True, trusts_one_pass=True)
 PATCH = StoppingRule(1, 24, may_extend=True, may_shorten=True)
@@ -252,7 +265,7 @@ EVENT = StoppingRule(1, 8)
 #: The state after each crash that a threshold on the redundancy tolerates.
 SPARES = StoppingRule(4, 40, may_extend=True, may_shorten=True)
 #: An unlucky placement.
-UNLUCKY = StoppingRule(1, 4, trusts_one_pass=True)
+UNLUCKY = StoppingRule(1, 4, trusts_one_pass=True, may_shrink=True)
 #: The hot spot that an update leaves.
 HOT_SPOT = StoppingRule(1, 3, trusts_one_pass=True)
 

@@ -2,17 +2,12 @@
 
 from __future__ import annotations
 
-import math
 from collections import Counter, defaultdict
-from collections.abc import Iterator
 
 from netsim.analysis.experiment.observation import choose_window_s, estimate_event_s
 from netsim.analysis.experiment.part import MIN_STEPS, Part, plan_batches
 from netsim.analysis.experiment.run_length import estimate_longest_pool_cycle_s
-from netsim.analysis.failures.cases import group_nodes_by_role
-from netsim.analysis.failures.classes import split_by_traffic
 from netsim.analysis.failures.series import CaseSeries
-from netsim.network.model.rescheduling import Rescheduler
 from netsim.scenario.load_factor import list_request_workloads
 from netsim.simulation.runner.work import measure_run
 
@@ -35,12 +30,13 @@ def list_unrelated_workloads(series: CaseSeries) -> tuple[str, ...]:
 
 
 def choose_part(series: CaseSeries) -> Part | None:
-    """Return a few steps that stand for an update or drain. Any other event has no steps."""
+    """Return a few steps of an update or drain. Any other event has no steps."""
     case = series.case
     if case.drained:
-        return Part(nodes=tuple(_choose_drained_nodes(series)))
+        return Part(nodes=_choose_drained_nodes(series))
     if case.description.kind == "update":
-        return Part(polling_s=series.screener.traffic.notice_s[case.subject])
+        size = plan_batches(series.screener.model, case.subject, None).size
+        return Part(MIN_STEPS * size, series.screener.traffic.notice_s[case.subject])
     return None
 
 
@@ -75,37 +71,18 @@ def _count_started_tasks(series: CaseSeries, part: Part | None) -> float:
     return sum(task.node.name in nodes for task in model.tasks.values())
 
 
-def _choose_drained_nodes(series: CaseSeries) -> Iterator[tuple[str, float]]:
-    """Yield some nodes of each kind, each with the number of steps that it stands for."""
-    model = series.screener.model
-    # A task that moves to a node which is drained later moves again.
-    scheduler = Rescheduler(model)
-    moved = Counter[str]()
-    for node in series.case.drained:
-        moved[node] = scheduler.services_by_node[node].total()
-        scheduler.drain_in_turn([node])
-    for tasks_by_node in _iter_similar_nodes(series):
-        count = math.ceil(MIN_STEPS * len(tasks_by_node) / len(model.nodes))
-        chosen = list(tasks_by_node)[:count]
-        simulated = sum(tasks_by_node[node] for node in chosen)
-        repeats = sum(moved[node] for node in tasks_by_node) / simulated
-        yield from ((node, max(1.0, repeats)) for node in chosen)
-
-
-def _iter_similar_nodes(series: CaseSeries) -> Iterator[dict[str, int]]:
-    """Yield the task counts of nodes with the same role, whole services and similar traffic."""
-    model = series.screener.model
+def _choose_drained_nodes(series: CaseSeries) -> tuple[str, ...]:
+    """Return the nodes that hold the largest part of a service in use, and then the busiest."""
+    placement = series.screener.model.placement
+    shares = defaultdict[str, float](float)
     rps = defaultdict[str, float](float)
-    tasks = Counter[str]()
-    sole = defaultdict[str, Counter[str]](Counter)
-    placement = model.placement
     for name in series.case.description.services:
+        service_rps = series.screener.traffic.rps.get(name, 0.0)
         for node, count in Counter(placement[name]).items():
-            tasks[node] += count
             share = count / len(placement[name])
-            rps[node] += share * series.screener.traffic.rps.get(name, 0.0)
-            if share == 1:
-                sole[node][name] = count
-    for group in group_nodes_by_role(model, sole, with_constraints=False):
-        for similar in split_by_traffic({node: rps[node] for node in group if tasks[node]}):
-            yield {node: tasks[node] for node in group if node in similar}
+            rps[node] += share * service_rps
+            if service_rps:
+                shares[node] = max(shares[node], share)
+    nodes = [node for node in series.case.drained if node in rps]
+    chosen = sorted(nodes, key=lambda node: (-shares[node], -rps[node]))[:MIN_STEPS]
+    return tuple(node for node in nodes if node in chosen)

@@ -4,13 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from typing import Any
 
 import numpy as np
 
 from netsim.analysis.experiment.case import Case
 from netsim.analysis.experiment.observation import CaseRun
-from netsim.analysis.experiment.part import MIN_STEPS
 from netsim.analysis.experiment.rates import count_requests
 from netsim.analysis.failures.screening import Prediction
 from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
@@ -24,7 +22,6 @@ from netsim.results.impact.outcome import (
     Circumstances,
     ClientImpact,
     classify,
-    is_missed,
     is_negligible,
     summarize_interruptions,
 )
@@ -35,7 +32,7 @@ from netsim.results.records.accounts import WORK_KINDS
 from netsim.results.records.recovery_steps import BALANCER_CHECK_SETTING, HEARTBEAT_SETTING
 from netsim.results.records.run_record import RecoveryOutcome
 from netsim.results.schema.base import SampledEstimate
-from netsim.results.schema.causes import ErrorsByCause, EventCauses, ExplainedEvent
+from netsim.results.schema.causes import EventCauses, ExplainedEvent
 from netsim.results.schema.failure_matrix import (
     FailureImpact,
 )
@@ -53,7 +50,6 @@ def build_failure_matrix_row(
 ) -> FailureImpact:
     """Summarize the runs of a case, or of a part of it, as a row of the failure matrix."""
     impacts = [run.impact for run in runs]
-    scale = runs[0].scale
     event = summarize_event([run.record for run in runs], 0, impacts, case.description.target)
     ending = classify(impacts, known)
     fields = {name: getattr(event, name) for name in ExplainedEvent.model_fields}
@@ -61,14 +57,13 @@ def build_failure_matrix_row(
     if not event.errors_by_cause or is_harmless:
         cause = ending.outcome_cause or next(iter(event.other_causes), None)
         fields |= dict(EventCauses.without_failures(cause, None))
-    fields |= ending.to_row_fields() | _describe_timeline(runs, fields["errors_by_cause"])
+    fields |= ending.to_row_fields()
     figures = {
         "errors_for_s": _estimate_outage_s(runs),
         "failed": estimate_failures(runs, lambda place: place.kind in WORK_KINDS),
         "failed_requests": estimate_failures(runs, lambda place: place.kind == "workload"),
     }
-    if known.method == "estimated" and any(map(is_missed, known.checks_after)):
-        # The first steps cannot show what fails once the swarm has become too uneven.
+    if known.method == "partial":  # Nothing is known about the other steps.
         figures = {name: replace(each, high=None) for name, each in figures.items()}
     fields |= figures
     return FailureImpact(
@@ -78,8 +73,9 @@ def build_failure_matrix_row(
         has_hot_spot=known.has_hot_spot,
         has_few_requests=known.coverage == "none",
         failed_async_calls=event.count_failed("async_call"),
-        **summarize_interruptions(impacts, scale),
-        simulated_fraction=1 / scale.max_weight,
+        **summarize_interruptions(impacts),
+        observed_s=round(max(run.observed_s for run in runs), 1),
+        error_rates=_compute_error_rates(runs),
         thresholds=tuple(known.checks_after),
     )
 
@@ -107,20 +103,18 @@ def estimate_failures(
     """Return the mean number of failures at some places, with its range."""
     harms = [[x for place, x in run.impact.harms.items() if is_counted(place)] for run in runs]
     failed = [sum(each.failed for each in run) for run in harms]
-    counted = sum(each.counted for run in harms for each in run)
-    return _estimate(failed, counted, runs[0].scale.max_weight, runs)
+    return _estimate(failed, sum(failed), 1.0, runs)
 
 
 def _measure_timer_spread(run: CaseRun) -> float:
     """Return by which fraction the outage of another run can be shorter or longer.
 
-    An event can meet each timer that clients waited for at any point of its interval. A scaled run
-    is also uncertain by one of its steps.
+    An event can meet each timer that clients waited for at any point of its interval.
     """
     phases = measure_phases(run.record, 0, run.impact)
     times_s = sum_by_key(((x.kind, x.setting), x.end_s - x.start_s) for x in phases)
     total_s = sum(times_s.values()) or 1.0
-    spread = 1 / MIN_STEPS if run.scale.max_weight > 1 else 0.0
+    spread = 0.0
     steps = [step for repair in run.record.repairs for step in repair.steps]
     for key, time_s in times_s.items():
         # Clients may have waited for only a part of the timer, which then grows in proportion.
@@ -152,28 +146,8 @@ def _estimate_outage_s(runs: Sequence[CaseRun]) -> SampledEstimate:
     gap_s = record.duration_ps / PS_PER_S / max(1, count_requests(record))
     buckets_s = [each.outage_bucket_duration_ps / PS_PER_S for each in record.workloads.values()]
     window_s = max(*buckets_s, MIN_REQUESTS_PER_ERROR_RATE_WINDOW * gap_s) if buckets_s else 0.0
-    counted = sum(each.counted for run in runs for each in run.impact.select(*WORK_KINDS))
+    counted = sum(each.failed for run in runs for each in run.impact.select(*WORK_KINDS))
     return _estimate([run.impact.outage_s or 0.0 for run in runs], counted, window_s, runs)
-
-
-def _describe_timeline(runs: Sequence[CaseRun], errors: ErrorsByCause | None) -> dict[str, Any]:
-    """Return the fields of a row on time. A shortened event is stretched to its real length."""
-    run = max(runs, key=lambda each: each.observed_s)
-    if run.scale.max_weight == 1:
-        return {"observed_s": round(run.observed_s, 1), "error_rates": _compute_error_rates(runs)}
-    at_ps, _ = get_fault_and_next_fault_times_ps(run.record, 0)
-    periods = run.scale.iter_periods(at_ps, run.record.duration_ps)
-    real_s = sum((end - start) * x.repeats for start, end, x in periods) / PS_PER_S
-    if errors:
-        stretch = real_s / run.observed_s
-        rates = tuple(tuple(rate / stretch for rate in each) for each in errors.failed_per_s)
-        errors = ErrorsByCause(step_s=errors.step_s * stretch, failed_per_s=rates)
-    return {
-        "observed_s": round(real_s),
-        "errors_by_cause": errors,
-        "phases": (),
-        "longest_phase": None,
-    }
 
 
 def _estimate(

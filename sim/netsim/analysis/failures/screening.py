@@ -411,7 +411,6 @@ class Screener:
             name
             for name, spec in self._scenario.services.items()
             if spec.restart_policy.condition == "none"
-            or spec.image.fails_after is not None
             or MAX_STARTUP_SLOWDOWN * estimate_startup_ps(spec) > get_startup_limit_ps(spec)
         }
 

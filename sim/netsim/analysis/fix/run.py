@@ -34,6 +34,7 @@ from netsim.analysis.progress import ProgressCallbacks
 from netsim.analysis.result_base import get_hostnames, require_known_name
 from netsim.core.errors import EngineError, Interrupted
 from netsim.core.file_patch import FilePatch
+from netsim.core.interrupt import stop_promptly
 from netsim.core.messages import Message, message
 from netsim.core.portability import make_relative_path
 from netsim.network.build import build_model
@@ -89,6 +90,7 @@ def fix(
         own_invalid_variants(scenario),
         open_runner(execution, SEARCH_EFFORT, first_seed, "fast") as runner,
         suppress(Interrupted),
+        stop_promptly(runner.stop),
     ):
         fixer = Fixer(patcher, goals, runner, on_step)
         fixer.find_patch()

@@ -51,6 +51,7 @@ from netsim.analysis.plan.variants import (
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.analysis.result_base import get_hostnames, require_known_name
 from netsim.core.errors import EngineError, Interrupted
+from netsim.core.interrupt import stop_promptly
 from netsim.core.messages import Message, message
 from netsim.core.prices import parse_price
 from netsim.network.build import build_model
@@ -120,6 +121,7 @@ def plan(
         own_invalid_variants(original),
         open_runner(execution, SEARCH_EFFORT, seed, engine) as runner,
         suppress(Interrupted),
+        stop_promptly(runner.stop),
     ):
         goal = NPlus(question.n_plus, question.accept, question.spine_down)
         planner = CapacityPlanner(runner, goal, search)
