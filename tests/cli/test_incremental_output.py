@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import signal
+import time
+from unittest import mock
 
 import pytest
 
 import netsim
+from netsim.analysis.experiment.run_store import RunStore
 from netsim.analysis.loading import loads
 from netsim.report.text.terminal import IncrementalRunText, render_run
 from netsim.results.result import ResultData
@@ -73,15 +76,15 @@ def test_ctrl_c_keeps_the_capacity_that_was_already_shown() -> None:
     result = netsim.run(loads(SMALL), runs=2, effort="quick", progress=progress)
 
     assert result.summary.capacity is not None
-    assert {"has_capacity": True} in [warning.params for warning in result.warnings]
+    assert {"step": "figures"} in [warning.params for warning in result.warnings]
     assert {row.method for row in result.summary.failure_matrix} <= {"screened"}
 
 
 @pytest.mark.full
-def test_nothing_is_printed_while_a_threshold_waits_for_the_failure_matrix() -> None:
+def test_only_the_header_is_printed_while_a_threshold_waits_for_the_failure_matrix() -> None:
     scenario = loads(SMALL, overrides={"thresholds": "['failure_matrix.update.errors_for < 1h']"})
 
-    assert not any(render_pieces(scenario, failure_matrix=True)[:-1])
+    assert not any("THRESHOLDS" in x for x in render_pieces(scenario, failure_matrix=True)[:2])
 
 
 @pytest.mark.full
@@ -94,8 +97,8 @@ def test_nothing_is_printed_while_a_threshold_waits_for_the_failure_matrix() -> 
     ],
     ids=["overloaded", "failing-at-any-load", "fault"],
 )
-def test_pieces_of_a_troubled_scenario_add_up(overrides: dict[str, str]) -> None:
-    render_pieces(loads(SMALL, overrides=overrides))
+def test_thresholds_come_first_whatever_the_verdict(overrides: dict[str, str]) -> None:
+    assert "THRESHOLDS" in render_pieces(loads(SMALL, overrides=overrides))[0]
 
 
 @pytest.mark.full
@@ -111,3 +114,33 @@ def test_pieces_of_a_stack_file_add_up() -> None:
     stack = REPO_ROOT / "benchmarks/scenarios/first-stack.yml"
 
     render_pieces(netsim.load(stack))
+
+
+@pytest.mark.parametrize("is_verdict_known", [True, False])
+def test_time_limit_ends_the_answer_with_what_is_known(*, is_verdict_known: bool) -> None:
+    clock = mock.Mock(wraps=time, monotonic=lambda: 0.0)
+
+    def pass_the_limit(_: object) -> None:
+        clock.monotonic = lambda: 61.0
+
+    def simulate(store: RunStore, job: object, index: int, *args: object) -> object:
+        if index == 2 and not is_verdict_known:
+            pass_the_limit(None)
+        return fetch_run(store, job, index, *args)
+
+    fetch_run = RunStore.fetch_run
+    with (
+        mock.patch("netsim.analysis.run.time", clock),
+        mock.patch.object(RunStore, "fetch_run", simulate),
+    ):
+        result = netsim.run(
+            loads(SMALL),
+            effort="quick",
+            stopping=netsim.Stopping(max_time_s=60),
+            execution=netsim.Execution(jobs=1),
+            progress=netsim.ProgressCallbacks(on_partial_result=pass_the_limit),
+        )
+
+    assert (result.manifest.timed_out, result.interrupted) == (True, False)
+    assert "max_load" in result.summary.skipped_steps
+    assert result.status == ("pass" if is_verdict_known else "inconclusive")

@@ -169,7 +169,7 @@ def test_live_import_samples_the_given_hosts_for_the_duration() -> None:
         "run tiny.yaml --add =3",
         "run tiny.yaml --managers 3",
         "run tiny.yaml --nodes many",
-        "run tiny.yaml --max-time 1m",
+        "run tiny.yaml --max-runs 9",
         "run tiny.yaml --max-runs 9",
         "run tiny.yaml --accept web",
         "run tiny.yaml --export otlp",

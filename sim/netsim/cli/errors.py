@@ -16,6 +16,7 @@ from netsim.core.errors import (
     InternalError,
     Interrupted,
     NetsimError,
+    TimeLimitError,
     is_internal_error,
     summarize_error,
 )
@@ -106,6 +107,8 @@ def report_error(error: BaseException, *, debug: bool = False) -> ExitCode:
         return ExitCode.INTERRUPTED
     if not is_internal_error(error):
         print_stderr(f"error: {error}")
+        if isinstance(error, TimeLimitError):
+            return ExitCode.INCONCLUSIVE
         return ExitCode.INVALID_INPUT if isinstance(error, InputFileError) else ExitCode.USAGE
     if isinstance(error, OSError) and error.errno in _DISK_FAILURE_ERRNOS:
         print_stderr(f"error: {describe_write_error(error.filename or 'standard output', error)}")

@@ -26,6 +26,12 @@ if TYPE_CHECKING:
 #: In the estimate of the time left, the forecast weighs as much as this fraction of observed work.
 INITIAL_TIME_FORECAST_WEIGHT = 0.1
 REFRESH_INTERVAL_S = 0.1
+LABEL_BY_STEP = {
+    "thresholds": "Checking thresholds",
+    "max_load": "Finding the max load",
+    "capacity_range": "Finding the max load",
+    "figures": "Simulating failures",
+}
 
 
 def is_interactive() -> bool:
@@ -145,13 +151,15 @@ def show_progress(
     from rich.table import Table
 
     estimator = TimeLeftEstimator()
+    steps = ["thresholds"]
 
     def build_line() -> Table:
         done = estimator.fraction_done
         remaining_s = estimator.estimate_remaining_s()
         time_left = f"about {timedelta(seconds=math.ceil(remaining_s))} left" if remaining_s else ""
         line = Table.grid(padding=(0, 1))
-        line.add_row("Simulating", ProgressBar(1.0, done, width=40), f"{done:4.0%}", time_left)
+        label = LABEL_BY_STEP.get(steps[-1], "Testing changes")
+        line.add_row(label, ProgressBar(1.0, done, width=30), f"{done:4.0%}", time_left)
         return line
 
     console = Console(stderr=True)
@@ -162,7 +170,12 @@ def show_progress(
         refresh_per_second=1 / REFRESH_INTERVAL_S,
     )
     with live:
-        yield replace(callbacks, on_progress=estimator.update, on_forecast=estimator.set_forecast)
+        yield replace(
+            callbacks,
+            on_progress=estimator.update,
+            on_forecast=estimator.set_forecast,
+            on_step=steps.append,
+        )
 
 
 class SearchProgress:

@@ -120,8 +120,8 @@ def run_scenario(
         str | None,
         declare_option(
             "--max-time DURATION",
-            "Time budget for --precision, such as 10m.",
-            hidden=True,
+            "End after this time, such as 2m, with what is known by then.",
+            options.SIMULATION_HELP_HEADING,
         ),
     ] = None,
     out: Annotated[
@@ -232,8 +232,8 @@ def _parse_stopping_rule(
     from netsim.analysis.experiment.stopping import Stopping
     from netsim.core.units import parse_relative_precision
 
-    if precision is None and scenario.precision is None and (max_runs or max_time):
-        raise UsageError("--max-runs and --max-time require --precision, such as --precision 5%")
+    if precision is None and scenario.precision is None and max_runs:
+        raise UsageError("--max-runs requires --precision, such as --precision 5%")
     return Stopping(
         precision=None
         if precision is None

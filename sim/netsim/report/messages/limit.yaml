@@ -77,6 +77,7 @@ title: >-
     "undersized-zone": "Undersized zone",
     "startup-unhealthy": "Startup time that the health check allows",
     "restart-attempts": "Restart attempts",
+    "crash-loop": "Crash loop",
     "update-stuck": "Room for a start-first update",
   }.get(id, id) }}
 
@@ -383,6 +384,9 @@ fix_restart_attempts: Remove restart_policy.max_attempts, or allow several attem
 unhealthy_not_replaced: >-
   Swarm stops a running task of {{ service }} that turns unhealthy. If it then exits with code 0, the restart
   condition on-failure never replaces it.
+crash_loop: >-
+  {{ service }} is in a crash loop: each of its tasks exits with an error {{ after_s | duration }} after its start.
+fix_crash_loop: Correct the image, or scale the service to 0.
 fix_unhealthy_not_replaced: Set restart_policy.condition to any.
 update_ignores_failures: >-
   A broken release of {{ service }} can stop all old tasks, in spite of start-first, and Swarm reports the update

@@ -6,12 +6,12 @@ unsupported: netsim cannot simulate failures together with {{ key }}
 some_screened: not every case has a figure; --failure-matrix simulates all
 screened: the case was only screened
 screened_outage: requests would keep failing ({{ target }}, {{ method }})
-only_estimated: >-
+only_partial: >-
   {{ target }} was simulated only in part, because a full run would take too long
 limit_in_range: the limit is within that range; use more runs
 endless_wait: calls to {{ target }} wait for minutes or forever, so a long hang may use up all workers; shorten their timeout
 untested: too few requests arrive to test the event ({{ target }})
-no_figure: an event has no figure ({{ target }}); --failure-matrix gives it one
+no_figure: '{{ count | plural("class", "classes") }} of events did not fit the budget; --failure-matrix simulates all'
 only_screened: >-
   {{ target }} was only calculated, because the runs would take too long; name it in a threshold to have
   it simulated first

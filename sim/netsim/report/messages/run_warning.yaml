@@ -1,8 +1,8 @@
 # Warnings about a simulation as a whole.
 interrupted: Interrupted. The result covers the {{ completed }} of {{ planned }} runs that finished.
 advice_interrupted: >-
-  Interrupted. All runs finished, but the result lacks
-  {{ "some recommendations or failures" if has_capacity else "the max load and what follows it" }}.
+  Interrupted. The result lacks
+  {{ {"thresholds": "some checks of the thresholds, and what follows them", "max_load": "the max load and what follows it"}.get(step, "some failures or recommendations") }}.
 followed_up: >-
   The runs ended too soon for a verdict, so the default checks are based on runs of
   {{ duration_s | duration }}. All figures refer to the original duration.

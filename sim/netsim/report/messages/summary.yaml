@@ -21,3 +21,5 @@ no_think_time: >-
   {%- elif is_delayed %}SYN retransmissions hold them back.
   {%- elif has_errors is defined and has_errors %}Their rate includes the requests that fail.
   {%- else %}Nothing is saturated, so more users would raise the throughput.{% endif %}
+too_few_for_percentile: >-
+  Some workloads have too few requests for {{ threshold }}, so a load passes if none of theirs is that slow.

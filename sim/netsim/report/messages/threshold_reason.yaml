@@ -12,4 +12,5 @@ never_reached: >-
 unfinished: some requests never finished, so the true value is higher
 ongoing_outage: the outage still lasted when the run ended, so the true value is higher; increase "duration"
 few_requests: >-
-  {{ sent | plural("request") }} are too few to show the limit{% if is_near %}, and some came close to a timeout; add runs (--runs){% endif %}
+  {{ sent | plural("request") }} of {{ workload }} are too few to show the limit
+  {%- if is_near %}, and some came close to a timeout; use --runs {{ runs }}{% endif %}

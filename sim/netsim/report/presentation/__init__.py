@@ -20,6 +20,7 @@ from netsim.report.presentation.recommendations import (
     describe_data_advice,
     list_advice_notes,
     list_recommendations,
+    list_untested_cures,
 )
 from netsim.report.presentation.unknowns import describe_unknowns
 from netsim.report.presentation.verdict import (
@@ -86,6 +87,7 @@ def build_run_view(result: ResultData) -> RunView:
         availability_notes=list(list_availability_notes(result)),
         costs=list_cost_rows(result),
         cost_note=COST_NOTE,
+        untested_cures=list_untested_cures(result),
         advice_notes=list_advice_notes(result),
         recommendations=list_recommendations(result),
         assumptions=[capacity.describe_assumption(each) for each in summary.estimates],

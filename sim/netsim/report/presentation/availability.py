@@ -78,7 +78,12 @@ def list_availability_notes(result: ResultData) -> Iterator[str]:
     if kinds := found[0].kinds_without_rate:
         names = join_with_conjunction(map(_PLURAL_BY_KIND.get, kinds))
         yield to_sentence(f"{names} have no rate, and are left out")
-    for caveat in dict.fromkeys(each.caveat for each in found if each.caveat):
+    missing = dict.fromkeys(label_class(case) for each in found for case in each.missing)
+    if missing:
+        names = join_with_conjunction([f'"{label}"' for label in missing], limit=3)
+        yield f"Not simulated in full, so there is only a bound: {names}. Use --failure-matrix."
+    caveats = (each.caveat for each in found if each.caveat)
+    for caveat in dict.fromkeys(x for x in caveats if x.code != "matrix.no_figure"):
         yield f"This is uncertain: {render(caveat)}."
     yield Detail(
         "Each event happens at the peak load. A minute in which half of the requests fail "

@@ -220,7 +220,7 @@ def describe_consequence(result: ResultData, row: FailureImpact) -> tuple[str, s
         about = "at least "
     noun = name_work(row)
     effects = {
-        0: f"{'almost ' * (row.method == 'estimated')}no requests fail",
+        0: f"no requests fail{' in its first steps' * (row.method == 'partial')}",
         1: f"1 {noun} fails",
     }
     return condition, effects.get(failed, f"{about}{failed:,} {noun}s fail")
@@ -362,8 +362,6 @@ def _describe_scope(rows: Sequence[FailureImpact]) -> str:
         parts = ["failed thresholds first"]
     else:
         parts = ["worst first"]
-    if methods["estimated"]:
-        parts.append("~ is scaled")
     return "; ".join(parts) if rows else ""
 
 
@@ -374,10 +372,10 @@ def _list_methods(result: ResultData, rows: Sequence[FailureImpact]) -> Iterator
         yield "Of the nodes or zones with similar tasks and traffic, the busiest stands for all."
     if any(row.errors_for_s.value for row in rows):
         yield "Error duration is the total time with an error rate above 1%."
-    if any(row.method == "estimated" for row in rows):
+    if any(row.method == "partial" for row in rows):
         yield (
-            "A figure with ~ is scaled up from a few steps of a long update or drain, which were "
-            "simulated at the full load. It cannot show harm that builds up over many steps."
+            "A long update or drain was simulated only for some of its steps, at the full load. "
+            "The other steps add to its harm, which can also build up."
         )
 
 

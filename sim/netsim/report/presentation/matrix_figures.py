@@ -44,12 +44,11 @@ def has_client_figures(row: FailureImpact) -> bool:
 
 def is_lower_bound(row: FailureImpact) -> bool:
     """Return whether work would go on failing after the runs, or their steps, have ended."""
-    is_open_ended = row.method == "estimated" and row.failed.high is None
-    return row.is_ongoing or row.result == Outcome.UNFINISHED or is_open_ended
+    return row.is_ongoing or row.result == Outcome.UNFINISHED or row.method == "partial"
 
 
 def format_lasting_share(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]) -> str:
-    """Return the share of all requests that keep failing, such as `~5%`, or "" if it is unknown."""
+    """Return the share of all requests that keep failing, such as `5%`, or "" if it is unknown."""
     if not (row.is_ongoing and row.error_rates and name_work(row) == "request"):
         return ""
     if not any(harm.is_ongoing for harm in row.harms):
@@ -64,8 +63,7 @@ def format_lasting_share(row: FailureImpact, workloads: Mapping[str, WorkloadMet
         share *= sum(included) / max(1, sum(each.sent for each in workloads.values()))
     if not share:
         return ""
-    text = format_percent(share, 1)
-    return f"~{text}" if row.method == "estimated" else text
+    return format_percent(share, 1)
 
 
 def format_error_duration(row: FailureImpact) -> ImpactFigure:
@@ -90,20 +88,27 @@ def format_failures(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]
         return _NO_FIGURE if row.method == "screened" else ImpactFigure("rising", "")
     if not has_client_figures(row):
         return _NO_FIGURE
+    if row.method == "partial" and not count_failures(row):
+        return ImpactFigure(f"0 in {format_steps(row)}", "")
     if not row.failed.value:
-        if row.method != "estimated":
-            return ImpactFigure("0", "")
-        if row.has_lasting_damage or row.may_be_overloaded:
-            return _NO_FIGURE  # The first steps cannot show the errors of a later overload.
-        return ImpactFigure(f"under ~{_format_count(row.failed.high or 0)}", "")
+        return ImpactFigure("0", "")
     if not count_failures(row):
         return ImpactFigure("under 1", "")
     figure = _format_estimate(row, row.failed, _format_count)
     noun = name_work(row)
-    if noun == "request":
-        return figure
-    ending = "" if figure.value == "1" else "s"
-    return figure._replace(value=f"{figure.value} {noun.split()[-1]}{ending}")
+    text = figure.value
+    if noun != "request":
+        ending = "" if text == "1" else "s"
+        text += f" {noun.split()[-1]}{ending}"
+    if row.steps:
+        text += f", in {format_steps(row)}"
+    return figure._replace(value=text)
+
+
+def format_steps(row: FailureImpact) -> str:
+    """Return how much of its event a partial row covers, such as `3 of 500 steps`."""
+    done, total = row.steps or (0, 0)
+    return f"{done:,} of {total:,} steps"
 
 
 def _has_unobserved_overload(row: FailureImpact) -> bool:
@@ -122,12 +127,10 @@ def _format_estimate(
     row: FailureImpact, estimate: SampledEstimate, format_value: Callable[[float], str]
 ) -> ImpactFigure:
     value, low, high = (format_value(x or 0) for x in (estimate.value, estimate.low, estimate.high))
-    if is_lower_bound(row) and row.method == "estimated" and (estimate.low or 0) < 1:
-        return _NO_FIGURE
+    if row.method == "partial":
+        return ImpactFigure(f"at least {value}", "")
     if is_lower_bound(row):
-        return ImpactFigure(f"over {low if row.method == 'estimated' else value}", "")
-    if row.method == "estimated":
-        return ImpactFigure(f"~{value}", f"(scaled, {join_range(low, high)})")
+        return ImpactFigure(f"over {value}", "")
     if not row.has_interval:
         runs = format_count(len(row.failed.samples), "run")
         return ImpactFigure(value, f"({runs}, {join_range(low, high)})")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 
 from netsim.core.formatting import (
     format_count,
@@ -27,7 +27,11 @@ from netsim.report.presentation.failure_matrix import describe_outcome
 from netsim.report.presentation.findings import list_findings
 from netsim.report.presentation.parts import PART_BY_STEP, describe_missing_parts
 from netsim.report.presentation.phrases import format_max_load, round_to_two_digits, to_sentence
-from netsim.report.presentation.view import RecommendationEffect, RecommendationView
+from netsim.report.presentation.view import (
+    RecommendationEffect,
+    RecommendationView,
+    UntestedCureView,
+)
 from netsim.results.impact.outcome import is_missed
 from netsim.results.result import ResultData
 from netsim.results.schema.failure_matrix import FailureImpact
@@ -129,6 +133,8 @@ def _describe_skipped_steps(result: ResultData) -> list[str]:
     names = [PART_BY_STEP[step] for step in result.summary.skipped_steps]
     if not names:
         return []
+    if result.manifest.timed_out:
+        return [f"Left out because of --max-time: {join_with_conjunction(names)}."]
     note = f"Left out to save time: {join_with_conjunction(names)}."
     command = result.manifest.command
     if command and command.effort == "full":
@@ -157,14 +163,6 @@ def describe_recommendation(
     if recommendation.manual_steps and recommendation.diff:
         steps = join_with_conjunction([render(step) for step in recommendation.manual_steps])
         notes.append(f"Not in the diff: {steps}.")
-    overrides = recommendation.set
-    flags = " ".join(
-        f"--set {quote_arguments(f'{key}={value}')}" for key, value in overrides.items()
-    )
-    command = result.manifest.command
-    shell_line = flags
-    if command is not None and command.file:
-        shell_line = command.model_copy(update={"set": command.set | overrides}).format_for_shell()
     effects = [
         each
         for each in _iter_recommendation_effects(result, recommendation)
@@ -175,11 +173,41 @@ def describe_recommendation(
         title,
         " ".join(notes),
         effects,
-        flags,
-        shell_line,
+        _format_flags(recommendation.set),
+        _format_command(result, recommendation.set),
         recommendation.diff,
         bool(recommendation.manual_steps),
     )
+
+
+def _format_flags(overrides: Mapping[str, str]) -> str:
+    options = (quote_arguments(f"{key}={value}") for key, value in overrides.items())
+    return " ".join(f"--set {option}" for option in options)
+
+
+def _format_command(result: ResultData, overrides: Mapping[str, str]) -> str:
+    """Return the command that repeats a result with a change, or only the change's options."""
+    command = result.manifest.command
+    if command is None or not command.file:
+        return _format_flags(overrides)
+    return command.model_copy(update={"set": {**command.set, **overrides}}).format_for_shell()
+
+
+def list_untested_cures(result: ResultData) -> list[UntestedCureView]:
+    """Describe the changes whose simulation did not fit the budget, each once."""
+    views: dict[str, UntestedCureView] = {}
+    for problem in result.summary.problems:
+        cure = problem.untested_cure
+        if cure is None:
+            continue
+        condition = ""
+        if problem.failure_matrix_index is not None:
+            row = result.summary.failure_matrix[problem.failure_matrix_index]
+            condition = f", {format_failure_condition(row)}"
+        command = _format_command(result, cure.set)
+        text = f"Untested{condition}: {render(cure.title)}. To test it:"
+        views.setdefault(command, UntestedCureView(text, command))
+    return list(views.values())
 
 
 def _format_condition(result: ResultData, recommendation: Recommendation) -> str:
@@ -212,11 +240,7 @@ def _iter_threshold_effects(
         yield RecommendationEffect(old.metric + condition, values[0], values[1], not is_missed(old))
 
 
-def _format_failed_requests(
-    recommendation: Recommendation, row: FailureImpact | None, count: float
-) -> str:
-    if recommendation.is_estimate:
-        return f"~{round_to_two_digits(count):,.0f}"
+def _format_failed_requests(row: FailureImpact | None, count: float) -> str:
     return f"{round_to_two_digits(count) if row else count:,.0f}"
 
 
@@ -256,10 +280,11 @@ def _iter_recommendation_effects(
     is_counted = row is None or row.is_ongoing or row.result != Outcome.OVERLOADED
     needs_count = is_counted or before.outcome == after.outcome
     if needs_count and before.failed_requests is not None and after.failed_requests is not None:
+        extent = " (first steps)" if recommendation.is_partial else ""
         yield RecommendationEffect(
-            f"Failed requests{condition}",
-            _format_failed_requests(recommendation, row, before.failed_requests),
-            _format_failed_requests(recommendation, row, after.failed_requests),
+            f"Failed requests{condition}{extent}",
+            _format_failed_requests(row, before.failed_requests),
+            _format_failed_requests(row, after.failed_requests),
             _is_clearly_higher(after.failed_requests, before.failed_requests),
         )
     for section, field, caption, format_value in _JOB_AND_SESSION_EFFECT_FORMATS:

@@ -170,6 +170,8 @@ def describe_verdict(result: ResultData) -> Verdict:
         return Verdict("INTERRUPTED", f"The figures are based on {runs}.", "warning")
     if result.summary.missing_parts:
         return _describe_incomplete(result)
+    if "thresholds" in result.summary.skipped_steps and result.status != "fail":
+        return Verdict("INCONCLUSIVE", "--max-time ended the checks of the thresholds.", "warning")
     verdict = _describe_thresholds(result)
     unmodeled = describe_unmodeled_options(result)
     if not unmodeled or verdict.word == "ESTIMATE":

@@ -194,6 +194,13 @@ class RecommendationEffect(NamedTuple):
     is_trade_off: bool = False
 
 
+class UntestedCureView(NamedTuple):
+    """A change that was not simulated, and the command that tests it."""
+
+    text: str
+    command: str
+
+
 class RecommendationView(NamedTuple):
     """The report text for a recommended change to the scenario and its simulated effects.
 
@@ -317,6 +324,7 @@ class RunView(NamedTuple):
         availability_notes: What it leaves out.
         costs: The item, amount and monthly cost of each part of the bill, if traffic has a price.
         cost_note: How they were calculated.
+        untested_cures: The changes whose simulation did not fit the budget.
         advice_notes: Why the verdict or the worst failure has no recommendation.
         recommendations: The simulated changes, those for the largest harm first.
         assumptions: The assumed inputs, the most influential first.
@@ -349,6 +357,7 @@ class RunView(NamedTuple):
     availability_notes: list[str]
     costs: list[tuple[str, str, str]]
     cost_note: str
+    untested_cures: list[UntestedCureView]
     advice_notes: list[str]
     recommendations: list[RecommendationView]
     assumptions: list[AssumptionRow]

@@ -12,6 +12,7 @@ from netsim.core.formatting import (
 )
 from netsim.core.grouping import group_by_key
 from netsim.core.harm_levels import HarmLevel
+from netsim.report.messages import render
 from netsim.report.presentation.causes import describe_failures_without_event
 from netsim.report.presentation.events import format_event
 from netsim.report.presentation.failure_matrix import find_far_more_harmful
@@ -114,8 +115,8 @@ def _list_all_sections(result: ResultData, view: RunView, *, verbose: bool) -> l
     services = list_service_load_table(result, verbose=verbose)
     service_tables = list(list_service_tables(result))
     sections = [
-        _build_assumptions_section(view, verbose=verbose),
         _build_thresholds_section(result, view),
+        _build_assumptions_section(view, verbose=verbose),
         TextSection(
             "Capacity", _describe_capacity_scope(result, view), list(capacity), rests_on=("cpu",)
         ),
@@ -219,6 +220,8 @@ def _build_thresholds_section(result: ResultData, view: RunView) -> TextSection:
     is_unexplained = "cpu" in result.summary.unknowns and table and failed
     if errors := is_unexplained and describe_failures_without_event(result):
         table.append(Essential(errors))
+    if reason := table and result.manifest.long_runs_reason:
+        table.append(Essential(f"The runs kept their full length, because {render(reason)}."))
     # The last line says that default thresholds pass, which leaves their room to the risks.
     is_routine = all(each.implicit and each.status == "pass" for each in result.thresholds)
     rank = Rank.BACKGROUND if is_routine and view.risks and not view.unknowns else Rank.MAIN
@@ -410,6 +413,8 @@ def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[SectionCo
         if verbose or each.is_manual or not each.diff:
             details.append(UnwrappedCommandText(each.flags))
         yield ListEntry(f"{number}.", each.title, details)
+    for cure in view.untested_cures:
+        yield ListEntry("", cure.text, [UnwrappedCommandText(cure.command)])
     yield from map(Essential, view.advice_notes)
 
 

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import re
 import textwrap
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import takewhile
 from typing import get_args
 
 from netsim.core.portability import IS_WINDOWS
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.presentation import build_run_view
-from netsim.report.presentation.findings import list_risks
 from netsim.report.presentation.view import RunView, UnknownsView, Verdict
 from netsim.report.text.layout import (
     INDENT_COLUMNS,
@@ -38,6 +37,7 @@ from netsim.scenario.assumptions import Unknown
 
 SECTIONS_KNOWN_AFTER_RUNS: tuple[str, ...] = ("Header", "Thresholds")
 SECTIONS_KNOWN_WITH_CAPACITY = (*SECTIONS_KNOWN_AFTER_RUNS, "Assumptions", "Capacity")
+SECTIONS_KNOWN_LAST = ("Defaults", "Findings", "Not modeled", "Simulation", "Verdict")
 #: The height of the output without `--verbose`.
 MAX_LINES = 45
 #: Its height if the nodes, the load and the CPU times are all unknown.
@@ -54,6 +54,8 @@ LINES_FOR_FEW_SECTIONS = 35
 #: lines that have been used after the thresholds, and after the capacity.
 LINES_AFTER_RUNS = (10, 16)
 LINES_WITH_CAPACITY = (19, 26)
+#: A failure matrix that is printed early leaves this many lines for the recommendations.
+LINES_FOR_CURES = 9
 #: The lines above the verdict for a warning that does not fit next to it.
 MAX_WARNING_LINES = 3
 MAX_OPTION_LINES = 5
@@ -76,7 +78,8 @@ def render_run(result: ResultData, report_path: str | None = None, *, verbose: b
 class IncrementalRunText:
     """Renders the terminal output of a run piece by piece, each section as soon as it is final.
 
-    Joined with newlines, the pieces are the text of `render_run`.
+    Joined with newlines, the pieces have the sections of `render_run`. One that has been printed
+    cannot yield its room to a later one, so they may be shortened differently.
 
     Args:
         verbose: Whether to include all rows and details.
@@ -84,7 +87,7 @@ class IncrementalRunText:
 
     def __init__(self, *, verbose: bool) -> None:
         self._verbose = verbose
-        self._shown: list[str] = []
+        self._shown: dict[str, str] = {}
 
     def render_finished_sections(self, result: ResultData) -> str:
         """Return the terminal text that can already be printed for an unfinished result.
@@ -93,39 +96,53 @@ class IncrementalRunText:
         an earlier call. It is empty if there are none.
         """
         summary = result.summary
-        # The room of the risks depends on all other sections.
-        if (
-            summary.unknowns
-            or list_risks(result)
-            or any(each.needs_matrix for each in result.thresholds)
-        ):
+        # The risks come first then, and their room depends on all other sections.
+        if summary.unknowns:
             return ""
-        # A later step adds its explanation of unhealthy tasks to the capacity section.
-        if any(each.kind == "health" for each in result.thresholds):
-            return ""
-        if summary.capacity is not None:
-            titles = SECTIONS_KNOWN_WITH_CAPACITY
-        elif result.status == "pass" and not (summary.estimates or result.failovers):
-            titles = SECTIONS_KNOWN_AFTER_RUNS
-        else:  # The search may still change the load in the header, or the assumptions' effects.
-            return ""
-        parts = _render_parts(result, None, verbose=self._verbose)
-        return self._join_new_parts(parts[key] for key in takewhile(titles.__contains__, parts))
+        parts = _render_parts(
+            result, None, verbose=self._verbose, shown=self._shown, is_final=False
+        )
+        known = takewhile(lambda title: _is_known(title, result), parts)
+        return self._join_new_parts({title: parts[title] for title in known})
 
     def render_remaining_sections(self, result: ResultData, report_path: str | None) -> str:
         """Return the sections of the final result that have not been returned yet."""
-        parts = _render_parts(result, report_path, verbose=self._verbose)
-        return self._join_new_parts(parts.values())
+        parts = _render_parts(result, report_path, verbose=self._verbose, shown=self._shown)
+        return self._join_new_parts(parts)
 
-    def _join_new_parts(self, parts: Iterable[str]) -> str:
-        new = [part for part in parts if part and part not in self._shown]
+    def _join_new_parts(self, parts: Mapping[str, str]) -> str:
+        new = [text for title, text in parts.items() if text and text != self._shown.get(title)]
         separator = "\n" if new and self._shown else ""
-        self._shown += new
+        self._shown |= parts
         return separator + join_sections(*new)
 
 
-def _render_parts(result: ResultData, report_path: str | None, *, verbose: bool) -> dict[str, str]:
-    """Return the text of each part of the output by its title, in order. Some can be empty."""
+def _is_known(title: str, result: ResultData) -> bool:
+    """Return whether no later step of an unfinished answer changes a section."""
+    summary = result.summary
+    if summary.failure_matrix:
+        return title not in SECTIONS_KNOWN_LAST
+    if any(each.needs_matrix for each in result.thresholds):
+        return title == "Header"
+    # A later step adds its explanation of unhealthy tasks to the capacity section.
+    has_capacity = summary.capacity and all(each.kind != "health" for each in result.thresholds)
+    return title in (SECTIONS_KNOWN_WITH_CAPACITY if has_capacity else SECTIONS_KNOWN_AFTER_RUNS)
+
+
+def _render_parts(
+    result: ResultData,
+    report_path: str | None,
+    *,
+    verbose: bool,
+    shown: Mapping[str, str] | None = None,
+    is_final: bool = True,
+) -> dict[str, str]:
+    """Return the text of each part of the output by its title, in order. Some can be empty.
+
+    The parts in `shown` have been printed, and keep their text. Unless the result `is_final`, some
+    lines are left for the recommendations.
+    """
+    shown = shown or {}
     view = build_run_view(result)
     sections = build_sections(copy_result_with_node_hostnames(result), view, verbose=verbose)
     first, *others = list_opening_lines(view)
@@ -134,18 +151,24 @@ def _render_parts(result: ResultData, report_path: str | None, *, verbose: bool)
     verdict = _format_verdict(view.verdict)
     # The report's path always counts, so that it does not change what else is shown.
     closing_lines = 1 + len(next_step.splitlines()) + len(verdict.splitlines())
+    if not is_final:
+        sections = [x for x in sections if x.title not in ("Recommendations", RISKS_TITLE)]
+        closing_lines += LINES_FOR_CURES + RISK_LINES_WITH_INPUTS[0] * bool(view.risks)
+    parts = {"Header": header if verbose else break_long_lines(header), **shown}
     if verbose:
-        parts = {"Header": header} | {each.title: _format_section(each) for each in sections}
-    elif view.unknowns or view.risks:
+        parts = {each.title: _format_section(each) for each in sections} | parts
+    elif is_final and (view.unknowns or view.risks):
         knows_nothing = view.unknowns and (
             set(result.summary.unknowns) == set(get_args(Unknown)) or not result.workload_metrics
         )
         height = MAX_LINES_WITHOUT_INPUTS if knows_nothing else MAX_LINES
-        parts = _fit_with_risks(header, sections, view, height - closing_lines)
+        parts = _fit_with_risks(parts, sections, view, height - closing_lines)
     else:
         has_search = result.summary.capacity is not None
         max_lines = MAX_LINES - closing_lines
-        parts = _fit(break_long_lines(header), sections, max_lines, has_search=has_search)
+        parts = _fit(parts, sections, max_lines, has_search=has_search)
+    titles = ("Header", *(each.title for each in sections))
+    parts = {title: parts[title] for title in titles if title in parts}
     report = report_path and f"Report: {report_path}"
     closing = (name_omitted_sections(parts), next_step, report, verdict)
     return parts | {"Verdict": "\n".join(filter(None, closing))}
@@ -164,11 +187,10 @@ def _format_next_step(unknowns: UnknownsView | None) -> str:
 
 
 def _fit_with_risks(
-    header: str, sections: Sequence[TextSection], view: RunView, max_lines: int
+    parts: dict[str, str], sections: Sequence[TextSection], view: RunView, max_lines: int
 ) -> dict[str, str]:
     """Fit the other sections first, and give the risks all lines that are left."""
-    parts = {"Header": break_long_lines(header)}
-    others = [each for each in sections if each.title != RISKS_TITLE]
+    others = [each for each in sections if each.title not in (RISKS_TITLE, *parts)]
     reserved = 0
     if view.risks:
         min_lines = MIN_RISK_LINES
@@ -181,11 +203,11 @@ def _fit_with_risks(
     if view.risks:
         room = max_lines - count_lines(parts) - 1
         parts[RISKS_TITLE] = fit_risks(view.risks, _format_narrow_section, room)
-    return {title: parts[title] for title in ("Header", *(each.title for each in sections))}
+    return parts
 
 
 def _fit(
-    header: str, sections: Sequence[TextSection], max_lines: int, *, has_search: bool
+    parts: dict[str, str], sections: Sequence[TextSection], max_lines: int, *, has_search: bool
 ) -> dict[str, str]:
     """Fit the sections in the order in which they become known."""
     titles = ("Header", *(each.title for each in sections))
@@ -193,7 +215,6 @@ def _fit(
     if has_search:
         stages.append((SECTIONS_KNOWN_WITH_CAPACITY, LINES_WITH_CAPACITY))
     stages.append((titles, (max_lines, max_lines)))
-    parts = {"Header": header}
     for known, (usual, most) in stages:
         new = [each for each in sections if each.title in known and each.title not in parts]
         used = count_lines(parts)
@@ -205,7 +226,7 @@ def _fit(
             usual_lines=usual - used,
             spare_lines=MAX_LINES - LINES_FOR_FEW_SECTIONS if stays_short else 0,
         )
-    return {title: parts[title] for title in titles}
+    return parts
 
 
 def _format_verdict(verdict: Verdict) -> str:
