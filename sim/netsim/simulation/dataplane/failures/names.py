@@ -14,7 +14,7 @@ from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.scenario.call_graph import iter_clients
 from netsim.scenario.problems import format_key_path
 from netsim.scenario.schema.load import WorkloadSpec
-from netsim.scenario.schema.targets import Target
+from netsim.scenario.schema.targets import Target, TargetGroup
 from netsim.simulation.dataplane.handlers.devices.skb import get_hop
 from netsim.simulation.dataplane.setup.builder import TableBuilder
 from netsim.simulation.dataplane.setup.client import SimulatedClient
@@ -66,9 +66,9 @@ class RowNames:
         return {row: name for name, row in self._builder.link_ids.items()}
 
     @cached_property
-    def client_paths(self) -> dict[tuple[object, Target], str]:
+    def client_paths(self) -> dict[tuple[object, Target | TargetGroup], str]:
         """The scenario key of the first call or workload, by its caller and its target."""
-        paths: dict[tuple[object, Target], str] = {}
+        paths: dict[tuple[object, Target | TargetGroup], str] = {}
         for path, source, spec in iter_clients(self.topology.model.scenario):
             for caller in (path[1], source):
                 paths.setdefault((caller, spec.to), format_key_path(path))
