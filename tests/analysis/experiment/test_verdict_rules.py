@@ -239,11 +239,12 @@ def test_draws_are_not_tried_without_default_checks_or_in_a_chosen_placement() -
     assert [is_drawn(made_up.make_model(**x).scenario) for x in sections] == [True, False, False]
 
 
-def test_placement_with_all_tasks_on_crashed_nodes_is_simulated() -> None:
+@pytest.mark.parametrize("verb", ["crash", "link_down"])
+def test_placement_with_all_tasks_on_lost_nodes_is_simulated(verb: str) -> None:
     """Two tasks on twelve nodes share the zone in (4 * 3) / (12 * 11) = 9% of the placements."""
     model = made_up.make_model(
         nodes="{node: {role: manager, count: 12, labels: {zone: [a, b, c]}}}",
-        faults="[{at: 20s, crash: zone=c}]",
+        faults=f"[{{at: 20s, {verb}: zone=c}}]",
     )
 
     (evidence,) = iter_unlucky(

@@ -33,7 +33,7 @@ def test_rows_are_simulated_until_every_threshold_has_failed(
     for name in ("plan_first_run", "plan_plain_run"):
         monkeypatch.setattr(thresholds, name, lambda _, series: series)
     monkeypatch.setattr(thresholds, "execute", lambda _, batch: [x.runs.append(1) for x in batch])
-    for name in ("rule_out_rare_losses", "_confirm_lossless_updates", "refine", "repeat"):
+    for name in ("rule_out_rare_losses", "_rule_out_rare_harm", "refine", "repeat"):
         monkeypatch.setattr(thresholds, name, Mock())
 
     thresholds.decide_thresholds(matrix)

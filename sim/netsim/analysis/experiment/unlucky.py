@@ -27,6 +27,7 @@ from netsim.network.demand.draws import (
 )
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RunRecord
+from netsim.scenario.lost_nodes import group_lost_nodes
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.runner.work import measure_run
 
@@ -75,15 +76,10 @@ def iter_unlucky(
 
 
 def _iter_placements(model: Model) -> Iterator[Draw]:
-    scenario = model.scenario
     if busy := find_busy_placement(model):
         yield Draw(busy.draw, busy.chance, message("draw.busy_node", utilization=busy.utilization))
-    crashes = {
-        fault.crash.text: fault.crash.nodes or scenario.match_nodes(fault.crash.text)
-        for fault in scenario.faults
-        if fault.crash
-    }
-    if exposed := find_exposed_placement(model, crashes, only_outages=True):
+    lost = group_lost_nodes(model.scenario)
+    if exposed := find_exposed_placement(model, lost, only_outages=True):
         reason = message("draw.on_crashed_nodes", service=exposed.service, tasks=exposed.tasks)
         yield Draw(exposed.draw, exposed.chance, reason)
 

@@ -20,7 +20,7 @@ from netsim.analysis.failures.runs import (
     rule_out_rare_losses,
 )
 from netsim.analysis.failures.series import CaseSeries
-from netsim.analysis.failures.zero_failure import count_lossless_runs
+from netsim.analysis.failures.zero_failure import count_hang_runs, count_lossless_runs
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.verdict import LIMIT_MULTIPLE_FOR_CERTAIN_FAILURE
 from netsim.scenario.schema.root import Scenario
@@ -54,23 +54,26 @@ def decide_thresholds(matrix: FailureMatrix) -> None:
             if _have_all_failed(matrix):
                 return
     rule_out_rare_losses(runner, covered, math.inf)
-    _confirm_lossless_updates(matrix, covered)
+    _rule_out_rare_harm(matrix, covered)
     refine(matrix, covered, runner.effort.cheap_step_s)
     for total in (RUNS_TO_AVERAGE, matrix.original_runs):
         repeat(runner, dict.fromkeys(_list_undecided(matrix, covered), total))
 
 
-def _confirm_lossless_updates(matrix: FailureMatrix, cases: Sequence[CaseSeries]) -> None:
-    """Give the updates that must lose nothing as many runs as `netsim fix` does."""
+def _rule_out_rare_harm(matrix: FailureMatrix, cases: Sequence[CaseSeries]) -> None:
+    """Give the updates that must lose nothing the runs of `netsim fix`, and look for hangs."""
     runner = matrix.runner
     wanted = {}
     for series in cases:
         row = series.row
-        if not (series.runs and row.is_tested and matrix.must_be_lossless(row)):
+        if not (series.runs and row.is_tested):
             continue
         affordable_runs = runner.effort.lossless_events / series.runs[0].record.events
         model = series.screener.model
-        wanted[series] = count_lossless_runs(model, series.case, EVENT.runs, affordable_runs)
+        hang_runs = count_hang_runs(model, series.case, series.occurrences)
+        wanted[series] = min(hang_runs, int(affordable_runs))
+        if matrix.must_be_lossless(row):
+            wanted[series] = count_lossless_runs(model, series.case, EVENT.runs, affordable_runs)
     for done in range(1, max(wanted.values(), default=0)):
         if _have_all_failed(matrix):
             return

@@ -7,7 +7,8 @@ from collections.abc import Iterator
 
 from netsim.analysis.experiment.case import Case
 from netsim.analysis.experiment.run_length import TAIL_STANDARD_DEVIATIONS
-from netsim.network.flows import list_flows, share_by_node
+from netsim.network.flows import Flow, list_flows, share_by_node
+from netsim.network.model.deployments import LIKELY_SHARE
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.scenario.call_graph import get_call_graph, iter_callers
@@ -38,8 +39,21 @@ def count_zero_failure_runs(model: Model, case: Case) -> int:
         services = case.description.services
         chances = (x for name in services for x in _iter_timer_chances(model.scenario, name))
     else:
-        chances = _iter_connection_chances(model, case)
+        chances = (1 - (1 - share) ** count for _, share, count in _iter_kept(model, case))
     return _count_runs(min(chances, default=1.0))
+
+
+def count_hang_runs(model: Model, case: Case, occurrences: float) -> int:
+    """Return the runs that find a likely deployment in which a case blocks a whole pool.
+
+    Without a timeout, a client waits on its connections to lost nodes for a quarter of an hour.
+    `occurrences` is the number of cases like this one, any of which may hit the pool.
+    """
+    chances = (
+        share**count for flow, share, count in _iter_kept(model, case) if not flow.client.timeout
+    )
+    likely = [chance for chance in chances if chance * occurrences >= LIKELY_SHARE]
+    return _count_runs(min(likely, default=1.0))
 
 
 def _count_runs(chance: float) -> int:
@@ -95,8 +109,8 @@ def _iter_timer_chances(scenario: Scenario, service: str) -> Iterator[float]:
             yield RARE_HIT_SHARE if call.active_check and is_listed_early else TIMER_PHASE_SHARE
 
 
-def _iter_connection_chances(model: Model, case: Case) -> Iterator[float]:
-    """Yield, for each caller that sticks to a few tasks, the chance that a crash hits one."""
+def _iter_kept(model: Model, case: Case) -> Iterator[tuple[Flow, float, int]]:
+    """Yield, for each caller that sticks to a few tasks, the share lost and their number."""
     for flow in list_flows(model):
         policy = flow.client.connection
         is_workload = flow.key_path[0] == "load"
@@ -110,4 +124,4 @@ def _iter_connection_chances(model: Model, case: Case) -> Iterator[float]:
         for names in flow.stops[1:]:
             shares = share_by_node(model, names)
             if share := sum(shares.get(node, 0.0) for node in case.nodes):
-                yield 1 - (1 - share) ** count
+                yield flow, share, count

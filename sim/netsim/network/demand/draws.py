@@ -21,6 +21,7 @@ from netsim.network.flows import Flow, list_flows
 from netsim.network.model.cpu_load import CpuLoad, Placement
 from netsim.network.model.deployments import LIKELY_SHARE, get_deployments
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
+from netsim.network.path.dns import load_dns_constants
 from netsim.scenario.fan_out import find_required_endpoints
 from netsim.scenario.open_load import split_endpoints_by_load
 
@@ -345,7 +346,8 @@ def _count_lasting_choices(model: Model, flow: Flow) -> int:
         return kept if scheduler in RANDOM_SCHEDULERS else 0
     if is_discovered or policy.balance == "round_robin" or client.dns.address_selection != "any":
         return 0
-    if client.dns.once or client.dns.cache >= MIN_LASTING_PS:
+    cache_ps = load_dns_constants().ttl_ps if client.dns.cache is True else client.dns.cache
+    if client.dns.once or max(cache_ps, client.dns.min_interval) >= MIN_LASTING_PS:
         return len(senders)
     return 0 if is_renewed else len(senders) * policy.max_kept_connections
 

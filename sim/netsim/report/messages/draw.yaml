@@ -1,6 +1,6 @@
 # What is unlucky about a deployment, and what follows from it.
 busy_node: busy tasks meet on a node, which then needs {{ utilization | percent(2) }} of its CPUs
-on_crashed_nodes: '{{ "both" if tasks == 2 else "all" }} tasks of {{ service }} are on the nodes that crash'
+on_crashed_nodes: '{{ "both" if tasks == 2 else "all" }} tasks of {{ service }} are on the nodes that are lost'
 shared_task: >-
   {{ "all" if count == choices else count ~ " of" }} {{ choices | number }} {{ "tasks" if is_per_task else "connections" }} of {{ caller }} keep to the same task of {{ service }}
 saturated: that task needs {{ utilization | percent(2) }} of its capacity (calculated)
