@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Iterator
 
 from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import Message, message
-from netsim.network.limits import Limit, check_limits
+from netsim.network.limits import PLACEMENT_RULES, Limit, check_limits
 from netsim.network.model.entities import Model
 from netsim.network.model.required_ports import list_required_ports
 from netsim.network.model.rescheduling import can_change_node
@@ -77,7 +77,23 @@ def collect_findings(
 def collect_run_findings(metrics: RunMetrics, warnings: Iterable[Message]) -> list[Finding]:
     """Return `collect_findings` for a result, including what only its runs have shown."""
     failing = find_failing_calls(metrics.model.scenario, metrics.records)
-    return collect_findings(metrics.measured_model, warnings, failing)
+    return collect_findings(metrics.measured_model, warnings, [*failing, *_iter_final(metrics)])
+
+
+def _iter_final(metrics: RunMetrics) -> Iterator[Finding]:
+    """Yield a finding for each limit that only the placement after the events reaches."""
+    model = metrics.measured_model
+    final = metrics.final_model
+    if final is None or final.placement == model.placement:
+        return
+    unknowns = list_unknowns(model.scenario)
+    known = {(x.id, x.key_path, x.status) for x in check_limits(model)}
+    for limit in (each for rule in PLACEMENT_RULES for each in rule(final)):
+        is_new = (limit.id, limit.key_path, limit.status) not in known
+        if is_new and _is_limit_known(limit, unknowns):
+            detail = message("limit.after_events", detail=limit.detail)
+            later = limit.model_copy(update={"detail": detail, "allows_start": True})
+            yield convert_limit_to_finding(later, model.scenario)
 
 
 def _is_limit_known(limit: Limit, unknowns: Collection[Unknown]) -> bool:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import replace
 
 from netsim.scenario.call_graph import get_call_graph
@@ -28,18 +29,21 @@ def keep_lasting_load(scenario: Scenario, before_ps: int, closed_rps: dict[str, 
     return scenario.model_copy(update={"load": lasting})
 
 
-def split_endpoints_by_load(scenario: Scenario) -> tuple[set[str], set[str]]:
+def split_endpoints_by_load(
+    scenario: Scenario, paced_users: Collection[str] = ()
+) -> tuple[set[str], set[str]]:
     """Return the endpoints that get open load, and those that get elastic load.
 
     Open load does not slow down when its target does: requests at a rate, asynchronous calls and
     jobs. Elastic load does, and may keep a resource busy without harm: closed loops, sessions, bulk
-    transfers and background threads. An endpoint can be in both sets.
+    transfers and background threads. An endpoint can be in both sets. The closed loops in
+    `paced_users` count as open.
     """
     graph = get_call_graph(scenario)
     specs = scenario.endpoints
     pending = [
-        (name, edge.spec.rate is not None)
-        for edge in graph.workloads.values()
+        (name, edge.spec.rate is not None or workload in paced_users)
+        for workload, edge in graph.workloads.items()
         for name in edge.callees
     ]
     reached: dict[bool, set[str]] = {True: set(), False: set()}

@@ -64,11 +64,20 @@ def estimate_response_ps(scenario: Scenario, path: PathTuple, deviations: float 
     return max(estimate_handling_ps(scenario, member.name, deviations) for member in members)
 
 
+def estimate_transfer_ps(scenario: Scenario, workload: str) -> float:
+    """Return the least time that the mean request and response of a workload are on the wire."""
+    load = scenario.load[workload]
+    rate_bps = max(group.nic.rate for group in scenario.nodes.values())
+    if load.from_ == "outside" and scenario.outside.rate:
+        rate_bps = min(rate_bps, scenario.outside.rate)
+    return 8 * sum(load.request_and_response_bytes) * PS_PER_S / rate_bps
+
+
 def compute_response_deadline_ps(scenario: Scenario) -> int:
     """Return how long a request without a timeout may take before it counts as unserved.
 
     This is twice the time that the slowest can need, from 30 s to one hour. A run also waits this
-    long for the requests that are open at its end.
+    long for the requests that are open at its end, and longer while a transfer gets ahead.
     """
     needed_ps = 2 * _estimate_longest_request_ps(scenario)
     return min(max(needed_ps, MIN_RESPONSE_DEADLINE_PS), MAX_RESPONSE_DEADLINE_PS)

@@ -9,7 +9,7 @@ import yaml
 
 from netsim.analysis.experiment.case import Case
 from netsim.analysis.experiment.evidence import Evidence
-from netsim.analysis.experiment.experiment import SATURATION_THRESHOLD, Experiment
+from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.replay import (
     describe_case,
     list_commands,
@@ -107,7 +107,9 @@ def test_search_keeps_a_lower_limit_on_headroom_and_limits_users_who_could_wait(
     base = Experiment(add_staff("users: 5"), event="none", thresholds=texts)
 
     assert base.list_thresholds() == [*texts]
-    assert replace(base, scope="load").list_thresholds() == [*texts, SATURATION_THRESHOLD]
+    assert replace(base, scope="load").list_thresholds() == [*texts]
+    assert base.list_paced_users() == ()
+    assert replace(base, scope="load").list_paced_users() == ("staff",)
 
 
 def test_only_the_chosen_workload_grows_and_shortens_the_runs_by_its_share() -> None:

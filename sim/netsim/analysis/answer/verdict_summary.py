@@ -15,7 +15,6 @@ from netsim.analysis.capacity.explain import explain_failure
 from netsim.analysis.capacity.slowdowns import explain_slowdowns, explain_syn_retransmissions
 from netsim.analysis.capacity.trial import Trial, get_trial
 from netsim.analysis.experiment.evidence import Evidence, find_worst, select_peaks
-from netsim.analysis.experiment.experiment import SATURATION_THRESHOLD
 from netsim.analysis.experiment.judging import judge_as
 from netsim.analysis.experiment.rates import (
     compute_load_rps,
@@ -35,6 +34,7 @@ from netsim.results.impact.health_checks import (
 from netsim.results.metrics.placement import measure_final_placement
 from netsim.results.schema.place import Place
 from netsim.results.schema.summary import Summary, UnmodeledOption
+from netsim.results.schema.thresholds import USERS_CAPACITY_CHECK
 from netsim.scenario.fan_out import list_unreached_services, list_used_endpoints
 from netsim.scenario.load_factor import list_counted_workloads, list_request_workloads
 from netsim.scenario.peaks import get_peak_rates, has_constant_load
@@ -156,7 +156,7 @@ def _judge_current_load(
         return {}  # Only runs without these events can tell.
     calm = replace(original.experiment, event="none", scope="load")
     worst = find_worst([judge_as(calm, original), *select_peaks(verdict)])
-    if any(check.text != SATURATION_THRESHOLD for check in worst.missed):
+    if any(check.text != USERS_CAPACITY_CHECK for check in worst.missed):
         return {"load_status": "failing", "overload_reason": explain_failure(worst)}
     return {"load_status": "ok"}
 

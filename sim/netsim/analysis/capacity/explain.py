@@ -7,13 +7,12 @@ from functools import partial
 
 from netsim.analysis.capacity.trial import get_trial
 from netsim.analysis.experiment.evidence import Evidence, explain_check
-from netsim.analysis.experiment.experiment import SATURATION_THRESHOLD
 from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.messages import Message, message
 from netsim.network.limits import connections, dns, egress, max_connections
 from netsim.network.limits.base import LimitCheckFunction
 from netsim.results.schema.place import Place
-from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.schema.thresholds import USERS_CAPACITY_CHECK, ThresholdResult
 
 # Above this utilization, latency is mostly queueing, so it predicts when a threshold will fail.
 QUEUEING_ONSET_UTILIZATION = 0.6
@@ -35,7 +34,7 @@ def explain_failure(evidence: Evidence, check: ThresholdResult | None = None) ->
     check = check or evidence.worst_check
     if check is None or evidence.metrics is None or not evidence.workloads:
         return evidence.reason
-    trial = get_trial(evidence) if check.text == SATURATION_THRESHOLD else None
+    trial = get_trial(evidence) if check.text == USERS_CAPACITY_CHECK else None
     if trial and trial.busiest_resource:
         return message("overload.saturated", resource=trial.busiest_resource.description)
     name, worst = max(evidence.workloads.items(), key=lambda item: item[1].error_rate.value or 0.0)

@@ -52,6 +52,7 @@ RESOURCE_THRESHOLD_KINDS = ("node", "resource", "bottleneck")
 def judge_runs(experiment: Experiment, model: Model, records: Sequence[RunRecord]) -> Evidence:
     """Return the evidence of some finished runs of an experiment."""
     metrics = _compute_metrics(experiment, model, records)
+    metrics = replace(metrics, paced_users=experiment.list_paced_users())
     samples = None
     baseline = experiment.baseline
     if baseline:
@@ -112,7 +113,7 @@ def judge_as(experiment: Experiment, known: Evidence) -> Evidence:
     experiment = replace(experiment, period=period)
     model = replace(known.metrics.model, scenario=experiment.build())
     model.cached_function_results.update(known.metrics.model.cached_function_results)
-    metrics = replace(known.metrics, model=model)
+    metrics = replace(known.metrics, model=model, paced_users=experiment.list_paced_users())
     return _select_checks(experiment, judge(metrics), metrics)
 
 

@@ -29,7 +29,11 @@ from netsim.scenario.peaks import has_constant_load
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import Threshold, has_wildcards, parse_thresholds
-from netsim.scenario.time_scales import count_requests_for_sizes, estimate_handling_ps
+from netsim.scenario.time_scales import (
+    count_requests_for_sizes,
+    estimate_handling_ps,
+    estimate_transfer_ps,
+)
 from netsim.simulation.runner.workload_size import estimate_workload_size
 
 #: The warm-up and the measurement each outlast TCP's minimum RTO of 200 ms. Connections that wait
@@ -113,7 +117,9 @@ def estimate_settling_ps(scenario: Scenario) -> int:
         estimate_handling_ps(scenario, name, TAIL_STANDARD_DEVIATIONS)
         for name in scenario.endpoints
     )
-    return round(max(times_ps, default=0))
+    # Half of a link is left to a transfer that meets another one.
+    transfers_ps = (2 * estimate_transfer_ps(scenario, name) for name in scenario.load)
+    return round(max((*times_ps, *transfers_ps), default=0))
 
 
 def estimate_relaxation_ps(metrics: RunMetrics, utilization: float | None = None) -> float:

@@ -32,7 +32,7 @@ from netsim.analysis.cures.goals import (
     verify_matrix,
 )
 from netsim.analysis.experiment.evidence import Evidence, find_worst
-from netsim.analysis.experiment.experiment import SATURATION_THRESHOLD, Experiment
+from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.judging import reject
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import LOAD, Stopping, StoppingRule
@@ -47,6 +47,7 @@ from netsim.core.cause import Cause
 from netsim.core.errors import EngineError, Interrupted
 from netsim.core.messages import Message, message
 from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.schema.thresholds import USERS_CAPACITY_CHECK
 from netsim.scenario.goals import read_goals
 from netsim.scenario.safety import suggest_fix_for_stored_data
 from netsim.scenario.schema.root import Scenario
@@ -433,7 +434,7 @@ def _is_limited_by_saturation(evidence: Evidence) -> bool:
     """Return whether a saturated resource, and no other threshold, keeps a point from passing."""
     if evidence.is_saturated and evidence.status == "inconclusive":
         return True
-    return [each.text for each in evidence.missed] == [SATURATION_THRESHOLD]
+    return [each.text for each in evidence.missed] == [USERS_CAPACITY_CHECK]
 
 
 def _measure_utilization(metrics: RunMetrics, resource: str) -> float | None:

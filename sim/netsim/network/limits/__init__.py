@@ -39,4 +39,12 @@ from netsim.network.limits import (  # noqa: F401 (importing a module registers 
 )
 from netsim.network.limits.base import Limit, check_limits
 
-__all__ = ["Limit", "check_limits"]
+#: The rules for what a node or hypervisor must hold, which change when tasks move or multiply.
+PLACEMENT_RULES = (
+    dockerd.check_heartbeat_starvation,
+    memory.check_node_memory,
+    neighbors.check_shared_neighbor_table,
+    hypervisors.check_replicas_per_hypervisor,
+)
+
+__all__ = ["PLACEMENT_RULES", "Limit", "check_limits"]

@@ -19,6 +19,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.flows import Flow, get_node_name, group_flows_by_path, list_flows
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.limits.nat_ports import NatClient, find_max_load_factor
+from netsim.network.limits.pools import estimate_held_connections
 from netsim.network.linux.sysctl import (
     can_evict_closing_nat_entries,
     count_ephemeral_ports,
@@ -33,10 +34,11 @@ from netsim.scenario.call_graph import AnyEdge, Call, Edge, Member
 from netsim.scenario.clients import get_effective_policy
 from netsim.scenario.fan_out import count_session_calls, count_visits
 from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.targets import Target
-from netsim.scenario.schema.work import LOCALHOST, CallSpec
+from netsim.scenario.schema.work import LOCALHOST
 from netsim.scenario.time_scales import estimate_handling_ps
 
 #: Ports that the kernel can choose when it translates a source port of 1024 or above
@@ -57,7 +59,7 @@ class ConnectionUsageEstimate(NamedTuple):
         client_count: Number of source IP addresses.
         key_path: The scenario key of the workload or call.
         flow: Its flow, unless it carries sessions or one end has no task.
-        on_demand: For a call whose pool opens connections only when it needs them: the call, and
+        on_demand: For a pool that opens connections only when it needs them: its settings, and
             its rate per second over all clients. `keep_alive_connection_count` is then the maximum.
     """
 
@@ -68,7 +70,7 @@ class ConnectionUsageEstimate(NamedTuple):
     client_count: int
     key_path: PathTuple
     flow: Flow | None = None
-    on_demand: tuple[CallSpec, float] | None = None
+    on_demand: tuple[ClientSpec, float] | None = None
 
     @property
     def source(self) -> str:
@@ -108,7 +110,10 @@ def _estimate_workload(
         per_s = 0.0
         kept = load.flows
         clients = min(clients, load.flows)
-    return _split(edge, per_s, kept, clients, edge.path, group_flows_by_path(model).get(edge.path))
+    flows = group_flows_by_path(model).get(edge.path)
+    # The rate of users without a think time is not known, so their pool may be full.
+    is_lazy = bool(rps) and load.datagram is None and not load.connection.is_used_in_turn
+    return _split(edge, per_s, kept, clients, edge.path, flows, rps if is_lazy else None)
 
 
 def _estimate_pool(model: Model, call: Call, rps: float) -> Iterator[ConnectionUsageEstimate]:
@@ -118,21 +123,28 @@ def _estimate_pool(model: Model, call: Call, rps: float) -> Iterator[ConnectionU
     flows_by_path = group_flows_by_path(model)
     paths = (each.path for each in model.graph.pools[call])
     flows = next(filter(None, map(flows_by_path.get, paths)), None)
-    for demand in _split(call, per_s, policy.max_kept_connections * tasks, tasks, call.path, flows):
-        on_demand = None if policy.is_channel else (call.spec, rps * demand.member.share)
-        yield demand._replace(on_demand=on_demand)
+    return _split(call, per_s, policy.max_kept_connections * tasks, tasks, call.path, flows, rps)
 
 
 def _split(
-    edge: AnyEdge, per_s: float, kept: int, clients: int, path: PathTuple, flows: list[Flow] | None
+    edge: AnyEdge,
+    per_s: float,
+    kept: int,
+    clients: int,
+    path: PathTuple,
+    flows: list[Flow] | None = None,
+    on_demand_rps: float | None = None,
 ) -> Iterator[ConnectionUsageEstimate]:
     """Divide the connections of an edge among its members."""
     flow_by_host = {(x.member.name, x.member.target.node): x for x in flows or ()}
     for member in edge.serving:
         flow = flow_by_host.get((member.name, member.target.node))
         own = math.ceil(kept * member.share)
+        on_demand = None
+        if on_demand_rps is not None and not edge.spec.connection.is_channel:
+            on_demand = edge.spec, on_demand_rps * member.share
         yield ConnectionUsageEstimate(
-            edge, member, per_s * member.share, own, max(1, clients), path, flow
+            edge, member, per_s * member.share, own, max(1, clients), path, flow, on_demand
         )
 
 
@@ -146,10 +158,10 @@ def estimate_session_connections(model: Model) -> Iterator[ConnectionUsageEstima
     for name, load in scenario.sessions.items():
         count = load.sessions or 0
         edge = model.graph.workloads[name]
-        yield from _split(edge, 0.0, count, scenario.outside.clients, edge.path, None)
+        yield from _split(edge, 0.0, count, scenario.outside.clients, edge.path)
         for call, share in count_session_calls(scenario, name).items():
             tasks = _count_senders(model, call.source)
-            yield from _split(call, 0.0, round(count * share), tasks, edge.path, None)
+            yield from _split(call, 0.0, round(count * share), tasks, edge.path)
 
 
 def peak_request_rate(load: WorkloadSpec) -> float:
@@ -255,7 +267,7 @@ def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
         flow = demand.flow
         # A client has the whole range of ports for each destination address.
         range_count = demand.client_count * (flow.address_count if flow else 1)
-        keep_alive = demand.keep_alive_connection_count / range_count
+        keep_alive = estimate_held_connections(model, demand) / range_count
         kernel = get_client_kernel(model, demand.source)
         # With docker-proxy, the limit is that of its own connection, which is not on loopback.
         kind = flow.reachability.kind if flow else ""
@@ -328,12 +340,13 @@ def check_masquerade_port_exhaustion(model: Model) -> Iterator[Limit]:
         if target.node == LOCALHOST:  # The host network is never masqueraded.
             continue
         ranges = demand.client_count * len(flow.stops[1])
+        held = estimate_held_connections(model, demand)
         # A published port is reached at its node's address, like any other port of that node.
         host = Target(target.node) if target.node else target
         for task in flow.stops[0]:
             if is_masqueraded(model, task, host):
                 key = get_node_name(model, task), flow.reachability.external or str(target)
-                kept[key] += demand.keep_alive_connection_count / ranges
+                kept[key] += held / ranges
                 per_s = demand.new_connections_per_s / ranges
                 clients[key][_describe_nat_client(model, flow, task, per_s)] += 1
                 first_flows.setdefault(key, flow)

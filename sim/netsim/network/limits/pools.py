@@ -7,13 +7,17 @@ highest number of concurrent calls so far, which is the high-water mark of an M/
 from __future__ import annotations
 
 import math
+from typing import TYPE_CHECKING
 
 from netsim.core.time_units import PS_PER_S
-from netsim.network.limits.connections import ConnectionUsageEstimate
 from netsim.network.model.entities import Model
 from netsim.scenario.clients import get_effective_policy
 from netsim.scenario.fan_out import get_endpoint_fan_out
 from netsim.scenario.schema.connection import ConnectionPolicy
+from netsim.scenario.schema.work import CallSpec
+
+if TYPE_CHECKING:
+    from netsim.network.limits.connections import ConnectionUsageEstimate
 
 #: How long the load is assumed to last: the busy hour of traffic engineering (ITU-T E.500). The
 #: high-water mark grows more slowly than the logarithm of this time.
@@ -31,14 +35,14 @@ def estimate_held_connections(model: Model, demand: ConnectionUsageEstimate) -> 
     fan_out = get_endpoint_fan_out(model.scenario, demand.member.name, call.route)
     work_ps = _RESPONSE_TO_CPU_RATIO * fan_out.cpu_ps + fan_out.wait_ps
     response_s = work_ps / PS_PER_S + _ROUND_TRIP_S
-    batch = call.count if call.parallel else 1
+    batch = call.count if isinstance(call, CallSpec) and call.parallel else 1
     rps = min(rps, demand.keep_alive_connection_count / response_s)  # This fills the pools.
     policy = get_effective_policy(model.scenario, call)
     batches_per_s = rps / batch / demand.client_count
     peak = estimate_high_water_mark(batches_per_s, response_s, get_growth_time_s(policy))
-    work = model.scenario.endpoints[demand.source].work
-    if work.blocking and call.wait:
-        peak = min(peak, work.workers)
+    if isinstance(call, CallSpec) and call.wait:
+        work = model.scenario.endpoints[demand.source].work
+        peak = min(peak, work.workers) if work.blocking else peak
     # A client has no connection if it has not made a call within the idle timeout.
     active = (
         -math.expm1(-batches_per_s * (policy.idle / PS_PER_S + response_s)) if policy.idle else 1

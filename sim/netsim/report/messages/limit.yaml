@@ -303,6 +303,7 @@ fix_late_packets: >-
   packets in the firewall. To simulate the problem, set outside.reorder to 0.01%.
 
 # CPUs, memory and NICs
+after_events: '{{ detail }} This is the state that the events of the scenario leave.'
 heartbeats: >-
   Background threads on {{ node }} need {{ busy_cpus | number }} of its {{ cpus | plural("CPU") }}.
   Operators report that such nodes miss heartbeats and have all their tasks replaced. The simulation

@@ -48,8 +48,8 @@ def list_losses(
 ) -> list[Loss]:
     """Return why the requests of a workload that started in a period were not served.
 
-    The error rate of each kind of cause before `usual_ps` is subtracted. Requests that a blocked
-    user did not send count toward the cause that blocked the user.
+    The error rate of each kind of cause before `usual_ps` is subtracted, unless the cause leads to
+    an event. What a blocked user did not send counts toward the cause that blocked the user.
     """
     stats = record.workloads[workload]
     started, failed = stats.started_and_failed_by_outage_bucket.T
@@ -81,7 +81,8 @@ def list_losses(
             lost = errors + (hung + late) * hung_fraction
             lost += (hung + stalls).cumsum() * unsent_per_user
             rest -= lost
-        usual[failure.cause.code] += lost[before].sum() * demand_ratio
+        if not failure.events:
+            usual[failure.cause.code] += lost[before].sum() * demand_ratio
         if (total := round(float(lost[period].sum()), 6)) > 0:
             by_bucket = np.zeros(len(lost))
             by_bucket[period] = lost[period].round(6)

@@ -319,6 +319,13 @@ class WorkloadRecovery(Recovery):
         # At least half of the time before the first event remains to measure the usual service.
         lead_ps = min(slowest_ps, half_ps)
         super().__init__(record, Place("workload", name), history, lead_ps)
+        # A request belongs to the event that ended it, however long before that it was sent.
+        early = list_losses(record, name, 0, self.usual_ps) if record.failovers else []
+        self._cut_off = [loss for loss in early if loss.failure.events]
+        if self._cut_off:
+            demand, unserved = history.count_demand_and_unserved(0, self.usual_ps)
+            usual_rate = max(0.0, unserved - sum(loss.total for loss in self._cut_off)) / demand
+            self.usual = self.usual._replace(unserved=usual_rate * self.usual.demand)
         before = history.select_buckets(0, self.usual_ps)
         self.usual_latency_ps = measure_latency_ps(self.workload, before, is_typical=False)
 
@@ -335,6 +342,8 @@ class WorkloadRecovery(Recovery):
         first_ps = since_ps - self.lead_ps
         last_ps = None if until_ps is None else until_ps - self.lead_ps
         losses = list_losses(self.record, self.place.name, first_ps, last_ps, self.usual_ps)
+        if first_ps == self.usual_ps:
+            losses += self._cut_off
         failures = np.zeros(len(self.history.demand))
         for loss in losses:
             failures += loss.by_bucket
@@ -343,7 +352,8 @@ class WorkloadRecovery(Recovery):
     def list_event_losses(self, index: int) -> list[Loss] | None:
         """Add the failures whose cause leads to no event, from the time until the next one."""
         name = self.place.name
-        if not any(each.events and each.workload == name for each in self.record.failures):
+        is_traced = any(each.events and each.workload == name for each in self.record.failures)
+        if not is_traced or len(self.record.failovers) == 1:
             return None
         _, in_period = self.measure_failures(*get_fault_and_next_fault_times_ps(self.record, index))
         _, in_run = self.measure_failures(_get_first_event_ps(self.record), None)

@@ -40,6 +40,8 @@ class RunMetrics:
     bottleneck: Bottleneck
     #: The time to which thresholds on counts refer, if it is not the duration of the runs.
     count_period_ps: int | None = None
+    #: The closed loops that may not saturate a resource, as if they were open ones.
+    paced_users: tuple[str, ...] = ()
 
     @cached_property
     def nodes(self) -> dict[str, NodeMetrics]:
@@ -60,9 +62,14 @@ class RunMetrics:
     @cached_property
     def surviving_model(self) -> Model | None:
         """The swarm that the first run's events leave. None without events, or if it is unknown."""
-        run = self.records[0]
         # The demand model knows only the first primary of a replica set.
-        if not run.final_services or self.model.scenario.replica_sets:
+        return None if self.model.scenario.replica_sets else self.final_model
+
+    @cached_property
+    def final_model(self) -> Model | None:
+        """The placement at the end of the first run, if events may have changed it."""
+        run = self.records[0]
+        if not run.final_services:
             return None
         return build_surviving_model(self.measured_model, run.final_services, run.down_nodes)
 

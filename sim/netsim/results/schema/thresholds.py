@@ -10,6 +10,9 @@ from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.schema.base import ResultModel
 from netsim.results.schema.place import Place
 
+#: The `text` of the check that closed-loop users saturate no resource. Only the max load has it.
+USERS_CAPACITY_CHECK = "capacity.users"
+
 Status = Literal["pass", "fail", "inconclusive"]
 STATUSES_WORST_FIRST: tuple[Status, ...] = ("fail", "inconclusive", "pass")
 OverallResult = Literal["pass", "fail", "inconclusive", "estimate"]

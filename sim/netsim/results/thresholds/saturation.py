@@ -7,9 +7,9 @@ from dataclasses import replace
 from statistics import fmean
 
 from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL, SATURATED_UTILIZATION
-from netsim.core.messages import message
+from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate, estimate_mean
-from netsim.network.demand import ResourceDemand, find_limiting_resources
+from netsim.network.demand import ResourceDemand, compute_demand, find_limiting_resources
 from netsim.network.model.entities import Model
 from netsim.network.model.names import find_owner
 from netsim.results.metrics.cpu_credits import compute_cpu_credit_burn_ratios
@@ -17,7 +17,7 @@ from netsim.results.metrics.periods import MIN_CALM_PERIOD_PS
 from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS, Fullest
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.place import Place
-from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.schema.thresholds import USERS_CAPACITY_CHECK, ThresholdResult
 from netsim.results.thresholds.verdict import (
     build_condition_verdict,
     compute_margin,
@@ -37,7 +37,40 @@ def judge_capacity(metrics: RunMetrics) -> list[ThresholdResult]:
     A run cannot tell a utilization just below 100% from a slight overload, so saturation is
     inconclusive. The check fails if the utilization law proves the overload.
     """
-    return keep_worst([*_judge_demand(metrics), *_judge_utilization(metrics)])
+    verdicts = keep_worst([*_judge_demand(metrics), *_judge_utilization(metrics)])
+    if metrics.paced_users and all(each.status == "pass" for each in verdicts):
+        return keep_worst([*verdicts, *_judge_paced_users(metrics)])
+    return verdicts
+
+
+def _judge_paced_users(metrics: RunMetrics) -> Iterator[ThresholdResult]:
+    """Apply both tests to closed loops. They cannot overload a resource, so saturation fails."""
+    verdicts = [*_judge_utilization(metrics, metrics.paced_users)]
+    model = metrics.model
+    # A CPU that elastic load shares is saturated by the users if they alone would overload it.
+    wanted = compute_demand(model).rps_by_workload
+    rps = {name: wanted[name] for name in metrics.paced_users}
+    for name, kind, demand in _find_limiting(model, model.scenario.duration, rps):
+        if kind != "cpu" or demand <= 1:
+            continue
+        if fmean(metrics.resources.measure_busiest([name]).samples) >= SATURATED_UTILIZATION:
+            reason = message("implicit.excess_demand", resource=name, demand=demand)
+            verdicts.append(_fail_capacity(model, name, demand, reason))
+    for each in verdicts:
+        status = "fail" if (each.margin or 0) < 0 else each.status
+        yield each.model_copy(update={"text": USERS_CAPACITY_CHECK, "status": status})
+
+
+def _fail_capacity(model: Model, resource: str, demand: float, reason: Message) -> ThresholdResult:
+    return build_condition_verdict(
+        "capacity",
+        "capacity",
+        message("implicit.capacity"),
+        reason,
+        margin=compute_margin(demand, "<", SATURATED_UTILIZATION),
+        place=_find_place(model, resource),
+        resource=resource,
+    )
 
 
 def _judge_demand(metrics: RunMetrics) -> Iterator[ThresholdResult]:
@@ -68,15 +101,8 @@ def _judge_demand(metrics: RunMetrics) -> Iterator[ThresholdResult]:
             "concurrency_limit",
             *BOTTLENECK_RESOURCE_KINDS,
         ):
-            yield build_condition_verdict(
-                "capacity",
-                "capacity",
-                message("implicit.capacity"),
-                message("implicit.excess_demand", resource=name, demand=demand),
-                margin=compute_margin(demand, "<", SATURATED_UTILIZATION),
-                place=_find_place(model, name),
-                resource=name,
-            )
+            reason = message("implicit.excess_demand", resource=name, demand=demand)
+            yield _fail_capacity(model, name, demand, reason)
 
 
 def _find_limiting(
@@ -111,10 +137,12 @@ def _find_relieved_services(metrics: RunMetrics, busiest_first: list[str]) -> se
     return relieved
 
 
-def _judge_utilization(metrics: RunMetrics) -> Iterator[ThresholdResult]:
+def _judge_utilization(
+    metrics: RunMetrics, paced_users: Sequence[str] = ()
+) -> Iterator[ThresholdResult]:
     model = metrics.model
     resources = metrics.resources
-    open_endpoints, elastic = split_endpoints_by_load(model.scenario)
+    open_endpoints, elastic = split_endpoints_by_load(model.scenario, paced_users)
 
     names = resources.list_by_kind(*BOTTLENECK_RESOURCE_KINDS)
     if elastic:

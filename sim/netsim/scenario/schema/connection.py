@@ -326,6 +326,11 @@ class ConnectionPolicy(SchemaModel):
         return self.on_timeout == "close" if self.on_timeout else self.streams == 1
 
     @property
+    def is_used_in_turn(self) -> bool:
+        """Whether a workload, which stands for many machines, opens all connections of the pool."""
+        return self.max_idle is None and self.order == "fifo"
+
+    @property
     def is_channel(self) -> bool:
         """Whether the client opens and keeps its connections independently of any request.
 

@@ -208,7 +208,7 @@ class Image(SchemaModel):
         "connections, closes idle ones, and closes the others after their response. `0s` cuts off "
         "all requests. With `never`, the default, the process ignores the signal, as PID 1 does "
         "without a handler, and is killed after `stop_grace_period`. With `drain`, it exits after "
-        "its last request.",
+        "the last byte of its last request.",
     )
     stop_exit_code: Annotated[int, make_integer_range_parser(0, 255)] = declare_key(
         Effect.STEADY,

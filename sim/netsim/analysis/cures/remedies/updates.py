@@ -9,6 +9,7 @@ from typing import Any
 from netsim.analysis.capacity.bottlenecks.base import get_proposed
 from netsim.analysis.cures.change import ScenarioChange, can_scale
 from netsim.analysis.cures.remedies.discovery import find_services_discovered_by_polling
+from netsim.analysis.experiment.run_length import estimate_settling_ps
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.call_graph import list_callers_of
@@ -183,6 +184,8 @@ def _change_shutdown(scenario: Scenario, service: str, period_s: int) -> Scenari
     """
     shutdown: PathTuple = ("services", service, "image", "shutdown_time")
     grace: PathTuple = ("services", service, "stop_grace_period")
+    # The kill must not cut off the requests that are still in progress.
+    period_s = max(period_s, math.ceil(estimate_settling_ps(scenario) / PS_PER_S))
     values: dict[PathTuple, Any] = {shutdown: None, grace: period_s * PS_PER_S}
     overrides = {format_key_path(shutdown): "never", format_key_path(grace): f"{period_s}s"}
     drain = ("services", service, "image", "drain_timeout")

@@ -178,6 +178,8 @@ class MainProcesses(SwarmComponent):
         self._plane.advance(self.env.now_ps)  # It may lag behind.
         if has_time and self._plane.count_active_requests(process.name):
             return True
+        if has_time and self._plane.is_transferring(process.name):
+            return True
         return has_clients and self._plane.count_open_connections(process.name) > 0
 
     def end(self, process: MainProcess) -> None:
