@@ -22,8 +22,9 @@ from tools.consistency.checking import FINISHES, NO_ERROR, SeedReport, check_cla
 from tools.consistency.claims import CLAIMS, Claim, Observation
 from tools.consistency.misses import Miss, shrink_miss
 from tools.consistency.queues import COVERS
+from tools.consistency.rewrites import renumber_nodes
 from tools.consistency.scenarios import Keys
-from tools.consistency.stability import generate_zoned_scenario, renumber_nodes
+from tools.consistency.stability import generate_zoned_scenario
 from tools.consistency.summary import TABLE_PATTERN, write_tables
 
 CANARY_REPORT = SeedReport(CANARY, 0, [SERVES_OVERLOAD.observe(value=False)])
