@@ -44,6 +44,7 @@ def fix(
     *,
     zero_downtime: bool = False,
     n_plus: int = 0,
+    zone_down: bool = False,
     spine_down: bool = False,
     accept: Sequence[str] = (),
     overrides: Mapping[str, object] | Overrides | None = None,
@@ -61,6 +62,7 @@ def fix(
         file: One or several paths, as for `netsim.load`.
         zero_downtime: Whether rolling updates must not fail any request.
         n_plus: The number of nodes that may crash while the thresholds still hold.
+        zone_down: Whether the thresholds must also hold with any one zone down.
         spine_down: Whether the thresholds must also hold with one spine switch down.
         accept: Services whose outage is a known risk. Their updates, and crashes that leave them
             no node to run on, are left out of the goals.
@@ -91,6 +93,7 @@ def fix(
             n_plus,
             (accept,) if isinstance(accept, str) else tuple(accept),
             spine_down,
+            zone_down,
         ),
         overrides=overrides,
         seed=seed,

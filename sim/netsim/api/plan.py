@@ -68,6 +68,7 @@ def plan(
     catalog: str | os.PathLike[str] | None = None,
     margin: float | None = None,
     n_plus: int = 0,
+    zone_down: bool = False,
     spine_down: bool = False,
     zero_downtime: bool = False,
     accept: Sequence[str] = (),
@@ -94,6 +95,7 @@ def plan(
         margin: With `cheapest`, the further load and memory to allow for. The default is 0.2.
         n_plus: The number of nodes that may be down. Without a search, the scenario is checked as
             it is.
+        zone_down: Whether the thresholds must also hold with any one zone down.
         spine_down: Whether the thresholds must also hold with one spine switch down.
         zero_downtime: Whether rolling updates must fail no request.
         accept: With `n_plus` or `zero_downtime`, services whose outage is a known risk. Their
@@ -130,6 +132,7 @@ def plan(
         max_load=max_load,
         min_nodes=min_nodes,
         n_plus=n_plus,
+        zone_down=zone_down,
         spine_down=spine_down,
         cheapest=cheapest,
         margin=margin,

@@ -166,6 +166,14 @@ SpineDownOption = Annotated[
         GOAL_HELP_HEADING,
     ),
 ]
+ZoneDownOption = Annotated[
+    bool,
+    declare_option(
+        "--zone-down",
+        'The same with any one zone, site or rack down: "redundancy.zones >= 1".',
+        GOAL_HELP_HEADING,
+    ),
+]
 AcceptOption = Annotated[
     list[str] | None,
     declare_option(

@@ -58,6 +58,7 @@ def run_scenario(
     thresholds: options.ThresholdOption = None,
     zero_downtime: options.ZeroDowntimeOption = False,
     n_plus: options.NPlusOption = 0,
+    zone_down: options.ZoneDownOption = False,
     spine_down: options.SpineDownOption = False,
     accept: options.AcceptOption = None,
     effort: options.EffortOption = None,
@@ -174,11 +175,11 @@ def run_scenario(
         raise UsageError("--export requires --out, the directory for the exported files")
     if exports and ExportFormat.OPENMETRICS in exports:
         require_extra("openmetrics", "--export openmetrics")
-    if accept and not (zero_downtime or n_plus):
-        raise UsageError("--accept requires --zero-downtime or --n-plus N")
+    if accept and not (zero_downtime or n_plus or zone_down):
+        raise UsageError("--accept requires --zero-downtime, --n-plus N or --zone-down")
     overrides = options.parse_overrides(set_values, add_values, loads, nodes, cpu_times, managers)
     options.note_merged_stacks(files)
-    goals = Goals(zero_downtime, n_plus, accept or (), spine_down)
+    goals = Goals(zero_downtime, n_plus, accept or (), spine_down, zone_down)
     scenario = load(files, options.override_thresholds(files, overrides, thresholds, goals))
     stopping = _parse_stopping_rule(scenario, precision, max_runs, max_time)
     freeze_long_lived_objects()

@@ -15,7 +15,7 @@ LATENCY_QUANTILES = {"p50": 0.5, "p90": 0.9, "p95": 0.95, "p99": 0.99, "p999": 0
 #: The keys of a workload's `latency_s`.
 LATENCY_STATISTICS = ("mean", *LATENCY_QUANTILES)
 #: The highest limit of each threshold on the redundancy.
-MAX_SPARES = {"nodes": 10, "spines": 1}
+MAX_SPARES = {"nodes": 10, "zones": 1, "spines": 1}
 
 #: A share is at most 1, and a ratio can exceed it. A count has no unit.
 MetricUnit = Literal["s", "share", "ratio", "/s", "bit/s", ""]

@@ -17,6 +17,7 @@ from netsim.results.metrics.cost_range import (
     add_latency_and_throughput_ranges,
     load_network_stack_uncertainty,
 )
+from netsim.results.metrics.event_series import add_event_series
 from netsim.results.metrics.failure_domains import compute_failure_domain_metrics
 from netsim.results.metrics.network import compute_network_metrics
 from netsim.results.metrics.node_groups import compute_node_group_metrics
@@ -94,7 +95,7 @@ def build_result(
         burst_credit=burst_credit,
         services={name: compute_service_metrics(metrics, name) for name in scenario.services},
         **sections,
-        failovers=metrics.failovers,
+        failovers=add_event_series(scenario, records, metrics.failovers),
         timeline=[TimelineEvent.model_validate(event) for event in first.timeline],
         limits=list(check_limits(measured_model)),
         setup=describe_setup(model, engine),

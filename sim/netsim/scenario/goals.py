@@ -16,14 +16,16 @@ class Goals(NamedTuple):
     Attributes:
         zero_downtime: Whether no request may fail in a rolling update.
         n_plus: The number of nodes that may be down.
-        accept: The services whose outage those two goals accept.
+        accept: The services whose outage the goals on updates, nodes and zones accept.
         spine_down: Whether a spine may be down.
+        zone_down: Whether a zone may be down.
     """
 
     zero_downtime: bool = False
     n_plus: int = 0
     accept: Sequence[str] = ()
     spine_down: bool = False
+    zone_down: bool = False
 
     def list_thresholds(self) -> list[str]:
         """Return the thresholds that state these goals.
@@ -38,6 +40,8 @@ class Goals(NamedTuple):
             texts.append(f"{_FAILED_IN_UPDATES} <= 0{exceptions}")
         if self.n_plus:
             texts.append(f"redundancy.nodes >= {self.n_plus}{exceptions}")
+        if self.zone_down:
+            texts.append(f"redundancy.zones >= 1{exceptions}")
         if self.spine_down:
             texts.append("redundancy.spines >= 1")
         return texts
@@ -48,13 +52,16 @@ class Goals(NamedTuple):
         An outage stays accepted only if every goal accepts it.
         """
         goals = [self, *filter(None, map(read_goals, thresholds))]
-        lists = [each.accept for each in goals if each.zero_downtime or each.n_plus]
+        lists = [
+            each.accept for each in goals if each.zero_downtime or each.n_plus or each.zone_down
+        ]
         first, *others = lists or [self.accept]
         return Goals(
             zero_downtime=any(each.zero_downtime for each in goals),
             n_plus=max(each.n_plus for each in goals),
             accept=tuple(name for name in first if all(name in other for other in others)),
             spine_down=any(each.spine_down for each in goals),
+            zone_down=any(each.zone_down for each in goals),
         )
 
 
@@ -66,4 +73,6 @@ def read_goals(threshold: Threshold) -> Goals | None:
         return None
     if threshold.metric == "spines":
         return Goals(spine_down=True)
+    if threshold.metric == "zones":
+        return Goals(accept=threshold.accepted, zone_down=True)
     return Goals(n_plus=round(threshold.limit), accept=threshold.accepted)

@@ -9,8 +9,9 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
-from netsim.analysis.plan.variants import add_nodes, choose_nodes_to_remove, remove_nodes
+from netsim.analysis.plan.variants import add_nodes, remove_nodes
 from netsim.api.plan import Plan
+from netsim.scenario.node_removal import choose_nodes_to_remove
 
 #: The load needs half a core, so one node is enough.
 THREE_MANAGERS = """netsim: 1

@@ -5,9 +5,10 @@ from __future__ import annotations
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.analysis.plan.variants import choose_nodes_to_remove, remove_nodes, resize_group
+from netsim.analysis.plan.variants import remove_nodes, resize_group
 from netsim.network.build import build_model
 from netsim.network.model.problems import ModelError
+from netsim.scenario.node_removal import choose_nodes_to_remove
 
 #: The scenario refers to w-2, w-4 and w-5 by name. w-1 and w-3 are equivalent, both in zone a.
 SCENARIO = loads("""netsim: 1

@@ -10,6 +10,7 @@ from netsim.analysis.answer.state import add_causes
 from netsim.analysis.capacity.bottlenecks.base import TARGET_UTILIZATION, BottleneckCandidate
 from netsim.analysis.capacity.caveats import list_capacity_caveats
 from netsim.analysis.capacity.explain import explain_failure
+from netsim.analysis.capacity.interval import may_collapse
 from netsim.analysis.capacity.placement_range import add_placement_range
 from netsim.analysis.capacity.result import MaxLoad
 from netsim.analysis.capacity.root_cause import (
@@ -25,7 +26,7 @@ from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.rates import compute_load_rps
 from netsim.analysis.experiment.runner import Runner
 from netsim.core.messages import Message, message
-from netsim.results.schema.summary import Capacity, LoadStatus, Summary
+from netsim.results.schema.summary import Capacity, LoadStatus, LowEndReason, Summary
 from netsim.scenario.peaks import has_constant_load
 
 
@@ -103,9 +104,14 @@ def _describe_capacity(
 ) -> Capacity:
     current = found.evidence[1.0]
     _, first_miss = find_first_miss(found)
+    passed, failed = found.find_passed_and_failed()
     capacity = Capacity(
         factor=found.factor,
         rps=found.compute_rps(load_rps),
+        passed_rps=passed and found.measure_rps(passed, load_rps),
+        failed_rps=failed and found.measure_rps(failed, load_rps),
+        failed_check=first_miss,
+        low_end_reason=_explain_low_end(found, passed or 0.0),
         limit=explain_limit(found),
         limit_place=first_miss.place if first_miss else None,
         limits=rank_limits(runner, found),
@@ -114,6 +120,18 @@ def _describe_capacity(
     )
     trial = get_trial(current)
     return add_placement_range(capacity, trial.model) if trial else capacity
+
+
+def _explain_low_end(found: MaxLoad, passed: float) -> LowEndReason | None:
+    low = found.factor.low
+    failing = found.bracket.failing_bound
+    if low is None or low >= passed:
+        return None
+    if found.is_low_end_lowered:
+        return "deployment"
+    if low == 0:
+        return "rare"
+    return "bursts" if failing and may_collapse(found.evidence, passed, failing) else "sampling"
 
 
 def _describe_bottleneck(current: Evidence, cause: RootCause | None) -> dict[str, Any]:

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from netsim.analysis.capacity.ramp import find_crossing
 from netsim.analysis.capacity.result import MaxLoad
+from netsim.analysis.capacity.root_cause import find_first_miss
 from netsim.analysis.capacity.search import TOLERANCE
 from netsim.analysis.experiment.rates import compute_load_rps
 from netsim.analysis.experiment.runner import Runner
@@ -64,9 +65,12 @@ def draw_curve(found: MaxLoad, workload: str | None) -> tuple[CurvePoint, ...]:
 
 
 def _list_plain_points(found: MaxLoad, workload: str) -> list[CurvePoint]:
+    _, limiting = find_first_miss(found)
     points = []
     for factor, evidence in sorted(found.evidence.items()):
-        if metrics := evidence.workloads.get(workload):
+        metrics = evidence.workloads.get(workload)
+        if metrics and evidence.metrics:
+            same = (x.value for x in evidence.checks if limiting and x.text == limiting.text)
             points.append(
                 CurvePoint(
                     factor=factor,
@@ -77,6 +81,9 @@ def _list_plain_points(found: MaxLoad, workload: str) -> list[CurvePoint]:
                     p95_s=metrics.latency_s["p95"].value,
                     p99_s=metrics.latency_s["p99"].value,
                     error_rate=metrics.error_rate.value,
+                    status="fail" if evidence.point_status == "fail" else evidence.status,
+                    check_value=next(same, None),
+                    utilization=evidence.metrics.bottleneck.utilization.value,
                 )
             )
     return points

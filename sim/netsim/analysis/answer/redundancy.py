@@ -32,7 +32,7 @@ def _run(answer: Answer) -> None:
 
 def _decide(answer: Answer, threshold: Threshold) -> ThresholdResult:
     goals = Goals().include([threshold])
-    spares = NPlus(goals.n_plus, goals.accept, goals.spine_down)
+    spares = NPlus(goals.n_plus, goals.accept, goals.spine_down, goals.zone_down)
     found = take_until_failure(iter_n_plus(answer.runner, spares, answer.base, SPARES))
     if all(evidence.point_status == "pass" for evidence in found):
         return build_verdict(threshold, "pass", None)

@@ -8,6 +8,7 @@ or have had too few requests to fail, and a failure may only mean that a resourc
 from __future__ import annotations
 
 import math
+from collections.abc import Mapping
 
 from netsim.analysis.capacity.bisection import (
     SearchResult,
@@ -98,7 +99,7 @@ def _find_lower_end(tester: LoadTester, bracket: SearchResult, half_width: float
     if not passing:
         return None
     known = passing * (tester.evidence[passing].passing_fraction or 1.0)
-    if not failing or not _may_collapse(tester, passing, failing):
+    if not failing or not may_collapse(tester.evidence, passing, failing):
         return known
     # A wide bracket may have that margin already, unless it ends at a cliff.
     is_wide = half_width * COLLAPSE_SAFETY_FACTOR >= 1
@@ -139,12 +140,12 @@ def _may_fail_at_any_load(tester: LoadTester, low: float, failing: float) -> boo
     return has_few_requests and check.kind == "errors"
 
 
-def _may_collapse(tester: LoadTester, passing: float, failing: float) -> bool:
+def may_collapse(tested: Mapping[float, Evidence], passing: float, failing: float) -> bool:
     """Return whether a burst of errors, which few runs have, could fail the load that passed."""
-    for load, evidence in tester.evidence.items():
+    for load, evidence in tested.items():
         if passing < load <= failing and _has_errors(evidence):
             return True
-    passed = tester.evidence[passing]
+    passed = tested[passing]
     return any(may_fail_in_bursts(passed.scenario, record) for record in passed.records)
 
 

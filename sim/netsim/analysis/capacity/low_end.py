@@ -46,7 +46,7 @@ def confirm_low_end(runner: Runner, found: MaxLoad, verdict: Sequence[Evidence])
             high = load  # The typical draw fails, so the estimate was too high.
     if high and value >= high != found.factor.high:
         value = math.sqrt(floor * high)
-    return replace(found, factor=Estimate(value, floor, high))
+    return replace(found, factor=Estimate(value, floor, high), is_low_end_lowered=floor < low)
 
 
 def _misses(evidence: Evidence) -> bool:

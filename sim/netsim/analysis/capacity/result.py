@@ -37,6 +37,7 @@ class MaxLoad:
         is_low_precision: Whether the search tested fewer loads, because each run took several
             seconds.
         steps: The run with a rising load, if there was one.
+        is_low_end_lowered: Whether `confirm_low_end` has moved the low end down.
     """
 
     factor: Estimate
@@ -46,6 +47,7 @@ class MaxLoad:
     exhausted: BottleneckCandidate | None = None
     is_low_precision: bool = False
     steps: Sequence[Step] = ()
+    is_low_end_lowered: bool = False
 
     @property
     def sustained(self) -> float:
@@ -75,6 +77,13 @@ class MaxLoad:
                 return experiment
         return self.peaks[0]
 
+    def find_passed_and_failed(self) -> tuple[float | None, float | None]:
+        """Return the highest load that passed, and the lowest that failed or saturated."""
+        passed = self.bracket.passing_bound or 0.0
+        if self.is_low_end_lowered and self.factor.high and self.factor.high <= passed:
+            return self.factor.low or None, self.factor.high  # Its confirmation has failed.
+        return passed or None, self.bracket.failing_bound
+
     def list_failing_loads(self) -> list[float]:
         """Return the loads that were simulated and failed, the lowest first."""
         return sorted(
@@ -82,6 +91,13 @@ class MaxLoad:
             for load, evidence in self.evidence.items()
             if evidence.runs and evidence.point_status == "fail"
         )
+
+    def measure_rps(self, load: float, load_rps: float) -> float:
+        """Return a tested load in req/s. The rate of users is not proportional to their number."""
+        tested = self.evidence.get(load)
+        if tested and tested.runs and any(x.users for x in tested.scenario.load.values()):
+            return compute_load_rps(tested.scenario, tested.records)
+        return load * load_rps
 
     def compute_rps(self, load_rps: float) -> Estimate:
         """Return the max load in req/s, given the current load in req/s."""

@@ -18,6 +18,7 @@ from netsim.analysis.failures.cases import (
     explain_unsupported,
     list_node_failures,
     list_spine_failures,
+    list_zone_failures,
 )
 from netsim.analysis.failures.matrix import FailureMatrix
 from netsim.analysis.failures.screening import Screener
@@ -41,17 +42,18 @@ class NPlus(NamedTuple):
     """The goal that clients recover from any `size` crashes, and the thresholds hold afterward.
 
     The outage of the `accepted` services is accepted. Crashes that leave them no node are ignored.
-    With `spine_down`, the same must hold for the loss of a spine while all nodes are up.
+    With `spine_down`, the same must hold for the loss of a spine, and with `zone_down` of a zone.
     """
 
     size: int = 0
     accepted: Collection[str] = ()
     spine_down: bool = False
+    zone_down: bool = False
 
     @property
     def has_events(self) -> bool:
         """Whether any failure must be survived."""
-        return bool(self.size or self.spine_down)
+        return bool(self.size or self.spine_down or self.zone_down)
 
     def list_cases(self, model: Model, pilot: RunRecord) -> list[Case]:
         """Return each distinct set of crashes, the riskiest first.
@@ -68,6 +70,8 @@ class NPlus(NamedTuple):
         # A follower leaves the same nodes behind as the leader, after a shorter outage.
         size = min(self.size, len(model.nodes))
         crashes = list_node_failures(model, pilot, size, with_followers=False) if size else []
+        if self.zone_down:
+            crashes = [*_list_zones_to_survive(model), *crashes]
         cases = [case for case in crashes if leaves_nodes(case)]
         if self.spine_down:
             return [*list_spine_failures(model), *cases]
@@ -80,6 +84,12 @@ class NPlus(NamedTuple):
     def list_accepted_on(self, case: Case) -> set[str]:
         """Return the accepted services that lose all their tasks in a case."""
         return set(self.accepted).intersection(case.services_only_on_this_node)
+
+
+def _list_zones_to_survive(model: Model) -> list[Case]:
+    if not model.scenario.list_zone_labels():
+        raise EngineError('--zone-down needs zones: give the nodes a label "zone"')
+    return list_zone_failures(model)
 
 
 def must_survive_spine(scenario: Scenario, *, is_requested: bool) -> bool:

@@ -26,6 +26,7 @@ from netsim.results.impact.outcome import (
     summarize_interruptions,
 )
 from netsim.results.impact.recovery import get_fault_and_next_fault_times_ps
+from netsim.results.metrics.event_series import measure_event_series
 from netsim.results.metrics.failovers import summarize_event
 from netsim.results.metrics.phases import measure_phases
 from netsim.results.records.accounts import WORK_KINDS
@@ -53,6 +54,7 @@ def build_failure_matrix_row(
     event = summarize_event([run.record for run in runs], 0, impacts, case.description.target)
     ending = classify(impacts, known)
     fields = {name: getattr(event, name) for name in ExplainedEvent.model_fields}
+    fields["series"] = measure_event_series(runs[0].scenario, [run.record for run in runs], 0)
     is_harmless = is_negligible([each.failed for each in impacts]) and event.outcome == "recovered"
     if not event.errors_by_cause or is_harmless:
         cause = ending.outcome_cause or next(iter(event.other_causes), None)

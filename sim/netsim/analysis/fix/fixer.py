@@ -55,6 +55,8 @@ MAX_PASSES = 3
 #: If the verification fails a goal that the search had met, the search goes on with those runs.
 MAX_VERIFICATIONS = 3
 
+_EVENT_GOALS = ("update", "node", "n_plus", "zone", "spine")
+
 
 @dataclass
 class Aim:
@@ -210,7 +212,7 @@ class Fixer:
         goal = aim.goal
         if goal and not any(map(goal.is_affected_by, self.changes)):
             return self.verify(aim)  # Other runs of the same files would suggest a change.
-        if self._changes_for_thresholds and aim.name.kind in ("update", "node", "n_plus", "spine"):
+        if self._changes_for_thresholds and aim.name.kind in _EVENT_GOALS:
             goal = self._original_event_goals.get(aim.name)
         return describe_assessment(self._search.assess(goal) if goal else None)
 
@@ -400,6 +402,7 @@ class Fixer:
         rules = {
             "thresholds": PATCH._replace(min_runs=LOAD.min_runs),
             "n_plus": PEAK,
+            "zone": PEAK,
             "spine": PEAK,
         }
         rule = rules.get(aim.name.kind, EVENT if aim.is_required else PROBE)

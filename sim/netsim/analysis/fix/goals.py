@@ -90,6 +90,7 @@ def iter_event_goals(
     n_plus_name = GoalName(kind="n_plus", target=str(options.n_plus))
     redundancies = [
         (n_plus_name, NPlus(options.n_plus, options.accept)),
+        (GoalName(kind="zone"), NPlus(accepted=options.accept, zone_down=options.zone_down)),
         (GoalName(kind="spine"), NPlus(spine_down=spine_down)),
     ]
     for goal_name, spares in redundancies:
@@ -100,7 +101,7 @@ def iter_event_goals(
         if options.zero_downtime:
             yield GoalName(kind="update"), None, True
         return
-    has_explicit_goal = options.zero_downtime or options.n_plus or spine_down
+    has_explicit_goal = options.zero_downtime or options.n_plus or options.zone_down or spine_down
     others = [each for each in parse_thresholds(base.system) if read_goals(each) is None]
     wants_all = not has_explicit_goal or any(each.needs_matrix for each in others)
     yield from _iter_lossless_goals(runner, options, base, cases, wants_all=wants_all)

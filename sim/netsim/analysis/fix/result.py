@@ -16,7 +16,7 @@ from netsim.results.schema.summary import GuessedFact, Problem
 from netsim.results.schema.thresholds import Status, ThresholdResult
 
 GoalKind = Literal[
-    "thresholds", "update", "n_plus", "spine", "node", "restarts", "one_copy", "network"
+    "thresholds", "update", "n_plus", "zone", "spine", "node", "restarts", "one_copy", "network"
 ]
 
 
@@ -25,7 +25,7 @@ class GoalName(AnalysisModel):
 
     Attributes:
         kind: "thresholds", "update" (a rolling update without failed requests), "n_plus" (the
-            thresholds after crashes), "spine" (the thresholds with a spine down),
+            thresholds after crashes), "zone" and "spine" (the thresholds with one of them down),
             "node" (a crash without failed requests), "restarts" (a restart policy that always
             replaces a task), "one_copy" (no start-first for a data store or a scheduler) or
             "network" (one in common with each callee). The last three need no simulation.

@@ -350,8 +350,8 @@ class Forecaster:
         """Return the command that repeats the plain run of a month."""
         runner = self.planner.runner
         grown = base.at_load(self.growth.compute_factor(month))
-        size, accepted, spine_down = self.planner.goal
-        goals = Goals(n_plus=size, accept=tuple(accepted), spine_down=spine_down)
+        size, accepted, spine_down, zone_down = self.planner.goal
+        goals = Goals(n_plus=size, accept=[*accepted], spine_down=spine_down, zone_down=zone_down)
         thresholds = tuple(dict.fromkeys([*grown.system.thresholds, *goals.list_thresholds()]))
         if thresholds != grown.scenario.thresholds:
             overrides = overrides | {"thresholds": json.dumps(thresholds)}

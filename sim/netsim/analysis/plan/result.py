@@ -56,6 +56,7 @@ class PlanQuestion(AnalysisModel):
         n_plus: Number of nodes that may be down. Without the other fields, the question is
             whether the scenario as it is meets its thresholds with that many nodes down.
         spine_down: Whether the thresholds must also hold with one spine down.
+        zone_down: The same for one zone.
         zero_downtime: Whether rolling updates must fail no request.
         cheapest: Name of the node group whose cheapest machine type and count were searched for.
         margin: With `cheapest`, the further load and memory that the machines must allow for, as
@@ -70,6 +71,7 @@ class PlanQuestion(AnalysisModel):
     min_nodes: str | None
     n_plus: int
     spine_down: bool = False
+    zone_down: bool = False
     zero_downtime: bool = False
     cheapest: str | None = None
     margin: float = 0.0
@@ -81,7 +83,7 @@ class PlanQuestion(AnalysisModel):
     @property
     def goals(self) -> Goals:
         """The failures that the answer must survive."""
-        return Goals(self.zero_downtime, self.n_plus, self.accept, self.spine_down)
+        return Goals(self.zero_downtime, self.n_plus, self.accept, self.spine_down, self.zone_down)
 
 
 class PlanSummary(AnalysisModel):

@@ -44,7 +44,6 @@ from netsim.analysis.plan.sizing import size_services
 from netsim.analysis.plan.thresholds import expand_thresholds
 from netsim.analysis.plan.variants import (
     add_nodes,
-    choose_nodes_to_remove,
     lacks_nodes,
     remove_nodes,
 )
@@ -60,6 +59,7 @@ from netsim.results.docker_releases import list_newer_release_notes
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.scenario.goals import Goals
 from netsim.scenario.instance_types import load_machine_catalog
+from netsim.scenario.node_removal import choose_nodes_to_remove
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
@@ -123,7 +123,7 @@ def plan(
         suppress(Interrupted),
         stop_promptly(runner.stop),
     ):
-        goal = NPlus(question.n_plus, question.accept, question.spine_down)
+        goal = NPlus(question.n_plus, question.accept, question.spine_down, question.zone_down)
         planner = CapacityPlanner(runner, goal, search)
         _run_search(planner, base, question, types, answer)
         is_interrupted = runner.stop()
@@ -170,12 +170,12 @@ def plan(
 
 
 def _include_redundancy_thresholds(question: PlanQuestion, scenario: Scenario) -> PlanQuestion:
-    """Return the question with the spare nodes and spines that the thresholds ask for."""
+    """Return the question with the spare nodes, zones and spines that the thresholds ask for."""
     thresholds = [each for each in parse_thresholds(scenario) if each.kind == "redundancy"]
     goals = question.goals._replace(zero_downtime=False).include(thresholds)
     spine_down = must_survive_spine(scenario, is_requested=goals.spine_down)
     update = {"n_plus": goals.n_plus, "accept": goals.accept, "spine_down": spine_down}
-    return question.model_copy(update=update)
+    return question.model_copy(update=update | {"zone_down": goals.zone_down})
 
 
 def _run_search(
@@ -254,7 +254,7 @@ def _list_closing_notes(
         notes += _list_caveats(scenario, question, summary)
     elif planner.limiting_point:
         notes += planner.limiting_point.notes
-    if question.accept and question.n_plus:
+    if question.accept and (question.n_plus or question.zone_down):
         notes.append(message("analysis.accepted", services=question.accept))
     return notes
 
@@ -300,8 +300,8 @@ def _validate_plan_goal(question: PlanQuestion, *, has_catalog: bool) -> None:
         raise EngineError("--margin requires --cheapest GROUP")
     if not 0 <= question.margin <= MAX_MARGIN:
         raise EngineError(f"--margin must be from 0% to {MAX_MARGIN:.0%}")
-    if question.accept and not (question.n_plus or question.zero_downtime):
-        raise EngineError("--accept requires --zero-downtime or --n-plus N")
+    if question.accept and not (question.n_plus or question.zone_down or question.zero_downtime):
+        raise EngineError("--accept requires --zero-downtime, --n-plus N or --zone-down")
     if question.start and not question.growth:
         raise EngineError("--start requires --growth")
 
@@ -414,7 +414,7 @@ def _list_caveats(
     With tolerated node failures, these are local data that is left behind and the time until the
     swarm has recovered. Without them, a smaller cluster was not checked for redundancy.
     """
-    if question.n_plus:
+    if question.n_plus or question.zone_down:
         return list(list_redundancy_caveats(scenario, question.accept))
     is_smaller = question.min_nodes and summary.value and summary.value < (summary.current or 0)
     if is_smaller or question.cheapest:

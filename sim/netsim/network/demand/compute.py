@@ -41,6 +41,7 @@ class Demand:
         cpus: The CPUs that each service and container uses, including the kernel's work for it,
             and that each node uses for the routing mesh or its own clients.
         managers: What each manager needs in addition, at any load.
+        network_cpus: The part of all `cpus` that packets and new connections take.
     """
 
     resources: tuple[ResourceDemand, ...]
@@ -49,6 +50,7 @@ class Demand:
     find_limiting: Callable[[], tuple[ResourceDemand, ...]] = field(repr=False, compare=False)
     cpus: dict[str, float]
     managers: ManagerDemand
+    network_cpus: float
 
     @cached_property
     def limiting(self) -> tuple[ResourceDemand, ...]:
@@ -88,6 +90,7 @@ def compute_demand(model: Model) -> Demand:
         limiting,
         dict(usage.cpus_by_name),
         compute_manager_demand(model),
+        usage.network_cpus,
     )
 
 

@@ -40,6 +40,7 @@ class Usage(Ledger):
         self.model = times.model
         self.rps_by_workload = rps_by_workload
         self.cpus_by_name = defaultdict[str, float](float)
+        self.network_cpus = 0.0
         self._max_mtu_bytes = max(group.nic.mtu for group in self.model.scenario.nodes.values())
         self._pool_keys = {call.path: pool[0].path for call, pool in self.model.graph.pools.items()}
         # Many flows share a stop, so its CPU time is added up before it is split among the nodes.
@@ -50,6 +51,8 @@ class Usage(Ledger):
             rps = flow.compute_rps(rps_by_workload)
             for stop, node_s, task_s in zip(flow.stops, *transit[1:], strict=False):
                 self._cpus_by_stop[tuple(stop)] += rps * node_s
+                if OUTSIDE_ENDPOINT not in stop:
+                    self.network_cpus += rps * node_s
                 self._add_to_tasks(stop, ("cpu_limit", "threads"), rps * task_s)
             self._add_to_tasks(flow.stops[-1], ("workers",), rps * sum(transit.task_cpu_s[-1:]))
             self._add_pool(flow, rps)

@@ -9,6 +9,7 @@ from typing import NamedTuple
 from netsim.core.grouping import sum_by_key
 from netsim.core.stats.intervals import Estimate
 from netsim.report.html.charts import BLUE, GRAY, GREEN, ORANGE, PINK, PURPLE, TEAL
+from netsim.results.result import ResultData
 from netsim.results.schema.setup import PathStage
 
 
@@ -27,12 +28,22 @@ class PacketPathSegment(NamedTuple):
     duration_s: float
 
 
+class NetworkTime(NamedTuple):
+    """The time that a workload's median request spends in the swarm's network, and where most."""
+
+    workload: str
+    time_s: float
+    share: float
+    largest_layer: str
+
+
 #: The layer of each stage, by the part of the stage's name before the first dot.
 _LAYER_BY_STAGE_PREFIX = {
     prefix: layer
     for layer, prefixes in {
         NetworkLayer("NIC", BLUE): "nic irq lro rps gso vhost queue:nic_tx queue:nic_rx",
-        NetworkLayer("Switch"): "switch wire queue:switch",
+        NetworkLayer("Switch"): "switch queue:switch",
+        NetworkLayer("Distance"): "wire",
         NetworkLayer("VXLAN", PURPLE): "vxlan",
         NetworkLayer("Geneve", PURPLE): "geneve",
         NetworkLayer("Bridge", TEAL): "bridge veth",
@@ -68,6 +79,7 @@ _NON_NETWORK_LATENCY_COMPONENTS = {
     "queue:other": "Other waiting",
     "other": "Other",
 }
+_SWARM_NETWORK = "Swarm network"
 #: A smaller part of a latency does not change the three digits that are shown.
 _MIN_SHOWN_SHARE = 0.0005
 LAYER_COLORS = dict(_LAYER_BY_STAGE_PREFIX.values())
@@ -90,7 +102,7 @@ def sum_latency_by_component(seconds_by_stage: Mapping[str, Estimate]) -> dict[s
     as one component.
     """
     return _sum_by_label(
-        (_NON_NETWORK_LATENCY_COMPONENTS.get(stage, "Swarm network"), seconds)
+        (_NON_NETWORK_LATENCY_COMPONENTS.get(stage, _SWARM_NETWORK), seconds)
         for stage, seconds in seconds_by_stage.items()
     )
 
@@ -105,6 +117,20 @@ def sum_latency_by_network_layer(seconds_by_stage: Mapping[str, Estimate]) -> di
         for stage, seconds in seconds_by_stage.items()
         if stage not in _NON_NETWORK_LATENCY_COMPONENTS
     )
+
+
+def list_network_times(result: ResultData) -> list[NetworkTime]:
+    """Return the network's part of each workload's median latency, the largest share first."""
+    times = []
+    for name, workload in result.workload_metrics.items():
+        stages = workload.attribution.get("p50", {})
+        layers_s = sum_latency_by_network_layer(stages)
+        if layers_s and workload.speed_bps is None:
+            parts_s = sum_latency_by_component(stages)
+            time_s = parts_s.get(_SWARM_NETWORK, 0.0)
+            share = time_s / sum(parts_s.values())
+            times.append(NetworkTime(name, time_s, share, next(iter(layers_s))))
+    return sorted(times, key=lambda each: -each.share)
 
 
 def _sum_by_label(labeled_seconds: Iterable[tuple[str, Estimate]]) -> dict[str, float]:

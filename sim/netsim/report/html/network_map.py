@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from itertools import zip_longest
 from statistics import fmean
 from typing import NamedTuple
 
-from netsim.core.grouping import group_by_key
+from netsim.core.grouping import group_by_key, sum_by_key
 from netsim.core.messages import Message
 from netsim.core.stats.intervals import round_for_output
 from netsim.network.limits.base import Limit
@@ -48,7 +49,7 @@ class Gauge(NamedTuple):
 
 
 class Backend(NamedTuple):
-    """A task with its request rate, and the ratio of that rate to the mean of its service."""
+    """A task with its request rate, the ratio of that to its service's mean, and its CPUs."""
 
     task: str
     service: str
@@ -56,6 +57,7 @@ class Backend(NamedTuple):
     rps: float
     ratio: float
     is_initial: bool
+    cpus: float
 
 
 class Cable(NamedTuple):
@@ -77,7 +79,7 @@ class Cable(NamedTuple):
 
 @dataclass
 class MapNode:
-    """A node with its devices. `key` identifies it on the page, and `tasks` are sorted by load."""
+    """A node with its devices. `key` identifies it on the page, and `tasks` are sorted by CPU."""
 
     key: str
     host: HostMetrics
@@ -98,6 +100,17 @@ class MapNode:
     def initial_tasks(self) -> list[str]:
         """The names of the tasks that it ran at the start."""
         return sorted(each.task for each in self.tasks if each.is_initial)
+
+    @property
+    def cpus_by_service(self) -> list[tuple[str, float]]:
+        """The CPUs that the tasks of each service use on it, the most first."""
+        cpus = sum_by_key((each.service, each.cpus) for each in self.tasks if each.cpus)
+        return sorted(cpus.items(), key=lambda item: -item[1])
+
+    @property
+    def cpus_outside_tasks(self) -> float:
+        """The CPUs that the kernel and dockerd use. On a shared hypervisor, other nodes count."""
+        return max(0.0, self.host.cpu * self.hardware.cores - sum(x.cpus for x in self.tasks))
 
     @property
     def drops(self) -> int:
@@ -145,9 +158,10 @@ class NetworkMap:
         for service, each in self.result.network.backends.items():
             mean_rps = fmean(each.rps) or 1.0
             count = self.result.services[service].replicas if service in self.result.services else 1
-            rows = enumerate(zip(each.tasks, each.nodes, each.rps, strict=True))
+            rows = zip_longest(each.tasks, each.nodes, each.rps, each.cpus, fillvalue=0.0)
             tasks = (
-                Backend(x, service, on, rps, rps / mean_rps, n < count) for n, (x, on, rps) in rows
+                Backend(str(task), service, str(node), rps, rps / mean_rps, number < count, cpus)
+                for number, (task, node, rps, cpus) in enumerate(rows)
             )
             yield service, sorted(tasks, key=lambda task: -task.rps)
 
@@ -171,7 +185,7 @@ class NetworkMap:
                 sorted(tunnels.get(name, []), key=lambda each: -each.tx_bps - each.rx_bps),
                 table,
                 ipvs.get(name),
-                sorted(tasks.get(name, []), key=lambda each: -each.rps),
+                sorted(tasks.get(name, []), key=lambda each: (-each.cpus, -each.rps)),
                 gauges,
             )
 

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from itertools import accumulate, cycle
 from math import isqrt
 from typing import TYPE_CHECKING
 
-from netsim.core.formatting import format_bit_rate, format_duration, format_rps
+from netsim.core.criteria import SATURATED_UTILIZATION
+from netsim.core.formatting import format_bit_rate, format_duration, format_quantity, format_rps
 from netsim.core.grouping import sum_by_key
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.html import charts
@@ -28,9 +29,11 @@ from netsim.report.html.utilization import (
 from netsim.report.presentation.capacity import choose_max_load_significant_digits
 from netsim.report.presentation.events import label_event
 from netsim.report.presentation.phases import PHASE_LABELS
-from netsim.report.presentation.verdict import find_absolute_threshold_for_metric
+from netsim.report.presentation.verdict import find_absolute_threshold_for_metric, format_threshold
 from netsim.results.result import ResultData
-from netsim.results.schema.summary import Summary
+from netsim.results.schema.place import Place
+from netsim.results.schema.summary import Capacity, CurvePoint, Summary
+from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.schema.workloads import WorkloadMetrics
 
 if TYPE_CHECKING:
@@ -42,6 +45,7 @@ MAX_LOAD_LABEL_LENGTH = 10
 MAX_SERIES_PER_CHART = 4
 MAX_EVENT_MARKERS = 12
 MAX_ZONES_WITH_FIGURES = 5
+VERDICT_LEGEND = "◆ undecided, ✖ fails"
 
 _ERROR_LABELS = {
     "refused": "Connection refused",
@@ -85,21 +89,10 @@ def build_latency_vs_load_chart(result: ResultData) -> Figure:
     if len(points) < 2:
         return charts.create_figure()
     loads_rps = [point.load_rps for point in points]
-    p99, p95 = (
-        find_absolute_threshold_for_metric(result, f"{summary.workload}.latency.{name}")
-        for name in ("p99", "p95")
-    )
-    tail = "p95" if p95 and not p99 else "p99"
+    tail, threshold = _choose_tail(result)
     p50_s = [x.p50_s for x in points]
     tail_s = [getattr(x, f"{tail}_s") for x in points]
-    figure = charts.create_figure(
-        260,
-        xaxis=charts.build_axis("/s", "Load (req/s)"),
-        yaxis=charts.build_axis("s", values=[*p50_s, *tail_s]),
-        showlegend=False,
-        hovermode="x unified",
-        margin_r=36,
-    )
+    figure = _create_load_figure("s", [*p50_s, *tail_s])
     # If the two lines end close together, the p50 label moves down by one line.
     highest_s = max(value_s or 0.0 for value_s in (*p50_s, *tail_s))
     is_close = (tail_s[-1] or 0.0) - (p50_s[-1] or 0.0) < 0.1 * highest_s
@@ -111,17 +104,120 @@ def build_latency_vs_load_chart(result: ResultData) -> Figure:
             y=values_s,
             mode="lines+markers+text",
             line={"color": color, "width": 2.5},
+            marker=_mark_verdicts(points, color) if name == tail else None,
             text=[""] * (len(points) - 1) + [labels[name]],
             textposition="middle right",
             textfont={"color": color, "weight": 600},
             cliponaxis=False,
             hovertemplate="%{y}",
         )
-    if threshold := p99 or p95:
+    if threshold:
         label = f"{tail} threshold: {format_duration(threshold.limit)}"
         charts.add_threshold_line(figure, threshold.limit, label)
     _mark_current_and_max_load(figure, summary, max(loads_rps))
     return figure
+
+
+def _choose_tail(result: ResultData) -> tuple[str, ThresholdResult | None]:
+    """Return the percentile that the latency chart shows above the p50, and its threshold."""
+    p99, p95 = (
+        find_absolute_threshold_for_metric(result, f"{result.summary.workload}.latency.{name}")
+        for name in ("p99", "p95")
+    )
+    return ("p95", p95) if p95 and not p99 else ("p99", p99)
+
+
+def describe_check_chart(result: ResultData) -> tuple[str, str]:
+    """Return the title and the note of `build_check_chart`."""
+    capacity = result.summary.capacity
+    check = capacity.failed_check if capacity else None
+    if check is None:
+        return "What limits the load", "usage of the bottleneck, calculated"
+    if check.value is None:
+        return "What limits the load", f"utilization of the busiest resource; {VERDICT_LEGEND}"
+    match = f" ({check.worst_match})" if check.worst_match else ""
+    return "What limits the load", f"{format_threshold(check)}{match}; {VERDICT_LEGEND}"
+
+
+def build_check_chart(result: ResultData) -> Figure:
+    """Plot the check that sets the max load against the request rate, with each load's verdict.
+
+    For a check without a value, such as a growing backlog, it plots the busiest resource. The
+    figure is empty if the latency chart already shows the check.
+    """
+    summary = result.summary
+    capacity = summary.capacity
+    if capacity is None or not (capacity.factor.value and summary.load_rps):
+        return charts.create_figure()
+    check = capacity.failed_check
+    if check is None:
+        return _plot_calculated_limit(summary, capacity)
+    _, shown = _choose_tail(result)
+    if (
+        shown
+        and shown.text == check.text
+        and check.place == Place("workload", summary.workload or "")
+    ):
+        return charts.create_figure()
+    field = "utilization" if check.value is None else "check_value"
+    points = [x for x in summary.curve if x.status and getattr(x, field) is not None]
+    if len(points) < 2:
+        return charts.create_figure()
+    values = [getattr(point, field) for point in points]
+    unit, limit = (
+        ("share", SATURATED_UTILIZATION) if check.value is None else (check.unit, check.limit)
+    )
+    figure = _create_load_figure(unit, values)
+    figure.add_scatter(
+        name=charts.escape_label(check.metric),
+        x=[point.load_rps for point in points],
+        y=values,
+        mode="lines+markers",
+        line={"color": charts.BLUE, "width": 2.5},
+        marker=_mark_verdicts(points, charts.BLUE),
+        text=[point.status for point in points],
+        cliponaxis=False,
+        hovertemplate="%{y}: %{text}<extra></extra>",
+    )
+    label = "saturated" if check.value is None else f"threshold: {format_quantity(limit, unit)}"
+    charts.add_threshold_line(figure, limit, label)
+    _mark_current_and_max_load(figure, summary, points[-1].load_rps)
+    return figure
+
+
+def _plot_calculated_limit(summary: Summary, capacity: Capacity) -> Figure:
+    """Plot a limit that takes minutes to reach, whose usage is proportional to the load."""
+    max_rps = capacity.rps.value
+    if capacity.cause is None or capacity.limit is not None or not max_rps:
+        return charts.create_figure()
+    figure = _create_load_figure("share", ())
+    line = {"color": charts.BLUE, "width": 2.5}
+    figure.add_scatter(name="usage", x=[0, max_rps], y=[0, 1], mode="lines", line=line)
+    charts.add_threshold_line(figure, 1, "full")
+    _mark_current_and_max_load(figure, summary, max_rps)
+    return figure
+
+
+def _create_load_figure(unit: str, values: Iterable[float | None]) -> Figure:
+    return charts.create_figure(
+        260,
+        xaxis=charts.build_axis("/s", "Load (req/s)"),
+        yaxis=charts.build_axis(unit, values=values if unit == "s" else ()),
+        showlegend=False,
+        hovermode="x unified",
+        margin_r=36,
+    )
+
+
+def _mark_verdicts(points: Sequence[CurvePoint], color: str) -> dict[str, object]:
+    """Return markers that set apart the loads which failed or stayed undecided."""
+    statuses = [point.status or "pass" for point in points]
+    return {
+        "symbol": [charts.STATUS_SYMBOLS[status] for status in statuses],
+        "color": [color if x == "pass" else charts.STATUS_COLORS[x] for x in statuses],
+        "size": [6 if status == "pass" else 10 for status in statuses],
+        "opacity": 1,
+    }
 
 
 def _mark_current_and_max_load(figure: Figure, summary: Summary, highest_rps: float) -> None:
@@ -129,12 +225,14 @@ def _mark_current_and_max_load(figure: Figure, summary: Summary, highest_rps: fl
     if summary.load_rps:
         label = "Assumed" if summary.is_load_assumed else "Current"
         markers.append((summary.load_rps, f"{label}\n{format_rps(summary.load_rps)}", charts.GRAY))
-    maximum = summary.capacity.rps if summary.capacity else None
-    if maximum is not None and maximum.value:
-        label = f"Max\n{format_rps(maximum.value, choose_max_load_significant_digits(summary))}"
-        markers.append((maximum.value, label, charts.ORANGE))
-        if maximum.low and maximum.high:
-            charts.shade_x_axis_range(figure, maximum.low, maximum.high, charts.ORANGE)
+    capacity = summary.capacity
+    if capacity and capacity.rps.value:
+        digits = choose_max_load_significant_digits(summary)
+        label = f"Max\n{format_rps(capacity.rps.value, digits)}"
+        markers.append((capacity.rps.value, label, charts.ORANGE))
+        low_rps, high_rps = capacity.passed_rps, capacity.failed_rps
+        if low_rps and high_rps:
+            charts.shade_x_axis_range(figure, low_rps, high_rps, charts.ORANGE)
     positions_rps = [load_rps for load_rps, _, _ in markers] or [0.0]
     end_rps = max(1.03 * highest_rps, 1.4 * max(positions_rps))
     figure.update_xaxes(range=[0, end_rps])
@@ -371,6 +469,7 @@ def _build_for_main_workload(
 
 #: The figures that `Result.figure` offers, by name.
 FIGURE_BUILDERS: dict[str, Callable[[ResultData], Figure]] = {
+    "check": build_check_chart,
     "curve": build_latency_vs_load_chart,
     "throughput": build_request_rate_chart,
     "errors": build_error_rate_chart,

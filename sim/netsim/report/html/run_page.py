@@ -7,12 +7,13 @@ from typing import TYPE_CHECKING, get_args
 
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.html import run_charts, utilization
-from netsim.report.html.network_layers import group_hops_by_node
+from netsim.report.html.network_layers import group_hops_by_node, list_network_times
 from netsim.report.html.network_map import NetworkMap
 from netsim.report.html.page import encode_csv_uri, render_page
 from netsim.report.html.service_map import lay_out_service_map
 from netsim.report.html.tiles import list_known_tiles, sort_workloads_by_importance
 from netsim.report.presentation import build_run_view
+from netsim.report.presentation.cost import format_cost
 from netsim.report.text.service_tables import list_service_tables, list_session_tables
 from netsim.results.result import ResultData
 from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME, Unknown
@@ -25,6 +26,7 @@ _MIN_RATIO_FOR_VARYING_LOAD = 1.5
 _LOAD_VARIATION_PERIOD_COUNT = 5
 #: The inputs on which a chart rests. Those that are not listed rest on all of them.
 _INPUTS_BY_CHART: dict[str, tuple[Unknown, ...]] = {
+    "check": ("cpu",),
     "curve": ("cpu",),
     "throughput": ("load",),
     "errors": ("load",),
@@ -53,12 +55,18 @@ def render_run(result: ResultData) -> str:
         tiles=list_known_tiles(result, view),
         charted_workloads=list(sort_workloads_by_importance(result)),
         services=services,
-        service_map=lay_out_service_map(result.setup, list(services)),
+        service_map=lay_out_service_map(result.setup),
+        cpu_rows=utilization.build_service_cpu_rows(result),
+        network_times=list_network_times(result),
         service_tables=[*list_session_tables(result), *list_service_tables(result)],
         network_map=None if view.unknowns else NetworkMap(result),
         calls={(call.caller, call.callee): call for call in result.calls},
         nodes=utilization.build_node_table_rows(result),
         nodes_csv_uri=encode_csv_uri(node_rows, ("node", "cpu", "nic_tx", "nic_rx", "tasks")),
+        verdict_legend=run_charts.VERDICT_LEGEND,
+        check_caption=run_charts.describe_check_chart(result),
+        cpu_count=sum(group.count * group.cores for group in result.setup.nodes),
+        format_cost=format_cost,
         assumed_proxy=EXTERNAL_PROXY_SERVICE_NAME,
         group_hops_by_node=group_hops_by_node,
     )
@@ -67,7 +75,7 @@ def render_run(result: ResultData) -> str:
 def _build_figures(result: ResultData) -> Iterator[tuple[str, Figure]]:
     """Yield each chart of a run's HTML report, with the name by which the templates refer to it."""
     unknowns = set(result.summary.unknowns)
-    names = ["curve", "limits", "distribution", "resources", "utilization", "zones"]
+    names = ["check", "curve", "limits", "distribution", "resources", "utilization", "zones"]
     if has_changes_over_time(result):
         names += ["throughput", "errors", "latency"]
     for name in names:

@@ -6,7 +6,6 @@ Positions are percentages of the plot's width or height.
 
 from __future__ import annotations
 
-import math
 from collections.abc import Iterator
 from typing import NamedTuple
 
@@ -15,6 +14,7 @@ import numpy as np
 from netsim.core.formatting import format_count
 from netsim.core.grouping import group_by_key
 from netsim.report.html import charts
+from netsim.report.html.tracks import Axis, Strip, Track, build_axis, list_strips, list_tracks
 from netsim.report.messages import render
 from netsim.report.presentation.phases import DETECTOR_BY_SETTING, PHASE_LABELS
 from netsim.report.presentation.phrases import format_seconds
@@ -25,17 +25,8 @@ from netsim.results.schema.causes import ExplainedEvent
 _MAX_TIME_INTERVALS, _MAX_RATE_INTERVALS = 6, 3
 #: Causes with a smaller share of the failures are merged, and such parts of an outage get no lane.
 _MIN_SHOWN_SHARE = 0.01
-
-
-class Axis(NamedTuple):
-    """A linear scale from 0 to `end`, with labels at `ticks`."""
-
-    end: float
-    ticks: list[float]
-
-    def place(self, value: float) -> float:
-        """Return the position of a value."""
-        return round(100 * min(value / self.end, 1), 1)
+#: A quick recovery still gets this much time, and the time before an event at most this share.
+_MIN_SHOWN_S, _MAX_LEAD_SHARE = 10, 0.15
 
 
 class Lane(NamedTuple):
@@ -58,12 +49,14 @@ class Area(NamedTuple):
 
 
 class Timeline(NamedTuple):
-    """The axes of a timeline, its errors from the bottom up, and its lanes in time order."""
+    """The axes of a timeline, its errors from the bottom up, its lanes, and the charts above."""
 
     time: Axis
     rate: Axis
     areas: list[Area]
     lanes: list[Lane]
+    tracks: list[Track]
+    strips: list[Strip]
 
 
 def _list_milestones(event: ExplainedEvent) -> list[tuple[float, str]]:
@@ -96,8 +89,8 @@ def lay_out_timeline(
         *(time_s for time_s, _ in milestones),
         1,
     )
-    time = _build_axis(end_s or 1.05 * (at_s + last_s), _MAX_TIME_INTERVALS)
-    rate = _build_axis(1.1 * float(stacked.max(initial=0)) or 1, _MAX_RATE_INTERVALS)
+    time = _choose_time_axis(event, at_s, end_s or at_s + _find_end_s(event, last_s))
+    rate = build_axis(1.1 * float(stacked.max(initial=0)) or 1, _MAX_RATE_INTERVALS)
     edges = [time.place(at_s + step * step_s) for step in range(stacked.shape[1] + 1)]
     paths = [_trace_steps(edges, [*map(rate.place, rates)]) for rates in stacked.tolist()]
     areas = _list_areas(event, paths) if errors else []
@@ -105,7 +98,30 @@ def lay_out_timeline(
     for time_s, label in milestones:
         x = time.place(at_s + time_s)
         lanes.append(Lane(label, f"after {format_seconds(time_s)}", [(x, x)], style="milestone"))
-    return Timeline(time, rate, areas, lanes)
+    if event.series is None:
+        return Timeline(time, rate, areas, lanes, [], [])
+    time_of_event = time.shift(at_s)
+    tracks = list_tracks(event.series, time_of_event)
+    return Timeline(time, rate, areas, lanes, tracks, list_strips(event.series, time_of_event))
+
+
+def _find_end_s(event: ExplainedEvent, last_s: float) -> float:
+    """Return the end of the time axis. Without a recovery, it shows all that was simulated."""
+    if event.series is None:
+        return 1.05 * last_s
+    observed_s = max(each.error_rate.end_s for each in event.series.workloads.values())
+    recovered = getattr(event, "recovered_s", None)
+    if recovered and recovered.value is not None:
+        observed_s = min(observed_s, max(1.5 * last_s, _MIN_SHOWN_S))
+    return max(observed_s, 1.05 * last_s)
+
+
+def _choose_time_axis(event: ExplainedEvent, at_s: float, end_s: float) -> Axis:
+    """Return an axis from 0, or from where the series start if that is earlier."""
+    workloads = event.series.workloads.values() if event.series else ()
+    start_s = min((at_s + each.error_rate.start_s for each in workloads), default=0.0)
+    start_s = max(min(0.0, start_s), -_MAX_LEAD_SHARE * end_s)
+    return build_axis(end_s, _MAX_TIME_INTERVALS)._replace(start=start_s)
 
 
 def _list_areas(event: ExplainedEvent, paths: list[str]) -> list[Area]:
@@ -142,13 +158,6 @@ def _list_phase_lanes(event: ExplainedEvent, time: Axis, at_s: float) -> Iterato
         yield Lane(
             label, format_seconds(total_s), sorted(bars), setting, "longest" if is_longest else ""
         )
-
-
-def _build_axis(end: float, max_intervals: int) -> Axis:
-    """Return an axis whose ticks are 1, 2 or 5 times a power of ten apart."""
-    power = 10.0 ** math.floor(math.log10(end / max_intervals))
-    step = next(n * power for n in (1, 2, 5, 10) if end / (n * power) < max_intervals + 1)
-    return Axis(end, [index * step for index in range(int(end / step) + 1)])
 
 
 def _trace_steps(edges: list[float], heights: list[float]) -> str:

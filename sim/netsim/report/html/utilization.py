@@ -40,6 +40,22 @@ class ServiceRow(NamedTuple):
     is_bottleneck: bool = False
 
 
+class ServiceCpuRow(NamedTuple):
+    """The CPUs that all tasks of a service use, reserve and may use, and their throttling."""
+
+    service: str
+    replicas: int
+    used: float
+    reserved: float
+    limit: float | None
+    throttled: float
+
+    @property
+    def unused(self) -> float:
+        """The CPUs that it reserves without using them."""
+        return max(0.0, self.reserved - self.used)
+
+
 class NodeUtilizationRow(NamedTuple):
     """A node with its hardware, its metrics and the number of tasks of each service."""
 
@@ -94,6 +110,23 @@ def build_service_table_rows(result: ResultData) -> dict[str, ServiceRow]:
         return row.is_bottleneck, round(row.busiest[1], 2) if row.busiest else 0.0, cpus
 
     return {name: rows[name] for name in sorted(rows, key=rank, reverse=True)}
+
+
+def build_service_cpu_rows(result: ResultData) -> list[ServiceCpuRow]:
+    """Return the services that use or reserve CPUs, the largest unused reservation first."""
+    rows = (
+        ServiceCpuRow(
+            name,
+            x.replicas,
+            x.cpu.value or 0.0,
+            x.cpu_reserved,
+            x.cpu_limit,
+            x.throttled.value or 0,
+        )
+        for name, x in result.services.items()
+        if x.cpu.value or x.cpu_reserved
+    )
+    return sorted(rows, key=lambda row: (row.unused, row.used), reverse=True)
 
 
 def _find_tightest_task_limits(result: ResultData) -> dict[str, tuple[str, float]]:

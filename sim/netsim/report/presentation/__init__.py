@@ -1,7 +1,7 @@
 """Describes the result of a run in English, for the terminal, Markdown and HTML reports alike.
 
 `build_run_view` returns a `RunView`, which `view` defines. The other modules each write one part of
-it: `verdict`, `capacity`, `events`, `failure_matrix`, `recommendations` and `findings`.
+it: `verdict`, `capacity`, `events`, `failure_matrix`, `sizing`, `recommendations` and `findings`.
 `unknowns` has what takes the place of guessed figures, and `phrases` has shared helpers.
 """
 
@@ -22,6 +22,7 @@ from netsim.report.presentation.recommendations import (
     list_recommendations,
     list_untested_cures,
 )
+from netsim.report.presentation.sizing import describe_sizing
 from netsim.report.presentation.unknowns import describe_unknowns
 from netsim.report.presentation.verdict import (
     describe_threshold_scope,
@@ -102,4 +103,5 @@ def build_run_view(result: ResultData) -> RunView:
         not_modeled=list_findings(result.summary.not_modeled),
         data_advice=describe_data_advice(result),
         unknowns=describe_unknowns(result),
+        sizing=describe_sizing(result),
     )

@@ -56,6 +56,11 @@ _EXCESS_TEXT_BY_LIMIT_CODE = {
     "overload.saturated": _SATURATED_TEXT,
     "implicit.piles_up": _QUEUEING_TEXT,
 }
+_LOW_END_REASONS = {
+    "bursts": "at {}, errors can come in bursts that few runs show",
+    "deployment": "at {}, an unlucky or a fresh deployment can miss a threshold",
+    "sampling": "{} passed so narrowly that other runs may not",
+}
 _METHOD_NOTE_CODES = ("summary.coarse_search", "summary.at_peak")
 # The effect of exceeding a limit that is calculated, because trials are too short to reach it.
 _EXHAUSTION_TEXT_BY_BOTTLENECK_CODE = {
@@ -107,8 +112,8 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
     if spread is not None and spread.low != spread.high:
         possible = format_rps_range(spread.low, spread.high, 2)
         uncertainty = f"{possible}, depending on the assumed values"
-    elif rps.low is not None and rps.high is not None:
-        uncertainty = f"95% CI {format_rps_range(rps.low, rps.high)}"
+    else:
+        uncertainty = _describe_tested_loads(summary.capacity)
     by_placement = ""
     placed = summary.capacity.placement_range_rps
     is_covered = spread is not None and spread.low != spread.high
@@ -117,6 +122,18 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
     detail = ", ".join(filter(None, (uncertainty, headroom, by_placement)))
     prefix = "about " if summary.estimates else ""
     return KeyFigure("Max load", prefix + value, detail)
+
+
+def _describe_tested_loads(capacity: Capacity) -> str:
+    """Return a phrase such as `passes at 240, fails at 269 req/s`."""
+    passed = capacity.passed_rps and f"passes at {format_rps(capacity.passed_rps)}"
+    check = capacity.failed_check
+    is_saturation = check and check.kind == "capacity" and check.status != "fail"
+    verb = "saturates" if is_saturation else "fails"
+    failed = capacity.failed_rps and f"{verb} at {format_rps(capacity.failed_rps)}"
+    if passed and failed:
+        return f"{passed.removesuffix(' req/s')}, {failed}"
+    return passed or failed or ""
 
 
 def _describe_headroom(result: ResultData, capacity: Capacity, load_rps: float) -> str:
@@ -161,17 +178,17 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
     """
     summary = result.summary
     busiest = result.bottleneck
-    load = "the assumed load" if summary.is_load_assumed else "the current load"
+    load = "at the assumed load" if summary.is_load_assumed else "now"
     if summary.capacity and summary.capacity.imbalance:
         return _describe_imbalance(summary.capacity, summary.load_rps or 0.0)
     if summary.capacity is not None and summary.capacity.cause is not None:
         utilization = summary.capacity.utilization
-        detail = f"{format_percent(utilization, 2)} utilized at {load}" if utilization else ""
+        detail = f"{format_percent(utilization, 2)} utilized {load}" if utilization else ""
         is_far = utilization and utilization < MAX_UTILIZATION_FAR_FROM_LIMIT
         if is_far and not summary.is_load_assumed:
             detail = f"{detail}, and the first to reach its limit"
         if utilization and utilization > 1:
-            detail = f"{format_percent(utilization - 1, 2)} over capacity at {load}"
+            detail = f"{format_percent(utilization - 1, 2)} over capacity {load}"
         name = summary.capacity.cause.message
         limits = summary.capacity.bottlenecks
         if len(limits) > 1:
@@ -182,7 +199,7 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
             service = result.services.get(summary.capacity.cause.where)
             throttled = service.throttled.value if service else None
             if throttled and throttled >= MIN_THROTTLED_FRACTION:
-                detail = f"throttled in {format_percent(throttled, 2)} of CFS periods at {load}"
+                detail = f"throttled in {format_percent(throttled, 2)} of CFS periods {load}"
         if summary.capacity.cause.code == CauseCode.CONNTRACK:
             detail = _qualify_table_usage(summary, detail)
         return KeyFigure("Bottleneck", render(name), detail)
@@ -352,6 +369,10 @@ def _iter_max_load_notes(result: ResultData, capacity: Capacity) -> Iterator[str
         yield "The bottlenecks appear at about the same load, so you need to fix each of them."
     if not capacity.factor.value:
         return
+    if capacity.low_end_reason in _LOW_END_REASONS and capacity.rps.low:
+        low, passed = format_rps(capacity.rps.low), format_rps(capacity.passed_rps)
+        if low != passed:
+            yield f"Plan with {low}: {_LOW_END_REASONS[capacity.low_end_reason].format(passed)}."
     if effect := _describe_excess_load(capacity):
         sentence = _state_effect("Above the max load", effect)
         is_obvious = effect in (_SATURATED_TEXT, _QUEUEING_TEXT)

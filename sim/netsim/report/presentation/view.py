@@ -182,6 +182,27 @@ class AvailabilityView(NamedTuple):
     rows: list[BudgetRow]
 
 
+class SizingRow(NamedTuple):
+    """The nodes that a group has and needs, its busiest CPU then, and why it needs that many."""
+
+    group: str
+    nodes: int
+    needed: str
+    spare: int
+    cpu: str
+    reason: str
+
+
+class SizingView(NamedTuple):
+    """How many nodes could go, with a command for each group that has any, the most first."""
+
+    headline: str
+    scope: str
+    rows: list[SizingRow]
+    note: str
+    commands: list[str]
+
+
 class RecommendationEffect(NamedTuple):
     """The formatted value of one metric before and after a recommended change.
 
@@ -336,6 +357,7 @@ class RunView(NamedTuple):
         not_modeled: The settings that the simulation leaves out.
         data_advice: How to keep the data that a failure would lose, or an empty string.
         unknowns: None if the nodes, the load and a CPU time are known.
+        sizing: The nodes that could go. None if that was not calculated.
     """
 
     name: str
@@ -369,3 +391,4 @@ class RunView(NamedTuple):
     not_modeled: list[FindingRow]
     data_advice: str = ""
     unknowns: UnknownsView | None = None
+    sizing: SizingView | None = None

@@ -127,8 +127,8 @@ def _list_steps(steps: Sequence[FixChange]) -> Iterator[str]:
 def _describe_goal(goal: GoalName) -> str:
     if goal.kind == "n_plus":
         return f"Thresholds with any {format_count(int(goal.target), 'node')} down"
-    if goal.kind == "spine":
-        return "Thresholds with a spine down"
+    if goal.kind in ("zone", "spine"):
+        return f"Thresholds with a {goal.kind} down"
     if goal.kind == "restarts":
         return f"Restart policy of {goal.target} never gives up"
     if goal.kind == "network":

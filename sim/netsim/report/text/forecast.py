@@ -36,6 +36,8 @@ def name_tolerated_failures(plan: PlanData) -> str:
     parts = []
     if count:
         parts.append(f"any {format_count(count, 'node')}")
+    if plan.question.zone_down:
+        parts.append("a zone")
     if plan.question.spine_down:
         parts.append("a spine")
     return f"{' or '.join(parts)} down" if parts else ""

@@ -29,6 +29,7 @@ from netsim.report.presentation.view import (
     FailureMatrixView,
     FindingRow,
     RunView,
+    SizingView,
 )
 from netsim.report.text.sections import (
     DiffText,
@@ -162,6 +163,8 @@ def _list_all_sections(result: ResultData, view: RunView, *, verbose: bool) -> l
     if view.matrix.rows or (has_note and "nodes" not in result.summary.unknowns):
         sections.append(_build_matrix_section(view.matrix, verbose=verbose))
     sections.append(_build_availability_section(view, verbose=verbose))
+    if view.sizing and view.sizing.commands:
+        sections.append(_build_sizing_section(view.sizing, verbose=verbose))
     if view.costs:
         costs = list_table((), view.costs, min_rows=len(view.costs))
         sections.append(TextSection("Cost", "per month", [*costs, view.cost_note], Rank.SUPPORTING))
@@ -184,6 +187,23 @@ def _list_all_sections(result: ResultData, view: RunView, *, verbose: bool) -> l
         ),
         TextSection("Simulation", "", details, Rank.SUPPORTING, rests_on=("load",)),
     ]
+
+
+def _build_sizing_section(sizing: SizingView, *, verbose: bool) -> TextSection:
+    commands = [*map(UnwrappedCommandText, sizing.commands)]
+    if not verbose:
+        entry = ListEntry("", f"{sizing.headline} To confirm:", commands[:1])
+        return TextSection("Spare nodes", sizing.scope, [entry], Rank.SUPPORTING)
+    rows = [(x.group, f"{x.nodes:,}", x.needed, x.cpu, x.reason) for x in sizing.rows]
+    table = TextTable(
+        ("Group", "Nodes", "Needed", "CPU then", "With one node fewer"), rows, (1, 2, 3)
+    )
+    blocks: list[SectionContentBlock] = [
+        sizing.headline,
+        table,
+        ListEntry("", sizing.note, commands),
+    ]
+    return TextSection("Spare nodes", sizing.scope, blocks)
 
 
 def _build_recommendations_section(view: RunView, *, verbose: bool) -> TextSection:

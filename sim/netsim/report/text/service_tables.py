@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 
-from netsim.core.criteria import MIN_THROTTLED_FRACTION
+from netsim.core.criteria import MAX_ERROR_RATE, MIN_THROTTLED_FRACTION
 from netsim.core.formatting import (
     MISSING_VALUE_TEXT,
     format_duration,
@@ -31,31 +32,37 @@ MIN_BUSIEST_TASK_SHARE_SHOWN = 0.9
 
 
 def list_service_load_table(result: ResultData, *, verbose: bool) -> list[SectionContentBlock]:
-    """Return a table of the request rate, latency and CPU use of the CPU-throttled services.
+    """Return a table of the requests and CPUs of the services that are throttled or fail.
 
     The services of the bottleneck are listed with them. With `verbose`, the table has all services
-    that receive requests.
+    that receive requests. Columns that would be empty are left out.
     """
     shown: set[object] = {
         name
         for name, service in result.services.items()
-        if verbose or (service.throttled.value or 0) >= MIN_THROTTLED_FRACTION
+        if verbose
+        or (service.throttled.value or 0) >= MIN_THROTTLED_FRACTION
+        or ((service.error_rate or 0) >= MAX_ERROR_RATE and not result.failovers)
     }
     if shown:
         shown |= list_bottleneck_names(result.summary)
-    rows = [
-        (
-            name,
-            format_rps(service.rps.value),
-            format_duration(service.latency_s["p99"].value),
-            format_number(service.cpu.value, 2),
-            format_percent(service.throttled.value, 2),
-        )
-        for name, service in result.services.items()
-        if service.rps.value and name in shown
-    ]
-    header = ("Service", "Requests", "p99", "CPUs used", "Throttled periods")
-    return list_table(header, rows, (1, 2, 3, 4))
+    services = {name: x for name, x in result.services.items() if x.rps.value and name in shown}
+    columns: dict[str, tuple[list[float | None], Callable[[float | None], str]]] = {
+        "Requests": ([x.rps.value for x in services.values()], format_rps),
+        "Errors": ([x.error_rate for x in services.values()], _format_share),
+        "p99": ([x.latency_s["p99"].value for x in services.values()], format_duration),
+        "CPUs used": ([x.cpu.value for x in services.values()], partial(format_number, digits=2)),
+        "Reserved": ([x.cpu_reserved or None for x in services.values()], format_number),
+        "Limit": ([x.cpu_limit for x in services.values()], format_number),
+        "Throttled periods": ([x.throttled.value for x in services.values()], _format_share),
+    }
+    cells = {title: [*map(fmt, values)] for title, (values, fmt) in columns.items() if any(values)}
+    rows = list(zip(services, *cells.values(), strict=True))
+    return list_table(("Service", *cells), rows, range(1, len(cells) + 1))
+
+
+def _format_share(share: float | None) -> str:
+    return format_percent(share, 2)
 
 
 def list_unbalanced_services(result: ResultData) -> list[SectionContentBlock]:

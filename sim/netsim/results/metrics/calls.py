@@ -66,6 +66,15 @@ def list_made_calls(records: Sequence[RunRecord]) -> list[str]:
     return list(dict.fromkeys(map(name_call, made)))
 
 
+def group_accounts_by_callee(record: RunRecord) -> dict[str, list[Account]]:
+    """Return the accounts of the workloads and calls that are sent to each service."""
+    return group_by_key(
+        (place.name if place.caller else usage.callee, record.accounts[place])
+        for place, usage in record.connections.items()
+        if place in record.accounts and place.kind != "session"
+    )
+
+
 def _count_by_call(record: RunRecord) -> dict[str, CallCounts]:
     calls = group_by_key((name_call(at), each) for at, each in record.accounts.items() if at.caller)
     return {name: CallCounts.add_up(accounts) for name, accounts in calls.items()}

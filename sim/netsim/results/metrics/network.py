@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 import numpy as np
 
 from netsim.core.arrays import Float64Array
 from netsim.core.grouping import group_by_key
 from netsim.core.time_units import PS_PER_S
+from netsim.network.demand import compute_demand
 from netsim.network.devices.base import Direction
+from netsim.network.model.entities import Model
 from netsim.network.model.links import iter_link_groups
 from netsim.network.path.routes import build_link_specs_by_resource_name
 from netsim.results.metrics.bottleneck import measure_bottleneck
@@ -57,6 +59,7 @@ def compute_network_metrics(metrics: RunMetrics) -> NetworkMetrics:
     return NetworkMetrics(
         run=index + 1,
         bottleneck_utilization=utilization,
+        cpus=_calculate_network_cpus(metrics.model),
         links=list(run.list_links()),
         tunnels=list(run.list_tunnels()),
         nat=list(run.list_nat()),
@@ -68,6 +71,7 @@ def compute_network_metrics(metrics: RunMetrics) -> NetworkMetrics:
                 nodes=each.nodes,
                 rps=np.divide(each.requests, run.duration_s).tolist(),
                 connections_per_s=np.divide(each.connections, run.duration_s).tolist(),
+                cpus=run.list_task_cpus(service, each.tasks),
             )
             for service, each in run.network.backends.items()
         },
@@ -78,6 +82,13 @@ def compute_network_metrics(metrics: RunMetrics) -> NetworkMetrics:
         times_s=times_s,
         utilization_over_time=over_time,
     )
+
+
+def _calculate_network_cpus(model: Model) -> float | None:
+    loads = model.scenario.load.values()
+    if not loads or any(load.bulk is not None for load in loads):
+        return None
+    return compute_demand(model).network_cpus
 
 
 class _RunCounters:
@@ -109,6 +120,11 @@ class _RunCounters:
             if key[: len(prefix)] == prefix:
                 rates += totals
         return rates / self.duration_s
+
+    def list_task_cpus(self, service: str, names: Sequence[str]) -> list[float]:
+        endpoint = self.record.endpoints.get(service)
+        tasks = endpoint.tasks if endpoint else {}
+        return [tasks[x].cpu_ps / self.record.duration_ps if x in tasks else 0.0 for x in names]
 
     def list_links(self) -> Iterator[LinkMetrics]:
         specs = build_link_specs_by_resource_name(self.model)

@@ -130,7 +130,7 @@ class ResourceStatistics(Pageable, Mapping[str, ResourceMetrics]):
             brief: Whether to skip the confidence intervals of utilization and the p99 of waiting.
         """
         tables = [
-            _add_node_cpu_totals(add_cpu_limit_and_pool_resources(run), brief=brief)
+            add_node_cpu_totals(add_cpu_limit_and_pool_resources(run), brief=brief)
             for run in records
         ]
         names = tables[0].names
@@ -433,7 +433,7 @@ class ResourceStatistics(Pageable, Mapping[str, ResourceMetrics]):
         return estimate_mean(map(ps_to_seconds, p99s_ps)).clip(0)
 
 
-def _add_node_cpu_totals(table: ResourceTable, *, brief: bool) -> ResourceTable:
+def add_node_cpu_totals(table: ResourceTable, *, brief: bool) -> ResourceTable:
     """Return a copy of `table` with a row `NODE/cpu` for each node, which sums its cores.
 
     With `brief`, the histograms of waiting times are left out.

@@ -10,6 +10,7 @@ from netsim.network.build import build_surviving_model
 from netsim.network.model.entities import Model
 from netsim.results.metrics.active_periods import list_active_periods_ps
 from netsim.results.metrics.bottleneck import find_bottleneck
+from netsim.results.metrics.calls import group_accounts_by_callee
 from netsim.results.metrics.connection_limits import (
     add_measured_connects,
     add_response_time_to_think_time,
@@ -94,6 +95,11 @@ class RunMetrics:
     def calm_periods(self) -> list[Period]:
         """The time before the first fault or operation, and the time after the last recovery."""
         return list_calm_periods(self.model.scenario, self.records)
+
+    @cached_property
+    def accounts_by_callee(self) -> list[dict[str, list[Account]]]:
+        """For each run, the accounts of the requests and calls to each service."""
+        return [group_accounts_by_callee(run) for run in self.records]
 
     def list_accounts(self, place: Place) -> list[Account]:
         """Return the account of a place in each run that has one."""

@@ -10,6 +10,7 @@ from typing import Any
 from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.core.stats.quantiles import min_samples_for_quantile
 from netsim.core.time_units import PS_PER_S
+from netsim.results.metrics.calls import CallCounts
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.records.histogram import compute_sparse_quantile
 from netsim.results.records.latency import ps_to_seconds
@@ -43,11 +44,16 @@ def compute_service_metrics(metrics: RunMetrics, name: str) -> ServiceMetrics:
             run.sum_over_tasks(counter) / unit / (duration_ps / PS_PER_S) for run in runs
         ).clip(0)
 
+    resources = metrics.model.scenario.services[name].resources
+    received = [each for run in metrics.accounts_by_callee for each in run.get(name, ())]
     counters = [record.services.get(name, {}) for record in records]
     fields: dict[str, Any] = {
         "replicas": len(tasks),
         "rps": estimate_per_s("requests"),
         "cpu": estimate_per_s("cpu_ps", PS_PER_S),
+        "cpu_reserved": len(tasks) * (resources.reservations.cpus or 0.0),
+        "cpu_limit": resources.limits.cpus and len(tasks) * resources.limits.cpus,
+        "error_rate": CallCounts.add_up(received).error_rate,
         "busiest_node_cpu": metrics.resources.measure_busiest(cpus).utilization.value,
         "throttled": estimate_mean(run.throttled_fraction for run in runs).clip(0, 1),
         "throttled_s": estimate_mean(

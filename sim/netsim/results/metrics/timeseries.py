@@ -57,12 +57,12 @@ def _compute_timeseries_rows(
             started_per_s=float(started[index]) / observed_s,
             completed_per_s=float(ended[index, TotalColumn.COMPLETED]) / observed_s,
             failed_per_s=float(ended[index, TotalColumn.FAILED]) / observed_s,
-            p50_s=_compute_quantile_s(histogram, buckets, 0.5),
-            p99_s=_compute_quantile_s(histogram, buckets, 0.99),
+            p50_s=compute_quantile_s(histogram, buckets, 0.5),
+            p99_s=compute_quantile_s(histogram, buckets, 0.99),
         )
 
 
-def _compute_quantile_s(counts: Int64Array, buckets: Int64Array, quantile: float) -> float | None:
+def compute_quantile_s(counts: Int64Array, buckets: Int64Array, quantile: float) -> float | None:
     """Return a latency quantile in seconds from a histogram, or None if it is empty.
 
     `counts[i]` is the number of requests in the histogram bucket whose index is `buckets[i]`.

@@ -5,6 +5,7 @@ from __future__ import annotations
 from netsim.core.cause import Cause
 from netsim.core.stats.intervals import RoundedFloat
 from netsim.results.schema.base import ResultModel
+from netsim.results.schema.event_series import EventSeries
 from netsim.results.schema.phases import LongestPhase, Phase
 from netsim.results.schema.place import Place
 
@@ -99,6 +100,9 @@ class ExplainedEvent(EventCauses):
     """What clients waited for during the outages of a typical run, in time order."""
     longest_phase: LongestPhase | None = None
     """The phase that took the most time. Null if there was no outage."""
+    series: EventSeries | None = None
+    """Throughput, errors, latency, tasks and utilization over time. Null without requests, or if
+    the event was not simulated."""
 
     def count_failed(self, *kinds: str) -> float:
         """Return the failures at the places of these kinds."""

@@ -138,6 +138,8 @@ class BackendMetrics(ResultModel):
     """The requests per second that the task began to serve."""
     connections_per_s: list[RoundedFloat]
     """The new connections that it accepted."""
+    cpus: list[RoundedFloat] = []
+    """The CPUs that its threads used."""
 
 
 class ZoneTraffic(ResultModel):
@@ -161,6 +163,10 @@ class NetworkMetrics(ResultModel):
     """
     bottleneck_utilization: RoundedFloat | None = None
     """The bottleneck's utilization in that run. Null if it is a calculated limit."""
+    cpus: RoundedFloat | None = None
+    """The CPUs that all nodes need for the packets and connections of the requests, including
+    encryption and TLS. It is calculated from the host profiles for the peak load, without ACKs and
+    cold caches. Null with bulk transfers, or without requests."""
     links: list[LinkMetrics] = []
     """Every physical link."""
     tunnels: list[TunnelMetrics] = []

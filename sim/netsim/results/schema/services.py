@@ -22,6 +22,13 @@ class ServiceMetrics(ResultModel):
     """The requests per second that all tasks together began to serve."""
     cpu: Estimate = Estimate()
     """The CPUs that all tasks together used on average: 1.5 is 150% in docker stats."""
+    cpu_reserved: RoundedFloat = 0.0
+    """The CPUs that all tasks together reserve at the start."""
+    cpu_limit: RoundedFloat | None = None
+    """The sum of their CPU limits. Null without a limit."""
+    error_rate: RoundedFloat | None = None
+    """The fraction of the requests and calls to it that failed, as their senders saw it after any
+    retries. Null if it got none. A call that is spread over several services counts for none."""
     busiest_node_cpu: RoundedFloat | None = None
     """The CPU utilization of the busiest of its initial nodes in each run, averaged over runs."""
     throttled: Estimate = Estimate()

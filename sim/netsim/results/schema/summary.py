@@ -17,6 +17,7 @@ from netsim.results.schema.failure_matrix import FailureCase, FailureImpact, Imb
 from netsim.results.schema.other_work import OtherWork
 from netsim.results.schema.outcome import RecoveryState
 from netsim.results.schema.place import Place
+from netsim.results.schema.sizing import Sizing
 from netsim.results.schema.thresholds import OverallResult, Status, ThresholdResult
 from netsim.scenario.assumptions import GuessKind, Unknown
 from netsim.scenario.findings import Finding
@@ -50,6 +51,7 @@ DecidedPart = Literal["runs", "max_load", "failure_matrix"]
 BalancingMechanism = Literal[
     "kept_connections", "same_first_tasks", "aligned_round_robin", "dns_answer", "scheduler"
 ]
+LowEndReason = Literal["bursts", "deployment", "sampling", "rare"]
 ComparedFigure = Literal["failed_requests", "p50", "p99", "max_load"]
 
 
@@ -174,6 +176,17 @@ class Capacity(ResultModel):
     no load failed; low is then the highest load that was tried."""
     rps: Estimate
     """In requests per second, counted as load_rps is."""
+    passed_rps: RoundedFloat | None = None
+    """The highest load that passed in the search. Null if none did."""
+    failed_rps: RoundedFloat | None = None
+    """The lowest load that failed, or saturated a resource so that it cannot pass. Null if there
+    was none."""
+    failed_check: ThresholdResult | None = None
+    """The check that sets the limit, as measured at the lowest load at which it was missed."""
+    low_end_reason: LowEndReason | None = None
+    """Why the interval begins below `passed_rps`. bursts: errors can come in rare bursts there.
+    deployment: an unlucky or new deployment misses a check. sampling: the pass was too close to the
+    limit to be sure of. rare: a lower load may only make the failure rarer."""
     cause: Cause | None = None
     """The bottleneck. Null if none was found."""
     bottlenecks: tuple[BottleneckPart, ...] = ()
@@ -218,6 +231,12 @@ class CurvePoint(ResultModel):
     """99th percentile of the latency."""
     error_rate: RoundedFloat | None
     """Fraction of the requests that failed."""
+    status: Status | None = None
+    """The verdict at this load. Null for a step of a rising load, which has none."""
+    check_value: RoundedFloat | None = None
+    """The value of capacity.failed_check at this load, if it has one."""
+    utilization: RoundedFloat | None = None
+    """The utilization of the busiest resource."""
 
 
 class Performance(OtherWork):
@@ -530,6 +549,12 @@ class Summary(ResultModel):
     """A row for each class of events, worst first. Empty if the matrix is off."""
     availability: dict[str, Availability] = {}
     """The availability of each workload. Empty without the matrix, or without rates of events."""
+    spare_nodes: dict[str, int] = {}
+    """How many nodes of each group could go, by calculation and with the worst zone or node down.
+    Each count assumes that the other groups stay. Empty if `sizing` is null."""
+    sizing: Sizing | None = None
+    """What those counts rest on. Null if an input is assumed, a threshold fails with all nodes up,
+    or the load is not made of requests alone."""
     monthly_cost: MonthlyCost = MonthlyCost()
     """The cost of the nodes and of the traffic."""
     failure_matrix_skipped: tuple[FailureCase, ...] = ()
@@ -555,6 +580,11 @@ class Summary(ResultModel):
     NUMBER."""
     trials: int = 0
     """Number of additional simulations behind this summary."""
+
+    def with_sizing(self, sizing: Sizing | None) -> Summary:
+        """Return a copy with `sizing`, and the `spare_nodes` that follow from it."""
+        spare_nodes = sizing.spare_nodes if sizing else {}
+        return self.model_copy(update={"sizing": sizing, "spare_nodes": spare_nodes})
 
     @property
     def open_problems(self) -> list[Problem]:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from array import array
 from bisect import bisect_right
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from itertools import islice
+from itertools import accumulate, islice
 
 import numpy as np
 
@@ -53,14 +53,20 @@ class TaskLife:
         self.earlier_periods_ps.append((start_ps, min(self.stopped_ps, now_ps)))
         self.listening_ps = now_ps
 
+    @property
+    def latest_period_ps(self) -> tuple[int, int]:
+        """When it last began to serve, and when that ended. The period can be empty."""
+        if self.stopped_ps < self.listening_ps < NEVER:  # It has run since its latest restart.
+            return self.listening_ps, NEVER
+        return max(self.listening_ps, self.listed_ps), self.stopped_ps
+
     def serves_at(self, time_ps: int) -> bool:
         """Return whether the task could be found and accepted connections at that time."""
         for start_ps, end_ps in self.earlier_periods_ps:
             if start_ps <= time_ps < end_ps:
                 return True
-        if self.stopped_ps < self.listening_ps < NEVER:  # It has run since its latest restart.
-            return self.listening_ps <= time_ps
-        return max(self.listening_ps, self.listed_ps) <= time_ps < self.stopped_ps
+        start_ps, end_ps = self.latest_period_ps
+        return start_ps <= time_ps < end_ps
 
 
 class TaskHistory:
@@ -243,6 +249,24 @@ class TaskHistory:
             lives = (self.lives[task] for task in self.list_tasks(endpoint))
             self._serving_counts[key] = sum(life.serves_at(time_ps) for life in lives)
         return self._serving_counts[key]
+
+    def trace_serving_counts(self) -> dict[str, list[tuple[int, int]]]:
+        """Return `RunRecord.serving_tasks`."""
+        if not self.change_times_ps:
+            return {}
+        counts = {}
+        for endpoint in self._topology.scenario.endpoints:
+            changes = Counter({int(-NEVER): 0})
+            for life in map(self.lives.__getitem__, self.list_tasks(endpoint)):
+                for start_ps, end_ps in (*life.earlier_periods_ps, life.latest_period_ps):
+                    if start_ps < end_ps:
+                        changes[start_ps] += 1
+                        changes[end_ps] -= 1
+            times_ps = sorted(int(each) for each in changes if each < NEVER)
+            if len(times_ps) > 1:
+                totals = accumulate(changes[each] for each in times_ps)
+                counts[endpoint] = list(zip(times_ps, totals, strict=True))
+        return counts
 
     def find_last_lost(self, endpoint: str) -> str:
         """Return the task of a service that most recently stopped or was removed, or ""."""

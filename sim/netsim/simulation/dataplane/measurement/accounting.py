@@ -27,6 +27,8 @@ from netsim.simulation.dataplane.setup.client import SimulatedClient
 READINGS_PER_PERIOD = 16
 #: Jobs and asynchronous calls need one each second to time their outages, up to this many.
 MAX_TIMING_READINGS = 600
+#: The errors of each service are timed by a reading each second, after the first few events.
+READINGS_AFTER_EVENT, MAX_EVENTS_READ = 60, 4
 
 
 def _narrow(counts: Int64Array) -> npt.NDArray[Any]:
@@ -59,6 +61,9 @@ class Accounting:
         if last_ps and (scenario.queues or any(not call.wait for call in calls)):
             step_ps = math.ceil(end_ps / PS_PER_S / MAX_TIMING_READINGS) * PS_PER_S
             times_ps.update(range(0, end_ps, step_ps))
+        for at_ps in sorted({event.at for event in events if event.at > 0})[:MAX_EVENTS_READ]:
+            until_ps = min(end_ps, at_ps + READINGS_AFTER_EVENT * PS_PER_S)
+            times_ps.update(range(at_ps, until_ps, PS_PER_S))
         self.due_ps = sorted((at_ps for at_ps in times_ps if at_ps >= 0), reverse=True)
         self.depth_by_queue: Counter[str] = Counter()
         #: By time: for clients, servers and queues, the totals of `Account` with a column per row.

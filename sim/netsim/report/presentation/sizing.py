@@ -1,0 +1,92 @@
+"""Words how many nodes could go, and the commands that confirm it."""
+
+from __future__ import annotations
+
+from netsim.core.formatting import (
+    MISSING_VALUE_TEXT,
+    format_count,
+    format_percent,
+    join_with_conjunction,
+)
+from netsim.core.portability import quote_arguments
+from netsim.core.prices import Price, format_monthly_cost, sum_prices
+from netsim.report.presentation.view import SizingRow, SizingView
+from netsim.results.result import ResultData
+from netsim.results.schema.sizing import GroupSizing, Sizing
+
+_CONDITION_BY_TOLERANCE = {
+    "zone": "with the worst zone down",
+    "node": "with the worst node down",
+    "none": "with all nodes up, because the managers tolerate no crash",
+}
+_OPTIONS_BY_TOLERANCE = {"zone": ["--zone-down"], "node": ["--n-plus", "1"], "none": []}
+_CLAUSE_BY_SHORTAGE = {
+    "cpu": "the CPUs of {} nodes would be too busy",
+    "latency": "{} would miss its latency threshold",
+    "task": "the threads or workers of {} would be too busy",
+    "network": "the NICs of {} nodes would be too busy",
+    "placement": "a task of {} would fit nowhere",
+    "quorum": "the managers would lose their majority",
+    "tied": "a container, client or load balancer would lose its node",
+}
+
+
+def describe_sizing(result: ResultData) -> SizingView | None:
+    """Describe the nodes that each group needs. Return None if that was not calculated."""
+    sizing = result.summary.sizing
+    if sizing is None:
+        return None
+    groups = sorted(sizing.groups.items(), key=lambda item: item[1].needed - item[1].count)
+    spare = [name for name, each in groups if each.needed < each.count]
+    note = "Each count is for the current load, and assumes that the other groups stay."
+    if sizing.accepted:
+        names = join_with_conjunction(sizing.accepted, limit=6)
+        note += f" The loss of {names} is accepted, because no number of nodes prevents it."
+    return SizingView(
+        headline=_write_headline(result, sizing, spare),
+        scope=f"calculated, {_CONDITION_BY_TOLERANCE[sizing.tolerance]}",
+        rows=[_describe_group(name, each) for name, each in groups],
+        note=f"{note} Simulate it before you remove a node:" if spare else note,
+        commands=[_format_command(result, sizing, name) for name in spare],
+    )
+
+
+def _write_headline(result: ResultData, sizing: Sizing, spare: list[str]) -> str:
+    if not spare:
+        return "No node could go."
+    counts = sizing.spare_nodes
+    parts = [
+        f"{counts[name]:,} of {format_count(sizing.groups[name].count, f'{name} node')}"
+        for name in spare
+    ]
+    price = sum_prices(
+        (counts[x.group], None if x.price_per_h is None else Price(x.price_per_h, x.currency))
+        for x in result.setup.nodes
+        if x.group in spare
+    )
+    saving = f", which cost {format_monthly_cost(*price)} per month" if price else ""
+    return f"{join_with_conjunction(parts, limit=5)} could go{saving}."
+
+
+def _describe_group(name: str, group: GroupSizing) -> SizingRow:
+    reason = "none would be left"
+    if group.shortage:
+        clause = _CLAUSE_BY_SHORTAGE[group.shortage.kind].format(group.shortage.subject)
+        reason = f"even now, {clause}" if group.is_short else clause
+    return SizingRow(
+        group=name,
+        nodes=group.count,
+        needed=MISSING_VALUE_TEXT if group.is_short else f"{group.needed:,}",
+        spare=group.count - group.needed,
+        cpu=format_percent(round(group.cpu, 2)),
+        reason=reason,
+    )
+
+
+def _format_command(result: ResultData, sizing: Sizing, group: str) -> str:
+    command = result.manifest.command
+    arguments = command.list_input_arguments() if command else ["FILE"]
+    arguments += ["--min-nodes", group, *_OPTIONS_BY_TOLERANCE[sizing.tolerance]]
+    for name in sizing.accepted:
+        arguments += ["--accept", name]
+    return quote_arguments("netsim", "plan", *arguments)

@@ -1,0 +1,207 @@
+"""Measures the course of a fault or operation: requests, errors by service, tasks and load."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+import numpy as np
+
+from netsim.core.arrays import Float64Array
+from netsim.core.criteria import MAX_ERROR_RATE
+from netsim.core.metrics import LATENCY_QUANTILES
+from netsim.core.time_units import PS_PER_S
+from netsim.results.impact.history import History
+from netsim.results.impact.recovery import get_fault_and_next_fault_times_ps
+from netsim.results.metrics.calls import group_accounts_by_callee
+from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS, add_node_cpu_totals
+from netsim.results.metrics.timeseries import compute_quantile_s
+from netsim.results.records.resource_table import ResourceTable
+from netsim.results.records.run_record import RunRecord
+from netsim.results.schema.event_series import EventSeries, Series, ServiceErrors, WorkloadSeries
+from netsim.results.schema.failovers import FailoverMetrics
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.thresholds import Threshold, parse_thresholds
+
+#: A series has at most about this many steps, each of whole seconds.
+MAX_STEPS = 100
+#: It starts this many steps before the event, to show the usual state.
+STEPS_BEFORE_EVENT = 3
+#: Only this many events of a scenario get series, because random faults can be thousands.
+MAX_EVENTS = 50
+
+
+class _Grid(NamedTuple):
+    """Equal steps of time around an event at `at_ps`, with the edges in `edges_ps`."""
+
+    at_ps: int
+    edges_ps: Float64Array
+
+    @property
+    def step_s(self) -> float:
+        return float(self.edges_ps[1] - self.edges_ps[0]) / PS_PER_S
+
+    @property
+    def is_after(self) -> Float64Array:
+        """1 for each step that ends after the event, and otherwise 0."""
+        return (self.edges_ps[1:] > self.at_ps).astype(np.float64)
+
+    def spread(self, times_ps: Sequence[float], totals: Sequence[float]) -> Float64Array:
+        """Return the increase of a running total in each step."""
+        return np.diff(np.interp(self.edges_ps, times_ps, totals))
+
+    def to_series(self, values: Sequence[float | None]) -> Series:
+        start_s = float(self.edges_ps[0] - self.at_ps) / PS_PER_S
+        known = (None if x is None or math.isnan(x) else _round(x) for x in values)
+        return Series(start_s=start_s, step_s=self.step_s, values=tuple(known))
+
+
+def add_event_series(
+    scenario: Scenario, records: Sequence[RunRecord], events: Sequence[FailoverMetrics]
+) -> list[FailoverMetrics]:
+    """Return the metrics of a scenario's own events, with the `series` of the most harmful."""
+    indexes = sorted(range(len(events)), key=lambda index: -events[index].failed_requests)
+    updated = list(events)
+    for index in indexes[:MAX_EVENTS]:
+        event = events[index]
+        times_s = ([each["at_s"] for each in run.failovers[index : index + 1]] for run in records)
+        runs = [run for run, at_s in zip(records, times_s, strict=True) if at_s == [event.at_s]]
+        series = measure_event_series(scenario, runs, index)
+        updated[index] = event.model_copy(update={"series": series})
+    return updated
+
+
+def measure_event_series(
+    scenario: Scenario, runs: Sequence[RunRecord], index: int
+) -> EventSeries | None:
+    """Return the course of an event, or None if there are no requests or it is too short.
+
+    Args:
+        scenario: The scenario, for the limits of its thresholds.
+        runs: Runs in which the event happens at the same time. They may end at different times.
+        index: The position of the event in their `failovers`.
+    """
+    at_ps, next_ps = get_fault_and_next_fault_times_ps(runs[0], index)
+    # Runs that end when their outcome is known are shown for as long as the longest of them.
+    longest = max(runs, key=lambda run: run.duration_ps)
+    end_ps = min(next_ps or longest.duration_ps, longest.duration_ps)
+    step_ps = PS_PER_S * max(1, math.ceil((end_ps - at_ps) / PS_PER_S / MAX_STEPS))
+    first_ps = at_ps - step_ps * min(STEPS_BEFORE_EVENT, max(0, at_ps) // step_ps)
+    grid = _Grid(at_ps, np.arange(first_ps, end_ps + 1, step_ps).astype(np.float64))
+    if not longest.workloads or not grid.is_after.any():
+        return None
+    slice_ps = longest.slice_ps
+    slices = np.arange(first_ps // slice_ps, max(end_ps // slice_ps, first_ps // slice_ps + 1) + 1)
+    coarse = _Grid(at_ps, (slices * slice_ps).astype(np.float64))
+    thresholds = [each for each in parse_thresholds(scenario) if not each.relative]
+    errors = sorted(_iter_service_errors(runs, grid), key=lambda item: -item[1].failed)
+    return EventSeries(
+        workloads={
+            name: _measure_workload(name, runs, grid, coarse, thresholds)
+            for name in longest.workloads
+        },
+        services=dict(errors),
+        serving_tasks=dict(_iter_serving_tasks(longest, grid)),
+        utilization=_measure_busiest_resource(longest, coarse),
+    )
+
+
+def _round(value: float) -> float:
+    """Keep four significant digits, and drop the residue of a subtraction."""
+    return float(f"{round(value, 9):.4g}")
+
+
+def _divide(part: Float64Array, whole: Float64Array) -> list[float | None]:
+    return [x / y if y > 0 else None for x, y in zip(part.tolist(), whole.tolist(), strict=True)]
+
+
+def _measure_workload(
+    name: str, runs: Sequence[RunRecord], grid: _Grid, coarse: _Grid, limits: Sequence[Threshold]
+) -> WorkloadSeries:
+    demand, unserved, observed_s = np.zeros((3, len(grid.edges_ps) - 1))
+    for run in runs:
+        history = History.from_record(run.workloads[name])
+        times_ps = history.bucket_ps * np.arange(len(history.demand) + 1)
+        demand += grid.spread(times_ps, np.append(0, history.demand.cumsum()))
+        unserved += grid.spread(times_ps, np.append(0, history.unserved.cumsum()))
+        observed_s += grid.spread([0, run.duration_ps], [0, run.duration_ps / PS_PER_S])
+    own = [x for x in limits if "<" in x.op and name in x.filter_matching_names([name])]
+    latency_limits_s = {x.detail: x.limit for x in own if x.limits_latency}
+    limited = [each for each in ("p99", *LATENCY_QUANTILES) if each in latency_limits_s]
+    percentile = limited[0] if limited else "p99"
+    return WorkloadSeries(
+        succeeded_per_s=grid.to_series(_divide(np.maximum(0, demand - unserved), observed_s)),
+        error_rate=grid.to_series(_divide(unserved.clip(0, demand), demand)),
+        error_limit=min((x.limit for x in own if x.limits_error_rate), default=MAX_ERROR_RATE),
+        percentile=percentile,
+        latency_s=coarse.to_series(_list_latencies_s(name, runs, coarse, percentile)),
+        latency_limit_s=latency_limits_s.get(percentile),
+    )
+
+
+def _list_latencies_s(
+    name: str, runs: Sequence[RunRecord], grid: _Grid, percentile: str
+) -> list[float | None]:
+    """Return a percentile in each time slice, pooled over the runs that have such slices."""
+    slice_ps = round(grid.edges_ps[1] - grid.edges_ps[0])
+    records = [run.workloads[name] for run in runs if run.workloads[name].slice_ps == slice_ps]
+    buckets = np.flatnonzero(np.any([each.counts_by_bucket for each in records], axis=0))
+    first = round(grid.edges_ps[0]) // slice_ps
+    counts = np.zeros((len(grid.edges_ps) - 1, len(buckets)), np.int64)
+    for record in records:
+        rows = record.histogram[first : first + len(counts), buckets]
+        counts[: len(rows)] += rows
+    return [compute_quantile_s(row, buckets, LATENCY_QUANTILES[percentile]) for row in counts]
+
+
+def _iter_service_errors(
+    runs: Sequence[RunRecord], grid: _Grid
+) -> Iterator[tuple[str, ServiceErrors]]:
+    accounts = [group_accounts_by_callee(run) for run in runs]
+    is_after = grid.is_after
+    for name in dict.fromkeys(name for run in accounts for name in run):
+        # Both have a row for each run.
+        failed, ended = np.zeros((2, len(runs), len(is_after)))
+        for number, run in enumerate(accounts):
+            for each in run.get(name, ()):
+                if each.failed[-1]:
+                    failed[number] += grid.spread(each.times_ps, each.failed)
+                ended[number] += grid.spread(each.times_ps, each.failed + each.completed)
+        usual = (failed @ (1 - is_after)).sum() / max(1.0, (ended @ (1 - is_after)).sum())
+        excess = (failed - usual * ended) * is_after
+        is_failing = excess > MAX_ERROR_RATE * ended
+        if not is_failing.any() or excess.sum() < len(runs):
+            continue
+        last_step = np.flatnonzero(ended.sum(axis=0))[-1]
+        errors = ServiceErrors(
+            failed=excess.sum() / len(runs),
+            outage_s=is_failing.sum() * grid.step_s / len(runs),
+            is_ongoing=bool(is_failing[:, last_step].any()),
+            error_rate=grid.to_series(_divide(failed.sum(axis=0), ended.sum(axis=0))),
+        )
+        yield name, errors
+
+
+def _iter_serving_tasks(run: RunRecord, grid: _Grid) -> Iterator[tuple[str, Series]]:
+    for name, changes in run.serving_tasks.items():
+        times_ps, counts = np.array(changes).T
+        firsts = np.searchsorted(times_ps, grid.edges_ps[:-1], "right") - 1
+        ends = np.searchsorted(times_ps, grid.edges_ps[1:], "left")
+        fewest = [counts[first:end].min() for first, end in zip(firsts, ends, strict=True)]
+        if len(set(fewest)) > 1:
+            yield name, grid.to_series(fewest)
+
+
+def _measure_busiest_resource(run: RunRecord, grid: _Grid) -> dict[str, Series]:
+    table = add_node_cpu_totals(ResourceTable.from_records(run.resources), brief=True)
+    first = round(grid.edges_ps[0]) // run.slice_ps
+    busy_ps = table.busy_by_slice_ps[:, first : first + len(grid.edges_ps) - 1]
+    servers = np.maximum(table.get_counter("servers"), 1)
+    utilization = np.minimum(busy_ps / run.slice_ps / servers[:, None], 1)
+    can_limit = np.isin(table.kinds, BOTTLENECK_RESOURCE_KINDS) & table.has_busy_time_series
+    totals = can_limit * (utilization @ grid.is_after[: utilization.shape[1]])
+    if not totals.any():
+        return {}
+    row = int(totals.argmax())
+    return {table.names[row]: grid.to_series(utilization[row].tolist())}
