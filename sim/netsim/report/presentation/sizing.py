@@ -25,7 +25,7 @@ _CLAUSE_BY_SHORTAGE = {
     "latency": "{} would miss its latency threshold",
     "task": "the threads or workers of {} would be too busy",
     "network": "the NICs of {} nodes would be too busy",
-    "placement": "a task of {} would fit nowhere",
+    "placement": "a task of {} would find no node",
     "quorum": "the managers would lose their majority",
     "tied": "a container, client or load balancer would lose its node",
 }

@@ -8,7 +8,7 @@
   const menu = create("select", { className: "filter", ariaLabel: "Select a service or workload" });
   const keys = [...boxes.keys()].sort();
   menu.append(new Option("All calls", ""), ...keys.map((key) => new Option(key.replace(":", ": "), key)));
-  frame.before(menu, panel.querySelector(".neighbors"));
+  frame.before(menu);
 
   function listCalls(title, own, end) {
     const line = create("p");
