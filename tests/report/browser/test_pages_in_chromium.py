@@ -315,3 +315,18 @@ def test_markup_in_a_result_creates_no_elements(tab: ChromiumTab, tmp_path: Path
 
     assert tab.evaluate("document.querySelectorAll('img, [onerror], a[href^=http]').length") == 0
     assert tab.list_console_problems() == []
+
+
+@pytest.mark.full
+def test_selecting_a_service_shows_its_callers_and_callees(tab: ChromiumTab) -> None:
+    tab.open(render_run(simulate("steady")), DESKTOP_SIZE)
+    names = "[...document.querySelectorAll('.service-map .item.near')].map(x => x.dataset.name)"
+    click = "dispatchEvent(new MouseEvent('click', {bubbles: true}))"
+
+    tab.evaluate(f"document.querySelector('[data-key=db]').{click}")
+    of_db = tab.evaluate(names)
+    tab.evaluate("document.querySelector('.neighbors button').click()")
+
+    assert of_db == ["web", "db"]
+    assert tab.evaluate(names) == ["users", "web", "db"]
+    assert tab.list_console_problems() == []

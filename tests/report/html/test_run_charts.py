@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from itertools import chain
+from itertools import chain, pairwise
 
 import pytest
 
@@ -15,7 +15,7 @@ from netsim.report.html.network_layers import (
     sum_latency_by_network_layer,
 )
 from netsim.report.html.run_charts import FIGURE_BUILDERS, build_figure, get_error_label
-from netsim.report.html.service_map import MAX_BOXES, lay_out_service_map
+from netsim.report.html.service_map import lay_out_service_map
 from netsim.report.html.utilization import (
     build_node_table_rows,
     build_service_table_rows,
@@ -148,7 +148,7 @@ def test_consecutive_stages_of_one_layer_on_one_node_form_a_hop() -> None:
     [
         ({"web": ["db", "api"], "api": ["db"], "db": []}, {"web": 1, "api": 2, "db": 3}),
         ({"web": ["api"], "api": ["web", "api"]}, {"web": 1, "api": 2}),
-        ({"web": ["elsewhere"], "cron": []}, {"web": 1, "cron": 0}),
+        ({"web": ["elsewhere"], "cron": []}, {"web": 1}),
     ],
     ids=["longest chain", "cycle", "unconnected"],
 )
@@ -167,7 +167,7 @@ def test_service_map_places_each_service_right_of_its_callers(
 
 
 @pytest.mark.slow
-def test_large_service_map_keeps_the_busiest_service_with_its_callers() -> None:
+def test_large_service_map_has_every_service_without_overlap() -> None:
     setup = simulate("steady").setup
     names = [f"s{number}" for number in range(400)]
     callees = {"web": names, **{name: [] for name in names}}
@@ -175,10 +175,28 @@ def test_large_service_map_keeps_the_busiest_service_with_its_callers() -> None:
         setup.services[0].model_copy(update={"name": n, "callees": callees[n]}) for n in callees
     ]
 
-    layout = lay_out_service_map(setup.model_copy(update={"services": services}), names[::-1])
+    layout = lay_out_service_map(setup.model_copy(update={"services": services}))
 
-    assert len(layout.boxes) == MAX_BOXES
-    assert {"users", "web", "s399"} <= {box.name for box in layout.boxes}
+    rows = sorted(box.row for box in layout.boxes if box.column == 2)
+    assert len(layout.boxes) == 402
+    assert min(b - a for a, b in pairwise(rows)) == pytest.approx(1)
+
+
+@pytest.mark.slow
+def test_calls_on_the_service_map_pass_beside_boxes_and_do_not_cross() -> None:
+    setup = simulate("steady").setup
+    callees = {"web": ["a", "b", "z"], "a": ["y"], "b": ["x"], "x": ["z"], "y": [], "z": []}
+    services = [
+        setup.services[0].model_copy(update={"name": n, "callees": callees[n]}) for n in callees
+    ]
+
+    layout = lay_out_service_map(setup.model_copy(update={"services": services}))
+
+    row = {box.name: box.row for box in layout.boxes}
+    (long,) = (call for call in layout.calls if call.lanes)
+    assert (row["a"] < row["b"]) == (row["y"] < row["x"])
+    for lane, names in zip(long.lanes, ("ab", "xy"), strict=True):
+        assert all(abs(lane - row[name]) > 0.5 for name in names)
 
 
 @pytest.mark.slow

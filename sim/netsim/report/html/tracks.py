@@ -163,7 +163,9 @@ def _hide_outages(workload: WorkloadSeries) -> Series:
     for index, rate in enumerate(rates.values):
         middle_s = rates.start_s + (index + 0.5) * rates.step_s
         step = math.floor((middle_s - latency.start_s) / latency.step_s)
-        is_known = rate != 0 and 0 <= step < len(latency.values)
+        # A step that includes the event does not show the time before it.
+        is_mixed = middle_s < 0 < latency.start_s + (step + 1) * latency.step_s
+        is_known = rate != 0 and 0 <= step < len(latency.values) and not is_mixed
         values.append(latency.values[step] if is_known else None)
     return rates.model_copy(update={"values": tuple(values)})
 
@@ -219,7 +221,9 @@ def _iter_periods(series: Series, time: Axis) -> Iterator[tuple[float, float, fl
     """Yield the left edge, the right edge and the value of each step that is on the axis."""
     for index, value in enumerate(series.values):
         start_s = series.start_s + index * series.step_s
-        left, right = time.place(start_s), time.place(start_s + series.step_s)
+        end_s = start_s + series.step_s
+        left = time.place(0 if start_s < 0 < end_s else start_s)
+        right = time.place(end_s)
         if left < right:
             yield left, right, value
 

@@ -174,7 +174,7 @@ def _describe_harm(result: ResultData, row: FailureImpact) -> str:
     effects = []
     outcome, tone = describe_outcome(row)
     if round(row.failed.value or 0):
-        is_timed = row.kind == "node" and row.method == "simulated"
+        is_timed = row.kind == "node" and not is_lower_bound(row)
         duration_s = row.errors_for_s.value if is_timed else None
         effects.append(f"{effect} in {format_seconds(duration_s)}" if duration_s else effect)
     elif row.cause or row.result == Outcome.DELAYS_REQUESTS:
@@ -275,6 +275,8 @@ def describe_client_impact(row: FailureImpact) -> str:
         return "no recovery"
     if row.result == Outcome.OVERLOADED:
         return "overload"
+    if row.has_lasting_errors:
+        return "lasting errors"
     if row.errors_for_s.value:
         return f"{format_error_duration(row).value} of errors"
     failed = count_failures(row)

@@ -44,7 +44,7 @@ def has_client_figures(row: FailureImpact) -> bool:
 
 def is_lower_bound(row: FailureImpact) -> bool:
     """Return whether work would go on failing after the runs, or their steps, have ended."""
-    return row.is_ongoing or row.result == Outcome.UNFINISHED or row.method == "partial"
+    return row.has_lasting_errors or row.result == Outcome.UNFINISHED or row.method == "partial"
 
 
 def format_lasting_share(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]) -> str:
@@ -68,7 +68,7 @@ def format_lasting_share(row: FailureImpact, workloads: Mapping[str, WorkloadMet
 
 def format_error_duration(row: FailureImpact) -> ImpactFigure:
     """Return how long clients see errors, such as `35 s` or `until fixed`."""
-    if row.is_ongoing:
+    if row.has_lasting_errors:
         return ImpactFigure("until fixed", "")
     if not has_client_figures(row):
         return _NO_FIGURE

@@ -42,8 +42,13 @@ def describe_sizing(result: ResultData) -> SizingView | None:
     if sizing.accepted:
         names = join_with_conjunction(sizing.accepted, limit=6)
         note += f" The loss of {names} is accepted, because no number of nodes prevents it."
+    rows = (row for row in result.summary.failure_matrix if row.kind == sizing.tolerance)
+    is_fragile = any(row.method != "screened" and row.has_lasting_errors for row in rows)
+    headline = _write_headline(result, sizing, spare)
+    if spare and is_fragile:
+        headline += f" First fix the lasting errors after the loss of a {sizing.tolerance}."
     return SizingView(
-        headline=_write_headline(result, sizing, spare),
+        headline=headline,
         scope=f"calculated, {_CONDITION_BY_TOLERANCE[sizing.tolerance]}",
         rows=[_describe_group(name, each) for name, each in groups],
         note=f"{note} Simulate it before you remove a node:" if spare else note,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 import shutil
 import textwrap
@@ -11,6 +12,8 @@ INDENT_COLUMNS = 2
 COLUMN_GAP = "   "
 MIN_OUTPUT_COLUMNS, MAX_OUTPUT_COLUMNS = 60, 100
 MIN_WRAPPED_COLUMNS = 26
+#: A table is split only if it has more columns than this.
+MIN_COLUMNS_KEPT = 4
 # A line does not break inside a short command, between a number and its unit, or inside `key: 1`.
 _UNBREAKABLE_PATTERN = re.compile(r"`[^`]{1,40}`|\d (?:m?s|req/s)\b|\": \d| ==? \S|\(line \d")
 _PLACEHOLDER = "\0"
@@ -59,7 +62,11 @@ def format_table(
     """
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     excess = indent + sum(widths) + len(COLUMN_GAP) * (len(widths) - 1) - get_output_width()
-    gap = COLUMN_GAP[1:] if 0 < excess < len(widths) else COLUMN_GAP  # Narrower, if that fits.
+    gap = COLUMN_GAP
+    room = widths[-1] - excess if widths else 0
+    # A narrower gap helps if the table then fits, or if its last column has too little room.
+    if 0 < excess < len(widths) or (excess > 0 and room < MIN_WRAPPED_COLUMNS):
+        gap = COLUMN_GAP[1:]
     lines = []
     for row in rows:
         *cells, last = (
@@ -76,6 +83,63 @@ def format_table(
         else:
             lines.append(wrap(last, prefix))
     return "\n".join(lines)
+
+
+def format_titled_table(
+    titles: Sequence[str],
+    rows: Sequence[Sequence[str]],
+    right: Collection[int] = (),
+    indent: int = INDENT_COLUMNS,
+) -> str:
+    """Align cells below their titles, as `format_table` does, with one line for each row.
+
+    If the table is too wide, its titles take two lines. If it has many columns and still does not
+    fit, those in the middle continue in a second table, which repeats the first column.
+    """
+    header = [titles]
+    if _count_columns([titles, *rows], right, indent, math.inf) > get_output_width():
+        header = _break_titles(titles, rows)
+    lines = [*header, *rows]
+    count = len(titles)
+    kept = list(range(count))
+    while len(kept) > MIN_COLUMNS_KEPT:
+        part, aligned = _select_columns(lines, right, kept)
+        if _count_columns(part, aligned, indent, MIN_WRAPPED_COLUMNS) <= get_output_width():
+            break
+        del kept[-2]
+    first = format_table(*_select_columns(lines, right, kept), indent)
+    if len(kept) == count:
+        return first
+    moved = [0, *(index for index in range(count) if index not in kept)]
+    (moved_titles, *moved_rows), aligned = _select_columns([titles, *rows], right, moved)
+    return f"{first}\n\n{format_titled_table(moved_titles, moved_rows, aligned, indent)}"
+
+
+def _count_columns(
+    rows: Sequence[Sequence[str]], right: Collection[int], indent: int, wrap_at: float
+) -> float:
+    """Return the width of a table with narrow gaps, if its last column can wrap at `wrap_at`."""
+    *widths, last = (max(map(len, column)) for column in zip(*rows, strict=True))
+    needed = last if len(widths) in right else min(last, wrap_at)
+    return indent + sum(widths) + len(COLUMN_GAP[1:]) * len(widths) + needed
+
+
+def _select_columns(
+    rows: Sequence[Sequence[str]], right: Collection[int], indexes: Sequence[int]
+) -> tuple[list[list[str]], list[int]]:
+    aligned = [position for position, index in enumerate(indexes) if index in right]
+    return [[row[index] for index in indexes] for row in rows], aligned
+
+
+def _break_titles(titles: Sequence[str], rows: Sequence[Sequence[str]]) -> list[Sequence[str]]:
+    """Return one or two lines. A title that is wider than its cells breaks at a space or a dot."""
+    pairs = []
+    for title, cells in zip(titles, zip(*rows, strict=True), strict=True):
+        breaks = [match.end() for match in re.finditer(r"[ .]", title)]
+        is_wide = len(title) > max(map(len, cells))
+        at = min(breaks, key=lambda x: abs(2 * x - len(title)), default=0) if is_wide else 0
+        pairs.append((title[:at].rstrip(), title[at:]))
+    return [line for line in zip(*pairs, strict=True) if any(line)]
 
 
 def break_long_lines(text: str) -> str:

@@ -6,7 +6,7 @@ import re
 from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
-from netsim.report.text.layout import format_section, format_table, join_sections, wrap
+from netsim.report.text.layout import format_section, format_titled_table, join_sections, wrap
 
 _NODE_NAME_PATTERN = re.compile(r"(?<![\w-])[\w-]+-\d+(?![\w-])")
 
@@ -22,7 +22,7 @@ class FormattedTable(NamedTuple):
 
         `right` holds the indexes of the right-aligned columns.
         """
-        return format_table([self.columns, *self.rows], right) if self.rows else ""
+        return format_titled_table(self.columns, self.rows, right) if self.rows else ""
 
 
 def format_command_output(

@@ -17,6 +17,7 @@ from netsim.report.text.layout import (
     break_long_lines,
     format_section,
     format_table,
+    format_titled_table,
     get_output_width,
     join_sections,
     wrap,
@@ -291,8 +292,9 @@ def _format_blocks(blocks: Iterable[SectionContentBlock]) -> Iterator[str]:
 def _format_block(block: SectionContentBlock, indent: int = INDENT_COLUMNS) -> str:
     margin = " " * indent
     if isinstance(block, TextTable):
-        rows = [block.header, *block.rows] if block.header else list(block.rows)
-        return format_table(rows, block.right, indent)
+        if block.header and block.rows:
+            return format_titled_table(block.header, block.rows, block.right, indent)
+        return format_table(block.rows, block.right, indent)
     if isinstance(block, UnwrappedCommandText):
         return textwrap.indent(block.text, margin)
     if isinstance(block, DiffText):

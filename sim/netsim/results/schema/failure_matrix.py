@@ -227,6 +227,12 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
         return any(x is not None and x < CLOSE_THRESHOLD_MARGIN for x in margins)
 
     @property
+    def has_lasting_errors(self) -> bool:
+        """Whether errors go on: as an outage, or above a limit that held before the event."""
+        missed = (each.kind for each in self.thresholds if each.status == "fail")
+        return self.is_ongoing or "errors" in missed
+
+    @property
     def has_interval(self) -> bool:
         """Whether the ranges of its figures are confidence intervals."""
         return self.method == "simulated" and len(self.failed.samples) >= MIN_RUNS_FOR_T_INTERVAL

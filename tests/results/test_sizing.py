@@ -1,0 +1,118 @@
+"""The calculated nodes that could go, where the answer can be worked out by hand."""
+
+from __future__ import annotations
+
+import pytest
+
+import netsim
+from netsim.analysis.loading import loads
+from netsim.core.stats.queueing import compute_mean_slowdown
+from netsim.report.presentation.sizing import describe_sizing
+from netsim.results.schema.sizing import Sizing
+
+SCENARIO = """netsim: 1
+duration: 4s
+warmup: 500ms
+nodes:
+  manager: {count: %(managers)d, role: manager, availability: drain%(labels)s}
+  worker: {count: 12, cores: 2%(labels)s}
+services:
+  web: {replicas: 24, ports: ["80:80"], work: {cpu: %(cpu)s, workers: 20}, %(web)s}
+  %(other)s
+load: {users: {from: outside, to: "web:80", rate: {constant: 100/s}, connection: new}}
+thresholds: [%(threshold)s]
+"""
+DEFAULTS = {
+    "managers": 3,
+    "labels": "",
+    "cpu": "1ms",
+    "web": "",
+    "other": "",
+    "threshold": "users.errors < 1%",
+}
+ZONES = ", labels: {zone: [a, b, c]}"
+RESERVED = "resources: {reservations: {cpus: 0.5}, limits: {cpus: 1}}"
+
+
+def run(**settings: object) -> netsim.Result:
+    return netsim.run(loads(SCENARIO % (DEFAULTS | settings)), runs=1, effort="verdict")
+
+
+def size(**settings: object) -> Sizing:
+    sizing = run(**settings).summary.sizing
+    assert sizing is not None
+    return sizing
+
+
+@pytest.mark.parametrize(
+    ("servers", "utilization", "slowdown"), [(1, 0.9, 10), (2, 0.8, 1 / (1 - 0.8**2)), (8, 0, 1)]
+)
+def test_slowdown_matches_the_closed_forms(
+    servers: int, utilization: float, slowdown: float
+) -> None:
+    assert compute_mean_slowdown(servers, utilization) == pytest.approx(slowdown)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("settings", "tolerance", "needed"),
+    [
+        ({}, "node", 6 + 1),  # 24 tasks of 0.5 CPUs fill 6 nodes.
+        ({"labels": ZONES}, "zone", 9),  # Two zones of three must have them.
+        ({"managers": 1}, "none", 6),
+    ],
+)
+def test_reservations_must_fit_after_the_worst_failure(
+    settings: dict[str, object], tolerance: str, needed: int
+) -> None:
+    result = run(web=RESERVED, **settings)
+
+    sizing = result.summary.sizing
+    assert (sizing.tolerance, sizing.groups["worker"].shortage.kind) == (tolerance, "placement")
+    assert result.summary.spare_nodes == {"manager": 0, "worker": 12 - needed}
+    assert (result.services["web"].cpu_reserved, result.services["web"].cpu_limit) == (12, 24)
+
+
+@pytest.mark.slow
+def test_threshold_on_cpu_sets_the_count() -> None:
+    # 4 CPUs are busy. At up to 55%, they need 3.6 nodes of two, and one more may be down.
+    workers = size(cpu="40ms", threshold="nodes.worker.cpu < 55%").groups["worker"]
+
+    assert (workers.needed, workers.shortage.kind) == (5, "cpu")
+
+
+@pytest.mark.slow
+def test_tight_latency_threshold_needs_more_nodes_than_a_loose_one() -> None:
+    tight, loose = (
+        size(cpu="40ms", threshold=f"users.latency.p99 < {limit}").groups["worker"]
+        for limit in ("150ms", "5s")
+    )
+
+    assert tight.shortage.kind == "latency"
+    assert tight.needed > loose.needed == 4
+
+
+@pytest.mark.slow
+def test_pinned_service_is_accepted_in_the_command() -> None:
+    result = run(other="db: {placement: {constraints: [node.hostname == worker-12]}}")
+
+    assert result.summary.spare_nodes["worker"] == 10
+    assert describe_sizing(result).commands == [
+        "netsim plan FILE --min-nodes worker --n-plus 1 --accept db"
+    ]
+
+
+@pytest.mark.slow
+def test_nothing_could_go_while_a_threshold_fails() -> None:
+    summary = run(threshold="users.latency.p99 < 1ms").summary
+
+    assert (summary.sizing, summary.spare_nodes) == (None, {})
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(("count", "status"), [(9, "pass"), (8, "fail")])
+def test_threshold_on_zones_agrees_with_the_reservations(count: int, status: str) -> None:
+    settings = {"web": RESERVED, "labels": ZONES, "threshold": "redundancy.zones >= 1"}
+    scenario = loads(SCENARIO % (DEFAULTS | settings), overrides={"nodes.worker.count": count})
+
+    assert netsim.run(scenario, effort="verdict").thresholds[0].status == status
