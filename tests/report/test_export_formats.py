@@ -65,7 +65,7 @@ def test_layers_and_server_follow_each_other_below_the_call() -> None:
         ("VXLAN", INTERNAL, "users", 15, 19, 1),
         ("GET /buy", SERVER, "web", 19, 40, 1),
         ("own", INTERNAL, "web", 19, 25, 4),
-        ("Switch", INTERNAL, "users", 40, 48, 1),
+        ("Distance", INTERNAL, "users", 40, 48, 1),
     ]
     keys = "service.namespace", "container.name", "host.name", "http.route"
     assert [spans[4][key] for key in keys] == ["shop", "web.1", "node-2", "/buy"]

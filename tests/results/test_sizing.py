@@ -75,8 +75,8 @@ def test_reservations_must_fit_after_the_worst_failure(
 
 @pytest.mark.slow
 def test_threshold_on_cpu_sets_the_count() -> None:
-    # 4 CPUs are busy. At up to 55%, they need 3.6 nodes of two, and one more may be down.
-    workers = size(cpu="40ms", threshold="nodes.worker.cpu < 55%").groups["worker"]
+    # 4 CPUs are busy. At up to 60%, they need 3.3 nodes of two, and one more may be down.
+    workers = size(cpu="40ms", threshold="nodes.worker.cpu < 60%").groups["worker"]
 
     assert (workers.needed, workers.shortage.kind) == (5, "cpu")
 

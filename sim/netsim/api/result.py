@@ -86,10 +86,10 @@ class Result(ResultData):
         """Return one of the report's charts as a Plotly figure.
 
         Args:
-            name: "curve" (latency by load), "throughput", "errors" or "latency" (over time),
-                "failover" (phases), "attribution" (latency by component), "network"
-                (latency by network layer), "utilization" (over time), "zones" (traffic between
-                racks), "distribution", "resources", "limits" or "heatmap".
+            name: "curve" (latency by load), "check" (what sets the max load), "throughput",
+                "errors" or "latency" (over time), "failover" (phases), "attribution" (latency by
+                component), "network" (latency by network layer), "utilization" (over time),
+                "zones" (traffic between racks), "distribution", "resources", "limits" or "heatmap".
 
         Returns:
             The figure. It has no traces if the result has no data for it.

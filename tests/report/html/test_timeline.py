@@ -30,7 +30,7 @@ def test_small_causes_and_phases_are_folded_and_lanes_have_distinct_labels() -> 
         ),
     )
 
-    _, _, areas, (gossip, heartbeats) = lay_out_timeline(event)
+    _, _, areas, (gossip, heartbeats), *_ = lay_out_timeline(event)
 
     assert [area.share for area in areas] == [0.992, 0.008]
     assert gossip.label != heartbeats.label
@@ -43,7 +43,7 @@ def test_errors_are_stacked_and_share_the_time_axis_with_the_phases() -> None:
         phases=(Phase(kind="image_pull", setting=None, start_s=10, end_s=20),),
     )
 
-    time, rate, areas, (lane,) = lay_out_timeline(event, at_s=5, end_s=50)
+    time, rate, areas, (lane,), *_ = lay_out_timeline(event, at_s=5, end_s=50)
 
     assert (time.ticks, rate.ticks) == ([0, 10, 20, 30, 40, 50], [0, 5, 10])
     # The rate axis ends at 11, and SVG counts from the top.

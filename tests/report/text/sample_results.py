@@ -91,6 +91,8 @@ def make_capacity(factor: float | None, load_rps: float = 240, **fields: Any) ->
     return {
         "factor": estimate(factor),
         "rps": estimate(factor and factor * load_rps),
+        "passed_rps": factor and 0.95 * factor * load_rps,
+        "failed_rps": factor and 1.05 * factor * load_rps,
         "cause": Cause(code="cpu", where="worker", message=cpu),
         "utilization": 0.706,
     } | fields

@@ -6,7 +6,7 @@ Read the modules in this order:
 2. `charts` has the Plotly theme and the chart types that all pages share.
 3. `run_page` is the report of a run. Its wording comes from `report.presentation`, its charts
    from `run_charts`, and its diagrams and tables from `service_map`, `network_layers` and
-   `utilization`. `timeline` shows one failure, also on the what-if page.
+   `utilization`. `timeline` and its `tracks` show one failure, also on the what-if page.
 4. `plan_page`, `sweep_page`, `compare_page` and `verify_page` are the other commands' reports.
 5. `notebook` renders the summary of a run for a Jupyter cell.
 """
