@@ -420,7 +420,7 @@ def test_network_counters_become_rates() -> None:
         ("node-1", "node", "", 0.2, 0.25, 3),
         ("node-2", "node", "", 0, 0, 0),
     ]
-    assert list_values(found.backends["web"]) == [(["web.1"], ["node-1"], [9], [0.5])]
+    assert list_values(found.backends["web"]) == [(["web.1"], ["node-1"], [9], [0.5], [0])]
     assert found.times_s == list(range(2, 100, 4))
     assert found.utilization_over_time == {
         "node-1/cpu": near([0.2] * 25),
