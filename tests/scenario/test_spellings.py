@@ -3,7 +3,7 @@
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.scenario.calls import group_calls_by_pool
+from netsim.scenario.call_graph import get_call_graph
 from netsim.scenario.problems import ScenarioError
 
 HEAD = "netsim: 1\nnodes: {node: {role: manager}}\nservices:\n  db: {}\n"
@@ -22,7 +22,7 @@ HEAD = "netsim: 1\nnodes: {node: {role: manager}}\nservices:\n  db: {}\n"
 def test_only_effective_settings_separate_pools(second: str, pools: int) -> None:
     scenario = loads(f"{HEAD}  web: {{calls: [{{to: 'db:5432'}}, {{{second}}}]}}")
 
-    assert len(group_calls_by_pool(scenario.services["web"])) == pools
+    assert len(set(get_call_graph(scenario).pools.values())) == pools
 
 
 @pytest.mark.parametrize(

@@ -48,34 +48,23 @@ class Flow:
     """The requests of one workload or call to one of its members.
 
     Attributes:
-        edge: The workload or call.
-        member: Its destination. An edge has a flow for each member that gets requests.
+        source: The service, task, container or node that sends, or "outside".
+        key_path: The scenario key of the workload or call.
+        client: Its settings.
+        member: Its destination. It has a flow for each member that gets requests.
         visits: By workload, the requests of this flow that one request of the workload causes.
         reachability: How the first sender reaches the member.
         stops: The senders, then the entry nodes of the routing mesh if it is used, then the
             backends. Each is a task, a node, or "outside" for any external address.
     """
 
-    edge: AnyEdge
+    source: str
+    key_path: PathTuple
+    client: WorkloadSpec | CallSpec
     member: Member
     visits: Mapping[str, float]
     reachability: Reachability
     stops: tuple[Sequence[str], ...]
-
-    @property
-    def source(self) -> str:
-        """The service, task, container or node that sends, or "outside"."""
-        return self.edge.source
-
-    @property
-    def key_path(self) -> PathTuple:
-        """The scenario key of the workload or call."""
-        return self.edge.path
-
-    @property
-    def client(self) -> WorkloadSpec | CallSpec:
-        """The settings of the workload or call."""
-        return self.edge.spec
 
     @property
     def message_bytes(self) -> tuple[int, ...]:
@@ -134,7 +123,7 @@ def list_flows(model: Model) -> list[Flow]:
         for member in edge.serving:
             if found := find_stops(model, edge, member):
                 shares = {name: count * member.share for name, count in visits.items()}
-                flows.append(Flow(edge, member, shares, *found))
+                flows.append(Flow(edge.source, edge.path, edge.spec, member, shares, *found))
     return flows
 
 

@@ -23,7 +23,6 @@ from netsim.scenario.call_graph import (
     list_broker_queues,
     list_queue_consumers,
 )
-from netsim.scenario.calls import iter_calls, list_route_handlers
 from netsim.scenario.schema.distributions import Distribution
 from netsim.scenario.schema.external import ExternalSpec
 from netsim.scenario.schema.load import WorkloadSpec
@@ -128,7 +127,7 @@ def _describe_network(model: Model, name: str) -> NetworkSetup:
 
 def _describe_service(model: Model, name: str) -> ServiceSetup:
     service = model.scenario.services[name]
-    handlers = list_route_handlers(service)
+    handlers = model.graph.handlers[name]
     cpu = [(handler.route, _describe_distribution(handler.cpu)) for handler in handlers]
     wait = [(handler.route, _describe_distribution(handler.io_wait)) for handler in handlers]
     calls = (
@@ -141,7 +140,7 @@ def _describe_service(model: Model, name: str) -> ServiceSetup:
             waits=call.wait,
             is_optional=call.optional,
         )
-        for _, call in iter_calls(service)
+        for call in (edge.spec for edge in model.graph.calls_by_caller[name])
     )
     return ServiceSetup(
         name=name,

@@ -7,16 +7,16 @@ endpoint is a service or a standalone container. An edge is a call or a workload
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property, wraps
-from typing import Concatenate, Generic, NamedTuple, ParamSpec, TypeVar
+from typing import Concatenate, Generic, NamedTuple, ParamSpec, TypeVar, cast
 
 from netsim.core.grouping import group_by_key
 from netsim.scenario.calls import (
     RouteHandler,
-    group_calls_by_pool,
     has_custom_backend_selection,
+    identify_pool,
     iter_calls,
     list_route_handlers,
 )
@@ -29,21 +29,20 @@ from netsim.scenario.schema.work import LOCALHOST, CallSpec
 from netsim.scenario.target_names import find_endpoint_publishing_port, resolve_target_to_endpoint
 
 _SpecT_co = TypeVar("_SpecT_co", bound=ClientSpec, covariant=True)
-_Arguments = ParamSpec("_Arguments")
+_Args = ParamSpec("_Args")
 _ValueT = TypeVar("_ValueT")
+_NodeT = TypeVar("_NodeT", bound=Hashable)
 #: An endpoint's name and an index into its `CallGraph.handlers`.
 RouteHandlerKey = tuple[str, int]
 
 
 def cached_per_scenario(
-    compute: Callable[Concatenate[Scenario, _Arguments], _ValueT],
-) -> Callable[Concatenate[Scenario, _Arguments], _ValueT]:
+    compute: Callable[Concatenate[Scenario, _Args], _ValueT],
+) -> Callable[Concatenate[Scenario, _Args], _ValueT]:
     """Decorate a function so that it runs once for each scenario object and further arguments."""
 
     @wraps(compute)
-    def cached(
-        scenario: Scenario, /, *args: _Arguments.args, **kwargs: _Arguments.kwargs
-    ) -> _ValueT:
+    def cached(scenario: Scenario, /, *args: _Args.args, **kwargs: _Args.kwargs) -> _ValueT:
         known = scenario.derived
         key = compute, args, *kwargs.items()
         if key not in known:
@@ -120,9 +119,8 @@ class CallGraph:
     """
 
     def __init__(self, scenario: Scenario) -> None:
-        self._specs = scenario.endpoints
         self.handlers: Mapping[str, tuple[RouteHandler, ...]] = {
-            name: list_route_handlers(spec) for name, spec in self._specs.items()
+            name: list_route_handlers(spec) for name, spec in scenario.endpoints.items()
         }
         self._route_indexes = {
             (name, handler.route): index
@@ -139,6 +137,13 @@ class CallGraph:
         }
         self.edges: tuple[AnyEdge, ...] = (*self.calls, *self.workloads.values())
         self.edge_by_path: Mapping[PathTuple, AnyEdge] = {edge.path: edge for edge in self.edges}
+        edges: tuple[AnyEdge, ...] = (*self.workloads.values(), *self.calls)
+        self._edges_by_callee = group_by_key((name, x) for x in edges for name in x.callees)
+        self._callee_by_address = {
+            (edge.source if target.name == LOCALHOST else "", target.name, target.port): name
+            for edge in edges
+            for name, target, _ in edge.members
+        }
 
     def list_edges_to(self, callee: str) -> list[AnyEdge]:
         """Return the workloads, and then the calls, that have an endpoint among their members."""
@@ -146,7 +151,7 @@ class CallGraph:
 
     def list_calls_to(self, callee: str) -> list[Call]:
         """Return the calls that have an endpoint among their members."""
-        return self._calls_by_callee.get(callee, [])
+        return [cast(Call, edge) for edge in self.list_edges_to(callee) if edge.path[0] != "load"]
 
     def list_handlers(self, name: str, route: str | None) -> list[tuple[RouteHandlerKey, float]]:
         """Return the routes that serve a request to an endpoint, each with its probability.
@@ -158,6 +163,19 @@ class CallGraph:
             return [((name, index), each.share) for index, each in handlers if each.share]
         index = self._route_indexes.get((name, route), self._route_indexes.get((name, "")))
         return [] if index is None else [((name, index), 1.0)]
+
+    def list_called_handlers(
+        self, call: Call, *, with_consumers: bool = True
+    ) -> list[tuple[RouteHandlerKey, float]]:
+        """Return the routes that a call or its message reaches, each with its share."""
+        shares = [(member.name, member.share) for member in call.members]
+        if with_consumers:
+            shares += [(consumer, 1 / len(call.consumers)) for consumer in call.consumers]
+        return [
+            (key, share * route_share)
+            for callee, share in shares
+            for key, route_share in self.list_handlers(callee, call.spec.route)
+        ]
 
     def get_handler(self, key: RouteHandlerKey) -> RouteHandler:
         """Return the work of one route."""
@@ -171,35 +189,29 @@ class CallGraph:
 
     def get_callee(self, source: str, target: Target) -> str:
         """Return `Member.name` for the address of a member. Any other address keeps its name."""
-        return self._callee_by_address.get(_identify_address(source, target), target.name)
+        address = source if target.name == LOCALHOST else "", target.name, target.port
+        return self._callee_by_address.get(address, target.name)
 
     @cached_property
-    def pools(self) -> Mapping[Call, tuple[Call, ...]]:
+    def pools(self) -> Mapping[AnyEdge, tuple[Call, ...]]:
         """For each call, all calls that use its connection pool. The first one owns the pool."""
-        pools: dict[Call, tuple[Call, ...]] = {}
-        for name, calls in self.calls_by_caller.items():
-            call_by_path = {call.path[2:]: call for call in calls}
-            for paths in group_calls_by_pool(self._specs[name]):
-                pool = tuple(call_by_path[path] for path in paths)
-                pools |= dict.fromkeys(pool, pool)
-        return pools
+        ports = group_by_key(
+            ((call.source, target.name), target.port)
+            for call in self.calls
+            for _, target, _ in call.members
+            if target.port
+        )
 
-    @cached_property
-    def _edges_by_callee(self) -> dict[str, list[AnyEdge]]:
-        edges: tuple[AnyEdge, ...] = (*self.workloads.values(), *self.calls)
-        return group_by_key((name, edge) for edge in edges for name in edge.callees)
+        def identify(call: Call) -> object:
+            named = set(ports.get((call.source, call.members[0].target.name), ()))
+            return (
+                (call.source, identify_pool(call.spec, named))
+                if call.spec.connection.pool
+                else call
+            )
 
-    @cached_property
-    def _calls_by_callee(self) -> dict[str, list[Call]]:
-        return group_by_key((name, call) for call in self.calls for name in call.callees)
-
-    @cached_property
-    def _callee_by_address(self) -> dict[tuple[str, str, int | None], str]:
-        return {
-            _identify_address(edge.source, member.target): member.name
-            for edge in self.edges
-            for member in edge.members
-        }
+        groups = group_by_key((identify(call), call) for call in self.calls)
+        return {call: pool for pool in map(tuple, groups.values()) for call in pool}
 
 
 @cached_per_scenario
@@ -208,8 +220,17 @@ def get_call_graph(scenario: Scenario) -> CallGraph:
     return CallGraph(scenario)
 
 
-def _identify_address(source: str, target: Target) -> tuple[str, str, int | None]:
-    return source if target.name == LOCALHOST else "", target.name, target.port
+def find_reachable(
+    roots: Iterable[_NodeT], follow: Callable[[_NodeT], Iterable[_NodeT]]
+) -> set[_NodeT]:
+    """Return `roots`, and all nodes to which `follow` leads from them."""
+    reached = set(roots)
+    pending = list(reached)
+    while pending:
+        found = set(follow(pending.pop())) - reached
+        reached |= found
+        pending += found
+    return reached
 
 
 def _resolve_calls(scenario: Scenario, caller: str) -> Iterator[Call]:
@@ -299,11 +320,6 @@ def list_workload_url_routes(scenario: Scenario, name: str) -> list[str]:
     if service is None or workload.bulk or workload.datagram or workload.route:
         return []
     return list(service.routes)
-
-
-def has_calls_using_service_discovery(scenario: Scenario) -> bool:
-    """Return whether any caller keeps a list of a service's tasks (`discovery`)."""
-    return any(call.discovery is not None for _, _, call in iter_endpoint_calls(scenario))
 
 
 def has_conditional_calls(scenario: Scenario) -> bool:

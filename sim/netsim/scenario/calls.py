@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple, TypeVar
 from zlib import crc32
@@ -76,10 +75,6 @@ class RouteHandler:
     first_call_index: int
     calls: tuple[CallSpec, ...]
 
-    def get_share(self, route: str | None) -> float:
-        """Return the fraction that it gets of the requests for `route`, or for any if None."""
-        return self.share if route is None else float(self.route in ("", route))
-
 
 def list_route_handlers(spec: EndpointSpec) -> tuple[RouteHandler, ...]:
     """Return the CPU time, I/O wait and calls for each URL route of a service or container.
@@ -117,36 +112,22 @@ def iter_calls(spec: EndpointSpec) -> Iterator[tuple[PathTuple, CallSpec]]:
         yield from _flatten_groups(route.calls or (), ("routes", name))
 
 
-def group_calls_by_pool(spec: EndpointSpec) -> list[dict[PathTuple, CallSpec]]:
-    """Return the items of `iter_calls`, grouped by the connection pool that they use in a task.
+def identify_pool(call: CallSpec, ports: Collection[int]) -> tuple[object, ...]:
+    """Return a key that is equal for the calls of a task that share a connection pool.
 
-    Calls share a pool if they have the same target and client settings, as they would share one
-    client object in a program. A call without a pool is a group of its own.
+    They do if they have the same target and client settings, as they would share one client object
+    in a program. `ports` are those that the task's calls name for this target.
     """
-    pools: dict[object, dict[PathTuple, CallSpec]] = {}
-    calls = dict(iter_calls(spec))
-    ports = defaultdict[str, set[int]](set)
-    for call in calls.values():
-        if isinstance(call.to, Target) and call.to.port:
-            ports[call.to.name].add(call.to.port)
-    for path, call in calls.items():
-        policy = call.connection
-        if not policy.pool:
-            pools[path] = {path: call}
-            continue
-        # Writing out a value that already applies, or the only port in use, is no difference.
-        to = call.to
-        if isinstance(to, Target) and len(ports[to.name]) == 1:
-            to = replace(to, port=None)
-        values = vars(call) | {
-            "to": to,
-            "connection": policy.replace(max_idle=policy.max_kept_connections, on_timeout=None),
-            "limit": call.limit_per_backend,
-            "closes_on_timeout": policy.closes_on_timeout,
-        }
-        settings = tuple(values[key] for key in values if key not in _KEYS_THAT_POOLS_IGNORE)
-        pools.setdefault(settings, {})[path] = call
-    return list(pools.values())
+    policy = call.connection
+    # Writing out a value that already applies, or the only port in use, is no difference.
+    has_one_port = isinstance(call.to, Target) and len(ports) == 1
+    values = vars(call) | {
+        "to": replace(call.to.members[0], port=None) if has_one_port else call.to,
+        "connection": policy.replace(max_idle=policy.max_kept_connections, on_timeout=None),
+        "limit": call.limit_per_backend,
+        "closes_on_timeout": policy.closes_on_timeout,
+    }
+    return tuple(values[key] for key in values if key not in _KEYS_THAT_POOLS_IGNORE)
 
 
 def _flatten_groups(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from itertools import chain
 
@@ -15,6 +15,7 @@ from netsim.scenario.call_graph import (
     Member,
     RouteHandlerKey,
     cached_per_scenario,
+    find_reachable,
     get_call_graph,
 )
 from netsim.scenario.programs import identify_endpoint
@@ -84,7 +85,12 @@ def _follow(scenario: Scenario, members: tuple[Member, ...], route: str | None) 
         levels = _count_requests_by_depth(graph, first, len(graph.handlers))
     by_handler = sum_by_key(item for level in levels for item in level.items() if item[1])
     rank = _rank_callers_first(scenario, tuple(member.name for member in members))
-    reached = sorted(_find_reachable(graph, list(first)), key=lambda key: (rank[key[0]], key[1]))
+
+    def follow(key: RouteHandlerKey) -> list[RouteHandlerKey]:
+        calls = (call for call in graph.get_calls(key) if call.spec.share)
+        return [called for call in calls for called, _ in graph.list_called_handlers(call)]
+
+    reached = sorted(find_reachable(first, follow), key=lambda key: (rank[key[0]], key[1]))
     by_endpoint = dict.fromkeys((name for name, _ in reached), 0.0)
     for (name, _), count in by_handler.items():
         by_endpoint[name] += count
@@ -104,28 +110,6 @@ def _follow(scenario: Scenario, members: tuple[Member, ...], route: str | None) 
     return FanOut(by_handler, by_endpoint, calls, is_endless, cpu_ps, wait_ps)
 
 
-def _iter_called_handlers(graph: CallGraph, call: Call) -> Iterator[tuple[RouteHandlerKey, float]]:
-    """Yield the routes that a call or its message can reach, each with its share of the calls."""
-    shares = [(member.name, member.share) for member in call.members]
-    shares += [(consumer, 1 / len(call.consumers)) for consumer in call.consumers]
-    for callee, share in shares:
-        for key, route_share in graph.list_handlers(callee, call.spec.route):
-            yield key, share * route_share
-
-
-def _find_reachable(graph: CallGraph, pending: list[RouteHandlerKey]) -> set[RouteHandlerKey]:
-    reached = set()
-    while pending:
-        key = pending.pop()
-        if key in reached:
-            continue
-        reached.add(key)
-        for call in graph.get_calls(key):
-            if call.spec.share:
-                pending += (called for called, _ in _iter_called_handlers(graph, call))
-    return reached
-
-
 def _count_requests_by_depth(
     graph: CallGraph, level: _CountByHandler, unawaited_depth_limit: int
 ) -> list[_CountByHandler]:
@@ -141,7 +125,7 @@ def _count_requests_by_depth(
             for key, count in level.items()
             for call in graph.get_calls(key)
             if call.spec.wait or len(levels) < unawaited_depth_limit
-            for called, share in _iter_called_handlers(graph, call)
+            for called, share in graph.list_called_handlers(call)
         )
         level = {key: count for key, count in following.items() if count > NEGLIGIBLE_REQUEST_COUNT}
     return levels
@@ -247,17 +231,15 @@ def find_required_endpoints(scenario: Scenario) -> set[str]:
     that are optional, or whose caller does not wait for the response, are not followed.
     """
     graph = get_call_graph(scenario)
-    pending = [member.name for edge in graph.workloads.values() for member in edge.serving]
-    required: set[str] = set()
-    while pending:
-        name = pending.pop()
-        if name in required or name not in graph.handlers:
-            continue
-        required.add(name)
-        for call in graph.calls_by_caller[name]:
-            if call.spec.wait and not call.spec.optional:
-                pending += (member.name for member in call.serving)
-    return required
+
+    def follow(name: str) -> list[str]:
+        calls = (
+            x for x in graph.calls_by_caller.get(name, ()) if x.spec.wait and not x.spec.optional
+        )
+        return [member.name for call in calls for member in call.serving]
+
+    roots = [member.name for edge in graph.workloads.values() for member in edge.serving]
+    return find_reachable(roots, follow) & graph.handlers.keys()
 
 
 def list_indispensable_endpoints(scenario: Scenario, workload: str) -> list[str]:

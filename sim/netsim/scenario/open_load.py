@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from dataclasses import replace
 
-from netsim.scenario.call_graph import get_call_graph
+from netsim.scenario.call_graph import find_reachable, get_call_graph
 from netsim.scenario.schema.load import ArrivalRate
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import CallSpec
@@ -41,24 +41,24 @@ def split_endpoints_by_load(
     """
     graph = get_call_graph(scenario)
     specs = scenario.endpoints
-    pending = [
+
+    def follow(node: tuple[str, bool]) -> Iterator[tuple[str, bool]]:
+        name, is_open = node
+        for call in graph.calls_by_caller.get(name, ()):
+            is_call_open = is_open or not call.spec.wait
+            yield from ((callee, is_call_open) for callee in call.callees)
+            is_job_open = is_call_open or not _waits_for_consumers(scenario, call.spec)
+            yield from ((consumer, is_job_open) for consumer in call.consumers)
+
+    roots = [
         (name, edge.spec.rate is not None or workload in paced_users)
         for workload, edge in graph.workloads.items()
         for name in edge.callees
     ]
-    reached: dict[bool, set[str]] = {True: set(), False: set()}
-    while pending:
-        name, is_open = pending.pop()
-        if name in reached[is_open]:
-            continue
-        reached[is_open].add(name)
-        for call in graph.calls_by_caller.get(name, ()):
-            is_call_open = is_open or not call.spec.wait
-            pending += ((callee, is_call_open) for callee in call.callees)
-            is_job_open = is_call_open or not _waits_for_consumers(scenario, call.spec)
-            pending += ((consumer, is_job_open) for consumer in call.consumers)
-    busy = {name for name, spec in specs.items() if spec.work.background_cpus}
-    return reached[True], reached[False] | busy
+    reached = find_reachable(roots, follow)
+    elastic = {name for name, is_open in reached if not is_open}
+    busy = {name for name, spec in specs.items() if spec.work.background_threads}
+    return {name for name, is_open in reached if is_open}, elastic | busy
 
 
 def list_least_loaded_groups(scenario: Scenario) -> list[set[str]]:
@@ -77,20 +77,15 @@ def list_least_loaded_groups(scenario: Scenario) -> list[set[str]]:
 def list_awaited_endpoints(scenario: Scenario, workload: str) -> set[str]:
     """Return the sender of a workload, and the endpoints that its requests can wait for."""
     graph = get_call_graph(scenario)
-    pending = set(graph.workloads[workload].callees)
-    reached: set[str] = set()
-    while pending:
-        name = pending.pop()
-        if name in reached:
-            continue
-        reached.add(name)
+
+    def follow(name: str) -> Iterator[str]:
         for call in graph.calls_by_caller.get(name, ()):
-            if not call.spec.wait:
-                continue
-            pending.update(call.callees)
-            if _waits_for_consumers(scenario, call.spec):
-                pending.update(call.consumers)
-    return reached | {scenario.load[workload].from_}
+            if call.spec.wait:
+                yield from call.callees
+                yield from call.consumers if _waits_for_consumers(scenario, call.spec) else ()
+
+    edge = graph.workloads[workload]
+    return find_reachable(edge.callees, follow) | {edge.source}
 
 
 def _waits_for_consumers(scenario: Scenario, call: CallSpec) -> bool:

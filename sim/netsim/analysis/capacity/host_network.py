@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
+from netsim.core.grouping import group_by_key
 from netsim.network.model.entities import Model
 from netsim.network.path.attachments import HOST_NETWORK_NAME
-from netsim.scenario.call_graph import get_call_graph
+from netsim.scenario.call_graph import find_reachable, get_call_graph
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
 
@@ -40,13 +41,10 @@ def list_connected_endpoints(scenario: Scenario, workload: str) -> list[str]:
     """Return the services and containers of a workload, and all that calls link to them."""
     edges = get_call_graph(scenario).edges
     ends_by_path = {x.path: {x.source, *x.callees} & scenario.endpoints.keys() for x in edges}
-    connected = set[str]()
-    added = ends_by_path["load", workload]
-    while added:
-        connected |= added
-        linked = [ends for ends in ends_by_path.values() if ends & added]
-        added = set[str]().union(*linked) - connected
-    return sorted(connected)
+    linked = group_by_key(
+        (name, x) for ends in ends_by_path.values() for name in ends for x in ends
+    )
+    return sorted(find_reachable(ends_by_path["load", workload], linked.__getitem__))
 
 
 def _can_use_host_network(model: Model, name: str) -> bool:

@@ -11,9 +11,10 @@ from __future__ import annotations
 import math
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
-from typing import NamedTuple, cast
+from typing import NamedTuple
 
 from netsim.core.data_files import load_data_table
+from netsim.core.grouping import sum_by_key
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.flows import Flow, get_node_name, group_flows_by_path, list_flows
@@ -30,12 +31,11 @@ from netsim.network.linux.sysctl import (
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, cached_per_model
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
-from netsim.scenario.call_graph import AnyEdge, Call, Edge, Member
+from netsim.scenario.call_graph import AnyEdge, Member
 from netsim.scenario.clients import get_effective_policy
 from netsim.scenario.fan_out import count_session_calls, count_visits
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.client import ClientSpec
-from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.work import LOCALHOST
@@ -81,71 +81,44 @@ class ConnectionUsageEstimate(NamedTuple):
 @cached_per_model
 def estimate_connection_usage(model: Model) -> list[ConnectionUsageEstimate]:
     """Estimate the connections of every workload and of the calls that its requests cause."""
-    graph = model.graph
     rates = {name: peak_request_rate(load) for name, load in model.scenario.load.items()}
-    visits = count_visits(model.scenario)
-    rps_by_pool: dict[Call, float] = {}
-    demands: list[ConnectionUsageEstimate] = []
-    for edge in visits:
-        rps = sum(rates[name] * count for name, count in visits[edge].items())
-        if isinstance(edge.spec, WorkloadSpec):
-            demands += _estimate_workload(model, graph.workloads[str(edge.path[1])], rps)
-        else:
-            owner = graph.pools[cast(Call, edge)][0]
-            rps_by_pool[owner] = rps_by_pool.get(owner, 0.0) + rps
-    for call, rps in rps_by_pool.items():
-        demands += _estimate_pool(model, call, rps)
+    rps_by_owner = sum_by_key(
+        (model.graph.pools.get(edge, (edge,))[0], rates[name] * count)
+        for edge, visits in count_visits(model.scenario).items()
+        for name, count in visits.items()
+    )
+    edges = sorted(rps_by_owner, key=lambda edge: edge.path[0] != "load")
+    demands = [each for edge in edges for each in _estimate_pool(model, edge, rps_by_owner[edge])]
     return [*demands, *estimate_session_connections(model)]
 
 
-def _estimate_workload(
-    model: Model, edge: Edge[WorkloadSpec], rps: float
-) -> Iterator[ConnectionUsageEstimate]:
-    load = edge.spec
-    is_outside = edge.source == OUTSIDE_ENDPOINT
-    clients = model.scenario.outside.clients if is_outside else _count_senders(model, edge.source)
-    per_s = rps * _get_connects_per_request(model, load.connection, (str(edge.path[1]),))
-    kept = load.connection.max_kept_connections
-    if load.datagram is not None:  # A UDP socket is one flow for as long as it sends.
+def _estimate_pool(model: Model, edge: AnyEdge, rps: float) -> Iterator[ConnectionUsageEstimate]:
+    """Yield the connections to each member of a workload, or of the calls that share a pool."""
+    spec = edge.spec
+    policy = spec.connection
+    clients = _count_senders(model, edge.source)
+    kept = policy.max_kept_connections * clients
+    ends: tuple[str, ...] = edge.source, edge.callee_label
+    is_lazy = not policy.is_channel
+    if isinstance(spec, WorkloadSpec):
+        kept = policy.max_kept_connections
+        ends = (str(edge.path[1]),)
+        # The rate of users without a think time is not known, so their pool may be full.
+        is_lazy = is_lazy and bool(rps) and not (policy.is_used_in_turn or spec.datagram)
+    # Only a run shows if a pool overflows.
+    per_s = rps * max(policy.connects_per_request, model.measured_connects.get(ends, 0.0))
+    if isinstance(spec, WorkloadSpec) and spec.datagram:  # A UDP socket is one lasting flow.
         per_s = 0.0
-        kept = load.flows
-        clients = min(clients, load.flows)
-    flows = group_flows_by_path(model).get(edge.path)
-    # The rate of users without a think time is not known, so their pool may be full.
-    is_lazy = bool(rps) and load.datagram is None and not load.connection.is_used_in_turn
-    return _split(edge, per_s, kept, clients, edge.path, flows, rps if is_lazy else None)
-
-
-def _estimate_pool(model: Model, call: Call, rps: float) -> Iterator[ConnectionUsageEstimate]:
-    policy = call.spec.connection
-    tasks = _count_senders(model, call.source)
-    per_s = rps * _get_connects_per_request(model, policy, (call.source, call.callee_label))
-    flows_by_path = group_flows_by_path(model)
-    paths = (each.path for each in model.graph.pools[call])
-    flows = next(filter(None, map(flows_by_path.get, paths)), None)
-    return _split(call, per_s, policy.max_kept_connections * tasks, tasks, call.path, flows, rps)
-
-
-def _split(
-    edge: AnyEdge,
-    per_s: float,
-    kept: int,
-    clients: int,
-    path: PathTuple,
-    flows: list[Flow] | None = None,
-    on_demand_rps: float | None = None,
-) -> Iterator[ConnectionUsageEstimate]:
-    """Divide the connections of an edge among its members."""
-    flow_by_host = {(x.member.name, x.member.target.node): x for x in flows or ()}
+        kept = spec.flows
+        clients = min(clients, spec.flows)
+    paths = (each.path for each in model.graph.pools.get(edge, (edge,)))
+    flows = next(filter(None, map(group_flows_by_path(model).get, paths)), [])
+    flow_by_host = {(x.member.name, x.member.target.node): x for x in flows}
     for member in edge.serving:
+        own = per_s * member.share, math.ceil(kept * member.share), max(1, clients)
         flow = flow_by_host.get((member.name, member.target.node))
-        own = math.ceil(kept * member.share)
-        on_demand = None
-        if on_demand_rps is not None and not edge.spec.connection.is_channel:
-            on_demand = edge.spec, on_demand_rps * member.share
-        yield ConnectionUsageEstimate(
-            edge, member, per_s * member.share, own, max(1, clients), path, flow, on_demand
-        )
+        on_demand = (spec, rps * member.share) if is_lazy else None
+        yield ConnectionUsageEstimate(edge, member, *own, edge.path, flow, on_demand)
 
 
 def estimate_session_connections(model: Model) -> Iterator[ConnectionUsageEstimate]:
@@ -156,12 +129,12 @@ def estimate_session_connections(model: Model) -> Iterator[ConnectionUsageEstima
     """
     scenario = model.scenario
     for name, load in scenario.sessions.items():
-        count = load.sessions or 0
-        edge = model.graph.workloads[name]
-        yield from _split(edge, 0.0, count, scenario.outside.clients, edge.path)
-        for call, share in count_session_calls(scenario, name).items():
-            tasks = _count_senders(model, call.source)
-            yield from _split(call, 0.0, round(count * share), tasks, edge.path)
+        own: dict[AnyEdge, float] = {model.graph.workloads[name]: 1.0}
+        for edge, share in [*own.items(), *count_session_calls(scenario, name).items()]:
+            clients = max(1, _count_senders(model, edge.source))
+            for member in edge.serving:
+                count = round((load.sessions or 0) * share * member.share)
+                yield ConnectionUsageEstimate(edge, member, 0.0, count, clients, ("load", name))
 
 
 def peak_request_rate(load: WorkloadSpec) -> float:
@@ -175,16 +148,11 @@ def peak_request_rate(load: WorkloadSpec) -> float:
     return (load.users or 0) / think_s if think_s > 0 else 0.0
 
 
-def _get_connects_per_request(
-    model: Model, connection: ConnectionPolicy, client: tuple[str, ...]
-) -> float:
-    """Return the share of the requests that connect. Only a run shows if a pool overflows."""
-    return max(connection.connects_per_request, model.measured_connects.get(client, 0.0))
-
-
 def _count_senders(model: Model, source: str) -> int:
-    """Return the number of tasks of a service or container, or 1 for any other source."""
-    return len(model.tasks_of(source)) if source in model.scenario.endpoints else 1
+    """Return the number of external clients or of an endpoint's tasks, or 1 for another source."""
+    if source == OUTSIDE_ENDPOINT:
+        return model.scenario.outside.clients
+    return len(model.tasks_of(source)) if source in model.graph.handlers else 1
 
 
 def nodes_receiving_external_traffic(model: Model) -> list[str]:

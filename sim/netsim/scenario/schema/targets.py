@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from typing import Annotated
+from typing import Annotated, ClassVar
 
 from netsim.core.units import UnitError
 from netsim.scenario.problems import format_yaml_value
@@ -35,6 +35,7 @@ class Target:
     is_tasks: bool = False
     node: str = ""
     selector: str = ""
+    replica_set: ClassVar[None] = None  # Only a group can be one.
 
     @classmethod
     def parse(cls, value: object) -> Target:
@@ -59,11 +60,6 @@ class Target:
     def members(self) -> tuple[Target, ...]:
         """The target itself, for code that treats it as a group of one."""
         return (self,)
-
-    @property
-    def replica_set(self) -> None:
-        """None, since only a group can be a replica set."""
-        return None
 
     @property
     def short_label(self) -> str:

@@ -4,12 +4,9 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
-from typing import NamedTuple
 
-from netsim.core.grouping import sum_by_key
 from netsim.scenario.call_graph import (
     Call,
-    CallGraph,
     Member,
     RouteHandlerKey,
     get_call_graph,
@@ -27,23 +24,8 @@ from netsim.scenario.validation.targets import resolve_target
 _FRACTION_ROUNDING_TOLERANCE = 1e-9
 
 
-class _AwaitedCall(NamedTuple):
-    """An edge of the call graph: a call whose caller waits for the response.
-
-    Attributes:
-        callee: The called service or container, and the index of the URL route that is requested.
-        probability: The probability that a request makes this call to that route.
-        repeats: How many times the call is then made.
-        path: The key path of the call in the scenario.
-    """
-
-    callee: RouteHandlerKey
-    probability: float
-    repeats: int
-    path: PathTuple
-
-
-_AwaitedCallsByHandler = dict[RouteHandlerKey, list[_AwaitedCall]]
+#: The routes for which each route waits, each with the probability of that, and with the call.
+_AwaitedCallsByHandler = dict[RouteHandlerKey, list[tuple[RouteHandlerKey, float, Call]]]
 
 
 def check_calls(collector: ProblemCollector) -> None:
@@ -124,22 +106,16 @@ def _check_url_route_fractions(collector: ProblemCollector, name: str) -> None:
 
 def _build_awaited_call_graph(scenario: Scenario) -> _AwaitedCallsByHandler:
     graph = get_call_graph(scenario)
-    keys = [(name, index) for name, each in graph.handlers.items() for index in range(len(each))]
     return {
-        key: [awaited for call in graph.get_calls(key) for awaited in _iter_awaited(graph, call)]
-        for key in keys
+        (name, index): [
+            (callee, share * call.spec.share, call)
+            for call in graph.get_calls((name, index))
+            if call.spec.wait
+            for callee, share in graph.list_called_handlers(call, with_consumers=False)
+        ]
+        for name, handlers in graph.handlers.items()
+        for index in range(len(handlers))
     }
-
-
-def _iter_awaited(graph: CallGraph, call: Call) -> Iterator[_AwaitedCall]:
-    spec = call.spec
-    if not spec.wait:
-        return
-    shares = sum_by_key((member.name, member.share) for member in call.serving)
-    for name, share in shares.items():
-        for key, route_share in graph.list_handlers(name, spec.route):
-            probability = round(share, 9) * route_share * spec.share
-            yield _AwaitedCall(key, probability, spec.count, (*call.path, "to"))
 
 
 def _check_call_cycles_terminate(
@@ -155,14 +131,14 @@ def _check_call_cycles_terminate(
             break
         following: dict[RouteHandlerKey, float] = defaultdict(float)
         for key, count in requests.items():
-            for edge in graph[key]:
-                following[edge.callee] += count * edge.probability * edge.repeats
+            for callee, probability, call in graph[key]:
+                following[callee] += count * probability * call.spec.count
         requests = {
             key: count for key, count in following.items() if count > NEGLIGIBLE_REQUEST_COUNT
         }
     if requests:
         busiest = max(requests, key=requests.__getitem__)
-        path = graph[busiest][0].path if graph[busiest] else ("services", busiest[0])
+        path = (*graph[busiest][0][2].path, "to") if graph[busiest] else ("services", busiest[0])
         text = f'a cycle of calls through "{busiest[0]}" multiplies requests without end'
         if sum(requests.values()) < len(graph):  # It does end, but too slowly.
             depth = f"deeper than the limit of {MAX_CALL_DEPTH} calls"
@@ -186,11 +162,13 @@ def _iter_unconditional_call_cycles(
             edge = next(next(reversed(branch.values())), None)
             if edge is None:
                 finished.add(branch.popitem()[0])
-            elif edge.probability >= 1 and edge.callee in branch:
-                cycle = list(branch)[list(branch).index(edge.callee) :]
-                yield [name for name, _ in (*cycle, edge.callee)], edge.path
-            elif edge.probability >= 1 and edge.callee not in finished:
-                branch[edge.callee] = iter(graph[edge.callee])
+                continue
+            callee, probability, call = edge
+            if probability >= 1 and callee in branch:
+                cycle = list(branch)[list(branch).index(callee) :]
+                yield [name for name, _ in (*cycle, callee)], (*call.path, "to")
+            elif probability >= 1 and callee not in finished:
+                branch[callee] = iter(graph[callee])
 
 
 def check_queues(collector: ProblemCollector) -> None:

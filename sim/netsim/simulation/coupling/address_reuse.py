@@ -13,7 +13,6 @@ libnetwork/service_common.go). For a node that has not yet learned of the old ta
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import cached_property, partial
 
@@ -21,9 +20,6 @@ import numpy as np
 
 from netsim.core.arrays import Int64Array
 from netsim.network.build import TaskAddedDuringRun
-from netsim.scenario.calls import iter_calls
-from netsim.scenario.schema.load import WorkloadSpec
-from netsim.scenario.schema.work import CallSpec
 from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
 from netsim.simulation.controlplane.gossip.views import NO_NODE
 from netsim.simulation.controlplane.managers.store import StoredTask
@@ -75,10 +71,8 @@ class ReusedAddressTracker(SwarmComponent):
         self._addresses: dict[str, dict[str, str]] = {}  # Of runtime tasks, by name and network.
         self._leases: dict[tuple[str, str], list[AddressLease]] = {}  # Oldest first.
         self._leased_tasks: set[StoredTask] = set()  # All that have ever had a lease.
-        self._cached_services: set[str | None] = set()  # Those that clients keep in a DNS cache.
-        self._record_dns_cached_services(self.scenario.load.values())
-        for spec in self.scenario.endpoints.values():
-            self._record_dns_cached_services(call for _, call in iter_calls(spec))
+        caching = (edge for edge in self.model.graph.edges if edge.spec.dns.cache)
+        self._cached_services = {name for edge in caching for name in edge.callees}
         views.on_backend_change.append(self._on_backend_change)
         self.channel.on_task_start.append(self._on_task_start)
         self.channel.subscribe(self._on_sandbox_removed, CommandKind.SANDBOX_REMOVED)
@@ -100,7 +94,6 @@ class ReusedAddressTracker(SwarmComponent):
 
     def _on_task_start(self, task: StoredTask, added: TaskAddedDuringRun) -> None:
         self._addresses[added.name] = added.addresses
-        self._record_dns_cached_services(call for _, call in iter_calls(task.spec))
         for key in added.addresses.items():
             if self.model.networks[key[0]].driver.scope != "swarm":
                 continue
@@ -122,15 +115,6 @@ class ReusedAddressTracker(SwarmComponent):
         """Return whether a node's load balancer or a DNS cache may still hold a task's address."""
         is_known = bool(self.views.find_nodes_with_backend(task).any())
         return is_known or task.service in self._cached_services
-
-    def _record_dns_cached_services(self, clients: Iterable[WorkloadSpec | CallSpec]) -> None:
-        """Remember the services whose addresses any of these clients keeps in a DNS cache."""
-        self._cached_services.update(
-            self.model.graph.get_callee("", target)
-            for c in clients
-            if c.dns.cache
-            for target in c.to.members
-        )
 
     def _start(self, key: tuple[str, str], lease: AddressLease) -> None:
         """Note that a task with a reused IP address is listening. `key` is (network, address)."""

@@ -8,7 +8,7 @@ import numpy as np
 
 from netsim.core.cause import Cause
 from netsim.network.build import TaskAddedDuringRun
-from netsim.scenario.call_graph import has_calls_using_service_discovery
+from netsim.scenario.call_graph import get_call_graph
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
 from netsim.simulation.controlplane.network.underlay import Underlay
@@ -54,10 +54,9 @@ class CommandChannel:
         self._partition: tuple[tuple[str, ...], ...] = ()
         self._drop_rules = tuple(underlay.drop_rules)
         self._background_bps: dict[int, dict[str, int]] = {}  # By transmitter group and source.
+        has_discovery = any(x.spec.discovery is not None for x in get_call_graph(scenario).calls)
         # The tasks that the Swarm API lists as running; None if no client queries the API.
-        self._listed: set[StoredTask] | None = (
-            set() if has_calls_using_service_discovery(scenario) else None
-        )
+        self._listed: set[StoredTask] | None = set() if has_discovery else None
 
     def subscribe(self, sink: CommandSink, *kinds: CommandKind) -> None:
         """Call `sink` with every command of the given kinds, or of any kind if none is given.
