@@ -233,7 +233,7 @@ class OpenRun:
     def _sizing(self) -> Sizing | None:
         metrics = self.answer.original.metrics
         checks = [check for evidence in self.answer.verdict for check in evidence.checks]
-        return metrics and size_node_groups(metrics, checks)
+        return size_node_groups(metrics, checks) if metrics else None
 
     def build_incomplete(self, step: Step = THRESHOLDS) -> ResultData:
         """Return the result after Ctrl-C during a step.

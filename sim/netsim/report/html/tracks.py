@@ -89,7 +89,7 @@ def list_tracks(series: EventSeries, time: Axis) -> list[Track]:
     percentiles = " and ".join(dict.fromkeys(each.percentile for each in workloads.values()))
     step_s = max(each.latency_s.step_s for each in workloads.values())
     steps = f", in steps of {format_seconds(step_s)}" if step_s > 1 else ""
-    tracks = [
+    tracks: list[tuple[str, list[_Plot], Callable[[float], str]]] = [
         ("Successful requests per second", [_plot_throughput(workloads)], format_number),
         ("Error rate", _plot_errors(workloads, colors), format_percent),
         (f"{percentiles} latency{steps}", _plot_latencies(workloads, colors), format_duration),

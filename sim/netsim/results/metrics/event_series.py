@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 import numpy as np
+from numpy.typing import ArrayLike
 
 from netsim.core.arrays import Float64Array
 from netsim.core.criteria import MAX_ERROR_RATE
@@ -47,9 +48,9 @@ class _Grid(NamedTuple):
         """1 for each step that ends after the event, and otherwise 0."""
         return (self.edges_ps[1:] > self.at_ps).astype(np.float64)
 
-    def spread(self, times_ps: Sequence[float], totals: Sequence[float]) -> Float64Array:
+    def spread(self, times_ps: ArrayLike, totals: ArrayLike) -> Float64Array:
         """Return the increase of a running total in each step."""
-        return np.diff(np.interp(self.edges_ps, times_ps, totals))
+        return np.diff(np.interp(self.edges_ps, np.asarray(times_ps), np.asarray(totals)))
 
     def to_series(self, values: Sequence[float | None]) -> Series:
         start_s = float(self.edges_ps[0] - self.at_ps) / PS_PER_S
