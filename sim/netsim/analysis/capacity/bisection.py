@@ -21,6 +21,8 @@ MAX_SEARCH_POINTS = 40
 #: The largest ratio between successive points while the boundary is not bracketed. A run far
 #: beyond the max load is slow, because its backlog grows.
 MAX_STEP_FACTOR = 4.0
+#: A search that has to stop expects a pass at this factor from a point that does not pass.
+WIDE_STEP_FACTOR = 1.25
 #: Each point should remove this part of the bracket. A smaller gap is not worth a test, and
 #: interpolation (regula falsi) may not creep along one side in smaller steps.
 MIN_GAP_SHARE = 0.25
@@ -96,15 +98,15 @@ def find_pass_fail_boundary(
         evaluate: Tests one point. It is called at most once for each.
         space: The points to search.
         start: The first points to test. Those outside the bracket found so far are skipped.
-        stop: Returns True if a point that passes is enough, however wide the bracket is.
+        stop: Returns True if a point that passes is enough, even in a wide bracket.
     """
     search = _Search(space)
     for x in map(space.clamp, start):
         if x not in search.verdicts and search.is_in_bracket(x):
             search.verdicts[x] = evaluate(x)
     while len(search.verdicts) < MAX_SEARCH_POINTS:
-        x = search.choose_point()
-        if not x or (stop() and search.get_bracket()[0]):
+        x = search.choose_last_point() if stop() else search.choose_point()
+        if not x:
             break
         search.verdicts[x] = evaluate(x)
     return search.summarize()
@@ -152,6 +154,17 @@ class _Search:
             return x
         next_to_failing = points[-2] if failing and has_several else points[-1]
         return self._approach(next_to_failing, failing, 1)
+
+    def choose_last_point(self) -> float:
+        """Return a point to test unless one passes near the first that does not, or else 0."""
+        passing, _ = self.get_bracket()
+        if not passing:
+            return self.choose_point()
+        _, nearest, *_ = *self.list_bracket_points(), passing
+        if abs(math.log(nearest / passing)) < 2 * math.log(WIDE_STEP_FACTOR):
+            return 0
+        x = self.space.clamp(nearest / WIDE_STEP_FACTOR**self.sign)
+        return 0 if x in self.verdicts else x
 
     def _approach(self, inner: float, bound: float | None, direction: int) -> float:
         """Return a point beyond `inner` that could become a new end of the bracket, or 0.

@@ -81,7 +81,7 @@ class LoadTester:
 
     def test(self, rule: StoppingRule, load: float) -> SearchPointVerdict:
         """Return the verdict on a load. Earlier evidence is reused if it is enough for `rule`."""
-        peaks = [peak.at_load(load) for peak in self.peaks]
+        peaks = [self._size(peak, load) for peak in self.peaks]
         is_new = load not in self.evidence
         if load >= self.bound.factor:
             if is_new:
@@ -145,6 +145,15 @@ class LoadTester:
         if evidence.point_status == "fail":
             return True
         return evidence.scenario.duration > MIN_RELIABLE_LENGTH_FRACTION * needed.build().duration
+
+    def _size(self, peak: Experiment, load: float) -> Experiment:
+        """Return a peak at a load. Costly runs start with the length that a lower load needed."""
+        experiment = peak.at_load(load)
+        if not (peak.length and peak.length.is_expensive(load)):
+            return experiment
+        lower = (each.experiment for other, each in self.evidence.items() if other <= load)
+        periods_ps = (each.feedback_ps for each in lower if each.peak == peak.peak)
+        return replace(experiment, feedback_ps=max(periods_ps, default=0))
 
     def _iter_event_evidence(self, load: float, rule: StoppingRule) -> Iterator[Evidence]:
         if not self.events:

@@ -172,12 +172,18 @@ class RunLength:
     min_factor: float = 0.0
 
     @classmethod
-    def from_record(cls, scenario: Scenario, record: RunRecord) -> RunLength:
-        """Derive the length from a scenario in its steady state and from one of its runs."""
+    def from_record(
+        cls, scenario: Scenario, record: RunRecord, setup_events: float = 0
+    ) -> RunLength:
+        """Derive the length from a scenario in its steady state and from one of its runs.
+
+        `setup_events` would take as long as setting up a run. Half as many are cheap to add.
+        """
         rates = {name: measure_rps(record, name) for name in list_request_workloads(scenario)}
         needed_ps = estimate_sampling_ps(scenario, rates)
         events_per_ps = max(1, record.events) / (record.duration_ps + scenario.warmup_ps)
-        events = min(max(needed_ps * events_per_ps, MIN_EVENTS), EXPENSIVE_EVENTS)
+        most_events = min(max(EXPENSIVE_EVENTS, setup_events / 2), MAX_EVENTS)
+        events = min(max(needed_ps * events_per_ps, MIN_EVENTS), most_events)
         # Replacing tasks costs far more than its events, and the pilot was long enough to show it.
         if list_unhealthy_services([record]):
             events = min(events, FEEDBACK_LENGTH_FACTOR * record.events)

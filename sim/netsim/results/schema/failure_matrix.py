@@ -270,7 +270,8 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
         period_s = (self.observed_s or 1) if self.is_ongoing else 1
         failed = (self.failed.value or 0.0) / period_s
         tiebreak = self.errors_for_s.value or self.errors_for_s.high or 0.0
-        if self.method == "screened" and self.screening:
+        # Whether callers outlast an external service is not calculated.
+        if self.method == "screened" and self.screening and self.kind != "external":
             tiebreak = self.screening.requests_at_risk
             is_certain = is_brief and self.screening.services_down
             failed = self.screening.requests_at_risk if is_certain else 0.0
