@@ -24,6 +24,9 @@ task_stopped: >-
   else "still got new connections after they had stopped" }}
 caller_exited: the task that sent the requests of {{ caller }} stopped
 undetected_node: Swarm kept routing to the tasks {{ "in" if "=" in node else "on" }} {{ node }} until it detected the failure
+caller_routing: >-
+  {{ caller }} kept routing to the tasks {{ "in" if "=" in node else "on" }} {{ node }}
+  {{- " until its health check failed" if has_check else ", because it does not check their health" }}
 external_balancer: >-
   the external load balancer kept sending to {{ node }}
   {%- if has_check %} until its health check failed

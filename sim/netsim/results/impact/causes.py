@@ -17,7 +17,6 @@ from netsim.results.impact.history import History
 from netsim.results.records.failures import (
     FailedRequests,
     Mechanism,
-    describe_lost_node,
 )
 from netsim.results.records.run_record import RunRecord
 
@@ -126,7 +125,7 @@ def rank_causes(
 
 def _move_to_zone(loss: Loss, zone: str) -> Loss:
     cause = loss.failure.cause
-    text = describe_lost_node(loss.failure.mechanism, zone)
+    text = cause.message.model_copy(update={"params": {**cause.message.params, "node": zone}})
     failure = loss.failure._replace(cause=cause.model_copy(update={"message": text}))
     return loss._replace(failure=failure)
 

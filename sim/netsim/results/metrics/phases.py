@@ -147,7 +147,8 @@ def _select_repairs(record: RunRecord, losses: Sequence[Loss]) -> list[Repair]:
     repairs = (each for each in record.repairs if not each.callee or each.callee in failed)
     # Swarm and the load balancer need about as long to detect a crash, so timing cannot decide.
     totals = sum_by_key((each.failure.mechanism, each.total) for each in losses)
-    if totals.get(Mechanism.SWARM_ROUTING, 0) > totals.get(Mechanism.BALANCER, 0):
+    inside = totals.get(Mechanism.SWARM_ROUTING, 0) + totals.get(Mechanism.CALLER_ROUTING, 0)
+    if inside > totals.get(Mechanism.BALANCER, 0):
         repairs = (each for each in repairs if each.steps[0].setting != BALANCER_CHECK_SETTING)
     locked_out = sum(x.total for x in losses if x.failure.cause.code == CauseCode.NO_ENTRY_NODE)
     if locked_out > sum(totals.values()) / 2:  # With no other way in, a detection changes nothing.

@@ -15,6 +15,7 @@ class Mechanism(Enum):
 
     # What kept sending requests to a lost node.
     SWARM_ROUTING = auto()
+    CALLER_ROUTING = auto()
     BALANCER = auto()
     UNCHECKED_BALANCER = auto()
     KEPT_ALIVE = auto()
@@ -41,7 +42,7 @@ class Mechanism(Enum):
 
 
 def describe_lost_node(mechanism: Mechanism | None, node: str) -> Message:
-    """Return why requests were sent to a lost node, or to a lost zone such as `rack=a`."""
+    """Return why Swarm or a load balancer sent requests to a lost node."""
     match mechanism:
         case Mechanism.BALANCER | Mechanism.UNCHECKED_BALANCER:
             has_check = mechanism is Mechanism.BALANCER

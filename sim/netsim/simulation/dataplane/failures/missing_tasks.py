@@ -10,6 +10,7 @@ from netsim.scenario.schema.services import EndpointSpec, estimate_startup_ps
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 from netsim.simulation.dataplane.failures.failure import Failure
 from netsim.simulation.dataplane.failures.named import NamedFailure
+from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.tables import NEVER
 from netsim.simulation.dataplane.tables.failures import ConnectionPhase, Reason
 
@@ -187,7 +188,7 @@ def _explain_outdated_caller(failure: Failure) -> NamedFailure | None:
             )
         if not life.lost_node:
             return None
-    if not client.get_reachability(client.networks[0]).balancer or client.discovery_interval_ps:
+    if _chooses_tasks(client):
         interval_ps = client.discovery_interval_ps
         dns = client.spec.dns
         is_unlisted = server is None or not life.lost_node or life.unlisted_ps <= failure.time_ps
@@ -219,8 +220,24 @@ def _explain_lost_task(failure: Failure) -> NamedFailure:
         text = message("impact.no_backend", caller=caller, service=service)
         return failure.blame(CauseCode.NO_BACKEND, service, text)
     if failure.life.lost_node:
-        node = failure.topology.servers[failure.task].node
-        return failure.blame_lost_node(node, Mechanism.SWARM_ROUTING)
+        return _explain_routing(failure, failure.topology.servers[failure.task].node)
     is_open = failure.row.connection_phase == ConnectionPhase.ESTABLISHED
     text = message("impact.task_stopped", service=service, is_established=is_open)
     return failure.blame(CauseCode.TASK_STOPPED, service, text)
+
+
+def _chooses_tasks(client: SimulatedClient) -> bool:
+    """Return whether a caller connects to the tasks themselves, and not to a VIP or the mesh."""
+    has_balancer = client.get_reachability(client.networks[0]).balancer
+    return not has_balancer or bool(client.discovery_interval_ps)
+
+
+def _explain_routing(failure: Failure, node: str) -> NamedFailure:
+    """Blame whatever chose a task on a lost node."""
+    client = failure.call.client
+    if not (client.call and _chooses_tasks(client)):
+        return failure.blame_lost_node(node, Mechanism.SWARM_ROUTING)
+    has_check = bool(client.call.active_check or client.call.passive_check)
+    caller = failure.call.caller
+    text = message("impact.caller_routing", caller=caller, node=node, has_check=has_check)
+    return failure.blame(CauseCode.UNDETECTED_NODE, node, text, Mechanism.CALLER_ROUTING)
