@@ -76,7 +76,7 @@ link_down: {remedies: [convergence, link_monitoring, balancer_check, faster_bala
 partition: {remedies: [faster_active_check, active_check, proxy_retries, call_retries, retries]}
 
 # Missing tasks, nodes and data
-no_majority: {remedies: [managers], outcome: no_quorum}
+no_majority: {remedies: [spread, managers], outcome: no_quorum}
 no_suitable_node: {remedies: [stop_first, remove_constraints, replicas_per_node, cpu_reservation, memory_reservation,
   standby, nodes], reason: no_change.pinned, findings: [pinned-data, pinned-service, single-point.placement]}
 port_taken: {remedies: [stop_first, routing_mesh]}
@@ -97,14 +97,14 @@ slow_recovery: {remedies: [usual_heartbeat, usual_restart_delay, usual_grace_per
 
 # Requests that fail during an event
 not_ready: {remedies: [enable_healthcheck, healthcheck], findings: [missing-healthcheck]}
-single_replica: {remedies: [start_first, one_at_a_time, usual_heartbeat, usual_restart_delay, spread, first_replica,
-  second_replica, remove_constraints], reason: no_change.one_task, findings: [single-replica, single-point.service]}
+single_replica: {remedies: [start_first, one_at_a_time, spread, first_replica, second_replica, remove_constraints],
+  reason: no_change.one_task, findings: [single-replica, single-point.service]}
 task_stopped: {remedies: [detect_close, serve_after_sigterm, graceful_shutdown, one_at_a_time, faster_balancer_check,
   proxy_retries, call_retries, retries]}
 grace_period: {remedies: [grace_period]}
-undetected_node: {traits: [holds_workers], remedies: [balancer_check, faster_balancer_check, faster_vrrp,
-  balancer_algorithm, usual_heartbeat, usual_polling, faster_active_check, active_check, proxy_retries, entry_nodes,
-  call_retries, retries], reason: no_change.undetected}
+undetected_node: {traits: [holds_workers], remedies: [faster_active_check, active_check, proxy_retries, usual_polling,
+  balancer_check, faster_balancer_check, faster_vrrp, balancer_algorithm, entry_nodes, call_retries, retries],
+  reason: no_change.undetected}
 stale_backends: {remedies: [proxy_vip, serve_after_sigterm, resolve_again, any_address, poll_faster,
   faster_active_check, active_check, proxy_retries]}
 dead_connection: {traits: [holds_workers], remedies: [close_on_timeout, client_options, call_timeouts, follow_primary,
@@ -133,12 +133,12 @@ unserved: {traits: [overload], remedies: [start_first, one_at_a_time, call_timeo
 update: {remedies: [start_first, one_at_a_time]}
 restart: {remedies: [retry_until_restarted]}
 
-# The setting behind the longest phase of an outage
+# The setting behind a long phase of an outage. Any other time is simply shortened.
 healthcheck.interval: {remedies: [start_interval, check_interval]}
 healthcheck.start_interval: {remedies: [start_interval]}
-restart_policy.delay: {remedies: [restart_delay]}
-stop_grace_period: {remedies: [earlier_kill]}
-swarm.dispatcher_heartbeat: {remedies: [heartbeat]}
+restart_policy.delay: {remedies: [usual_restart_delay, restart_delay]}
+stop_grace_period: {remedies: [usual_grace_period, earlier_kill]}
+swarm.dispatcher_heartbeat: {remedies: [usual_heartbeat, heartbeat]}
 
 # Replica sets, jobs and sessions
 failover: {remedies: [faster_failover, follow_primary]}

@@ -37,7 +37,9 @@ changes:
   # Never recommended: the alternative to a guess, with which `netsim fix` repeats a goal
   change.assume: {manual: application}
 
-  # The longest phase of an outage
+  # A long phase of an outage
+  change.shorter: {manual: application}
+  change.faster: {manual: application, is_workaround: true}
   change.start_interval: {side_effects: [change.needs_engine_25]}
   change.check_interval: {}
   change.restart_delay: {}
@@ -222,7 +224,7 @@ changes:
 
   # Tasks
   change.usual_restart_delay: {scope: services, at_most: {restart_policy.delay: 5s}}
-  change.usual_grace_period: {scope: services, unless: [image.shutdown_time], at_most: {stop_grace_period: 10s}}
+  change.usual_grace_period: {scope: services, at_most: {stop_grace_period: 10s}}
   change.update_delay: {scope: services, at_most: {update_config.delay: 1s}}
   change.rollback: {scope: services, set: {update_config.failure_action: rollback}}
   change.enable_healthcheck: {scope: services, set: {healthcheck.disable: false}}

@@ -72,6 +72,7 @@ class FindingKind(NamedTuple):
         short: The harm and its condition in a few words. `{}` stands for the subjects.
         stands_in_for: A code that says it better, once the inputs on which that rests are known.
         qualifies_verdict: Whether the verdict names such a setting if it is on the request path.
+        remedies: The changes that `fix` describes, which are simulated for an event on its path.
     """
 
     group: FindingGroup
@@ -87,6 +88,7 @@ class FindingKind(NamedTuple):
     short: str = ""
     stands_in_for: str | None = None
     qualifies_verdict: bool = False
+    remedies: Sequence[str] = ()
 
     def applies(self, unknowns: Collection[Unknown]) -> bool:
         """Return whether such a finding is reported while these inputs are only assumed."""

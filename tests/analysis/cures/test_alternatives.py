@@ -64,7 +64,7 @@ def list_cures(
         ScenarioChange.from_keys_and_value(
             [parse_key_path(SETTINGS[kind][0])],
             SETTINGS[kind][1],
-            Message.model_construct(code=f"change.{kind}", params={}),
+            Message.model_construct(code=f"change.{kind}", params={"old": 1, "new": 2}),
         )
         for kind in gains
     ]

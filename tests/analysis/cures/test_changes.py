@@ -110,7 +110,7 @@ def test_second_change_of_a_setting_starts_from_the_original_value() -> None:
 
 
 def test_nodes_that_are_added_twice_are_counted_from_the_original_size() -> None:
-    (quorum,) = propose("managers", SCENARIO, "")
+    quorum = propose("managers", SCENARIO, "")[0]
     more = propose("nodes", quorum.apply_to(SCENARIO), "a")[0]
 
     (step,) = join_changes([quorum, more]).instructions

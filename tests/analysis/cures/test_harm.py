@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
-from itertools import islice
 from typing import Any
 from unittest.mock import Mock
 
@@ -14,8 +13,8 @@ from netsim.analysis.cures.change import change_node_count, change_replicas
 from netsim.analysis.cures.event_causes import (
     choose_cause_to_fix,
     iter_event_causes,
-    iter_phase_settings,
     list_main_causes,
+    propose_shorter_phases,
 )
 from netsim.analysis.cures.final_state import judge_final_state, try_forced_update
 from netsim.analysis.cures.harm import (
@@ -60,7 +59,7 @@ from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.failure_matrix import FailureCase, FailureImpact
 from netsim.results.schema.other_work import JobImpact
 from netsim.results.schema.outcome import Outcome
-from netsim.results.schema.phases import LongestPhase
+from netsim.results.schema.phases import LongestPhase, Phase
 from netsim.results.schema.summary import Performance
 from tests.analysis.cures.remedies import propose
 from tests.analysis.cures.small_swarm import CRASH, ON_WORKERS, UPDATE, make_swarm, read_settings
@@ -119,7 +118,7 @@ def assess(
     event: FailoverMetrics, original: FailoverMetrics | None = None, cause: str = ""
 ) -> EventImpact:
     before = assess(original, cause=cause) if original else None
-    return EventImpact(Mock(), observe(event), 0, parse_cause(cause) if cause else None, before)
+    return EventImpact(Runner(), observe(event), 0, parse_cause(cause) if cause else None, before)
 
 
 class ScriptedRunner(Runner):
@@ -165,17 +164,24 @@ def test_queue_in_an_event_may_be_due_to_missing_tasks() -> None:
 
 
 @pytest.mark.parametrize(
-    ("setting", "expected"),
+    ("times_s", "expected"),
     [
-        ("services.web.restart_policy.delay", [("restart_policy.delay", "web")]),
-        ("swarm.dispatcher_heartbeat", [("swarm.dispatcher_heartbeat", "")]),
-        (None, []),
+        ({"restart_policy.delay": 60, "stop_grace_period": 10}, ["5s"]),
+        ({"restart_policy.delay": 60, "stop_grace_period": 40}, ["5s", "3s"]),
+        ({"image.startup_time": 30, "stop_grace_period": 10}, ["10s"]),
+        ({"image.startup_time": 30, "image.size": 20}, []),
     ],
 )
-def test_longest_phase_leads_to_its_setting(setting: str | None, expected: list[object]) -> None:
-    phase = LongestPhase(kind="detection", setting=setting, duration_s=9)
+def test_long_phases_are_shortened(times_s: dict[str, int], expected: list[str]) -> None:
+    scenario = make_swarm("restart_policy: {delay: 60s}, image: {startup_time: 30s}")
+    phases = [
+        Phase(kind="other", setting=f"services.web.{key}", start_s=0, end_s=time_s)
+        for key, time_s in times_s.items()
+    ]
 
-    assert list(iter_phase_settings(make_event(longest_phase=phase))) == expected
+    changes = propose_shorter_phases(scenario, make_event(phases=phases))
+
+    assert [value for each in changes for value in read_settings(each).values()] == expected
 
 
 def test_event_is_harmful_if_it_lasts_or_fails_more_than_one_percent() -> None:
@@ -272,9 +278,10 @@ def test_only_causes_of_the_same_harm_are_pursued(
 
 
 @pytest.mark.parametrize(
-    ("failed", "expected"), [(3.9, []), (4, [{"web.restart_policy.delay": "1s"}])]
+    ("failed", "expected"),
+    [(3.9, []), (4, [{"web.restart_policy.delay": "1s"}, {"web.replicas": 2}])],
 )
-def test_longest_phase_is_shortened_only_for_more_failures_than_chance_removes(
+def test_phases_and_warnings_need_more_failures_than_chance_removes(
     failed: float, expected: list[object]
 ) -> None:
     phase = LongestPhase(
@@ -290,17 +297,18 @@ def test_lossless_update_must_pass_and_gets_the_remedies_of_any_update() -> None
     update = Case(FailureCase(kind="update", target="web"), "web")
     base = Experiment(make_swarm(operations=UPDATE)).during(update, is_lossless=True)
     lossy = EventImpact(
-        Mock(), observe(make_event(6, "unexplained api"), base=base, runs=3, value=2)
+        Runner(), observe(make_event(6, "unexplained api"), base=base, runs=3, value=2)
     )
 
     figures = describe_assessment(lossy)
 
     assert list(map(read_settings, lossy.propose_changes())) == [
-        {"web.update_config.order": "start-first"}
+        {"api.replicas": 2},
+        {"web.update_config.order": "start-first"},
     ]
     assert (figures.status, figures.failed_requests, figures.has_recovered) == ("fail", 6, True)
     assert (figures.services, figures.runs) == (("api",), 3)
-    assert not EventImpact(Mock(), observe(make_event(0), base=base, value=2)).is_met
+    assert not EventImpact(Runner(), observe(make_event(0), base=base, value=2)).is_met
 
 
 def test_event_that_a_change_prevents_does_no_harm() -> None:
@@ -509,7 +517,7 @@ def test_callers_wait_for_a_restart_only_if_an_update_must_be_lossless() -> None
 
     def has_retries(experiment: Experiment) -> bool:
         evidence = observe(make_event(9, "single_replica api"), base=experiment)
-        changes = EventImpact(Mock(), evidence).propose_changes()
+        changes = EventImpact(Runner(), evidence).propose_changes()
         return any("web.calls[0].retries" in read_settings(each) for each in changes)
 
     assert has_retries(base.during(update, is_lossless=True))
@@ -559,6 +567,7 @@ def test_fix_of_a_row_must_not_break_the_swarm_without_the_event(
     series = make_row(kind)
     series.during = script(series.peak, 1)
     series.peak = replace(series.peak, event="none")
+    series.screen.return_value = series.prediction.overload = None
     problem = RowProblem(4, series, parse_cause("single_replica"))
 
     fixes = iter_row_fixes(ScriptedRunner(script), problem, ATTEMPT)
@@ -583,35 +592,6 @@ def test_row_that_leaves_a_threshold_missed_gets_a_cure_for_that_state() -> None
 
     assert fix.set == {"services.web.work.backlog": "4096"}
     assert [each.thresholds[0].value for each in (fix.before, fix.after)] == [3, 0.5]
-
-
-@pytest.mark.parametrize(
-    ("outcome", "misses", "is_fixed"),
-    [("recovered", [], True), ("degraded", [], False), ("recovered", ["p99"], False)],
-)
-def test_overload_of_a_row_gets_the_cores_with_which_it_fits_and_recovers(
-    outcome: str, misses: list[str], *, is_fixed: bool
-) -> None:
-    """100 req/s of 30 ms need three cores on the node that is left."""
-
-    def script(experiment: Experiment, runs: int) -> Evidence:
-        state = outcome if experiment.changes else "recovered"
-        return observe(make_event(9, "unexplained", outcome=state), base=experiment, runs=runs)
-
-    web = f"mode: global, {ON_WORKERS}, work: {{cpu: 30ms, workers: 99}}"
-    series = make_row(outcome="degraded")
-    series.peak = Experiment(make_swarm(web, app="count: 2, cores: 2"))
-    series.during = script(series.peak, 1)
-    series.case = Case(FailureCase(kind="node", target="app-2"), "app-2")
-    series.prediction.overload = parse_cause("overload app-1/cpu")
-    series.list_new_misses.return_value = misses
-
-    fixes = iter_row_fixes(
-        ScriptedRunner(script), RowProblem(0, series, parse_cause("unexplained")), ATTEMPT
-    )
-
-    found = [(x.set, x.before.outcome, x.after.outcome) for x in islice(fixes, 1)]
-    assert found == [({"nodes.app.cores": "4"}, "degraded", "recovered")] * is_fixed
 
 
 @pytest.mark.parametrize(("value", "is_recommended"), [(0.5, True), (2.9, False)])

@@ -14,12 +14,10 @@ from netsim.analysis.cures.remedies.forced_update import (
     estimate_forced_update_ps,
     find_settling_time_ps,
 )
-from netsim.analysis.experiment.case import Case
 from netsim.analysis.experiment.maintenance import estimate_replacement_s
 from netsim.network.build import build_model
 from netsim.network.model.entities import PlacedService
 from netsim.results.metrics.run_metrics import compute_run_metrics
-from netsim.results.schema.failure_matrix import FailureCase
 from tests.analysis.cures.small_swarm import (
     CRASH,
     HOST_PORT,
@@ -190,20 +188,13 @@ def test_limits_that_are_reached_together_are_raised_together() -> None:
     assert read_settings(together) == {"web.replicas": 7, "api.work.workers": 15}
 
 
-@pytest.mark.parametrize(
-    ("managers", "crashes", "new"), [(1, 1, 3), (4, 1, 5), (3, 1, 5), (3, 3, 7), (3, 5, 7)]
-)
-def test_managers_outnumber_twice_the_crashes_but_stay_at_most_seven(
-    managers: int, crashes: int, new: int
-) -> None:
+@pytest.mark.parametrize(("managers", "counts"), [(1, [3, 5, 7]), (4, [5, 7]), (7, [])])
+def test_managers_stay_odd_and_at_most_seven(managers: int, counts: list[int]) -> None:
     scenario = make_swarm(nodes=f"{{app: {{count: 5}}, m: {{role: manager, count: {managers}}}}}")
-    down = ",".join(scenario.node_names()[:crashes])
-    crashed = Case(FailureCase(kind="node", target=down), down).add_to(scenario, 0)
 
-    (change,) = propose_remedy("managers", Diagnosis(crashed, "no_majority"))
+    changes = propose_remedy("managers", Diagnosis(scenario, "no_majority"))
 
-    assert read_settings(change) == {"nodes.m.count": new}
-    assert change.title.params == {"old": managers, "new": new}
+    assert list(map(read_settings, changes)) == [{"nodes.m.count": new} for new in counts]
 
 
 def test_seven_managers_get_no_more() -> None:

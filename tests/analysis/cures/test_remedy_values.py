@@ -10,12 +10,14 @@ import yaml
 
 from netsim.analysis.cures.change import keep_managers_odd, propose_larger_machine
 from netsim.analysis.loading import loads
+from tests.analysis.cures import remedies
 from tests.analysis.cures.small_swarm import (
     CRASH,
     UPDATE,
     explain,
     list_changes,
     list_values,
+    make_swarm,
     propose,
 )
 
@@ -187,12 +189,19 @@ def test_shutdown_ends_well_within_the_grace_period() -> None:
     [
         ("image: {shutdown_time: never}", ["3s"]),
         ("image: {shutdown_time: never}, stop_grace_period: 2s", []),
-        ("image: {shutdown_time: never}, storage: local", []),
-        ("image: {shutdown_time: 5s}", []),
     ],
 )
-def test_only_a_task_with_nothing_to_finish_is_killed_sooner(web: str, expected: list[str]) -> None:
+def test_task_is_killed_sooner(web: str, expected: list[str]) -> None:
     assert list_values("earlier_kill", web) == expected
+
+
+@pytest.mark.parametrize("remedy", ["earlier_kill", "usual_grace_period"])
+def test_data_store_keeps_its_time_to_stop(remedy: str) -> None:
+    scenario = make_swarm("storage: local, stop_grace_period: 1m")
+
+    (change,) = remedies.propose(remedy, scenario, "web")
+
+    assert not change.is_allowed(scenario)
 
 
 def test_faster_heartbeat_is_not_for_a_swarm_that_could_leave_data_behind() -> None:

@@ -7,11 +7,11 @@ import pytest
 from netsim.analysis.experiment.case import Case
 from netsim.analysis.experiment.maintenance import estimate_failover_s
 from netsim.analysis.failures.cases import (
-    find_same_case,
     list_cases,
     list_drains,
     list_external_outages,
 )
+from netsim.analysis.failures.resolving import find_same_case
 from netsim.analysis.failures.screening import Screener
 from netsim.analysis.failures.zero_failure import count_lossless_runs, count_zero_failure_runs
 from netsim.analysis.loading import loads

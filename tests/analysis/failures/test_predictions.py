@@ -10,6 +10,7 @@ import pytest
 from netsim.analysis.experiment.case import Case
 from netsim.analysis.failures import cases
 from netsim.analysis.failures.classes import split_by_traffic
+from netsim.analysis.failures.resolving import find_same_case
 from netsim.analysis.failures.screening import Prediction, Screener
 from netsim.analysis.failures.zero_failure import count_lossless_runs, count_zero_failure_runs
 from netsim.core.errors import EngineError
@@ -504,7 +505,7 @@ def test_same_case_of_an_unchanged_swarm_is_the_case_itself() -> None:
     model = build({})
     crashes = [find_case(model, x) for x in ("manager-1", "leader", "worker-2", "db")]
 
-    assert [cases.find_same_case(x, model, make_run()) for x in crashes] == crashes
+    assert [find_same_case(x, model, make_run()) for x in crashes] == crashes
 
 
 def test_consumer_whose_jobs_can_be_cut_off_needs_29_clean_runs() -> None:

@@ -34,6 +34,7 @@ from netsim.scenario.replace import iter_values_along_key_path, replace_values
 from netsim.scenario.safety import (
     can_add_copies,
     can_move,
+    get_storage,
     is_assumed_service,
     is_data_store,
     is_singleton,
@@ -271,6 +272,8 @@ def _is_service_change_safe(scenario: Scenario, name: str, key: PathTuple, value
         return False
     if key[:1] in (("replicas",), ("mode",), ("autoscale",)) or value == "start-first":
         return can_scale(scenario, name)
+    if key == ("stop_grace_period",) and value < scenario.services[name].stop_grace_period:
+        return get_storage(scenario, name) == "none"  # It may need the time to save its data.
     if key == ("work", "threads"):
         return not (is_singleton(scenario, name) or is_data_store(scenario, name))
     return key[:1] != ("placement",) or can_move(scenario, name)
@@ -348,6 +351,29 @@ def change_node_count(scenario: Scenario, group: str, new: int) -> ScenarioChang
             values["nodes", group, "labels", key] = labels
     overrides = {format_key_path(path): to_yaml_text(value) for path, value in values.items()}
     return ScenarioChange(values, overrides, (step,))
+
+
+def count_additions(change: ScenarioChange) -> int:
+    """Return the workers or replicas that a change adds, if that is all it does."""
+    step, *others = change.instructions
+    if others or step.code not in ("change.nodes", "change.replicas", "change.spare_replicas"):
+        return 0
+    return int(step.params["new"] - step.params["old"])
+
+
+def reduce_additions(change: ScenarioChange, scenario: Scenario, share: float) -> ScenarioChange:
+    """Return a change with at least this share of its `count_additions`."""
+    if not (added := count_additions(change)):
+        return change
+    (step,) = change.instructions
+    path = next(iter(change.values_by_key_path))
+    new = step.params["old"] + math.ceil(round(share * added, 9))
+    if path[0] == "nodes":
+        return change_node_count(scenario, str(path[1]), new)._replace(notes=change.notes)
+    step = step.model_copy(update={"params": {**step.params, "new": new}})
+    notes = tuple(note for note in change.notes if note.code != "change.autoscale_min")
+    fewer = ScenarioChange.from_keys_and_value([path], new, step)._replace(notes=notes)
+    return adapt_to_autoscalers(fewer, scenario)
 
 
 def list_labels_of_grown_group(

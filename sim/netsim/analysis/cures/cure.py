@@ -41,6 +41,7 @@ def iter_cures(
     *,
     guards: Sequence[Goal[Any]] = (),
     starts_plain: bool = False,
+    shrinks: bool = True,
 ) -> Iterator[Recommendation]:
     """Yield alternative changes that meet some goals, or else one that comes closer.
 
@@ -55,6 +56,7 @@ def iter_cures(
         guards: What a change must not make worse.
         starts_plain: Whether the single change that removes the main cause comes first, even if it
             does not meet the goals.
+        shrinks: Whether a change adds only as many nodes and replicas as the goals need.
     """
     found = list[ScenarioChange]()
 
@@ -88,11 +90,17 @@ def iter_cures(
         if cure.change.cli_overrides in seen:
             continue
         seen.append(cure.change.cli_overrides)
-        if fix := recommend(cure):
+        if fix := recommend(_shrink(search, ordered_goals, cure) if shrinks else cure):
             found.append(cure.change)
             yield fix
             if cure is plain and attempt.stop():  # Describing a further change takes runs too.
                 return
+
+
+def _shrink(search: ChangeSearch, goals: Sequence[Goal[Any]], cure: Cure[Any]) -> Cure[Any]:
+    parts = cure.change.split()
+    fewer = parts if cure.is_first_step else search.shrink(goals, parts)
+    return cure if fewer is parts else Cure(join_changes(fewer), search.assess(goals[-1], fewer))
 
 
 def _find_plain_cure(

@@ -1,15 +1,26 @@
-"""Chooses the causes of an event's harm for which remedies are tried."""
+"""Reads what to change from an event's runs: its causes, phases and the warnings on its way."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from netsim.analysis.capacity.diagnosis import MIN_CAUSE_SHARE
+from netsim.analysis.capacity.diagnosis import MIN_CAUSE_SHARE, Diagnosis
+from netsim.analysis.cures.change import ScenarioChange
+from netsim.analysis.cures.remedies import propose_changes, propose_remedy
+from netsim.analysis.cures.remedies.phases import propose_shorter_time
 from netsim.core.cause import Cause, get_cause_kind, has_trait
+from netsim.core.grouping import group_by_key, sum_by_key
+from netsim.network.model.entities import Model
+from netsim.results.findings import collect_findings
 from netsim.results.schema.causes import ExplainedEvent
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.problems import format_key_path
+from netsim.scenario.schema.root import Scenario
+
+#: A shorter phase cannot save the share that a cure must. A time without a remedy of its own, such
+#: as that of a program's start, is hard to change, so it must be most of the outage.
+MIN_PHASE_SHARE, MIN_OTHER_PHASE_SHARE = 1 / 3, 2 / 3
 
 
 def choose_cause_to_fix(event: ExplainedEvent) -> Cause | None:
@@ -40,9 +51,32 @@ def iter_event_causes(causes: Iterable[tuple[str, str]]) -> Iterator[tuple[str, 
         yield code, where
 
 
-def iter_phase_settings(event: ExplainedEvent) -> Iterator[tuple[str, str]]:
-    """Yield the setting behind the longest phase of an outage, and its service if it has one."""
-    setting = event.longest_phase.setting if event.longest_phase else None
-    if setting:
-        section, name, *keys = parse_key_path(setting)
-        yield (format_key_path(keys), str(name)) if section == "services" else (setting, "")
+def propose_shorter_phases(scenario: Scenario, event: ExplainedEvent) -> Iterator[ScenarioChange]:
+    """Yield changes that shorten the setting behind each long phase of an outage."""
+    times_s = sum_by_key((x.setting, x.end_s - x.start_s) for x in event.phases)
+    long = [x for x in times_s if times_s[x] >= MIN_PHASE_SHARE * sum(times_s.values())]
+    longest = event.longest_phase.setting if event.longest_phase else None
+    for setting in filter(None, dict.fromkeys((longest, *long))):
+        path = parse_key_path(setting)
+        cause = Diagnosis(scenario, setting)
+        if path[0] in ("services", "replica_sets"):
+            cause = Diagnosis(scenario, format_key_path(path[2:]), str(path[1]))
+        if get_cause_kind(cause.code).remedies:
+            # Of two values for the same keys, the bolder one is left for a further step.
+            by_keys = group_by_key((frozenset(x.cli_overrides), x) for x in propose_changes(cause))
+            yield from (changes[0] for changes in by_keys.values())
+        elif times_s.get(setting, 0) >= MIN_OTHER_PHASE_SHARE * sum(times_s.values()):
+            yield from propose_shorter_time(scenario, path)
+
+
+def propose_fixes_of_warnings(
+    scenario: Scenario, model: Model, event: FailoverMetrics
+) -> Iterator[ScenarioChange]:
+    """Yield the fix of each finding about what an event hit, or where its requests failed."""
+    places = {cause.where for cause in list_main_causes(event)}
+    if places:
+        places |= {model.nodes[name].group for name in event.nodes if name in model.nodes}
+    for finding in collect_findings(model):
+        for subject in filter(places.__contains__, finding.subjects):
+            for name in finding.kind.remedies:
+                yield from propose_remedy(name, Diagnosis(scenario, finding.code, subject))

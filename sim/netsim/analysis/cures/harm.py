@@ -7,7 +7,7 @@ is the same and the harm is clearly smaller.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any
@@ -18,8 +18,9 @@ from netsim.analysis.cures.cure import Cure, iter_cures
 from netsim.analysis.cures.event_causes import (
     choose_cause_to_fix,
     iter_event_causes,
-    iter_phase_settings,
     list_main_causes,
+    propose_fixes_of_warnings,
+    propose_shorter_phases,
 )
 from netsim.analysis.cures.patch import describe_edits
 from netsim.analysis.cures.performance import (
@@ -52,16 +53,17 @@ from netsim.analysis.experiment.improvement import (
 from netsim.analysis.experiment.rates import count_requests
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import RUNS_TO_AVERAGE, StoppingRule
-from netsim.analysis.failures.cases import find_same_case
+from netsim.analysis.failures.resolving import resolve_event
+from netsim.analysis.failures.series import CaseSeries
 from netsim.core.cause import Cause, has_trait
 from netsim.core.time_units import PS_PER_S
 from netsim.results.cost import estimate_price
 from netsim.results.records.accounts import WORK_KINDS
 from netsim.results.schema.failovers import FailoverMetrics
+from netsim.results.schema.outcome import is_better_state
 from netsim.results.schema.summary import Performance, Recommendation, RecommendationGoal
 from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.runner.models import ModelCache
 
 # An event needs a remedy if more than this fraction of a run's requests fail because of it.
 MIN_FAILED_REQUEST_FRACTION_FOR_REMEDY = 0.01
@@ -119,6 +121,7 @@ class EventImpact(Assessment):
         event_index: Its position among the faults and operations, in time order.
         cause: Decides which harm is measured. By default, that is the failed requests.
         original: The impact without any change, nearly all of which should go. With None, all.
+        series: If the event is a row of the matrix, that row in the scenario of `evidence`.
     """
 
     runner: Runner
@@ -126,11 +129,21 @@ class EventImpact(Assessment):
     event_index: int = 0
     cause: Cause | None = None
     original: EventImpact | None = None
+    series: CaseSeries | None = None
 
     @cached_property
     def impact(self) -> Performance:
         """The outcome and the failed requests, as a mean over the runs."""
-        return measure_performance(self.evidence, None, self.event_index)
+        return self.add_row_outcome(measure_performance(self.evidence, None, self.event_index))
+
+    def add_row_outcome(self, figures: Performance) -> Performance:
+        """Return figures with the damage that only the row knows of, such as a missed threshold."""
+        state = self.series.row.outcome if self.series else None
+        if state not in ("degraded", "not_recovered") or figures.outcome is None:
+            return figures
+        if not is_better_state(figures.outcome, state):
+            return figures
+        return figures.model_copy(update={"outcome": state, "recovered_s": None})
 
     @property
     def harm(self) -> float:
@@ -154,7 +167,7 @@ class EventImpact(Assessment):
         if self.impact.outcome == "recovered":
             if original.impact.outcome not in ("recovered", None):
                 return False  # The earlier changes have ended the lasting outage.
-            if change.cost == "hardware" and not lacks_capacity:
+            if change.cost == "hardware" and not (lacks_capacity or change in self._warning_fixes):
                 return False  # More hardware hardly shortens any other outage that ends by itself.
         # A costly change must be able to help by itself, measured against the original harm.
         is_little_left = self.harm < MIN_REMOVED_FRACTION * original.harm
@@ -200,6 +213,7 @@ class EventImpact(Assessment):
         causes = [cause for cause in causes if cause.where not in unrelated]
         # Fewer failed requests are no cure while the swarm itself cannot recover.
         is_damaged = event.outcome != "recovered" and not event.rolled_back
+        is_damaged &= not any(harm.is_ongoing for harm in event.harms)  # That is worse still.
         lasting = event.outcome_cause if is_damaged else None
         if lasting and lasting.code == self.cause.code and not is_overload(lasting):
             return [cause for cause in causes if cause.code == lasting.code]
@@ -207,9 +221,10 @@ class EventImpact(Assessment):
         return of_same_harm or causes
 
     def propose_changes(self) -> Iterator[ScenarioChange]:
-        """Yield the remedies for the causes and, if nothing may be lost, those for any update."""
+        """Yield changes for the long phases, for the warnings on the way, and for the causes."""
         scenario = self.evidence.scenario
-        causes = [(cause.code.value, cause.where) for cause in self.list_causes()]
+        overload = self.series.prediction.overload if self.series else None
+        causes = [(x.code.value, x.where) for x in (overload, *self.list_causes()) if x]
         # Fewer failures than this can disappear by chance, whatever the change is.
         is_significant = self.harm * self.evidence.runs >= MIN_COUNT_Z_SCORE**2
         if self._must_be_lossless:
@@ -219,9 +234,17 @@ class EventImpact(Assessment):
             if scenario.operations:
                 causes.extend(restarts)
         if is_significant and is_about_requests(self.cause) and self._event:
-            causes.extend(iter_phase_settings(self._event))
+            yield from propose_shorter_phases(scenario, self._event)
+            yield from self._warning_fixes
         for code, where in dict.fromkeys(iter_event_causes(causes)):
             yield from propose_changes(Diagnosis(scenario, code, where))
+
+    @cached_property
+    def _warning_fixes(self) -> list[ScenarioChange]:
+        if self._event is None:
+            return []
+        model = self.runner.models.get(self.evidence.experiment.loaded)
+        return list(propose_fixes_of_warnings(self.evidence.scenario, model, self._event))
 
     @cached_property
     def _event(self) -> FailoverMetrics | None:
@@ -231,15 +254,6 @@ class EventImpact(Assessment):
     def _must_be_lossless(self) -> bool:
         event = self.evidence.experiment.event
         return isinstance(event, Event) and event.is_lossless
-
-
-def follow_tasks(models: ModelCache, experiment: Experiment, service: str = "") -> Experiment:
-    """Return an experiment with changes, whose crash hits the same tasks as without them."""
-    event = experiment.event
-    if not isinstance(event, Event):
-        return experiment
-    case = find_same_case(event.case, models.get(experiment.loaded), experiment.pilot, service)
-    return replace(experiment, event=replace(event, case=case))
 
 
 def repeat(runner: Runner, evidence: Evidence, runs: int) -> Evidence:
@@ -274,6 +288,8 @@ def iter_event_fixes(
     attempt: Attempt,
     workload: str | None = None,
     guards: Sequence[Goal[Any]] = (),
+    series: CaseSeries | None = None,
+    may_help: Callable[[CaseSeries], bool] = lambda changed: True,
 ) -> Iterator[Recommendation]:
     """Yield alternative changes that remove most of the harm of an event.
 
@@ -285,21 +301,37 @@ def iter_event_fixes(
         attempt: The bounds of the search.
         workload: The one whose latency and errors are reported.
         guards: What a change must not make worse.
+        series: The row of the matrix, if the event is one. A change is judged by its own row.
+        may_help: Returns False if the calculation for a changed row makes its run needless.
     """
     # The age of a polled task list at the time of the event is random, so one run is too few.
     runs = min(RUNS_TO_AVERAGE, known.runs) if cause.code == "stale_backends" else 1
-    before = EventImpact(runner, repeat(runner, known, runs), event_index, cause)
+    before = EventImpact(runner, repeat(runner, known, runs), event_index, cause, series=series)
+    rows = dict[Experiment, CaseSeries]()
 
-    def gather(experiment: Experiment, rule: StoppingRule) -> list[Evidence]:
-        found = runner.decide(follow_tasks(runner.models, experiment, cause.where), rule)
-        return [follow_recovery(runner, found, event_index)]
+    def gather(base: Experiment, rule: StoppingRule) -> list[Evidence]:
+        experiment = resolve_event(runner.models, base, cause.where)
+        row = series and series.screen(runner, experiment)
+        if row and not may_help(row):
+            return []
+        found = follow_recovery(runner, runner.decide(experiment, rule), event_index)
+        if row and found.runs:
+            row.add(found)
+            rows[found.experiment] = row
+        return [found]
 
     def read(found: Sequence[Evidence]) -> EventImpact | None:
-        return replace(before, evidence=found[0], original=before) if found[0].runs else None
+        if not (found and found[0].runs):
+            return None
+        row = rows.get(found[0].experiment)
+        return replace(before, evidence=found[0], original=before, series=row)
 
     def describe(cure: Cure[EventImpact]) -> Recommendation | None:
         fix = recommend(runner, known, cure.change, cure.result.evidence, workload, event_index)
-        return fix if is_worth_recommending(fix.before, fix.after, cause) else None
+        old, new = before.add_row_outcome(fix.before), cure.result.add_row_outcome(fix.after)
+        if not is_worth_recommending(old, new, cause):
+            return None
+        return fix.model_copy(update={"before": old, "after": new})
 
     goals = {Goal(gather, read, StoppingRule.exactly(runs)): before}
     # Changes are tried side by side, unless a trial is so long that none may be wasted.

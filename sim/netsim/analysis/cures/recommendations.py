@@ -111,7 +111,7 @@ def iter_headroom_fixes(
             return with_gain
         return None
 
-    return iter_cures(original.experiment, goals, attempt, describe, runner)
+    return iter_cures(original.experiment, goals, attempt, describe, runner, shrinks=False)
 
 
 def _mention_full_client_pool(cure: Cure[Misses]) -> ScenarioChange:

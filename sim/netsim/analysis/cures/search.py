@@ -2,7 +2,8 @@
 
 It is a greedy search (hill climbing) with backward elimination. A goal is simulated, the causes
 that the simulation recorded propose changes, and the cheapest change that helps is kept. In the
-end, each change is left out in turn, and stays only if a goal suffers without it.
+end, each change is left out in turn, and stays only if a goal suffers without it. Counts of
+new nodes and replicas are then lowered as far as the goals allow.
 
 It is greedy because each step costs simulations.
 """
@@ -18,7 +19,13 @@ from itertools import chain, groupby, islice
 from typing import Any, Generic, NamedTuple, Self, TypeVar
 
 from netsim.analysis.cures.catalog import COSTS
-from netsim.analysis.cures.change import ScenarioChange, adapt_to_autoscalers, add_change
+from netsim.analysis.cures.change import (
+    ScenarioChange,
+    adapt_to_autoscalers,
+    add_change,
+    count_additions,
+    reduce_additions,
+)
 from netsim.analysis.cures.load_generator import edits_load_generator
 from netsim.analysis.cures.memory_budget import compute_memory_shortages
 from netsim.analysis.experiment.evidence import Evidence
@@ -43,6 +50,8 @@ MAX_FURTHER_STEPS = 3
 CALCULATIONS_PER_CHANGE = 3
 #: This many changes are simulated at once. It is fixed, so that no result depends on the cores.
 BATCH_SIZE = 2
+#: The smallest number of additions that works is found to within this fraction.
+COUNT_TOLERANCE = 0.15
 #: The keys of a service that matter only while its tasks are replaced.
 _UPDATE_KEYS = ("update_config", "stop_grace_period")
 
@@ -370,15 +379,32 @@ class ChangeSearch:
             changes = others
         return changes
 
+    def shrink(self, goals: Sequence[Goal[Any]], changes: Changes) -> Changes:
+        """Return changes with the fewest new nodes and replicas that do as well, by bisection."""
+        system = self.apply(()).system
+        total = max(map(count_additions, changes))
+        too_few, enough = 0, total
+        best = changes
+        while enough - too_few > max(1, COUNT_TOLERANCE * enough) and not self.stop():
+            count = (too_few + enough) // 2
+            fewer = tuple(reduce_additions(each, system, count / total) for each in changes)
+            if all(self._does_as_well(goal, fewer, changes) for goal in goals):
+                best, enough = fewer, count
+            else:
+                too_few = count
+        return best
+
+    def _does_as_well(self, goal: Goal[Any], changes: Changes, others: Changes) -> bool:
+        return self._helps(goal, (), changes, ()) and not self._is_better(goal, others, changes)
+
     def _helps(
         self, goal: Goal[Any], old: Changes, new: Changes, guards: Sequence[Goal[Any]]
     ) -> bool:
         """Return whether `new` comes closer to a goal than `old`, and harms none of the guards."""
-        before = self.assess(goal, old)
         after = self.assess(goal, new)
         if after is None:
             return False
-        is_closer = after.is_met or after.improves_on(before)
+        is_closer = after.is_met or after.improves_on(self.assess(goal, old))
         return is_closer and not any(self._is_better(guard, old, new) for guard in guards)
 
     def _is_better(self, goal: Goal[Any], changes: Changes, others: Changes) -> bool:

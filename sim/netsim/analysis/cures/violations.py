@@ -15,8 +15,9 @@ from netsim.analysis.capacity.trial import Trial, get_trial
 from netsim.analysis.cures.change import ScenarioChange
 from netsim.analysis.cures.event_causes import (
     iter_event_causes,
-    iter_phase_settings,
     list_main_causes,
+    propose_fixes_of_warnings,
+    propose_shorter_phases,
 )
 from netsim.analysis.cures.goals import find_damage
 from netsim.analysis.cures.remedies import propose_changes, propose_together
@@ -27,6 +28,7 @@ from netsim.analysis.experiment.improvement import is_closer, is_larger
 from netsim.analysis.experiment.judging import check_deployment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import CLEAR_MARGIN, StoppingRule
+from netsim.analysis.failures.resolving import resolve_event
 from netsim.core.cause import Cause, has_trait
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.results.findings import collect_findings
@@ -155,6 +157,10 @@ class Violations(Assessment):
         case = evidence.experiment.case
         trial = get_trial(evidence)
         scenario = case.add_to(evidence.scenario, 0) if case else evidence.scenario
+        if metrics := evidence.metrics:
+            for event in metrics.failovers:
+                yield from propose_shorter_phases(scenario, event)
+                yield from propose_fixes_of_warnings(scenario, metrics.model, event)
         causes = [*iter_event_causes(list_causes_to_fix(evidence)), *_iter_slow_steps(evidence)]
         for code, where in dict.fromkeys(causes):
             yield from propose_changes(Diagnosis(scenario, code, where))
@@ -270,11 +276,9 @@ def _iter_slow_steps(evidence: Evidence) -> Iterator[tuple[str, str]]:
     is_slow = any(
         check.kind == "recovery" or check.metric.startswith("failover") for check in unmet
     )
-    for event in evidence.metrics.failovers:
-        yield from iter_phase_settings(event)
-        if is_slow:
-            for name in ("", *event.services):
-                yield "slow_recovery", name
+    if is_slow:
+        for event in evidence.metrics.failovers:
+            yield from (("slow_recovery", name) for name in ("", *event.services))
 
 
 def list_causes_to_fix(evidence: Evidence) -> list[tuple[str, str]]:
@@ -351,6 +355,7 @@ def create_goal(
         blocked = check_deployment(experiments[0].on(base)) if base.changes else None
         if blocked:
             return [blocked]
-        return [runner.decide(each.on(base), rule) for each in experiments]
+        changed = (resolve_event(runner.models, each.on(base)) for each in experiments)
+        return [runner.decide(each, rule) for each in changed]
 
     return Goal(gather, Misses, rule)

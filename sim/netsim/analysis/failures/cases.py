@@ -278,37 +278,3 @@ def count_task_requests(record: RunRecord, task: str) -> int:
     """Return the number of requests and jobs that a task began to serve in a run."""
     pool = record.resources.get(f"{task}/workers")
     return pool.waits if pool else 0
-
-
-def find_same_case(case: Case, model: Model, baseline: RunRecord, service: str = "") -> Case:
-    """Return the same event in a changed swarm.
-
-    A change can move tasks. The node that crashes is then the one that took them over, because
-    otherwise any change that empties the original node would look like a fix. Services that
-    are still pinned decide first, and then `service`. A node with another pinned service
-    comes last, because its crash is a different problem.
-    """
-    old = case.description
-    specs = model.scenario.services
-    sole = specs.keys() & set(case.services_only_on_this_node)
-    constrained = {
-        name
-        for name, spec in specs.items()
-        if {*spec.placement.constraints} - {"node.role == worker"}
-    }
-    pinned = sole & constrained
-
-    def rate_similarity(other: Case) -> tuple[int, ...]:
-        shared = {*other.description.services} & {*old.services}
-        return (
-            len(pinned & shared),
-            service in shared,
-            len(sole & shared),
-            (constrained - sole).isdisjoint(other.services_only_on_this_node),
-            other.has_leader == case.has_leader,
-            len(shared),
-            other.subject == case.subject,
-        )
-
-    cases = list_node_failures(model, baseline) if old.kind == "node" else [case]
-    return max(cases, key=rate_similarity)

@@ -17,7 +17,7 @@ from netsim.analysis.cures.goals import (
     list_nodes_down,
     must_survive_spine,
 )
-from netsim.analysis.cures.harm import EventImpact, follow_tasks
+from netsim.analysis.cures.harm import EventImpact
 from netsim.analysis.cures.remedies.network import list_unreachable_callees
 from netsim.analysis.cures.search import Assessment, Goal
 from netsim.analysis.cures.violations import Violations, list_causes_to_fix
@@ -27,6 +27,7 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.judging import reject
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import PROBE, StoppingRule
+from netsim.analysis.failures.resolving import resolve_event
 from netsim.analysis.failures.series import CaseSeries, screen_cases
 from netsim.analysis.failures.zero_failure import count_lossless_runs
 from netsim.analysis.fix.result import GoalFigures, GoalKind, GoalName
@@ -160,7 +161,7 @@ def _check_setting(
 
 def _create_lossless_goal(runner: Runner, peak: Experiment, case: Case) -> Goal[EventImpact]:
     def gather(base: Experiment, rule: StoppingRule) -> list[Evidence]:
-        experiment = follow_tasks(runner.models, peak.on(base).during(case, is_lossless=True))
+        experiment = resolve_event(runner.models, peak.on(base).during(case, is_lossless=True))
         if rule.runs > 1 and not case.nodes:
             first = runner.decide(experiment)
             if first.runs:

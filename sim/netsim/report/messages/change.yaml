@@ -112,6 +112,8 @@ check_interval: >-
   check the health of {{ service }} every {{ period_s | duration }}
   {%- if start_period_s %}, with a start_period of {{ start_period_s | duration }} so that a slow start does not count as unhealthy{% endif %}
 restart_delay: set the restart delay of {{ service }} to {{ period_s | duration }}
+shorter: shorten {{ key }} from {{ old_s | duration }} to {{ new_s | duration }}
+faster: cut the time that {{ key }} stands for from {{ old_s | duration }} to {{ new_s | duration }}
 earlier_kill: lower the stop_grace_period of {{ service }} to {{ period_s | duration }}
 heartbeat: run `docker swarm update --dispatcher-heartbeat {{ period_s }}s`
 one_at_a_time: update {{ "one task" if count == 1 else count ~ " tasks" }} of {{ service }} at a time
@@ -224,13 +226,12 @@ callers_hang: Without a timeout, calls to a dead task never return.
 slower_detection: Swarm then also takes longer to replace a task that really hangs.
 healthcheck_test: The check must fail until the task can serve requests.
 needs_engine_25: start_interval needs Docker 25 or later, on the nodes and in the CLI.
-ignores_sigterm: "{{ service }} is taken to ignore SIGTERM, so a longer wait only delays its replacement."
+ignores_sigterm: "{{ service }} is killed anyway, so a longer wait only delays its replacement."
 false_node_failures: A short network outage then moves tasks sooner, away from any local data.
 not_enough: This may not be enough for the current load. `netsim fix` searches further.
 next_problem: >-
   Next problem: "{{ threshold }}" is still missed
   {%- if cause and is_failure %}; requests still fail because {{ cause }}{% elif cause %}, probably because of the {{ cause }}{% endif %}.
-ends_overload: By calculation, no resource then needs more than its capacity once the tasks are replaced.
 two_at_once: Do this only if the old and the new task may run side by side for a moment.
 retry_budget: A retry budget or a circuit breaker has a similar effect and keeps some retries.
 must_be_idempotent: Do this only if the requests are idempotent.

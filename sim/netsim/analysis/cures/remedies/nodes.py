@@ -33,7 +33,7 @@ MAX_MANAGERS = 7
 
 
 def propose_more_managers(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose the next higher odd number of managers, so that a failure leaves a quorum.
+    """Propose each higher odd number of managers, so that a failure leaves a quorum.
 
     `where` is unused. All functions that propose remedies share this signature.
     """
@@ -42,12 +42,9 @@ def propose_more_managers(scenario: Scenario, where: str) -> Iterator[ScenarioCh
     if not groups or any(step.promote or step.demote for step in scenario.operations):
         return
     old = sum(groups.values())
-    crashes = max((len(fault.crash.nodes) for fault in scenario.faults if fault.crash), default=0)
-    new = max(3, round_up_to_odd(old + 1), 2 * min(crashes, MAX_MANAGERS // 2) + 1)
-    if new > MAX_MANAGERS:
-        return
     name, count = next(iter(groups.items()))
-    yield change_node_count(scenario, name, count + new - old)
+    for new in range(round_up_to_odd(old + 1), MAX_MANAGERS + 1, 2):
+        yield change_node_count(scenario, name, count + new - old)
 
 
 def propose_more_replicas_per_node(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:

@@ -1,17 +1,17 @@
-"""Remedies that shorten the longest phase of an outage, by the setting that it depends on."""
+"""Remedies that shorten a long phase of an outage, by the setting that it depends on."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
 from netsim.analysis.capacity.bottlenecks.base import get_proposed
-from netsim.analysis.cures.change import ScenarioChange
+from netsim.analysis.cures.change import ScenarioChange, propose_settings
 from netsim.analysis.cures.remedies.updates import choose_start_period_s
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.replace import iter_values_along_key_path
-from netsim.scenario.safety import can_leave_data_behind, get_storage
+from netsim.scenario.safety import can_leave_data_behind
 from netsim.scenario.schema.root import Scenario
 
 
@@ -58,14 +58,21 @@ def propose_restart_delay(scenario: Scenario, where: str) -> Iterator[ScenarioCh
 
 
 def propose_earlier_kill(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose killing a task sooner if it ignores the stop signal, and has no data to save."""
-    if (
-        scenario.services[where].image.shutdown_time is None
-        and get_storage(scenario, where) == "none"
-    ):
-        period_s = get_proposed("grace_period_s")
-        step = message("change.earlier_kill", service=where, period_s=period_s)
-        yield from _shorten(scenario, ("services", where, "stop_grace_period"), period_s, step)
+    """Propose killing a task sooner that does not exit by itself."""
+    period_s = get_proposed("grace_period_s")
+    step = message("change.earlier_kill", service=where, period_s=period_s)
+    return _shorten(scenario, ("services", where, "stop_grace_period"), period_s, step)
+
+
+def propose_shorter_time(scenario: Scenario, path: PathTuple) -> Iterator[ScenarioChange]:
+    """Propose a third of any time. If it describes a program or a host, that must get faster."""
+    *_, old_ps = iter_values_along_key_path(scenario, path)
+    if isinstance(old_ps, int) and path[-1] != "size" and (new_s := old_ps // (3 * PS_PER_S)):
+        values = {"key": format_key_path(path), "old_s": old_ps / PS_PER_S, "new_s": new_s}
+        step = message("change.shorter", **values)
+        if path[0] == "nodes" or "image" in path:
+            step = message("change.faster", **values)
+        yield from propose_settings(scenario, {path: f"{new_s}s"}, step)
 
 
 def propose_faster_heartbeat(scenario: Scenario, _: str) -> Iterator[ScenarioChange]:

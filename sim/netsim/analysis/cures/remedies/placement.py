@@ -9,7 +9,7 @@ from itertools import permutations
 from statistics import fmean
 
 from netsim.analysis.capacity.diagnosis import Diagnosis
-from netsim.analysis.cures.change import ScenarioChange, propose_settings
+from netsim.analysis.cures.change import ScenarioChange, join_changes, propose_settings
 from netsim.core.criteria import MIN_IMBALANCE_RATIO
 from netsim.core.messages import Message, message
 from netsim.network.limits.alignment import find_aligned_entry
@@ -112,21 +112,25 @@ def _count_peers_elsewhere(
 
 
 def propose_spread(cause: Diagnosis) -> Iterator[ScenarioChange]:
-    """Propose spreading a service over the zones if one of them has most of its tasks."""
-    spec = cause.scenario.services.get(cause.service)
-    tasks = cause.model.tasks_of(cause.service)
-    if (
-        spec
-        and (cause.scenario.faults or cause.scenario.draw)
-        and tasks[1:]
-        and not (spec.placement.preferences or spec.is_global)
-    ):
-        for label in cause.scenario.list_zone_labels():
-            counts = Counter(get_node_label_value(task.node, label) for task in tasks)
-            if 2 * max(counts.values()) > len(tasks):
-                path = ("services", cause.service, "placement", "preferences")
-                step = message("change.spread", service=cause.service, label=label)
-                yield from propose_settings(cause.scenario, {path: [{"spread": label}]}, step)
+    """Propose spreading each service over the zones if one of them has most of its tasks."""
+    scenario = cause.scenario
+    names = [x for x in cause.services if x in scenario.services and can_move(scenario, x)]
+    for label in scenario.list_zone_labels():
+        changes = [each for name in names for each in _spread(cause, name, label)]
+        if changes and (scenario.faults or scenario.draw):
+            yield join_changes(changes)
+
+
+def _spread(cause: Diagnosis, name: str, label: str) -> Iterator[ScenarioChange]:
+    spec = cause.scenario.services[name]
+    counts = Counter(get_node_label_value(x.node, label) for x in cause.model.tasks_of(name))
+    # Unless the cause names it, a service matters only if it can go down.
+    most = max(counts.values(), default=0)
+    is_crowded = 2 * most > counts.total() if name == cause.service else most == counts.total()
+    if most > 1 and is_crowded and not (spec.placement.preferences or spec.is_global):
+        path = ("services", name, "placement", "preferences")
+        step = message("change.spread", service=name, label=label)
+        yield from propose_settings(cause.scenario, {path: [{"spread": label}]}, step)
 
 
 def propose_no_spread(cause: Diagnosis) -> Iterator[ScenarioChange]:
