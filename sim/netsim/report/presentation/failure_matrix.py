@@ -433,7 +433,7 @@ def _describe_screening(row: FailureImpact) -> str:
     if row.method == "simulated" or found is None:
         return ""
     clauses = [render(row.cause.message)] if row.cause else []
-    if found.services_down and not row.is_ongoing:
+    if found.services_down and not row.is_ongoing and row.kind != "external":
         names = join_with_conjunction(found.services_down, limit=MAX_NODES_NAMED)
         clauses.append(f"{names} will have no running task for a while")
     if "utilization" in found.doubts and not (row.cause and row.cause.code == "overload"):

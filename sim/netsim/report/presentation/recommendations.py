@@ -168,6 +168,10 @@ def describe_recommendation(
         for each in _iter_recommendation_effects(result, recommendation)
         if each.before != each.after
     ]
+    if condition := _format_condition(result, recommendation):
+        for index in [i for i, each in enumerate(effects) if condition in each.label][1:]:
+            effect = effects[index]
+            effects[index] = effect._replace(label=effect.label.replace(condition, ""))
     title = to_sentence(render(recommendation.title))
     return RecommendationView(
         title,
