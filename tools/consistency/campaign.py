@@ -18,6 +18,7 @@ from typing import Any, NamedTuple, TypeVar
 
 from netsim.core.process_pool import ProcessPool
 from tools.consistency import (  # noqa: F401 (importing a module registers its claims)
+    advice,
     bounded_answers,
     canary,
     causes,
