@@ -219,7 +219,7 @@ class _Sizer:
             # A thread or worker that waits for a CPU is busy for longer.
             groups = {state.nodes[host].group for host in state.placement[name]}
             growth = max((slowdowns[x] / self._slowdowns[x] for x in groups), default=0.0)
-            growth *= len(self._model.placement[name]) / max(1, len(state.placement[name]))
+            growth *= len(self._model.services[name]) / max(1, len(state.placement[name]))
             if usage < BUSY_UTILIZATION < usage * growth:
                 yield Shortage(kind="task", subject=name)
 

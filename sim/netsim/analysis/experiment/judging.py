@@ -39,7 +39,7 @@ from netsim.results.schema.thresholds import Status, ThresholdResult, combine_st
 from netsim.results.thresholds.baseline import BaselineAndCurrentSamples
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
 from netsim.results.thresholds.implicit import judge_stack_file
-from netsim.results.thresholds.judge import judge, select_reported
+from netsim.results.thresholds.judge import judge, judge_recovery, select_reported
 from netsim.results.thresholds.verdict import build_condition_verdict, build_verdict
 from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.problems import ScenarioError
@@ -169,9 +169,8 @@ def _find_failed_recovery_checks(model: Model, runs: Sequence[CaseRun]) -> list[
         if not run.impact.problem:
             continue
         run_model = replace(model, scenario=run.scenario)
-        checks = judge(compute_run_metrics(run_model, [run.record], brief=True))
-        failed = [check for check in checks if check.status == "fail" and check.kind == "recovery"]
-        if failed:
+        checks = judge_recovery(compute_run_metrics(run_model, [run.record], brief=True))
+        if failed := [check for check in checks if check.status == "fail"]:
             return failed
     return []
 

@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from weakref import WeakKeyDictionary
 
 from netsim.analysis.experiment.observation import choose_window_s, estimate_event_s
 from netsim.analysis.experiment.part import MIN_STEPS, Part, plan_batches
 from netsim.analysis.experiment.run_length import estimate_longest_pool_cycle_s
+from netsim.analysis.failures.screening import Screener
 from netsim.analysis.failures.series import CaseSeries
 from netsim.scenario.load_factor import list_request_workloads
-from netsim.simulation.runner.work import measure_run
+from netsim.simulation.runner.work import RunSize, measure_run
+
+#: Hundreds of cases can share a screener, and this takes time for each of hundreds of workloads.
+_CALM_RUNS = WeakKeyDictionary[Screener, tuple[RunSize, float]]()
 
 
 def list_unrelated_workloads(series: CaseSeries) -> tuple[str, ...]:
@@ -43,15 +48,12 @@ def choose_part(series: CaseSeries) -> Part | None:
 def estimate_work_s(series: CaseSeries, part: Part | None = None) -> float:
     """Return the expected work of one run of a case, or of a part of it."""
     model = series.screener.model
-    pilot = series.peak.pilot
     event_s = estimate_event_s(model, series.case, part) if part else series.prediction.duration_s
-    _, window_s = choose_window_s(model.scenario, pilot)
-    cycle_s = estimate_longest_pool_cycle_s(model.scenario, pilot)
-    length_s = series.screener.settling_s + event_s + cycle_s + window_s
+    size, watched_s = _measure_calm_run(series)
+    length_s = series.screener.settling_s + event_s + watched_s
     requests = series.screener.traffic.requests_by_workload
     left_out = sum(requests.get(name, 0.0) for name in series.case.left_out)
     share = 1 - left_out / (sum(requests.values()) or 1)
-    size = measure_run(model, pilot)
     size = size._replace(
         events=share * size.events_per_s * length_s,
         length_s=length_s,
@@ -59,6 +61,18 @@ def estimate_work_s(series: CaseSeries, part: Part | None = None) -> float:
         started_tasks=_count_started_tasks(series, part),
     )
     return size.work_s
+
+
+def _measure_calm_run(series: CaseSeries) -> tuple[RunSize, float]:
+    """Return the size of the pilot, and the seconds for which a run goes on after any event."""
+    screener = series.screener
+    if screener not in _CALM_RUNS:
+        scenario = screener.model.scenario
+        pilot = series.peak.pilot
+        _, window_s = choose_window_s(scenario, pilot)
+        watched_s = window_s + estimate_longest_pool_cycle_s(scenario, pilot)
+        _CALM_RUNS[screener] = measure_run(screener.model, pilot), watched_s
+    return _CALM_RUNS[screener]
 
 
 def _count_started_tasks(series: CaseSeries, part: Part | None) -> float:

@@ -28,7 +28,6 @@ from netsim.results.impact.outcome import (
 from netsim.results.impact.recovery import get_fault_and_next_fault_times_ps
 from netsim.results.metrics.event_series import measure_event_series
 from netsim.results.metrics.failovers import summarize_event
-from netsim.results.metrics.phases import measure_phases
 from netsim.results.records.accounts import WORK_KINDS
 from netsim.results.records.recovery_steps import BALANCER_CHECK_SETTING, HEARTBEAT_SETTING
 from netsim.results.records.run_record import RecoveryOutcome
@@ -113,8 +112,7 @@ def _measure_timer_spread(run: CaseRun) -> float:
 
     An event can meet each timer that clients waited for at any point of its interval.
     """
-    phases = measure_phases(run.record, 0, run.impact)
-    times_s = sum_by_key(((x.kind, x.setting), x.end_s - x.start_s) for x in phases)
+    times_s = sum_by_key(((x.kind, x.setting), x.end_s - x.start_s) for x in run.phases)
     total_s = sum(times_s.values()) or 1.0
     spread = 0.0
     steps = [step for repair in run.record.repairs for step in repair.steps]

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.thresholds import ThresholdResult, combine_statuses
+from netsim.results.thresholds import work_kinds
 from netsim.results.thresholds.baseline import BaselineAndCurrentSamples
 from netsim.results.thresholds.evaluate import evaluate_thresholds
 from netsim.results.thresholds.implicit import evaluate_implicit_thresholds
@@ -33,6 +34,15 @@ def judge(
         *evaluate_implicit_thresholds(metrics),
     ]
     return flag_approximated_policies(metrics, checks)
+
+
+def judge_recovery(metrics: RunMetrics) -> list[ThresholdResult]:
+    """Return only those checks of `judge` that say whether the work recovers from the events."""
+    scenario = metrics.model.scenario
+    if scenario.is_load_assumed or not scenario.has_implicit_thresholds:
+        return []
+    checks = (check for kind in work_kinds.KINDS for check in kind.list_default_checks(metrics))
+    return flag_approximated_policies(metrics, [x for x in checks if x.kind == "recovery"])
 
 
 def select_reported(verdicts: Sequence[ThresholdResult]) -> list[ThresholdResult]:
