@@ -50,7 +50,8 @@ class _Grid(NamedTuple):
 
     def spread(self, times_ps: ArrayLike, totals: ArrayLike) -> Float64Array:
         """Return the increase of a running total in each step."""
-        return np.diff(np.interp(self.edges_ps, np.asarray(times_ps), np.asarray(totals)))
+        at_edges: Float64Array = np.interp(self.edges_ps, np.asarray(times_ps), np.asarray(totals))
+        return np.diff(at_edges)
 
     def to_series(self, values: Sequence[float | None]) -> Series:
         start_s = float(self.edges_ps[0] - self.at_ps) / PS_PER_S
