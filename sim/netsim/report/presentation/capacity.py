@@ -69,6 +69,9 @@ _EXHAUSTION_TEXT_BY_BOTTLENECK_CODE = {
     "bottleneck.burst_baseline": "the burst credit runs out and the bandwidth drops",
 }
 
+#: If no load between the current one and this multiple of it failed, there may be headroom.
+_UNDECIDED_FACTOR = 1.2
+
 
 def choose_max_load_significant_digits(summary: Summary) -> int:
     """Return how many significant digits to show for the maximum load.
@@ -147,6 +150,8 @@ def _describe_headroom(result: ResultData, capacity: Capacity, load_rps: float) 
     if not math.isclose(capacity.rps.value or 0.0, factor * load_rps, rel_tol=0.1):
         # The request rate of closed-loop users is not proportional to their number.
         return f"reached with {format_number(factor, 2)} times as many users"
+    if round(factor, 2) == 1 and (capacity.failed_rps or 0.0) > _UNDECIDED_FACTOR * load_rps:
+        return "headroom undecided"
     return format_headroom(factor, is_within_interval=is_load_within_max_load_range(result))
 
 
