@@ -11,6 +11,7 @@ from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import (
     Experiment,
 )
+from netsim.analysis.experiment.short_runs import GROWTH_FACTOR
 from netsim.analysis.experiment.slow_reactions import find_longest_feedback_ps
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.scenario.load_factor import list_request_workloads
@@ -47,7 +48,8 @@ def adds_to_original(peak: Experiment, original: Evidence, runs: float) -> bool:
     Shorter runs of the same thing cannot decide an inconclusive verdict, because they may end
     before requests time out.
     """
-    is_longer = peak.build().duration > original.scenario.duration
+    factor = GROWTH_FACTOR if original.status == "inconclusive" else 1
+    is_longer = peak.build().duration > factor * original.scenario.duration
     has_more_chances = original.status == "pass" and runs > original.runs
     return is_longer or original.experiment.system.has_events or has_more_chances
 

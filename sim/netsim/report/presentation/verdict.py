@@ -82,7 +82,7 @@ def format_measured_threshold_value(threshold: ThresholdResult) -> str:
     """Return what was measured for a threshold, such as `325 ms (95% CI 305 to 345 ms)`."""
     reason = render(threshold.reason) if threshold.reason else ""
     if threshold.value is None:
-        if reason and threshold.worst_match and threshold.kind == "workload":
+        if reason and threshold.worst_match and threshold.is_at("workload"):
             return f"{threshold.worst_match}: {reason}"
         return reason or ("yes" if threshold.status == "pass" else "not measured")
     value, low, high = (
