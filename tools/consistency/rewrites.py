@@ -32,10 +32,10 @@ def reorder(scenario: Keys, rng: random.Random) -> Pair:
     """Shuffle every mapping, and every list whose order means nothing, including a list in `to`."""
     first = copy.deepcopy(scenario)
     if "slower" not in first["services"] and "web" in first["services"]:
-        wait = rng.choice(["5ms", "300ms", "3s"])
+        wait = rng.choice(["2ms", "20ms", "3s"])
         first["services"]["faster"] = {"networks": ["app"], "work": {"cpu": "100us"}}
         first["services"]["slower"] = {"networks": ["app"], "work": {"io_wait": wait}}
-        call = {"to": ["faster", "slower"], "share": rng.choice(["5%", "50%"]), "timeout": "2s"}
+        call = {"to": ["faster", "slower"], "share": rng.choice(["1%", "20%"]), "timeout": "2s"}
         first["services"]["web"].setdefault("calls", []).append(call)
     return first, _shuffle(first, "", rng)
 
@@ -154,7 +154,8 @@ def _list_calls(scenario: Keys) -> list[Keys]:
 def transfer_instead_of_wait(scenario: Keys, rng: random.Random) -> Pair:
     """Add slow requests that pass through an update, as a wait and as an equally long download.
 
-    Loss and degraded links are removed, because they slow a transfer down but not a wait.
+    Loss and degraded links are removed, because they slow a transfer down but not a wait. So are
+    the other workloads, whose clients would share their links with the downloads.
     """
     first = copy.deepcopy(scenario)
     time_s = rng.choice([4, 15, 50])
@@ -165,17 +166,19 @@ def transfer_instead_of_wait(scenario: Keys, rng: random.Random) -> Pair:
     first["services"]["files"] = {
         "replicas": 2,
         "ports": ["8443:80"],
+        "networks": ["app"],
+        "calls": copy.deepcopy(first["services"]["web"].get("calls", [])),
         "image": {"shutdown_time": rng.choice(["drain", "drain", "0s"])},
         "stop_grace_period": rng.choice(["2s", "2m", "2m"]),
         "update_config": {"order": "start-first"},
     }
     load = {"from": "outside", "to": "files:8443", "rate": {"constant": "1/s"}, "timeout": "3m"}
-    first["load"]["downloads"] = load | {"connection": "new"}
+    first["load"] = {"downloads": load | {"connection": "new"}}
     if rng.random() < 0.7:
         first.setdefault("operations", []).append(
             {"at": "20s", "update": {"files": {"force": True}}}
         )
-    first.setdefault("thresholds", []).append("downloads.errors < 2%")
+    first["thresholds"] = ["downloads.errors < 2%"]
 
     second = copy.deepcopy(first)
     first["services"]["files"]["work"] = {"io_wait": f"{time_s}s"}
