@@ -65,12 +65,15 @@ def estimate_response_ps(scenario: Scenario, path: PathTuple, deviations: float 
 
 
 def estimate_transfer_ps(scenario: Scenario, workload: str) -> float:
-    """Return the least time that the mean request and response of a workload are on the wire."""
+    """Return how long the mean request and response of a workload can be on the wire.
+
+    This is twice the time at the full rate of the link, which headers and other transfers share.
+    """
     load = scenario.load[workload]
     rate_bps = max(group.nic.rate for group in scenario.nodes.values())
     if load.from_ == "outside" and scenario.outside.rate:
         rate_bps = min(rate_bps, scenario.outside.rate)
-    return 8 * sum(load.request_and_response_bytes) * PS_PER_S / rate_bps
+    return 2 * 8 * sum(load.request_and_response_bytes) * PS_PER_S / rate_bps
 
 
 def compute_response_deadline_ps(scenario: Scenario) -> int:

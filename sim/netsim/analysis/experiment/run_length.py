@@ -117,8 +117,7 @@ def estimate_settling_ps(scenario: Scenario) -> int:
         estimate_handling_ps(scenario, name, TAIL_STANDARD_DEVIATIONS)
         for name in scenario.endpoints
     )
-    # Half of a link is left to a transfer that meets another one.
-    transfers_ps = (2 * estimate_transfer_ps(scenario, name) for name in scenario.load)
+    transfers_ps = (estimate_transfer_ps(scenario, name) for name in scenario.load)
     return round(max((*times_ps, *transfers_ps), default=0))
 
 

@@ -25,7 +25,7 @@ from netsim.results.thresholds.verdict import (
     keep_worst,
 )
 from netsim.scenario.call_graph import list_queue_consumers
-from netsim.scenario.time_scales import estimate_handling_ps
+from netsim.scenario.time_scales import estimate_handling_ps, estimate_transfer_ps
 
 
 def judge_backlog(place: Place, metrics: RunMetrics) -> list[ThresholdResult]:
@@ -99,6 +99,7 @@ def _estimate_usual_time_ps(place: Place, metrics: RunMetrics) -> float:
     """Return how long work may take at a place before it counts as backlog."""
     scenario = metrics.model.scenario
     first_ps = 0.0
+    transfer_ps = 0.0
     if place.kind == "service":  # Work that has a worker can only be held up by another place.
         return math.inf
     names = list_queue_consumers(scenario, place.name) if place.kind == "queue" else [place.name]
@@ -108,6 +109,7 @@ def _estimate_usual_time_ps(place: Place, metrics: RunMetrics) -> float:
         names = [member.name for call in calls for member in call.serving]
     if place.kind == "workload":
         load = scenario.load[place.name]
+        transfer_ps = estimate_transfer_ps(scenario, place.name)
         names = [member.name for member in graph.workloads[place.name].serving]
         # The first requests also show the time in the network, and in calls that time out. Under
         # saturation they have already queued.
@@ -116,4 +118,5 @@ def _estimate_usual_time_ps(place: Place, metrics: RunMetrics) -> float:
             first_ps = max(
                 compute_mean_latency_ps(run, 0, load.start // run.slice_ps + 1) or 0 for run in runs
             )
-    return max([first_ps, *(estimate_handling_ps(scenario, name, 1) for name in names)])
+    handling_ps = max((estimate_handling_ps(scenario, name, 1) for name in names), default=0.0)
+    return max(first_ps, handling_ps + transfer_ps)
