@@ -21,7 +21,7 @@ USAGE_ERRORS = [
     "run tiny.yaml --set duration",
     "run tiny.yaml --add =3",
     "run tiny.yaml --load 0x",
-    "run tiny.yaml --max-time 1m",
+    "run tiny.yaml --max-runs 9",
     "run tiny.yaml --precision 5",
     "run tiny.yaml -o tiny.yaml",
     PLAN,
