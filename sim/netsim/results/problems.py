@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from netsim.core.cause import get_cause_kind
@@ -9,6 +10,9 @@ from netsim.core.harm_levels import HarmLevel
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Problem, Summary
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding
+
+#: A finding about hundreds of services stands for their further rows, which would each repeat it.
+MAX_PROBLEMS_PER_FINDING = 5
 
 
 def list_problems(summary: Summary, findings: Sequence[Finding]) -> tuple[Problem, ...]:
@@ -24,7 +28,13 @@ def list_problems(summary: Summary, findings: Sequence[Finding]) -> tuple[Proble
             simulated.append(problem)
     # One other finding stands for all of Docker's errors.
     risks = [x for x in findings if x.is_risk and x.code != FINDING_REFUSED_BY_DOCKER]
-    problems = [_add_finding(each, risks) for each in simulated]
+    problems = []
+    uses = Counter[int]()
+    for problem in (_add_finding(each, risks) for each in simulated):
+        uses[id(problem.finding)] += 1
+        is_repeat = problem.finding and uses[id(problem.finding)] > MAX_PROBLEMS_PER_FINDING
+        if not is_repeat or problem.is_present or problem.cures:
+            problems.append(problem)
     problems += [
         Problem(source="finding", harm=x.harm, cause=x.code, subjects=x.subjects, finding=x)
         for x in risks

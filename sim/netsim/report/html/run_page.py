@@ -33,6 +33,8 @@ _INPUTS_BY_CHART: dict[str, tuple[Unknown, ...]] = {
     "latency": ("load", "cpu"),
     "distribution": ("load", "cpu"),
 }
+#: Each of these gets two charts. The table has all workloads.
+MAX_CHARTED_WORKLOADS = 12
 
 
 def render_run(result: ResultData) -> str:
@@ -83,7 +85,8 @@ def _build_figures(result: ResultData) -> Iterator[tuple[str, Figure]]:
             yield name, run_charts.FIGURE_BUILDERS[name](result)
     if not unknowns.isdisjoint(_INPUTS_BY_CHART["latency"]):
         return
-    for name, workload in result.workload_metrics.items():
+    for name in list(sort_workloads_by_importance(result))[:MAX_CHARTED_WORKLOADS]:
+        workload = result.workload_metrics[name]
         if workload.speed_bps is None:  # A bulk transfer spends all its time in the network.
             yield f"attribution/{name}", run_charts.build_latency_breakdown(workload)
         yield f"network/{name}", run_charts.build_network_breakdown(workload)
