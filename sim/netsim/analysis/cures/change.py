@@ -7,7 +7,7 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from functools import reduce
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, cast
 
 import yaml
 
@@ -358,7 +358,7 @@ def count_additions(change: ScenarioChange) -> int:
     step, *others = change.instructions
     if others or step.code not in ("change.nodes", "change.replicas", "change.spare_replicas"):
         return 0
-    return int(step.params["new"] - step.params["old"])
+    return cast("int", step.params["new"]) - cast("int", step.params["old"])
 
 
 def reduce_additions(change: ScenarioChange, scenario: Scenario, share: float) -> ScenarioChange:
@@ -367,7 +367,7 @@ def reduce_additions(change: ScenarioChange, scenario: Scenario, share: float) -
         return change
     (step,) = change.instructions
     path = next(iter(change.values_by_key_path))
-    new = step.params["old"] + math.ceil(round(share * added, 9))
+    new = cast("int", step.params["old"]) + math.ceil(round(share * added, 9))
     if path[0] == "nodes":
         return change_node_count(scenario, str(path[1]), new)._replace(notes=change.notes)
     step = step.model_copy(update={"params": {**step.params, "new": new}})

@@ -68,10 +68,10 @@ def propose_shorter_time(scenario: Scenario, path: PathTuple) -> Iterator[Scenar
     """Propose a third of any time. If it describes a program or a host, that must get faster."""
     *_, old_ps = iter_values_along_key_path(scenario, path)
     if isinstance(old_ps, int) and path[-1] != "size" and (new_s := old_ps // (3 * PS_PER_S)):
-        values = {"key": format_key_path(path), "old_s": old_ps / PS_PER_S, "new_s": new_s}
-        step = message("change.shorter", **values)
+        key = format_key_path(path)
+        step = message("change.shorter", key=key, old_s=old_ps / PS_PER_S, new_s=new_s)
         if path[0] == "nodes" or "image" in path:
-            step = message("change.faster", **values)
+            step = message("change.faster", key=key, old_s=old_ps / PS_PER_S, new_s=new_s)
         yield from propose_settings(scenario, {path: f"{new_s}s"}, step)
 
 
