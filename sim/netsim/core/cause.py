@@ -122,6 +122,7 @@ class CauseCode(StrEnum):
     FAILOVER = auto()
     MEMBER_LOST = auto()
     NO_PRIMARY = auto()
+    DATA_LOST = auto()
 
     # Jobs and sessions.
     JOBS_LOST = auto()

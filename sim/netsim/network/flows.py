@@ -152,8 +152,8 @@ def find_stops(model: Model, edge: AnyEdge, member: Member) -> Stops | None:
         if source == OUTSIDE_ENDPOINT and reach.kind == "host":
             backends = backends[:1]
     if replica_set := edge.spec.to.replica_set:
-        primary = model.find_initial_replica_set_primary(replica_set)
-        backends = (primary.name,) if primary and primary.name in backends else backends
+        primaries = (task.name for task in model.list_initial_primaries(replica_set))
+        backends = tuple(name for name in primaries if name in backends) or backends
     if not backends:
         return None
     return reach, (senders, entries, backends) if entries else (senders, backends)

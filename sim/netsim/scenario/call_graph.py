@@ -20,6 +20,7 @@ from netsim.scenario.calls import (
     iter_calls,
     list_route_handlers,
 )
+from netsim.scenario.member_access import plan_member_access
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.load import WorkloadSpec
@@ -251,14 +252,31 @@ def _resolve(scenario: Scenario, source: str, client: ClientSpec) -> tuple[Membe
     if len(targets) == 1:
         return (Member(names[0], targets[0]),)
     if client.to.replica_set:
-        primary = next((name for name in names if _count_tasks(scenario, name)), names[0])
-        weights = [int(name == primary) for name in names]
+        weights = _weigh_set_members(scenario, source, client, names)
     else:
         weights = [_count_addresses(scenario, target) for target in targets]
     return tuple(
         Member(name, target, weight / sum(weights))
         for name, target, weight in zip(names, targets, weights, strict=True)
     )
+
+
+def _weigh_set_members(
+    scenario: Scenario, source: str, client: ClientSpec, names: list[str]
+) -> list[int]:
+    """Return how many of each member's tasks get a client's requests while nothing fails."""
+    access = plan_member_access(scenario, source, client)
+    assert access is not None
+    spec = scenario.replica_sets[access.replica_set]
+    tasks = [name for name in names for _ in range(_count_tasks(scenario, name))] or names
+    takes_turns = access.choice == "each" and getattr(client, "algorithm", "") != "first"
+    is_spread = spec.mode != "primary" and (takes_turns or access.choice == "random")
+    if spec.mode == "primary" or access.follows_primary:  # The order of `hosts` does not matter.
+        tasks = sorted(tasks, key=spec.members.index)
+    else:
+        tasks = [name for name in tasks if name in client.hosts] or tasks
+    serving = tasks if is_spread else tasks[: spec.shards]
+    return [serving.count(name) for name in names]
 
 
 def _count_tasks(scenario: Scenario, service: str) -> int:

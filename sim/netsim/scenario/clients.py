@@ -9,6 +9,7 @@ from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.call_graph import get_call_graph, iter_endpoint_calls
 from netsim.scenario.findings import Finding, make_finding
+from netsim.scenario.member_access import plan_member_access
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.safety import is_assumed_service
 from netsim.scenario.schema.client import ClientSpec
@@ -45,7 +46,8 @@ def find_misleading_client_defaults(scenario: Scenario) -> Iterator[Finding]:
             continue
         replica_set = caller.to.replica_set
         has_one_connection = policy.pool == 1 and not replica_set
-        if replica_set and policy.on_promotion == "drain":
+        access = plan_member_access(scenario, source, caller)
+        if access and access.on_promotion == "drain":
             detail = message("scenario.follows_primary", caller=source, replica_set=replica_set)
             yield make_finding("replica-set-client", location, detail)
         elif has_one_connection and not identify_endpoint(scenario, callee).is_stateful:
@@ -100,7 +102,7 @@ def iter_approximated_policies(scenario: Scenario) -> Iterator[tuple[str, str, l
 def find_ineffective_schedulers(scenario: Scenario) -> Iterator[Finding]:
     """Yield a finding for each `algorithm` or `ipvs` setting that cannot do what it promises."""
     for path, caller, call in iter_endpoint_calls(scenario):
-        if call.algorithm != "round-robin" and call.discovery is None:
+        if call.algorithm != "round-robin" and call.discovery is None and not call.to.replica_set:
             detail = message("scenario.algorithm_unused", caller=caller, callee=call.to.short_label)
             yield make_finding("scheduler-ineffective", scenario.get_location(path), detail)
     reconnected = {

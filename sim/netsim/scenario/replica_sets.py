@@ -9,6 +9,7 @@ from netsim.core.messages import message
 from netsim.scenario.call_graph import get_call_graph, iter_clients
 from netsim.scenario.calls import ClientSpecT, transform_clients
 from netsim.scenario.findings import Finding, make_finding
+from netsim.scenario.member_access import SENTINEL_CANDIDATES, is_sentinel
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.programs import Program, identify_endpoint, identify_program
 from netsim.scenario.schema.replica_sets import ReplicaSetSpec
@@ -18,8 +19,6 @@ from netsim.scenario.target_names import resolve_target_to_endpoint
 
 _REPLICA_SET_KEY_PREFIX = "replica_set."
 _SENTINEL = "sentinel"
-#: A Sentinel and its members run Redis, or an image that netsim does not know.
-_SENTINEL_CANDIDATES = ("redis", "")
 
 
 def resolve_replica_set_targets(scenario: Scenario) -> Scenario:
@@ -37,6 +36,8 @@ def resolve_replica_set_targets(scenario: Scenario) -> Scenario:
         members = [each for each in spec.members if each in scenario.services] if spec else []
         if not members:
             return client
+        listed = [each for each in client.hosts if each in members]
+        members = list(dict.fromkeys([*listed, *members]))
         targets = [Target(member, port) for member in members]
         if resolve_target_to_endpoint(scenario, Target(source)) not in scenario.endpoints:
             targets = [_find_published_address(scenario, member, port) for member in members]
@@ -89,19 +90,13 @@ def apply_replica_set_preset(spec: ReplicaSetSpec) -> ReplicaSetSpec:
 
 def _list_sentinels(scenario: Scenario) -> tuple[str, ...]:
     """Return the services that run Sentinel, going by their software or their name."""
-    sentinels = []
-    for name in scenario.services:
-        program = identify_endpoint(scenario, name)
-        is_named_sentinel = _SENTINEL in name.lower() and program.name in _SENTINEL_CANDIDATES
-        if "monitors" in program.facts or is_named_sentinel:
-            sentinels.append(name)
-    return tuple(sentinels)
+    return tuple(name for name in scenario.services if is_sentinel(scenario, name))
 
 
 def add_sentinels_as_voters(scenario: Scenario, spec: ReplicaSetSpec) -> ReplicaSetSpec:
     """Return a Redis replica set that omits `voters` with the scenario's Sentinels as voters."""
     is_redis = (spec.software or _SENTINEL).endswith(_SENTINEL) and all(
-        identify_endpoint(scenario, name).name in _SENTINEL_CANDIDATES for name in spec.members
+        identify_endpoint(scenario, name).name in SENTINEL_CANDIDATES for name in spec.members
     )
     sentinels = _list_sentinels(scenario) if is_redis and spec.voters is None else ()
     return spec.model_copy(update={"voters": sentinels}) if sentinels else spec

@@ -236,8 +236,8 @@ def group_nodes_by_role(
         for target in load.to.members
         for name in (load.from_, target.host, target.node)
     }
-    primaries = map(model.find_initial_replica_set_primary, scenario.replica_sets)
-    special |= {task.node.name for task in primaries if task}
+    primaries = map(model.list_initial_primaries, scenario.replica_sets)
+    special |= {task.node.name for tasks in primaries for task in tasks}
     receivers = set(entries[:1] if is_failover else entries)
     store = scenario.list_cluster_store_nodes() if scenario.cluster_store else ()
     voters = {*store, *list_managers(model)}

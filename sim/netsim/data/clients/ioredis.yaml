@@ -7,6 +7,7 @@ options:
   enableOfflineQueue: {type: flag, default: true}
   failoverDetector: {type: flag, default: false}
 settings:
+  connection.member: {value: sentinel, source: "documented: it asks the Sentinels, and starts at the last that answered"}
   connection.on_promotion:
     formula: "'close' if failoverDetector else 'keep'"
     source: "measured: only failoverDetector listens to the Sentinels"

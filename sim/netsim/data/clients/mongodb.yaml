@@ -7,7 +7,11 @@ options:
   maxPoolSize: {type: count, default: 100}
   waitQueueTimeoutMS: {type: count}
   retryWrites: {type: flag, default: true}
+  w: {type: ['1', '2', '3', majority]}
 settings:
+  confirmations:
+    formula: "w | int if w and w != 'majority' else w"
+    source: https://www.mongodb.com/docs/manual/reference/write-concern/
   connection:
     formula: "{'pool': maxPoolSize, 'order': 'lifo', 'on_error': 'discard_all'}"
     source: the specification of Connection Monitoring and Pooling

@@ -5,7 +5,12 @@ options:
   max_outstanding_pings: {type: count, default: 2}
   reconnect_time_wait: {type: duration, default: 2s}
   connect_timeout: {type: duration, default: 2s}
+  noRandomize: {type: flag, default: false}
 settings:
+  connection.member:
+    formula: "'next' if noRandomize else 'random'"
+    source: "documented: the client shuffles its servers, and goes on to the next after a failure"
+  connection.on_promotion: {value: keep, source: "measured: only its pings end a connection"}
   connection.streams: {value: 1000000, source: "documented: all messages share one connection"}
   connection.keepalive:
     formula: "{'interval': ping_interval, 'timeout': ping_interval * max_outstanding_pings}"

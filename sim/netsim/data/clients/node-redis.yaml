@@ -4,7 +4,13 @@ options:
   connectTimeout: {type: duration, default: 5s}
   disableOfflineQueue: {type: flag, default: false}
 settings:
+  connection.member: {value: sentinel, source: "documented: createSentinel() asks the Sentinels"}
   connection.on_promotion: {value: close, source: "measured: createSentinel() follows the Sentinels"}
+  connection.subscription:
+    value: {interval: 30s, timeout: 10s}
+    source: >-
+      it subscribes at one Sentinel, on an idle connection with DEFAULT_KEEPALIVE_INITIAL_DELAY.
+      Node.js then sends 10 probes, 1 s apart
   connection.streams: {value: 1000000, source: "documented: commands are pipelined"}
   connection.reconnect:
     formula: >-

@@ -7,6 +7,7 @@ options:
   keepalives_interval: {type: duration, default: 75s}
   keepalives_count: {type: count, default: 9}
 settings:
+  connection.member: {value: first, source: "documented: libpq tries the hosts in their order"}
   connection.on_promotion: {value: keep, source: "measured: libpq looks for the primary only when it connects"}
   connect_timeout:
     formula: connect_timeout

@@ -6,6 +6,7 @@ options:
   retries: {type: count, default: 10}
   max_connections: {type: count, default: 100}
 settings:
+  connection.member: {value: sentinel, source: "redis/sentinel.py: discover_master starts at the last Sentinel that answered"}
   connection.on_promotion: {value: keep, source: "measured: it looks for the primary only when it connects"}
   connection:
     formula: "{'pool': max_connections, 'order': 'lifo'}"

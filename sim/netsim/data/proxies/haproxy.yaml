@@ -74,9 +74,14 @@ rules:
     set: {algorithm: random}
     omits: uneven shares of the default balance
   - match: '(?:balance (?!roundrobin|static-rr|leastconn|random(?:\([12]\))?$)|cookie |stick |server weight ).*'
-    if: *has_choice
+    if: >-
+      (is_pool or has_tasks and 'server-template' in given)
+      and not (is_set and name == 'balance' and given.balance == 'first')
     set: {approximates: "=name.split()[-1]"}
     omits: =name
+  - {match: balance first, if: is_set, set: {algorithm: first}}
+  - {match: server backup, if: is_set and not is_pool, set: {algorithm: first}}
+  - {match: server backup, if: is_pool or not is_set, omits: =name}
 
   - match: 'retries (\d+)'
     set: {retries.max: =number(value)}
@@ -114,6 +119,10 @@ rules:
   - match: 'option (?:httpchk|(?:mysql|pgsql|redis)-check)(?! off).*'
     if: *is_probed
     set: {active_check.calls_service: true}
+  - match: server on-marked-down shutdown-sessions
+    if: is_set and given.get('server check') == ''
+    set: {active_check.closes_connections: true}
+  - {match: server on-marked-down shutdown-sessions, if: not is_set, omits: =name}
 
   - match: 'server maxconn ([1-9]\d*)'
     set:

@@ -26,3 +26,11 @@ replica_set.switchover:
   source: >-
     estimated (low confidence): the leader transfers its leadership on SIGTERM, which takes about one
     heartbeat interval
+replica_set.mode:
+  value: forwarding
+  source: "documented: a follower forwards writes to the leader, https://etcd.io/docs/v3.5/faq/"
+replica_set.while_unavailable:
+  value: fail
+  source: "documented: writes that were sent to a lost leader time out, https://etcd.io/docs/v3.5/op-guide/failures/"
+usual_member: each
+hides_members: true

@@ -34,6 +34,9 @@ calls.dns:
   formula: dict(getaddrinfo, once=true)
   source: >-
     measured: it resolves the name at startup and uses the first address
+member_check:
+  value: {interval: 2s, timeout: 2s, failures: 3, successes: 2, interval_from: end}
+  source: "documented: the defaults of inter, fall and rise"
 cost:
   cpu: [65us, 260us, 780us]
   source: >-

@@ -47,6 +47,14 @@ replica_set.failover:
 replica_set.switchover:
   value: {uniform: {low: 500ms, high: 1600ms}}
   source: "measured: the primary steps down on SIGTERM"
+replica_set.confirmations:
+  value: auto
+  source: "documented: https://www.mongodb.com/docs/manual/reference/mongodb-defaults/"
+replica_set.catch_up:
+  value: {uniform: {low: 6500ms, high: 12s}}
+  source: >-
+    measured (tests/data/client_outages): after a silent failure, majority writes resume this long
+    after the election, when the other secondary has given up its old sync source
 faster_failover:
   options: {election_timeout_ms: 3000}
   settings: settings.electionTimeoutMillis to 3000 with rs.reconfig()

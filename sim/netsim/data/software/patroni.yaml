@@ -35,10 +35,13 @@ replica_set.failover:
     measured: the leader key expires ttl after its last renewal, which is up to loop_wait old, and
     the promotion takes 1 to 2 s
 replica_set.switchover:
-  value: {uniform: {low: 4s, high: 8s}}
+  value: {uniform: {low: 2500ms, high: 6s}}
   source: >-
-    measured on a busy machine, so probably high: Patroni releases the leader key after PostgreSQL
-    has stopped
+    measured: Patroni releases the leader key after PostgreSQL has stopped. The range is from the
+    fastest of five trials to the median of the three on a very busy machine
+replica_set.known_by:
+  value: data
+  source: "measured: a leader that restarts before its key expires starts PostgreSQL as the primary"
 replica_set.voters:
   value: []
   source: the members do not vote. List the services of etcd under voters

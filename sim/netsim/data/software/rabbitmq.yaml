@@ -25,11 +25,30 @@ options:
     pattern: '(?:tasks\.)?([\w.-]{1,64})'
     in_scripts: true
     source: the name by which the nodes of a cluster discover each other
+  queue_type:
+    directive: default_queue_type
+    pattern: '(classic|quorum)'
+    default: quorum
+    source: >-
+      assumed: the application decides. RabbitMQ's own default is classic,
+      https://www.rabbitmq.com/docs/vhosts#default-queue-type
+hides_members: true
+cluster_remark: >-
+  RabbitMQ is assumed to use quorum queues, unless its replica set has the option queue_type: classic.
+  A classic queue is lost with its node
+replica_set.mode:
+  value: forwarding
+  source: "documented: any node routes to the queue's leader, https://www.rabbitmq.com/docs/clustering"
+replica_set.copies:
+  formula: "1 if queue_type == 'classic' else none"
+  source: "documented: a classic queue is on one node, https://www.rabbitmq.com/docs/classic-queues"
+replica_set.while_unavailable:
+  formula: "'fail' if queue_type == 'classic' else 'wait'"
+  source: "measured: a message for a lost classic queue is rejected, and a quorum queue confirms it late"
 replica_set.failover:
   value: {uniform: {low: 5500ms, high: 7500ms}}
   source: >-
-    measured with a quorum queue on RabbitMQ 4.2.5: the failure detector notices a silent leader.
-    Classic queues are not replicated
+    measured with a quorum queue on RabbitMQ 4.2.5: the failure detector notices a silent leader
 replica_set.failover_after_exit:
   value: {uniform: {low: 200ms, high: 800ms}}
   source: "measured: a closed connection starts the election at once"

@@ -33,6 +33,13 @@ options:
     pattern: '([\w.-]{1,253})'
     in_scripts: true
     source: redis.conf in Redis; the variables are those of the Bitnami images
+  cluster_enabled:
+    directive: cluster-enabled
+    variables: [REDIS_CLUSTER_ENABLED, VALKEY_CLUSTER_ENABLED]
+    pattern: '(yes)'
+    in_scripts: true
+    source: redis.conf in Redis
+cluster: {software: redis-cluster, option: cluster_enabled}
 work.connections:
   formula: maxclients
   source: >-
@@ -48,4 +55,5 @@ image.startup_cpu:
 ignored:
   - 'requirepass|master(auth|user)|user|aclfile|protected-mode|tls-\S+|unixsocket\S*|include|loadmodule|tcp-keepalive'
   - 'dir|dbfilename|save|append(only|filename|dirname)|appendfsync (everysec|no)|databases|rename-command'
+  - 'cluster-(config-file|announce-\S+|preferred-endpoint-type|node-timeout|require-full-coverage)'
   - 'maxmemory(-policy|-samples)?|notify-keyspace-events|(replica|slave)-(announce-\w+|read-only)|daemonize no'

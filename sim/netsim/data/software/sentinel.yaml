@@ -54,11 +54,11 @@ replica_set.quorum:
   source: >-
     documented: a failover needs the quorum and a majority of the Sentinels;
     https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/
-replica_set.resumes_after_update:
-  value: true
+replica_set.known_by:
+  value: address
   source: >-
-    inferred, not measured: a Sentinel that monitors a service name sees its VIP answer again before
-    down-after-milliseconds has passed
+    measured: a primary that answers at its address again before down-after-milliseconds has passed
+    keeps its role, and the replicas copy its data even if it has none
 replica_set.steps_down:
   value: false
   source: "documented: a primary serves without Sentinels, unless min-replicas-to-write is set"

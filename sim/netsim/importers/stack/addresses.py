@@ -6,8 +6,11 @@ import re
 from collections.abc import Iterator
 
 _HOSTNAME_PATTERN = r"[A-Za-z0-9][A-Za-z0-9_.-]*"
+#: A URL can list several hosts, but ends before a comma that starts the next URL.
 _URL_PATTERN = re.compile(
-    r"[a-z][a-z0-9+.-]*:(?://)+(?:[^/@\s,]*@)?([^/?#\s\"'`;|)]+)", re.IGNORECASE
+    r"[a-z][a-z0-9+.-]*:(?://)+(?:[^/@\s,]*@)?"
+    r"((?:(?!,[a-z][a-z0-9+.-]{0,30}://)[^/?#\s\"'`;|)])+)",
+    re.IGNORECASE,
 )
 #: As in `user@tcp(db)`, `user:password@db` and `user@db:1521`, but not in an email address.
 _HOST_AFTER_CREDENTIALS_PATTERN = re.compile(

@@ -11,6 +11,7 @@ import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 
+from netsim.core.grouping import group_by_key
 from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
 from netsim.importers.stack.conventions import (
     is_for_operators,
@@ -62,6 +63,7 @@ class StackCall:
         shared_name: The name that the caller uses, if several services have it on its networks.
         connection: The call's `connection` settings, if the import assumes them.
         share: The fraction of the requests that make the call.
+        hosts: The members of a replica set that the caller lists, if it finds no others.
     """
 
     source: str
@@ -78,6 +80,7 @@ class StackCall:
     shared_name: str | None = None
     connection: dict[str, int] | None = None
     share: float = 1
+    hosts: tuple[str, ...] = ()
 
 
 @dataclass(slots=True)
@@ -189,16 +192,26 @@ def _merge_calls_to_replica_set(
 ) -> list[StackCall]:
     """Give each client of a replica set one call, to the member that starts as the primary.
 
-    A client lists several members or Sentinels only to find the primary. The traffic within the
-    set, and that of monitoring tools, is not part of any request.
+    A client lists several members or Sentinels, but a request goes to one of them. The traffic
+    within the set, and that of monitoring tools, is not part of any request.
     """
     own = (*replica_set.members, *replica_set.helpers)
     driver = replica_set.program.facts.get("driver")
     merged: dict[tuple[str, str], StackCall] = {}
+    listed = group_by_key(
+        (call.source, call.to)
+        for call in calls
+        if call.to in replica_set.members and call.confidence == CONFIDENCE_EXPLICIT
+    )
+    hides_members = replica_set.program.facts.get("hides_members")
     for call in calls:
         if call.source in own and call.to in (*own, *replica_set.voters):
             call = replace(call, kind="background")
         elif call.to in own and call.kind != "background":
+            hosts = tuple(listed.get(call.source, ()))
+            is_own_list = not (call.shared_name or call.source in list_proxies(stack))
+            if hides_members and is_own_list and hosts != replica_set.members:
+                call = replace(call, hosts=hosts)
             call = replace(call, to=replica_set.members[0], client=driver, shared_name=None)
             if driver:
                 options = read_driver_options(stack.services[call.source], driver, own)

@@ -129,6 +129,9 @@ def _apply_replica_sets_to_draft(draft: ScenarioDraft) -> None:
     """
     for settings in draft.replica_sets.values():
         first, *others = settings["members"]
+        facts = identify_program("", software=settings["software"]).facts
+        if remark := facts.get("cluster_remark"):
+            draft.header_comment_sentences.append(remark)
         estimates = [each for each in draft.assumptions if each.path[:2] == ("services", first)]
         for name in others:
             for each in estimates:
@@ -164,6 +167,7 @@ def _add_services(
                 replace(
                     call,
                     to=translator.names[call.to],
+                    hosts=tuple(translator.names[host] for host in call.hosts),
                     count=_get_call_cost(stack, call).get("count", 1),
                 )
                 for call in tree.calls[name]

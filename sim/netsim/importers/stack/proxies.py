@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import cached_property
 from typing import NamedTuple
 
 from netsim.core.messages import message
@@ -26,6 +27,7 @@ from netsim.importers.repository.files import Location
 from netsim.importers.stack.conventions import get_pattern
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import identify_service, read_config_files
+from netsim.importers.stack.replica_sets import find_replica_sets
 from netsim.importers.stack.routing_labels import get_routing_labels
 from netsim.importers.stack.scalars import format_scalar
 from netsim.importers.stack.service import StackService
@@ -214,6 +216,16 @@ class _Linker:
         self.proxy = StackProxy(is_complete=source.has_read_file and source.is_complete)
         self.omitted: list[Directive] = []
 
+    @cached_property
+    def _set_members(self) -> set[str]:
+        """The services of the stack that are members of a replica set."""
+
+        def resolve_one(service: str, host: str) -> str | None:
+            return next(iter(self.resolve(service, host)), None)
+
+        sets = find_replica_sets(self.stack, resolve_one)
+        return {name for each in sets for name in each.members}
+
     def link(self, config: ProxyConfig) -> StackProxy:
         """Return one call for each pool, with the settings of its most general route."""
         used = set()
@@ -274,6 +286,7 @@ class _Linker:
         context = {
             "has_tasks": bool(by_tasks),
             "is_pool": len(servers) > 1,
+            "is_set": not self._set_members.isdisjoint(servers),
             "addresses": sum(services[n].task_count if n in by_tasks else 1 for n in servers),
             "version": parse_image_version(image),
         }

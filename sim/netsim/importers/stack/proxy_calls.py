@@ -16,9 +16,6 @@ from netsim.scenario.schema.targets import TASKS_DNS_PREFIX
 from netsim.scenario.upstreams import ConfiguredUpstream
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode
 
-#: A replica set decides by itself which member gets the requests.
-_KEYS_THAT_SELECT_BACKENDS = ("discovery", "active_check", "passive_check")
-
 
 class DraftUpstream(NamedTuple):
     """The services that one call of a proxy reaches, with its `to` and its other keys."""
@@ -106,13 +103,28 @@ def _map_hosts_to_calls(
         for host in (_get_name(server.host), names[member])
     }
     for path, members in tree.find_all("replica_sets", "*", "members"):
-        for item in get_list_items(members):
-            if call := by_host.get(str(item.value)):
-                kept = [
-                    s for s in call.settings if not s.key.startswith(_KEYS_THAT_SELECT_BACKENDS)
-                ]
-                by_host[str(path[1])] = call._replace(settings=kept)
+        listed = [str(item.value) for item in get_list_items(members)]
+        calls = [by_host[name] for name in listed if name in by_host]
+        if calls:
+            # The first is that of the most general route.
+            call = min(calls, key=proxy.calls.index)
+            by_host[str(path[1])] = _adapt_to_replica_set(call, listed, names)
     return by_host
+
+
+def _adapt_to_replica_set(
+    call: ProxyCall, members: Sequence[str], names: Mapping[str, str]
+) -> ProxyCall:
+    """Return a proxy's call with the members that it lists, and with no checks but its own."""
+    settings = [each for each in call.settings if each.key != "discovery"]
+    directive = next(iter(call.servers.values())).directive
+    hosts = [names[name] for name in call.servers if names[name] in members]
+    if any(each.directive.name == "server backup" for each in settings):
+        hosts += [name for name in members if name not in hosts]
+    settings.append(CallSetting("hosts", hosts, directive))
+    if not any(each.key.startswith("active_check") for each in settings):
+        settings.append(CallSetting("active_check", None, directive))
+    return call._replace(settings=settings)
 
 
 def _get_name(target: str) -> str:

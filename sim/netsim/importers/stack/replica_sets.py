@@ -1,7 +1,8 @@
 """Recognizes the replica sets of a stack, such as MongoDB members or Redis with Sentinels.
 
 Services of the same software belong together if they have the same `replica_set` option, or if the
-`primary` option of one names the other. The files in `data/software` say where these options are.
+`primary` option of one names the other. So do those that all run in a `cluster` mode. The files in
+`data/software` say where these options are.
 """
 
 from __future__ import annotations
@@ -20,11 +21,13 @@ from netsim.importers.stack.programs import (
     read_service_options,
 )
 from netsim.importers.stack.service import StackService
-from netsim.scenario.programs import OPTION_VALUE_UNKNOWN, Program
+from netsim.scenario.programs import OPTION_VALUE_UNKNOWN, Program, identify_program
 from netsim.scenario.schema.client_presets import load_client_preset
 from netsim.scenario.schema.types import NAME_REGEX
 
 _REPLICA_SET_MEMBERSHIP_OPTIONS = ("replica_set", "primary")
+#: Redis Cluster needs three primaries.
+_MIN_SHARDS = 3
 _URI_VALUE_PATTERN_BY_TYPE = {"count": r"[1-9]\d{0,5}", "flag": "true|false"}
 #: Returns the service that a host name refers to in the settings of a service, or None.
 HostResolver = Callable[[str, str], str | None]
@@ -41,6 +44,7 @@ class StackReplicaSet:
         helpers: The services that cannot be the primary, such as Redis Sentinels and arbiters.
         voters: All services that vote in an election.
         options: The software options found in the stack that affect failover, such as timeouts.
+        shards: The number of parts of the data, if the software divides it.
     """
 
     name: str
@@ -49,6 +53,7 @@ class StackReplicaSet:
     helpers: tuple[str, ...] = ()
     voters: tuple[str, ...] = ()
     options: dict[str, int | str] = field(default_factory=dict)
+    shards: int | None = None
 
     def to_settings(self, names: dict[str, str]) -> dict[str, Any]:
         """Return this set as an entry of a scenario's `replica_sets` section.
@@ -59,6 +64,7 @@ class StackReplicaSet:
             "software": self.program.name,
             "members": [names[each] for each in self.members],
             "voters": [names[each] for each in self.voters if self.voters != self.members],
+            "shards": self.shards,
             "software_options": self.options,
         }
         return {key: value for key, value in settings.items() if value}
@@ -91,7 +97,9 @@ def read_driver_options(
         address, _, query = str(node.value).partition("?")
         given = dict(parse_qsl(query.lower())) if any(n in address for n in members) else {}
         for name, spec in load_client_preset(driver)["options"].items():
-            pattern = _URI_VALUE_PATTERN_BY_TYPE[spec["type"]]
+            kind = spec["type"]
+            is_word = isinstance(kind, list)
+            pattern = "|".join(kind) if is_word else _URI_VALUE_PATTERN_BY_TYPE.get(kind, "(?!)")
             value = given.get(name.lower(), "")
             if re.fullmatch(pattern, value):
                 options[name] = value
@@ -105,6 +113,19 @@ def _get_data_store_name(service: StackService) -> str:
     """
     program = identify_service(service)
     return str(program.facts.get("monitors", program.name))
+
+
+def _identify_set_software(stack: Stack, service: StackService) -> Program:
+    """Return the software of the set that a service would form, such as Galera for MariaDB."""
+    program = identify_service(service)
+    cluster = program.facts.get("cluster")
+    if cluster and _read_option(stack, service, cluster["option"]):
+        return identify_program("", software=cluster["software"])
+    return program
+
+
+def _is_sharded(program: Program) -> bool:
+    return "replica_set.shards" in program.facts
 
 
 def _read_option(stack: Stack, service: StackService, key: str) -> str:
@@ -146,6 +167,10 @@ def _iter_replica_set_peer_pairs(
     both run the same data store.
     """
     set_names = {name: _read_option(stack, each, "replica_set") for name, each in services.items()}
+    # Such members meet at run time, so that no setting names the others.
+    sharded = [n for n, each in services.items() if _is_sharded(_identify_set_software(stack, each))]
+    for name in sharded:
+        yield from ((name, other) for other in sharded if stack.list_shared_networks(name, other))
     for name, service in services.items():
         primary = resolve(name, _read_option(stack, service, "primary"))
         yield name, primary
@@ -181,15 +206,17 @@ def _build_replica_set(
     Returns None if their software has no automatic failover, or if fewer than two tasks can be the
     primary. `taken` holds the names that the set must not use.
     """
-    electors = [each for each in group if "replica_set.failover" in identify_service(each).facts]
+    programs = {each.name: _identify_set_software(stack, each) for each in group}
+    electors = [each for each in group if "replica_set.failover" in programs[each.name].facts]
     helpers = tuple(each.name for each in group if not _can_be_primary(stack, each))
     named = {resolve(each.name, _read_option(stack, each, "primary")) for each in group}
     members = sorted(
         (each for each in group if each.name not in helpers), key=lambda s: s.name not in named
     )
-    if not electors or sum(2 if s.mode == "global" else s.task_count for s in members) < 2:
+    task_count = sum(2 if each.mode == "global" else each.task_count for each in members)
+    if not electors or task_count < 2:
         return None
-    program = identify_service(electors[0])
+    program = programs[electors[0].name]
     label = re.sub(r"[^\w-]", "-", _read_option(stack, electors[0], "replica_set"))
     name = label if NAME_REGEX.fullmatch(label) else program.name
     while name in (*taken, "outside"):
@@ -197,9 +224,21 @@ def _build_replica_set(
     names = tuple(each.name for each in members)
     has_separate_voters = "replica_set.voters" in program.facts
     voters = helpers if has_separate_voters else (*names, *helpers)
-    return StackReplicaSet(
-        name, program, names, helpers, voters, _read_failover_options(stack, electors)
+    found = _read_set_options(stack, program, electors)
+    shards = _count_shards(task_count, found) if _is_sharded(program) else None
+    formulas = " ".join(
+        entry.get("formula", "")
+        for key, entry in program.facts.items()
+        if key.startswith("replica_set.")
     )
+    options = {key: value for key, value in found.items() if key in re.findall(r"\w+", formulas)}
+    return StackReplicaSet(name, program, names, helpers, voters, options, shards)
+
+
+def _count_shards(task_count: int, options: dict[str, int | str]) -> int:
+    """Return a cluster's number of shards. Each has a replica if there are enough tasks."""
+    usual = int(task_count >= 2 * _MIN_SHARDS)
+    return max(1, task_count // (1 + int(options.get("cluster_replicas", usual))))
 
 
 def _can_be_primary(stack: Stack, service: StackService) -> bool:
@@ -210,20 +249,17 @@ def _can_be_primary(stack: Stack, service: StackService) -> bool:
     )
 
 
-def _read_failover_options(stack: Stack, electors: list[StackService]) -> dict[str, int | str]:
-    """Return the software options, such as an election timeout, that affect a set's failover.
+def _read_set_options(
+    stack: Stack, program: Program, electors: list[StackService]
+) -> dict[str, int | str]:
+    """Return the options of a set's software, such as an election timeout.
 
     They are read from `electors`, the services that elect the primary, and from any service that
     runs a setup script for them.
     """
-    program = identify_service(electors[0])
-    formulas = " ".join(
-        entry.get("formula", "")
-        for key, entry in program.facts.items()
-        if key.startswith("replica_set.")
-    )
     marker = program.facts.get("setup_command", "")
     sources = [read_service_options(stack, each).values for each in electors]
+    sources += [read_options_as_program(stack, each, program).values for each in electors]
     if marker:
         for service in stack.services.values():
             # A script that configures the set names its members.
@@ -234,7 +270,7 @@ def _read_failover_options(stack: Stack, electors: list[StackService]) -> dict[s
         key: value
         for values in reversed(sources)
         for key, value in values.items()
-        if key in re.findall(r"\w+", formulas) and value != OPTION_VALUE_UNKNOWN
+        if value != OPTION_VALUE_UNKNOWN
     }
 
 

@@ -237,6 +237,7 @@ def _format_service(
             text = f"{call.confidence}, {format_location(call.file, call.line)}: {call.evidence}"
             count = f", count: {call.count}" if call.count > 1 else ""
             client = f", client: {call.client}" if call.client else ""
+            client += f", hosts: {format_single_line_yaml(list(call.hosts))}" if call.hosts else ""
             if call.client_options:
                 options = ", ".join(f"{key}: {item}" for key, item in call.client_options.items())
                 client += f", client_options: {{{options}}}"

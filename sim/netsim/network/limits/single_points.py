@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 
-from netsim.core.messages import message
+from netsim.core.messages import Message, message
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.model.entities import Model
 from netsim.scenario.replica_sets import find_replica_set_of
@@ -83,29 +83,58 @@ def check_single_node_services(model: Model) -> Iterator[Limit]:
 
 @limit_rule
 def check_replica_set_placement(model: Model) -> Iterator[Limit]:
-    """Report replica sets that cannot elect a primary after the failure of one node."""
-    for name, spec in model.scenario.replica_sets.items():
-        members, votes = (
-            Counter(task.node.name for service in services for task in model.services[service])
-            for services in (spec.members, spec.voting_services)
-        )
-        voters = model.count_replica_set_voters(name)
-        required = spec.count_required_votes(voters)
-        for node in votes + members:
-            remaining = votes.total() - votes[node]
-            if remaining < required or members.keys() == {node}:
+    """Report replica sets that cannot serve their clients after the failure of one node."""
+    for name in model.scenario.replica_sets:
+        if found := _find_lost_election(model, name) or _find_lost_copies(model, name):
+            path = ("replica_sets", name)
+            yield make_limit("single-point.replica-set", name, 1, None, path, *found)
+
+
+def _find_lost_election(model: Model, name: str) -> tuple[Message, Message] | None:
+    """Describe a node without which a replica set cannot elect a primary, and the fix."""
+    spec = model.scenario.replica_sets[name]
+    members, votes = (
+        Counter(task.node.name for service in services for task in model.services[service])
+        for services in (spec.members, spec.voting_services)
+    )
+    voters = model.count_replica_set_voters(name)
+    if spec.shards > 1 and spec.voters is None:
+        votes = Counter(task.node.name for task in model.list_initial_primaries(name))
+        voters = votes.total()
+    needs_votes = spec.steps_down or spec.mode != "multi-primary"
+    required = spec.count_required_votes(voters) if needs_votes else 0
+    for node in votes + members:
+        remaining = votes.total() - votes[node]
+        if remaining < required or members.keys() == {node}:
+            detail = message(
+                "limit.replica_set_on_one_node",
+                replica_set=name,
+                node=node,
+                remaining=remaining,
+                voters=voters,
+                required=required,
+            )
+            fix = message("limit.fix_replica_set_on_one_node", voters=voters, required=required)
+            return detail, fix
+    return None
+
+
+def _find_lost_copies(model: Model, name: str) -> tuple[Message, Message] | None:
+    """Describe a node without which too few members hold the data for a request, and the fix."""
+    clients = (edge.spec for edge in model.graph.edges if edge.spec.to.replica_set == name)
+    required = max((model.count_confirmations(name, x.confirmations) for x in clients), default=1)
+    for tasks in model.list_shards(name):
+        for node, count in Counter(task.node.name for task in tasks).items():
+            if len(tasks) - count < required:
                 detail = message(
-                    "limit.replica_set_on_one_node",
+                    "limit.too_few_copies",
                     replica_set=name,
                     node=node,
-                    remaining=remaining,
-                    voters=voters,
+                    remaining=len(tasks) - count,
                     required=required,
                 )
-                fix = message("limit.fix_replica_set_on_one_node", voters=voters, required=required)
-                path = ("replica_sets", name)
-                yield make_limit("single-point.replica-set", name, 1, None, path, detail, fix)
-                break
+                return detail, message("limit.fix_too_few_copies", required=required)
+    return None
 
 
 @limit_rule

@@ -298,10 +298,31 @@ class Model:
             for name in self.scenario.replica_sets[replica_set].voting_services
         )
 
-    def find_initial_replica_set_primary(self, replica_set: str) -> Task | None:
-        """Return the task that starts as a replica set's primary, or None if it has no task."""
-        members = self.scenario.replica_sets[replica_set].members
-        return next((task for name in members for task in self.services[name]), None)
+    def list_shards(self, replica_set: str) -> list[list[Task]]:
+        """Return the tasks that hold each part of a replica set's data, with its primary first.
+
+        A set without `shards` has one part, which is empty if the set has no task.
+        """
+        spec = self.scenario.replica_sets[replica_set]
+        tasks = [task for name in spec.members for task in self.services[name]][: spec.copies]
+        count = min(spec.shards, len(tasks)) or 1
+        return [tasks[index::count] for index in range(count)]
+
+    def list_initial_primaries(self, replica_set: str) -> list[Task]:
+        """Return the task that starts as the primary of each shard of a replica set."""
+        return [tasks[0] for tasks in self.list_shards(replica_set) if tasks]
+
+    def count_confirmations(self, replica_set: str, asked: int | str | None) -> int:
+        """Return how many members must confirm a request with this value of `confirmations`."""
+        spec = self.scenario.replica_sets[replica_set]
+        holders = len(self.list_shards(replica_set)[0]) or 1
+        voters = self.count_replica_set_voters(replica_set) if spec.shards == 1 else 0
+        majority = (voters or holders) // 2 + 1
+        by_word = {"all": holders, "majority": majority, "auto": 1}
+        if holders > majority:
+            by_word["auto"] = majority
+        asked = asked or spec.confirmations
+        return min(by_word[asked] if isinstance(asked, str) else asked, holders)
 
     @property
     def graph(self) -> CallGraph:

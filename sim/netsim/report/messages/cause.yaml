@@ -146,9 +146,12 @@ run_ended: >-
 # Replica sets.
 no_primary: >-
   replica set "{{ replica_set }}" has no primary, because
-  {% if not has_members %}none of its members is running
+  {% if not has_members %}no member with its data is running
   {%- elif voters %}no member reaches {{ required }} of its {{ voters | plural('voter') }}
   {%- else %}its members are cut off from the swarm{% endif %}
+data_lost: >-
+  replica set "{{ replica_set }}" loses its data: {{ task }} was back in time to stay the primary, but
+  {% if has_moved %}on another node{% else %}without a volume{% endif %}, and the replicas copied its empty data set
 run_ended_in_election: the run ended before replica set "{{ replica_set }}" had a new primary
 member_lost: >-
   replica set "{{ replica_set }}" stays one member short: {{ cause }}

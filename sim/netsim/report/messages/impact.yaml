@@ -40,6 +40,11 @@ no_entry_node: >-
   unavailable
 node_on_path: traffic had to pass {{ node }}, which was down
 failover: replica set "{{ replica_set }}" had no primary until it promoted another member
+lost_member: '{{ caller }} kept trying a member of replica set "{{ replica_set }}" that no longer served'
+stalled_set: all members of replica set "{{ replica_set }}" waited for one that they could not reach
+unconfirmed: too few members of replica set "{{ replica_set }}" could confirm the requests
+tied_connection: >-
+  {{ proxy }} kept the connections of {{ caller }} tied to a lost member of replica set "{{ replica_set }}"
 degraded_task: requests went to the degraded task {{ task }}
 hung_calls: "{{ caller }} kept waiting for the calls that it had made while {{ service }} was degraded"
 slow_external: requests timed out while calls to the external service {{ service }} were unanswered

@@ -440,6 +440,13 @@ fix_replica_set_on_one_node: >-
   {% if voters and voters <= required %}Run at least {{ [3, required + 1] | max }} voters, each on its own node.
   {%- else %}Give each member and each voter its own node, with placement constraints or
   max_replicas_per_node: 1.{% endif %}
+too_few_copies: >-
+  If {{ node }} fails, {% if remaining %}only {{ remaining | plural('member') }} of {{ replica_set }} can confirm a
+  request, which needs {{ required }}{% else %}no member of {{ replica_set }} has the data that is on it{% endif %}.
+  These requests fail until the node is back.
+fix_too_few_copies: >-
+  Keep the data on {{ required + 1 }} nodes or more{% if required > 1 %}, with a full member in the place of any arbiter,
+  or let fewer members confirm a request{% else %}, as with a quorum queue or a replica of each shard{% endif %}.
 single_entry_node: >-
   All external traffic enters through {{ node }}. If it fails, clients cannot reach any service.
 single_switch: One switch connects all {{ nodes | number }} nodes and is a single point of failure.

@@ -75,6 +75,8 @@ def compute_client_preset(caller: dict[str, Any]) -> dict[str, Any]:
             defaults = merge_mappings(defaults, value)
     if caller.get("from") == "outside":  # Such clients do not use Docker's DNS.
         defaults.pop("dns", None)
+    if "from" in caller:  # Only a call keeps track of its backends.
+        defaults.pop("passive_check", None)
     if "session" in defaults and "sessions" not in caller:
         text = f'the client "{name}" applies only to a workload with "sessions"'
         help = 'add "sessions" to the workload; a proxy passes sessions on without "client"'
@@ -111,7 +113,7 @@ def _parse_option(kind: str | list[str], value: Any) -> Any:
     if kind == "count":  # A loaded scenario holds all options as text.
         number = int(value) if isinstance(value, str) and value.isdecimal() else value
         return make_integer_range_parser(0, 10**6).parse(number)
-    return choice(*kind).parse(value)
+    return choice(*kind).parse(str(value) if type(value) is int else value)
 
 
 def _format_seconds(value: Any) -> Any:

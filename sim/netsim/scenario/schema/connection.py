@@ -21,6 +21,8 @@ from netsim.scenario.schema.types import (
 TCP_CONGESTION_ALGORITHMS = ("cubic", "reno", "bbr")
 #: The values of `order`, as the data plane's `POOL_ORDER_*` constants number them.
 POOL_ORDERS = ("fifo", "lifo", "first_free")
+#: The values of `member`.
+MEMBER_CHOICES = ("primary", "sentinel", "first", "next", "random", "each")
 #: The keys of `connection` that have no meaning for a channel, which owns its connections.
 _POOL_ONLY_KEYS = (
     "detect_close",
@@ -221,12 +223,28 @@ class ConnectionPolicy(SchemaModel):
         description="Close the connection of an abandoned request with an RST (`SO_LINGER` of 0), "
         "which discards its unsent data. Otherwise the kernel goes on sending that.",
     )
+    member: Annotated[str, choice(*MEMBER_CHOICES)] | None = declare_key(
+        Effect.STEADY,
+        default=None,
+        description="Which member of a replica set a client connects to. It knows the `primary` "
+        "from watching all members, or asks a `sentinel` before each connection. Or it tries its "
+        "list of hosts until one serves, from the `first`, from the `next` after the one that it "
+        "had, or from a `random` one. With `each`, a call has a pool for every member. Default: "
+        "`primary` if only that serves, otherwise `random`.",
+    )
+    subscription: KeepaliveSpec | None = declare_key(
+        Effect.STEADY,
+        default=None,
+        description="The probes of a client that hears of promotions only from the first Sentinel. "
+        "If that is silent, the client learns nothing until they fail. Default: it hears them all.",
+    )
     on_promotion: Annotated[str, choice("drain", "close", "keep")] = declare_key(
         Effect.STEADY,
         default="drain",
         description="What a client does with its connections when a replica set promotes another "
         "member. `drain` closes the idle ones and those that requests share. `close` closes all "
-        "of them when the set announces the promotion. `keep` uses each one until it fails.",
+        "of them when the set announces the promotion. `keep` uses each one until it fails, as "
+        "does any client of a set in which all members serve.",
     )
     keepalive: KeepaliveSpec | None = declare_key(
         Effect.STEADY, default=None, description="Probe open connections. Default: no probes."

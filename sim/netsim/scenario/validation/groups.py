@@ -5,7 +5,7 @@ from __future__ import annotations
 from netsim.scenario.call_graph import get_call_graph
 from netsim.scenario.problems import PathTuple, suggest_valid_names
 from netsim.scenario.programs import load_program_files
-from netsim.scenario.replica_sets import identify_replica_set_software
+from netsim.scenario.replica_sets import apply_replica_set_preset, identify_replica_set_software
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.replica_sets import ReplicaSetSpec
 from netsim.scenario.schema.targets import Target
@@ -33,6 +33,9 @@ def check_replica_sets(collector: ProblemCollector) -> None:
                     text = f'service "{service}" is already listed in "{owners.get(service, name)}"'
                     collector.report(here, "BAD_VALUE", text, "remove it")
         owners |= dict.fromkeys(spec.members, name)
+        if spec.shards > 1 and spec.mode != "primary":
+            text = f'a set with shards cannot have the mode "{spec.mode}"'
+            collector.report((*path, "shards"), "UNSUPPORTED", text, 'remove "shards" or "mode"')
         _check_replica_set_software(collector, path, spec)
 
 
@@ -64,6 +67,9 @@ def check_multi_service_targets(collector: ProblemCollector) -> None:
     scenario = collector.scenario
     for edge in get_call_graph(scenario).edges:
         client = edge.spec
+        members = edge.callees if client.to.replica_set else ()
+        for index, host in enumerate(client.hosts):
+            collector.check_reference((*edge.path, "hosts", index), host, members, "member")
         if isinstance(client.to, Target):
             continue
         names = edge.callees
@@ -77,6 +83,8 @@ def check_multi_service_targets(collector: ProblemCollector) -> None:
             reason, help = "its services have different routes", "give them the same routes"
         elif client.to.replica_set and getattr(client, "discovery", None) is not None:
             reason, help = '"discovery" lists the tasks of one service', 'remove "discovery"'
+        elif isinstance(client, WorkloadSpec) and _is_sharded(collector, client.to.replica_set):
+            reason, help = "a workload cannot choose among shards", "call it from a service"
         elif isinstance(client, WorkloadSpec) and (client.bulk or client.datagram):
             reason = "the workload sends no requests"
             help = f'send to service "{names[0]}"'
@@ -84,6 +92,11 @@ def check_multi_service_targets(collector: ProblemCollector) -> None:
             continue
         text = f'cannot simulate traffic to "{client.to.label}", because {reason}'
         collector.report((*edge.path, "to"), "UNSUPPORTED", text, help)
+
+
+def _is_sharded(collector: ProblemCollector, replica_set: str | None) -> bool:
+    spec = collector.scenario.replica_sets.get(replica_set or "")
+    return spec is not None and apply_replica_set_preset(spec).shards > 1
 
 
 def _has_own_mesh_port(collector: ProblemCollector, name: str) -> bool:

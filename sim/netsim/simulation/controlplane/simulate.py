@@ -81,7 +81,8 @@ def collect_failovers(swarm: SwarmCluster) -> list[RecordedEvent]:
 
     Times are in seconds. A recovery step that has not been reached, such as `replaced_s`, is None.
     """
-    applies = {"takeover_s": swarm.vrrp is not None, "promoted_s": bool(swarm.replica_sets)}
+    has_elections = any(x.is_used and x.spec.mode != "multi-primary" for x in swarm.replica_sets)
+    applies = {"takeover_s": swarm.vrrp is not None, "promoted_s": has_elections}
     names = [name for name in FAILOVER_MILESTONES if applies.get(name, True)]
     return [
         cast(

@@ -38,7 +38,7 @@ from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
 from netsim.simulation.controlplane.managers.updates import ServiceUpdater
 from netsim.simulation.controlplane.recovery.failover_timeline import FailoverTimeline
 from netsim.simulation.controlplane.recovery.pending_reasons import MissingTaskCauseTracker
-from netsim.simulation.controlplane.recovery.replica_sets import ReplicaSet
+from netsim.simulation.controlplane.recovery.replica_sets import start_replica_sets
 from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.environment import PicosecondEnvironment, SimpyProcessGenerator
@@ -117,9 +117,7 @@ class SwarmCluster(SwarmComponent):
         self.vrrp = None if vrrp is None else VrrpGroup(context, vrrp, self.raft, self.on_vip_moved)
         for name in self.scenario.services:
             self._register_initial_service_tasks(name)
-        self.replica_sets = [
-            ReplicaSet(context, name, self.failovers) for name in self.scenario.replica_sets
-        ]
+        self.replica_sets = start_replica_sets(context, self.failovers)
 
     def _create_session_tracker(self) -> SessionTracker:
         return Dispatcher(self.context, self.raft, self.on_node_down, self.on_node_ready)

@@ -103,10 +103,16 @@ class CommandKind(IntEnum):
     CHANGE_CLIENT_NETWORK = 42
     PATH_STATE = 45  # Names a path in the same way. `value` is its new `PathState`.
 
-    # The task `subject` is the primary of the replica set in `groups`. If `value` is 0, it has
-    # stepped down and the set has no primary.
-    PRIMARY_CHANGED = 90
-    PRIMARY_ANNOUNCED = 91  # The replica set `subject` tells its subscribers about its primary.
+    # Replica sets. `groups` has the name of the set, and `shard` the part of its data.
+    PRIMARY_CHANGED = 90  # The task `subject` is the primary. If `value` is 0, it has stepped down.
+    PRIMARY_ANNOUNCED = 91  # The set tells its subscribers about its primary.
+    # `value` members can confirm a request that the task `subject` serves, or it is `STANDBY`.
+    MEMBER_STATE = 92
+    MEMBERS_RECHECKED = 93  # The requests that wait for a member may be able to go on.
+
+
+#: The state of a member that serves no client of its replica set.
+STANDBY = -1
 
 
 class DaemonState(IntEnum):
@@ -223,6 +229,7 @@ class DataPlaneCommand:
     drop_rules: tuple[DropRule, ...] = ()
     degradation: Degradation | None = None
     backends: BackendChanges[str] | None = None
+    shard: int = 0
 
 
 def build_backend_command(

@@ -14,10 +14,10 @@ from netsim.results.schema.outcome import Outcome
 from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.simulation.controlplane.managers.store import TaskState
 from netsim.simulation.controlplane.recovery.failover_timeline import FailoverRecord
+from netsim.simulation.controlplane.recovery.member_groups import MemberGroup
 from netsim.simulation.controlplane.recovery.pending_reasons import (
     prepend_consequence_to_cause_message,
 )
-from netsim.simulation.controlplane.recovery.replica_sets import ReplicaSet
 from netsim.simulation.controlplane.swarm import SwarmCluster
 
 #: Causes that retries cannot remove. They persist until another fault or operation occurs.
@@ -208,7 +208,7 @@ def _classify_completed_recovery(
 
 def _list_replica_sets_without_primary(
     swarm: SwarmCluster, record: FailoverRecord
-) -> list[ReplicaSet]:
+) -> list[MemberGroup]:
     """Return the database replica sets that still have no primary after a fault or operation.
 
     `record` is that fault or operation. Sets that lost their primary to another one are left out.

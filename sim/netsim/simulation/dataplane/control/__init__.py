@@ -6,7 +6,7 @@ Read in this order:
 2. `command_registry` maps each kind of command to the function that applies it.
 3. `apply_commands` has most of these functions: those for backends, tasks, nodes and links.
 4. The other modules each handle one subject: new tasks (`runtime_tasks`), networks that a container
-   joins or leaves (`endpoints`), reused addresses (`address_holders`), replica sets (`primaries`),
+   joins or leaves (`endpoints`), reused addresses (`address_holders`), `replica_sets`,
    the overlay's `peer_entries`, `health_checks`, `proxies`, sessions (`session_control`) and the
    jobs of queues (`redelivery`).
 """

@@ -32,7 +32,7 @@ from netsim.simulation.dataplane.handlers.application.workloads.senders import (
 )
 from netsim.simulation.dataplane.handlers.cpu.threads import BACKGROUND_PERIOD_PS
 from netsim.simulation.dataplane.handlers.devices import route_cache, routing
-from netsim.simulation.dataplane.handlers.engine.opcodes import LoopStatus
+from netsim.simulation.dataplane.handlers.engine.opcodes import LoopStatus, ServerSocketState
 from netsim.simulation.dataplane.setup.row_buffer import (
     pack_int64_row,
 )
@@ -81,6 +81,8 @@ class DataPlaneMemory(TableLayout):
         self.call_handler_until_done(
             changes.break_server_connections, target, server_socket_state, conn_ids
         )
+        if self.run.units.replica_sets and server_socket_state == ServerSocketState.RESET:
+            self.call_handler_until_done(changes.reset_connections_tied_to, target)
 
     def stop_client(self, client_id: int) -> None:
         """Close the connection pool of a process that has exited, and fail its requests."""

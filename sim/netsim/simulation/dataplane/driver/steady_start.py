@@ -170,7 +170,8 @@ def _group_call_pools(
     servers: list[SimulatedServer], index: int, loads: list[pools.InitialLoad]
 ) -> Iterator[_PoolGroup]:
     """Yield the pools of the call `index` of some tasks, by member if each has pools of its own."""
-    members = [each.target for each in servers[0].call_clients[index].members]
+    members = [each.listed_target for each in servers[0].call_clients[index].members]
+    loads = [x for x in loads if not members or x.flow.member.target in members]
     positions = (members.index(x.flow.member.target) if members else None for x in loads)
     for position, own in group_by_key(zip(positions, loads, strict=True)).items():
         clients = []

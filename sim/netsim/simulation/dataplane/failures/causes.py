@@ -13,6 +13,7 @@ from netsim.simulation.dataplane.failures.missing_tasks import (
     explain_unavailable_task,
 )
 from netsim.simulation.dataplane.failures.named import NamedFailure
+from netsim.simulation.dataplane.failures.replica_sets import explain_wait_for_members
 from netsim.simulation.dataplane.tables import NEVER
 from netsim.simulation.dataplane.tables.failures import Reason
 
@@ -49,7 +50,7 @@ def name_failure(failure: Failure) -> NamedFailure:
 def _explain_recorded_reason(failure: Failure) -> NamedFailure:
     if failure.frozen_node:
         return _explain_cpu(failure)
-    if named := explain_unavailable_task(failure):
+    if named := explain_wait_for_members(failure) or explain_unavailable_task(failure):
         return named
     named = (
         _explain_shortage(failure)

@@ -85,7 +85,7 @@ class TaskHistory:
         self.change_times_ps = array("q")
         self.out_of_rotation_ps: dict[str, int] = {}
         self.partition: tuple[tuple[str, ...], ...] = ()
-        self._primaries = {name: [(int(-NEVER), task)] for name, task in topology.primaries.items()}
+        self._primaries = {key: [(int(-NEVER), task)] for key, task in topology.primaries.items()}
         self._steals: dict[str, list[tuple[int, float]]] = defaultdict(lambda: [(-NEVER, 0.0)])
         self._tasks_by_endpoint: dict[str, list[str]] = defaultdict(list)
         self._indexed_count = 0
@@ -191,7 +191,7 @@ class TaskHistory:
             case CommandKind.PRIMARY_CHANGED:
                 replica_set = command.groups[0][0]
                 primary = name if command.value else None
-                self._primaries[replica_set].append((now_ps, primary))
+                self._primaries[replica_set, command.shard].append((now_ps, primary))
             case _:
                 return False
         return True
@@ -312,9 +312,12 @@ class TaskHistory:
         return node in self._down_nodes or (checks_node and node in self.out_of_rotation_ps)
 
     def has_primary(self, replica_set: str, time_ps: int) -> bool:
-        """Return whether a replica set had a running primary at that time."""
-        task = [task for at_ps, task in self._primaries[replica_set] if at_ps <= time_ps][-1]
-        return task is not None and self.lives[task].serves_at(time_ps)
+        """Return whether a replica set had a running primary for each shard at that time."""
+        for (name, _), changes in self._primaries.items():
+            task = [task for at_ps, task in changes if at_ps <= time_ps][-1]
+            if name == replica_set and (task is None or not self.lives[task].serves_at(time_ps)):
+                return False
+        return True
 
     def find_peak_steal(self, node: str, since_ps: int) -> float:
         """Return the largest fraction of a node's CPU time that has been stolen since that time."""

@@ -10,6 +10,7 @@ from netsim.scenario.schema.services import EndpointSpec, estimate_startup_ps
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 from netsim.simulation.dataplane.failures.failure import Failure
 from netsim.simulation.dataplane.failures.named import NamedFailure
+from netsim.simulation.dataplane.failures.replica_sets import explain_lost_member
 from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.tables import NEVER
 from netsim.simulation.dataplane.tables.failures import ConnectionPhase, Reason
@@ -80,12 +81,12 @@ def _is_task_missing(failure: Failure) -> bool:
     call = failure.call
     if reason in (Reason.RESET, Reason.IPVS_EXPIRED):
         is_gone = min(failure.life.stopped_ps, failure.life.removed_ps) < NEVER
-        return is_gone or (reason == Reason.RESET and bool(call.client.spec.to.replica_set))
+        return is_gone or (reason == Reason.RESET and bool(call.client.member_use))
     if reason in (Reason.DNS, Reason.DISCONNECTED):  # A name is withdrawn with its last task.
         return bool(failure.task) and not failure.history.has_serving(call.callee, failure.time_ps)
     if reason == Reason.PORT_CLOSED and call.server and failure.life.stopped_ps == NEVER:
         is_new = failure.life.listening_ps > -NEVER
-        return is_new or bool(call.client.spec.to.replica_set)
+        return is_new or bool(call.client.member_use)
     return reason in _MISSING_TASK_REASONS
 
 
@@ -96,11 +97,8 @@ def _explain_missing_task(failure: Failure) -> NamedFailure:
     history = failure.history
     service = call.callee
     is_established = failure.row.connection_phase == ConnectionPhase.ESTABLISHED
-    if name := call.client.spec.to.replica_set:
-        if is_established and life.lost_node and history.has_primary(name, failure.time_ps):
-            text = message("impact.old_primary", caller=call.caller, replica_set=name)
-            return failure.blame(CauseCode.DEAD_CONNECTION, name, text, Mechanism.OLD_PRIMARY)
-        return failure.blame(CauseCode.FAILOVER, name, message("impact.failover", replica_set=name))
+    if use := call.client.member_use:
+        return explain_lost_member(failure, use.access.replica_set)
     if failure.topology.scenario.is_external(service):  # The caller's own node is gone.
         return failure.blame_lost_node(call.client.node, Mechanism.NODE_ON_PATH)
     if failure.row.reason == Reason.PORT_CLOSED and call.server and life.stopped_ps == NEVER:

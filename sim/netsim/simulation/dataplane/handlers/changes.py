@@ -31,6 +31,9 @@ from netsim.simulation.dataplane.handlers.application.failure_notes import mark_
 from netsim.simulation.dataplane.handlers.application.servers.cancellation import (
     announce_disconnect,
 )
+from netsim.simulation.dataplane.handlers.application.servers.tcp_proxy import (
+    reset_client_connection,
+)
 from netsim.simulation.dataplane.handlers.application.servers.workers import schedule_worker_start
 from netsim.simulation.dataplane.handlers.application.workloads.bulk import (
     finish_bulk_flow,
@@ -465,6 +468,25 @@ def close_connections_to_old_primary(
                 derive_key(conn.entity_key, RandomKeyPurpose.RESET, 0),
                 Event.handle_attempt_end(conn.app.attempt_id, RequestOutcome.RESET),
             )
+    return True
+
+
+@entry_point
+@accesses_free_rows
+def reset_connections_tied_to(
+    run: RunState, server_id: ServerId, reserve_rows: int, max_finished: int
+) -> bool:
+    """Let the proxies pass a member's resets on to the connections that are tied to it.
+
+    Return False if it must be called again with more memory, like `break_server_connections`.
+    """
+    for conn_id in ConnectionId.range(run.connections.rows):
+        conn = run.connections[conn_id]
+        is_tied = conn.reference_count > 0 and conn.app.tied_client_number > 0
+        if is_tied and conn.app.tied_server_id == server_id:
+            if are_tables_nearly_full(run, reserve_rows, max_finished):
+                return False
+            reset_client_connection(run, conn_id)
     return True
 
 

@@ -14,6 +14,7 @@ from netsim.simulation.dataplane.handlers.application.clients import (
     abandon,
     call_limits,
     connection_manager,
+    host_list,
     proxy_checks,
     route_choice,
     timeouts,
@@ -22,6 +23,7 @@ from netsim.simulation.dataplane.handlers.application.servers import (
     external,
     health_checks,
     message_queues,
+    set_members,
 )
 from netsim.simulation.dataplane.handlers.application.workloads import arrivals, bulk, sessions
 from netsim.simulation.dataplane.handlers.devices import link_faults, packets

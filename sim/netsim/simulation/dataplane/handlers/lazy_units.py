@@ -26,9 +26,10 @@ def select_lazy_handlers_needed_at_start(scenario: Scenario) -> list[str]:
         "failures": True,  # It is a unit to keep its code out of the event loop.
         "bulk": any(load.bulk is not None for load in loads),
         "udp": any(load.datagram is not None for load in loads),
-        "route_choice": has_conditional_calls(scenario),
+        "route_choice": has_conditional_calls(scenario) or bool(scenario.replica_sets),
         "call_limits": any(call.limits for call in calls),
         "proxy_checks": any(call.active_check for call in calls),
+        "replica_sets": bool(scenario.replica_sets),
         "queues": bool(scenario.queues),
         "sessions": bool(scenario.sessions),
         "channels": any(

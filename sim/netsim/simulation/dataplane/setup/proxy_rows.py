@@ -17,7 +17,7 @@ CHAINS_PER_SOURCE_LIMIT = 256
 def has_proxy_fields(client: SimulatedClient) -> bool:
     """Return whether a client is a call that has limits or chooses its backends."""
     spec = client.spec
-    discovers = client.discovery_interval_ps is not None
+    discovers = client.discovery_interval_ps is not None or client.has_member_pools
     return isinstance(spec, CallSpec) and (discovers or spec.tracks_backends or bool(spec.limits))
 
 
@@ -35,7 +35,7 @@ def build_proxy_fields(builder: TableRows, client: SimulatedClient) -> dict[str,
                     **_build_limit_fields(builder, limit)
                 )
             fields |= {"has_limits": True, f"{limit.kind}_id": builder.limit_ids[key]}
-    if client.discovery_interval_ps is not None:
+    if client.discovery_interval_ps is not None or client.has_member_pools:
         fields["selects_backend"] = True
     elif spec.tracks_backends:
         fields |= {"selects_backend": True, "backend_id": _get_backend_id(builder, client, spec)}
@@ -81,8 +81,26 @@ def _get_backend_id(builder: TableRows, client: SimulatedClient, spec: CallSpec)
         first_row = builder.backend_ids.setdefault((*checks, client.upstream), row)
         fields = _build_active_fields(builder, client, check)
         builder.backends.set(row, queue_owner_id=first_row if check.sequential else row, **fields)
+        if client.member_use:
+            builder.backends.set(row, **_build_member_check_fields(builder, client, check))
         builder.unprobed_backends.append((row, client, check))
     return row
+
+
+def _build_member_check_fields(
+    builder: TableRows, client: SimulatedClient, check: ActiveCheck
+) -> dict[str, int]:
+    """Return the state of a check that has long known which members of a replica set serve."""
+    assert client.member_use is not None
+    topology = builder.topology
+    name = client.member_use.access.replica_set
+    primary = topology.model.tasks.get(topology.primaries[name, 0] or "")
+    is_standby = primary is None or primary.service != client.target.name
+    return {
+        "is_down": is_standby and topology.scenario.replica_sets[name].mode == "primary",
+        "streak": 0,
+        "closed_client_number": builder.client_ids[client] + 1 if check.closes_connections else 0,
+    }
 
 
 def _build_passive_fields(check: PassiveCheck) -> dict[str, int]:

@@ -44,6 +44,7 @@ def get_server_row_template(builder: TableRows, server: SimulatedServer) -> Int6
                 or 0
             ),
             icmp_checked_at_ps=-tables.NEVER // 2,
+            max_confirmations=tables.NEVER,
             max_threads=work.threads or 0,
             waiting_threads=NULL_ROW_INDEX,
             on_disconnect=DISCONNECT_REACTIONS.index(work.on_disconnect),

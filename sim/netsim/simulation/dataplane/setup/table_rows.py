@@ -81,6 +81,7 @@ class TableRows:
         self.connection_routes_table = RowBuffer[ConnectionRoutesId](tables.ConnectionRoutesRow)
         self.reaches = RowBuffer[ReachId](tables.Reach)
         self.clients = RowBuffer[ClientId](tables.ClientRow)
+        self.client_ids: dict[SimulatedClient, ClientId] = {}
         self.backend_policies = RowBuffer[BackendPolicyId](tables.BackendPolicy)
         self.call_limits = RowBuffer[LimitId](tables.CallLimitRow)
         self.limit_ids: dict[tuple[str, CallLimit], LimitId] = {}  # By task and limit.

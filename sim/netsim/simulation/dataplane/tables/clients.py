@@ -35,6 +35,8 @@ RETRY_ON_ANY_FAILURE, RETRY_ON_NO_RESPONSE, RETRY_ON_NO_CONNECTION, RETRY_ON_CON
 )
 #: Which idle connection a pool lends; see `POOL_ORDERS`.
 POOL_ORDER_FIFO, POOL_ORDER_LIFO, POOL_ORDER_FIRST_FREE = range(3)
+#: A connection starts at the head of the list of hosts, at the last good one, or behind that.
+HOST_ORDER_FIRST, HOST_ORDER_SAME, HOST_ORDER_NEXT = range(3)
 
 
 #: A message has the mean size, or that of the request for which a proxy sends it.
@@ -175,6 +177,20 @@ class ClientProxy(Row, line=False):
     member_count: int
 
 
+class ClientMembers(Row, line=False):
+    """How a client uses the members of a replica set. All fields are 0 for any other client."""
+
+    confirmations: int  # The members that each of its requests needs.
+    fails_while_unavailable: int  # Otherwise a request waits for those members.
+    is_sharded: int  # Whether its backends are shards, so that a retry needs the same one.
+    is_tied: int  # Whether it is the call of a proxy in TCP mode.
+    hosts_offset: int  # Its list of hosts: a `ReachId` for each.
+    host_count: int
+    first_host_index: int  # Where its next connection starts in that list.
+    host_order: int  # A `HOST_ORDER_*` constant.
+    asks_hosts: int  # Whether the hosts are Sentinels, which only name the primary.
+
+
 class ClientRow(Row):
     """One caller's connection pool to one target, with its timeout, retry and DNS settings.
 
@@ -209,6 +225,7 @@ class ClientRow(Row):
     delivery: ClientDelivery
     proxy: ClientProxy
     pool_timer: ClientPoolTimer
+    members: ClientMembers
 
 
 class BackendPolicy(Row, line=False):

@@ -45,6 +45,8 @@ class Reason:
     RATE_LIMIT, CONCURRENCY_LIMIT, DEGRADED_TASK = range(37, 40)  # A client, for the limits.
     FAILED_CALL = 40  # The request's row in `RunState.request_failures` has the reason.
     LATE_RESPONSE, RESOLVER_LIMIT = range(41, 43)
+    # Waits at a member of a replica set, and at a proxy whose connection is tied to a lost one.
+    NO_PRIMARY, UNCONFIRMED, TIED_TO_LOST_MEMBER = range(53, 56)
 
 
 class ConnectionPhase:

@@ -13,6 +13,7 @@ from netsim.simulation.dataplane.tables.ids import (
     EventId,
     Ps,
     RequestId,
+    ServerId,
     SlotId,
     SocketId,
     SubchannelId,
@@ -89,6 +90,8 @@ class RequestAttempt(Row):
         int  # See `handlers.application.clients.next_address`, also for the next field.
     )
     first_backend_index: int
+    host_index: int  # See `handlers.application.clients.host_list`, also for the next field.
+    hosts_left: int  # Including the one that it is connecting to.
     workload_id: WorkloadId  # For a bulk flow, like the next field.
     bulk_bytes: int
     datagram_id: DatagramId  # For a datagram, like the next field.
@@ -161,6 +164,9 @@ class ConnectionUse(Row, line=False):
     client_number: int  # See `call_limits.get_client_number`.
     opened_at_ps: Ps  # For a client with a `ConnectionManager`, like the next field.
     expires_at_ps: Ps
+    # At a proxy in TCP mode: the ID of its pool to the member plus 1, or else 0, and that member.
+    tied_client_number: int
+    tied_server_id: ServerId
     # Only a shared connection uses the next fields.
     subchannel_id: SubchannelId  # `NULL_ROW_INDEX` once it takes no new streams.
     stream_count: int

@@ -71,6 +71,7 @@ class ActiveCheckState(Row, line=False):
     failures: int
     successes: int
     is_down: int
+    closed_client_number: int  # The ID of the pool that an ejection closes plus 1, or else 0.
     streak: int  # Consecutive results that contradict `is_down`.
     probe_count: int
     due_ps: Ps

@@ -52,6 +52,8 @@ def handle_connected(run: RunState, attempt_id: AttemptId, skb_id: SkbId) -> Non
     merge_into_attempt_latency(
         run, attempt_id, run.skb_breakdowns[skb_id], LatencyComponent.QUEUE_CPU
     )
+    if client.members.confirmations and not call_unit(run, Event.accept_host(attempt_id)):
+        return
     attempt.is_connecting = 0
     # A refusal whose RST was lost has delayed the attempt, and explains a later timeout.
     attempt.failure_reason = run.connections[attempt.connection_id].handshake.refusal_reason
@@ -101,13 +103,18 @@ def handle_message(run: RunState, attempt_id: AttemptId, kind: int, skb_id: SkbI
         push_operation(run, Event.receive_external_request(attempt_id))
     elif kind == MessageKind.REQUEST:
         conn.app.server_request_phase = ServerRequestPhase.PROCESSING
-        push_operation(run, Event.receive_request(attempt_id))
+        if run.units.replica_sets:
+            push_operation(run, Event.admit_message(attempt_id))
+        else:
+            push_operation(run, Event.receive_request(attempt_id))
     elif kind == MessageKind.RESPONSE:
         read_response(run, attempt_id)
     elif kind == MessageKind.CLIENT_HELLO:
         tls.handle_client_hello(run, attempt_id)
     elif kind == MessageKind.SERVER_HELLO:
         tls.handle_server_hello(run, attempt_id)
+    elif kind == MessageKind.PING and conn.app.tied_client_number:
+        push_operation(run, Event.admit_message(attempt_id))
     else:
         push_operation(run, Event.handle_arrived_ping(attempt_id, kind))
 

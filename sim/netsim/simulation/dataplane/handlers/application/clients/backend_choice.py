@@ -8,6 +8,7 @@ from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.network.linux.conntrack.names import count_dns_records, find_backend_of_nth_dns_record
 from netsim.results.records.run_record import RequestOutcome
+from netsim.scenario.schema.work import FIRST_CANDIDATE
 from netsim.simulation.dataplane.handlers.engine.draws import draw_uniform
 from netsim.simulation.dataplane.handlers.engine.primitives import append_queue_entry, clear_queue
 from netsim.simulation.dataplane.handlers.engine.registry import event
@@ -179,6 +180,9 @@ def choose_backend(run: RunState, request: RequestRow) -> ClientId:
     if policy_id == NULL_ROW_INDEX or run.backend_policies[policy_id].candidate_count == 0:
         return find_candidate(run, request, count, 0, NULL_ROW_INDEX)
     policy = run.backend_policies[policy_id]
+    if policy.candidate_count == FIRST_CANDIDATE:
+        run.clients[pool_id].proxy.turn = -1
+        return find_candidate(run, request, count, 0, NULL_ROW_INDEX)
     best_id = ClientId(NULL_ROW_INDEX)
     best_load = int(NEVER)
     tie_count = 0
@@ -197,6 +201,15 @@ def choose_backend(run: RunState, request: RequestRow) -> ClientId:
     return best_id
 
 
+def find_tied_backend(run: RunState, request: RequestRow) -> ClientId:
+    """Return the backend to which a proxy in TCP mode has tied the connection of a call, if any."""
+    parent_id = request.parent_attempt_id
+    if not run.clients[request.client_id].members.is_tied or parent_id == NULL_ROW_INDEX:
+        return NULL_ROW_INDEX
+    conn = run.connections[run.attempts[parent_id].connection_id]
+    return ClientId(conn.app.tied_client_number - 1)
+
+
 @event(unit="route_choice")
 def leave_backend(run: RunState, request_id: RequestId) -> None:
     """Take a request out of the calls in progress at its backend, if it is among them."""
@@ -212,6 +225,8 @@ def select_backend(run: RunState, request_id: RequestId) -> ClientId:
     request = run.requests[request_id]
     may_repeat = False
     client = run.clients[run.clients[request.client_id].pool_client_id]
+    if client.members.is_sharded and request.attempt_count > 1:
+        return request.last_tried_backend_client_id
     if client.backend_policy_id != NULL_ROW_INDEX and request.attempt_count > 1:
         policy = run.backend_policies[client.backend_policy_id]
         if policy.retries_same_backend:
@@ -221,7 +236,9 @@ def select_backend(run: RunState, request_id: RequestId) -> ClientId:
             may_repeat = not policy.tries_all_backends
     leave_backend(run, request_id)
     set_backend(run, request, NULL_ROW_INDEX)
-    client_id = choose_backend(run, request)
+    client_id = find_tied_backend(run, request)
+    if client_id == NULL_ROW_INDEX:
+        client_id = choose_backend(run, request)
     if client_id == NULL_ROW_INDEX and may_repeat:
         clear_queue(run, request.tried_backends)
         client_id = choose_backend(run, request)

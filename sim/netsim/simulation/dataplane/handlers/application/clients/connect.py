@@ -176,8 +176,12 @@ def try_next_address(run: RunState, attempt_id: AttemptId, outcome: int) -> None
 
 
 def open_connection(run: RunState, attempt_id: AttemptId) -> None:
-    """Connect to the address that the client of an attempt has last looked up."""
-    resolver = get_sending_client(run, attempt_id).resolver
+    """Connect to the address that the client of an attempt has last looked up, or to a host."""
+    client = get_sending_client(run, attempt_id)
+    if client.members.host_count:
+        call_unit(run, Event.connect_to_first_host(attempt_id))
+        return
+    resolver = client.resolver
     connect_to_address(run, attempt_id, resolver.reach_id, resolver.resolved_backend_index)
 
 

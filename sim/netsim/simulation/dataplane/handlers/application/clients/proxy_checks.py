@@ -17,7 +17,7 @@ from netsim.simulation.dataplane.randomness.keys import (
     derive_key,
 )
 from netsim.simulation.dataplane.tables import RunState, has_exited
-from netsim.simulation.dataplane.tables.ids import BackendId, Ps
+from netsim.simulation.dataplane.tables.ids import BackendId, ClientId, Ps
 
 
 @entry_point
@@ -73,6 +73,9 @@ def finish_probe(run: RunState, backend_id: BackendId, outcome: int) -> None:
     check.streak = 0 if has_failed == check.is_down else check.streak + 1
     if check.streak == (check.failures if has_failed else check.successes):
         check.is_down, check.streak = has_failed, 0
+        if has_failed and check.closed_client_number:
+            pool_id = ClientId(check.closed_client_number - 1)
+            primitives.push_operation(run, Event.close_connections_to_member(pool_id, 0))
     if check.is_interval_from_end:
         check.due_ps = run.now_ps
     phase = SimultaneousEventPriority.ARRIVAL

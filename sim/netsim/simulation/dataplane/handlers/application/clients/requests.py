@@ -298,6 +298,9 @@ def handle_attempt_end(
     run: RunState, attempt_id: AttemptId, outcome: int, has_response: int = 0
 ) -> None:
     """End an attempt of any kind with a `RequestOutcome`, unless it can try another address."""
+    is_trying_hosts = not has_response and run.attempts[attempt_id].hosts_left > 0
+    if is_trying_hosts and primitives.call_unit(run, Event.try_next_host(attempt_id)):
+        return
     if not has_response and find_next_address(run, attempt_id) != NULL_ROW_INDEX:
         primitives.push_operation(run, Event.try_next_address(attempt_id, outcome))
     elif run.attempts[attempt_id].kind < AttemptKind.BULK:
@@ -341,6 +344,9 @@ def finish_or_retry_request(run: RunState, attempt_id: AttemptId, outcome: int) 
         retries = primitives.call_unit(
             run, Event.update_health_and_get_retry_limit(attempt_id, outcome)
         )
+    is_last = outcome == RequestOutcome.COMPLETED or request.attempt_count > retries
+    if run.units.replica_sets and client.members.is_tied and is_last:
+        primitives.call_unit(run, Event.pass_result_to_client(attempt_id, outcome))
     if outcome == RequestOutcome.COMPLETED:
         merge_latency_breakdown(
             run,
