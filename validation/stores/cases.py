@@ -15,7 +15,7 @@ DEADLINE_S = 2
 #: How long the event `partition` lasts.
 PARTITION_S = 20
 #: The time between the starts of two members' restarts in the event `update`.
-UPDATE_STEP_S = 15
+UPDATE_STEP_S = 30
 
 
 @cache

@@ -21,7 +21,7 @@ stores:
   nats: {member: nats, set: {software: nats}}
   etcd: {member: etcd, set: {software: etcd}}
 
-# HAProxy's call, as `servers.PROXIES` configures it.
+# HAProxy's call, as `servers` configures it.
 proxies:
   role: &proxy
     connect_timeout: 4s
@@ -40,10 +40,6 @@ proxies:
   amqp:
     <<: *writer
     active_check: {interval: 5s, timeout: 4s, failures: 3, successes: 2, interval_from: end}
-  closing_amqp:
-    <<: *writer
-    active_check: {interval: 5s, timeout: 4s, failures: 3, successes: 2, interval_from: end,
-                   closes_connections: true}
 
 # Each client as a call. It is a function in files/clients.py, or in clients.js if it starts with js_.
 # It lists the lost member first. With `first`, it lists that member first instead (0 is the primary).
@@ -61,6 +57,7 @@ clients:
   mg_py_cure: {call: {client: pymongo, client_options: {heartbeatFrequencyMS: 2000, connectTimeoutMS: 2000}}}
   mg_py_majority: {call: {client: pymongo, client_options: {w: majority}}}
   mg_py_read: {call: {client: pymongo, confirmations: 1}}  # netsim sends reads to the primary.
+  js_mg: {call: {client: mongodb-node}}
   pg_ha_sqla: {call: {client: sqlalchemy}, proxy: role}
   pg_asyncpg: {call: {client: asyncpg}}
   pg_asyncpg_cure: {call: {client: asyncpg, client_options: {command_timeout: 5s, timeout: 2s}}}
@@ -71,9 +68,9 @@ clients:
   pg_new: {call: {client: psycopg, connection: new}}
   my_ha_writer: {call: {client: sqlalchemy}, proxy: writer}
   my_ha_writer_cure: {call: {client: sqlalchemy}, proxy: closing_writer}
+  my_ha_other: {call: {client: sqlalchemy}, proxy: writer, first: 0}
   js_my_cluster: {call: {client: mysql2-cluster}}
   mq_ha_leader: {call: {client: aio-pika}, proxy: amqp}
-  mq_ha_cure: {call: {client: aio-pika}, proxy: closing_amqp}
   mq_classic: {call: {client: aio-pika}, first: 1, set: {software_options: {queue_type: classic}}}
   js_mq_leader: {call: {client: amqp-connection-manager}}
   js_mq_follower: {call: {client: amqp-connection-manager}, victim: 1}  # Its queue's leader survives.
@@ -107,4 +104,13 @@ recorded:
   etcd-follower: {store: etcd, event: crash, victim: 1, clients: [js_etcd]}
 
 # These were chosen after the model was finished, and all were predicted before any was measured.
-drawn: {}
+drawn:
+  nats-swarm-crash: {store: nats, event: crash, on_swarm: true, clients: [nt_other, nt_own_cure, js_nt_own]}
+  nats-swarm-partition: {store: nats, event: partition, on_swarm: true, clients: [nt_other, js_nt_own]}
+  mongo-swarm-update: {store: mongo, event: update, on_swarm: true, watch_s: 100, clients: [mg_py, js_mg]}
+  cluster-kill: {store: cluster, event: kill, watch_s: 50, clients: [rc_py, js_rc_ioredis]}
+  rabbit-drain: {store: rabbit, event: drain, watch_s: 50, clients: [js_mq_leader, mq_ha_leader]}
+  galera-backup: {store: galera, event: crash, victim: 1, watch_s: 40, clients: [my_ha_other]}
+  etcd-drain: {store: etcd, event: drain, watch_s: 40, clients: [js_etcd]}
+  nats-drain: {store: nats, event: drain, watch_s: 40, clients: [js_nt_own]}
+  patroni-leader: {store: patroni, event: crash, clients: [pg_new]}

@@ -53,7 +53,7 @@ def _describe_store(experiment: Experiment, client: dict[str, Any]) -> dict[str,
     """Return the scenario's `services` and `replica_sets` for a store, without its clients."""
     store = load_cases()["stores"][experiment.store]
     # In the namespaces, a restarted member keeps its address, as it does behind a VIP.
-    has_vip = experiment.on_swarm or experiment.event in ("kill", "update")
+    has_vip = experiment.event == "kill" and not experiment.on_swarm
     member = {"software": store["member"], "endpoint_mode": "vip" if has_vip else "dnsrr"}
     if experiment.startup_s:
         member["image"] = {"startup_time": f"{experiment.startup_s}s"}

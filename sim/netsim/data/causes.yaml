@@ -144,7 +144,7 @@ swarm.dispatcher_heartbeat: {remedies: [usual_heartbeat, heartbeat]}
 failover: {remedies: [faster_failover, follow_primary]}
 member_lost: {traits: [tasks_run], reason: no_change.members}
 no_primary: {reason: no_change.members}
-data_lost: {reason: no_change.data_lost}
+data_lost: {traits: [tasks_run], reason: no_change.data_lost, outcome: data_lost}
 jobs_lost: {remedies: [job_delivery], findings: [job-loss], outcome: loses_jobs}
 slow_redelivery: {remedies: [job_delivery]}
 stalled_consumer: {reason: no_change.stalled_consumer}

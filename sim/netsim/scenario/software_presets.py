@@ -314,7 +314,7 @@ def _apply_to_call(
         for key, value in entries.items()
         if has_many_addresses
         or not _is_multi_backend_call_setting(key, value)
-        or (key == "dns" and any(map(scenario.is_external, callees)))
+        or (key == "dns" and (call.to.replica_set or any(map(scenario.is_external, callees))))
     }
     given = CallSpec.expand_short_form(scenario.get_input_at(path))
     if entries.get("discovery") == "once" and not has_many_addresses and "discovery" not in given:

@@ -168,7 +168,9 @@ def _iter_replica_set_peer_pairs(
     """
     set_names = {name: _read_option(stack, each, "replica_set") for name, each in services.items()}
     # Such members meet at run time, so that no setting names the others.
-    sharded = [n for n, each in services.items() if _is_sharded(_identify_set_software(stack, each))]
+    sharded = [
+        n for n, each in services.items() if _is_sharded(_identify_set_software(stack, each))
+    ]
     for name in sharded:
         yield from ((name, other) for other in sharded if stack.list_shared_networks(name, other))
     for name, service in services.items():

@@ -19,6 +19,8 @@ by_hand: No setting repairs {{ where }}. An operator must restart or rejoin it.
 permanent_fault: The fault never ends. Give it a duration with "for".
 run_ended: The run ended before the recovery. Increase "duration".
 members: "{{ where }} needs enough members on other nodes. netsim does not move members, because they store data."
+data_lost: >-
+  Give the members of {{ where }} a volume and persistence, or a restart delay that is longer than the failover.
 stalled_consumer: Give {{ where }} a heartbeat or a socket timeout for its broker. That depends on its library.
 sessions_down: No client setting helps while the service behind {{ where }} is down.
 unexplained: netsim recorded no cause that a change could address.

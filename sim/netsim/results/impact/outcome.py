@@ -319,8 +319,11 @@ def classify(runs: Sequence[ClientImpact], known: Circumstances) -> Ending:
     """Decide how an event ends, from the worst of its runs and the state that it leaves."""
     ending = _classify_service(runs, known)
     is_unfinished = ending.result in (Outcome.STUCK, Outcome.ROLLED_BACK)
-    if known.lost_data and not is_unfinished:
-        return ending._replace(result=Outcome.DATA_LOST, lost_data=known.lost_data)
+    causes = (run.outcome.cause for run in runs if run.outcome.cause)
+    emptied = {each.where for each in causes if each.code == CauseCode.DATA_LOST}
+    lost_data = (*known.lost_data, *sorted(emptied))
+    if lost_data and not is_unfinished:
+        return ending._replace(result=Outcome.DATA_LOST, lost_data=lost_data)
     return ending
 
 

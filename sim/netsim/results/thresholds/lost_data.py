@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from netsim.core.cause import CauseCode
 from netsim.core.messages import message
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.place import Place
@@ -20,6 +21,15 @@ def judge_data(metrics: RunMetrics) -> Iterator[ThresholdResult]:
     scenario = metrics.model.scenario
     if not scenario.has_task_changes:
         return
+    causes = (each.cause for record in metrics.records for each in record.outcomes if each.cause)
+    for name, cause in {x.where: x for x in causes if x.code == CauseCode.DATA_LOST}.items():
+        yield build_condition_verdict(
+            "data",
+            f"replica_sets.{name}.data",
+            message("implicit.keeps_data", service=name),
+            cause.message,
+            place=Place("service", scenario.replica_sets[name].members[0]),
+        )
     stores = list_stores_with_local_data(scenario)
     updated = {name for step in scenario.operations for name in step.update or ()}
     for name in scenario.services:

@@ -161,6 +161,8 @@ def _classify_recovery(
             return Outcome.NO_RECOVERY, cause
         reason = message("cause.run_ended_in_election", replica_set=replica_set.name)
         return None, Cause(code=CauseCode.RUN_ENDED, where=replica_set.name, message=reason)
+    if record.cause and record.cause.code == CauseCode.DATA_LOST:
+        return Outcome.DEGRADED, record.cause
     # A replica set with a primary serves its clients although some of its tasks are missing.
     sets = {name: find_replica_set_of(swarm.scenario, name) for name in incomplete}
     if cause := _explain_missing_replicas(swarm, record, [n for n in sets if not sets[n]]):

@@ -139,8 +139,10 @@ def _point_client_at_primary(
     if client.primary == primary:
         return
     memory = plane.memory
-    client.primary = primary
     pool_id = memory.builder.client_ids[client]
+    if primary is None and memory.run.clients[pool_id].members.host_count:
+        return  # The Sentinels name the old primary until they have promoted another.
+    client.primary = primary
     old_id = memory.run.clients[pool_id].resolver.next_reach_id
     if primary is None:
         memory.run.reaches[old_id].backend_count = 0

@@ -201,13 +201,20 @@ def choose_backend(run: RunState, request: RequestRow) -> ClientId:
     return best_id
 
 
-def find_tied_backend(run: RunState, request: RequestRow) -> ClientId:
-    """Return the backend to which a proxy in TCP mode has tied the connection of a call, if any."""
+def choose_or_keep_backend(run: RunState, request: RequestRow) -> ClientId:
+    """Choose a backend, unless a proxy in TCP mode has tied its client's connection to one.
+
+    Such a proxy chooses for the first request, and again for a retry until a member has answered.
+    """
     parent_id = request.parent_attempt_id
     if not run.clients[request.client_id].members.is_tied or parent_id == NULL_ROW_INDEX:
-        return NULL_ROW_INDEX
-    conn = run.connections[run.attempts[parent_id].connection_id]
-    return ClientId(conn.app.tied_client_number - 1)
+        return choose_backend(run, request)
+    use = run.connections[run.attempts[parent_id].connection_id].app
+    is_redispatched = request.attempt_count > 1 and use.tied_server_id == NULL_ROW_INDEX
+    if is_redispatched or not use.tied_client_number:
+        use.tied_client_number = choose_backend(run, request) + 1
+        use.tied_server_id = NULL_ROW_INDEX
+    return ClientId(use.tied_client_number - 1)
 
 
 @event(unit="route_choice")
@@ -236,12 +243,10 @@ def select_backend(run: RunState, request_id: RequestId) -> ClientId:
             may_repeat = not policy.tries_all_backends
     leave_backend(run, request_id)
     set_backend(run, request, NULL_ROW_INDEX)
-    client_id = find_tied_backend(run, request)
-    if client_id == NULL_ROW_INDEX:
-        client_id = choose_backend(run, request)
+    client_id = choose_or_keep_backend(run, request)
     if client_id == NULL_ROW_INDEX and may_repeat:
         clear_queue(run, request.tried_backends)
-        client_id = choose_backend(run, request)
+        client_id = choose_or_keep_backend(run, request)
     if client_id != NULL_ROW_INDEX:
         set_backend(run, request, client_id)
         client.pool.last_backend_id, request.ejected_backend_id = client_id, NULL_ROW_INDEX

@@ -1,6 +1,6 @@
 """A proxy in TCP mode, which ties each client's connection to one member of a replica set.
 
-A connection is tied by its first response. From then on, the proxy is transparent: the client hears
+A connection is tied by its first request. Once that is answered, the proxy is transparent: the client hears
 nothing while the member is silent, and gets a reset when the member or the proxy gives up. The
 requests themselves travel in the proxy's pool to that member.
 """
@@ -26,7 +26,7 @@ def is_tied_to_silent_member(run: RunState, conn: ConnectionRow) -> bool:
 
     Behind a VIP, IPVS resets the connections to a lost member, which the proxy's pool finds out.
     """
-    if not conn.app.tied_client_number:
+    if not conn.app.tied_client_number or conn.app.tied_server_id == NULL_ROW_INDEX:
         return False
     pool = run.clients[ClientId(conn.app.tied_client_number - 1)]
     if run.reaches[pool.resolver.reach_id].ipvs_mode:
@@ -74,7 +74,7 @@ def handle_server_timeout(run: RunState, attempt_id: AttemptId) -> None:
 
 @event(unit="replica_sets")
 def pass_result_to_client(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
-    """Tie a client's connection to the member that has answered a call, or reset it if none has."""
+    """Note the task that has answered a proxy's call. If none has, reset the client."""
     attempt = run.attempts[attempt_id]
     request = run.requests[attempt.request_id]
     parent_id = request.parent_attempt_id
