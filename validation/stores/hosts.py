@@ -7,6 +7,7 @@ import shlex
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 import time
 from abc import ABC, abstractmethod
@@ -215,7 +216,7 @@ class Namespaces(Hosts):
 class Swarm(Hosts):
     """A real swarm of `swarm_lab/swarm.sh`. Each member is a `dnsrr` service on its own node.
 
-    The containers run this machine's programs, whose folders they mount.
+    The containers run this machine's programs, from Python's folders, /usr or the temporary folder.
     """
 
     def __init__(self, members: list[str]) -> None:
@@ -223,7 +224,8 @@ class Swarm(Hosts):
         state = f"LAB={self.folder}/swarm NETNS={self.folder.name} NATIVE=1"
         self._script = f"env {state} {FOLDER.parent}/swarm_lab/swarm.sh"
         self._docker = f"{self._script} docker 1"
-        paths = ("/usr", "/root", "/opt", "/tmp", "/etc/passwd", "/etc/ld.so.cache")
+        programs = ("/usr", sys.base_prefix, sys.prefix, tempfile.gettempdir(), str(FOLDER))
+        paths = sorted({*programs, "/etc/passwd", "/etc/ld.so.cache"})
         mounts = [f"--mount type=bind,source={path},target={path}" for path in paths]
         variables = [f"--env {name}" for name in ("PATH", "NODE_PATH")]
         self._options = " ".join(["--network lab", *mounts, *variables])
@@ -242,17 +244,17 @@ class Swarm(Hosts):
         for node in range(1, node_count + 1):
             run_shell(f"tar -C {root} -c . | {self._script} docker {node} import - host")
         run_shell(f"{self._docker} network create --driver overlay --attachable lab")
-        run_shell(f"{self._docker} run --detach --name c {self._options} host sleep infinity")
+        run_shell(f"{self._docker} run --detach --name clients {self._options} host sleep infinity")
 
     def wrap(self, host: str, line: str) -> list[str]:
         """Return the command that runs a shell line in the clients' container."""
-        return [*shlex.split(self._docker), "exec", "c", "sh", "-c", self._in_folder(host, line)]
+        return [*shlex.split(self._docker), "exec", "clients", "sh", "-c", self._in_folder(host, line)]
 
     def start(self, host: str, line: str, *, is_store: bool = True) -> None:
         """Start a member's service, or a process in the clients' container."""
         script = shlex.quote(self._in_folder(host, f"{line} >> ../{host}.log 2>&1"))
         if host == CLIENT_HOST or not is_store:
-            run_shell(f"{self._docker} exec --detach c sh -c {script}")
+            run_shell(f"{self._docker} exec --detach clients sh -c {script}")
             return
         run_shell(
             f"{self._docker} service create --detach --no-resolve-image --name {host} "

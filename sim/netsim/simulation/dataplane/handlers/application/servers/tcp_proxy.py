@@ -1,8 +1,8 @@
 """A proxy in TCP mode, which ties each client's connection to one member of a replica set.
 
-A connection is tied by its first request. Once that is answered, the proxy is transparent: the client hears
-nothing while the member is silent, and gets a reset when the member or the proxy gives up. The
-requests themselves travel in the proxy's pool to that member.
+A connection is tied by its first request. Once that is answered, the proxy is transparent: the
+client hears nothing while the member is silent, and gets a reset when the member or the proxy gives
+up. The requests themselves travel in the proxy's pool to that member.
 """
 
 from netsim.core.jit.compiled import accesses_free_rows
