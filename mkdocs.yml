@@ -106,6 +106,7 @@ nav:
           - validation/failover.md
           - validation/orchestration.md
           - validation/clients.md
+          - validation/stores.md
           - validation/capacity.md
           - validation/latency.md
           - validation/cpu.md

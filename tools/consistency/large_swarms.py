@@ -192,7 +192,8 @@ def _add_replica_set(swarm: Swarm) -> None:
         placement = {"constraints": [f"node.hostname == data-{number}"]}
         swarm.add_store(name, image="redis:7", replicas=1, placement=placement)
     swarm.keys["replica_sets"] = {"sessions": {"software": "sentinel", "members": members}}
-    swarm.add_call(swarm.pick_app(), to="sessions", share="30%", client="redis-py", timeout="1s")
+    call = {"client": "redis-py", "hosts": members[::-1], "confirmations": 1}
+    swarm.add_call(swarm.pick_app(), to="sessions", share="30%", timeout="1s", **call)
 
 
 def _add_cache(swarm: Swarm) -> None:

@@ -99,6 +99,7 @@ left_out:
     ack redeliver: They describe one job library, and presets set them.
   ExternalSpec: {}
   WorkloadSpec:
+    hosts confirmations: Only calls go to the replica set.
     bulk write_size: A transfer has no rate, and so no max load.
     client client_options dns: They are for clients inside the swarm, and calls have them too.
     measured: Only an import sets it.

@@ -420,7 +420,29 @@ mariadb:
     /etc/mysql/conf.d/shop.cnf: |
       [mysqld]
       max_connections = {{ max_connections }}
+      wsrep_cluster_address = {{ primary }}
+  values:
+    primary: {"gcomm://mariadb1,mariadb2": mariadb1}
   client: {DB_HOST: "{{ host }}"}
+galera:
+  image: bitnami/mariadb-galera
+  port: 3306
+  data: /bitnami/mariadb
+  files:
+    /etc/mysql/conf.d/shop.cnf: |
+      [mysqld]
+      max_connections = {{ max_connections }}
+      wsrep_cluster_address = {{ primary }}
+      wsrep_provider_options = evs.suspect_timeout={{ suspect_timeout_s }}
+  values:
+    primary: {"gcomm://galera1,galera2": galera1}
+    suspect_timeout_s: {PT8S: 8}
+  client: {DB_HOST: "{{ host }}"}
+cassandra:
+  port: 9042
+  data: /var/lib/cassandra
+  values:
+    primary: {"cassandra1,cassandra2": cassandra1}
 mongodb:
   image: mongo:8
   command: mongod --bind_ip_all
@@ -456,11 +478,31 @@ redis:
     /etc/redis/redis.conf: |
       maxclients {{ maxclients }}
       replicaof {{ primary }} 6379
+      cluster-enabled {{ cluster_enabled }}
   values:
     primary: {redis1: redis1}
+    cluster_enabled: {"yes": "yes"}
   flag_suffixes: {primary: " 6379"}
   followers: [primary]
   client: {REDIS_URL: "redis://{{ host }}:6379/0"}
+redis-cluster:
+  image: bitnami/redis-cluster
+  port: 6379
+  files:
+    /etc/redis/redis.conf: |
+      maxclients {{ maxclients }}
+      replicaof {{ primary }} 6379
+      cluster-enabled {{ cluster_enabled }}
+      cluster-node-timeout {{ node_timeout_ms }}
+      cluster-require-full-coverage {{ full_coverage }}
+    /create.sh: redis-cli --cluster create --cluster-replicas {{ cluster_replicas }}
+  values:
+    primary: {redis-cluster1: redis-cluster1}
+    cluster_enabled: {"yes": "yes"}
+    full_coverage: {"no": "no"}
+    cluster_replicas: {1: 1}
+  flag_suffixes: {primary: " 6379"}
+  followers: [primary]
 sentinel:
   image: redis:7
   command: redis-sentinel /etc/sentinel.conf
@@ -492,12 +534,25 @@ rabbitmq:
     /etc/rabbitmq/rabbitmq.conf: |
       cluster_formation.classic_config.nodes.1 = {{ primary }}
       cluster_formation.dns.hostname = {{ replica_set }}
+      default_queue_type = {{ queue_type }}
   values:
+    queue_type: {classic: classic}
     primary: {rabbit@rabbitmq1: rabbitmq1}
     replica_set: {tasks.rabbitmq1: rabbitmq1}
   client: {BROKER_URL: "amqp://{{ host }}:5672"}
-kafka: {image: apache/kafka, port: 9092}
-queue: {image: nats, port: 4222}
+kafka:
+  image: apache/kafka
+  port: 9092
+  values:
+    primary: {"1@kafka1:9093,2@kafka2:9093": kafka1}
+    replica_set: {"zookeeper:2181": zookeeper}
+nats:
+  port: 4222
+  files:
+    /etc/nats/nats-server.conf: "routes = [ {{ primary }} ]"
+  values:
+    primary: {"nats://nats1:6222": nats1}
+queue: {image: eclipse-mosquitto, port: 1883}
 elasticsearch: {image: "elasticsearch:8.15.0", port: 9200}
 search: {image: getmeili/meilisearch, port: 7700}
 files: {image: minio/minio, command: server /data, port: 9000}

@@ -103,6 +103,11 @@ recorded:
   nats-crash: {store: nats, event: crash, clients: [nt_other, js_nt_own]}
   etcd-follower: {store: etcd, event: crash, victim: 1, clients: [js_etcd]}
 
+# Why netsim disagrees with a case.
+misses:
+  sentinel-drain.js_rs_ioredis: >-
+    The real client waited out its connect timeout at the address of the stopped primary.
+
 # These were chosen after the model was finished, and all were predicted before any was measured.
 drawn:
   nats-swarm-crash: {store: nats, event: crash, on_swarm: true, clients: [nt_other, nt_own_cure, js_nt_own]}

@@ -453,6 +453,12 @@ limit:
     harm: cannot_serve
     why: HAProxy discards a truncated answer, and so loses all tasks of the service. Its default of 512 bytes holds about 30 addresses.
     fix: Set `accepted_payload_size 8192` in the `resolvers` section.
+  separate-brokers:
+    title: The tasks of a broker do not share their queues
+    rests_on: []
+    harm: cannot_serve
+    why: Swarm starts copies of a Redis or a RabbitMQ, but each has its own queues. Publishers and consumers connect to different ones, so jobs and their results go missing.
+    fix: "Run one task. If the tasks do replicate, set `storage: replicated`."
   message-size:
     title: Proxy rejects large messages
     rests_on: []
@@ -745,8 +751,8 @@ risk:
   single-point.replica-set:
     title: Replica set depends on one node
     harm: lasting_outage
-    why: A promotion needs a running member and a quorum of the voters. If one node runs all members, or so many voters that the rest are no quorum, its failure leaves the set without a primary.
-    fix: Run at least three voters, and place the members and the voters on different nodes.
+    why: A promotion needs a running member and a quorum of the voters. If one node runs all members, or so many voters that the rest are no quorum, its failure leaves the set without a primary. Requests also fail if too few members remain to confirm them, as with an arbiter and majority writes, or a queue on one node.
+    fix: Run at least three members that hold data and vote, and place the members and the voters on different nodes.
   single-point.service:
     title: Service runs on one node
     harm: brief_outage

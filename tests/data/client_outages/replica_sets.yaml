@@ -12,6 +12,7 @@ situations:
       services:
         client: {placement: {constraints: [node.role == manager]}}
         db1:
+          endpoint_mode: dnsrr  # The lab had no IPVS.
           placement: {constraints: [node.hostname == data-1]}
           restart_policy: {condition: none}
           image: {shutdown_time: 100ms}
@@ -64,18 +65,14 @@ rows:
   - {id: mongo/silent/js_hb2_ct2, situation: silent,
      measured: [17.34, 17.49, 23.09],
      set: {replica_sets.db.software: mongodb, load.calls.client: mongodb-node,
-           load.calls.client_options: {heartbeatFrequencyMS: 2000, connectTimeoutMS: 2000}},
-     miss: "After a silent failure, majority writes stay slow until the other secondary changes its
-       sync source, which is not modeled. The row with w=1 is reproduced."}
+           load.calls.client_options: {heartbeatFrequencyMS: 2000, connectTimeoutMS: 2000}}}
   - {id: mongo/silent/py_default, situation: silent,
      measured: [21.49, 26.43, 30.13],
      set: {replica_sets.db.software: mongodb, load.calls.client: pymongo}}
   - {id: mongo/silent/py_hb2_ct2, situation: silent,
      measured: [17.34, 18.3, 23.09],
      set: {replica_sets.db.software: mongodb, load.calls.client: pymongo,
-           load.calls.client_options: {heartbeatFrequencyMS: 2000, connectTimeoutMS: 2000}},
-     miss: "After a silent failure, majority writes stay slow until the other secondary changes its
-       sync source, which is not modeled. The row with w=1 is reproduced."}
+           load.calls.client_options: {heartbeatFrequencyMS: 2000, connectTimeoutMS: 2000}}}
   - {id: mongo/silent/py_noretry, situation: silent,
      measured: [21.49, 29.12, 30.23],
      set: {replica_sets.db.software: mongodb, load.calls.client: pymongo,
@@ -83,7 +80,7 @@ rows:
   - {id: mongo/silent/py_w1_hb2_ct2, situation: silent,
      measured: [10.69, 12.3, 21.18],
      set: {replica_sets.db.software: mongodb, load.calls.client: pymongo,
-           load.calls.client_options: {heartbeatFrequencyMS: 2000, connectTimeoutMS: 2000}}}
+           load.calls.client_options: {w: 1, heartbeatFrequencyMS: 2000, connectTimeoutMS: 2000}}}
   - {id: mongo/term/(promotion), situation: stopped, metric: promotion,
      measured: [0.49, 1.08, 1.61],
      set: {replica_sets.db.software: mongodb, load: {}}}
@@ -222,8 +219,8 @@ rows:
      set: {replica_sets.db.software: sentinel,
            replica_sets.db.software_options: {down_after_ms: 5000}, load.calls.client: ioredis,
            load.calls.client_options: {failoverDetector: true}},
-     miss: "The client first waits 10 s for the dead Sentinel. Connections to Sentinels are not
-       simulated."}
+     miss: "The client first waits 10 s for the dead Sentinel. The row's scenario has no
+       Sentinels."}
   - {id: sentinel/silent/down=5/ioredis_socket2, situation: silent,
      measured: [22.46, 22.56, 22.58],
      set: {replica_sets.db.software: sentinel,
@@ -278,8 +275,8 @@ rows:
      measured: [45.65, 45.82, 47.75],
      set: {replica_sets.db.software: sentinel, load.calls.client: ioredis,
            load.calls.client_options: {failoverDetector: true}, duration: 72s},
-     miss: "The client first waits 10 s for the dead Sentinel. Connections to Sentinels are not
-       simulated."}
+     miss: "The client first waits 10 s for the dead Sentinel. The row's scenario has no
+       Sentinels."}
   - {id: sentinel/silent/ioredis_socket2, situation: silent,
      measured: [33.2, 34.19, 35.93],
      set: {replica_sets.db.software: sentinel, load.calls.client: ioredis,

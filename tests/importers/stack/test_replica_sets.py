@@ -195,7 +195,11 @@ def test_driver_options_are_read_from_the_uri(tmp_path: Path) -> None:
 
     (call,) = netsim.load(path).services["api"].calls
 
-    assert call.client_options == {"heartbeatFrequencyMS": "2000", "connectTimeoutMS": "3000"}
+    assert call.client_options == {
+        "heartbeatFrequencyMS": "2000",
+        "connectTimeoutMS": "3000",
+        "w": "1",
+    }
     assert call.connect_timeout == 3 * SECOND_PS
 
 

@@ -146,6 +146,8 @@ def _apply_to_call(node: YamlNode, to: YamlNode, call: ProxyCall) -> None:
     for key, value, directive in call.settings:
         place = YamlNode(*directive.location, 1, None)
         top, _, below = key.partition(".")
+        if isinstance(value, list):
+            value = [place.to_entry(item).value for item in value]
         entry = added.setdefault(top, place.to_entry({} if below else value))
         if isinstance(entry.value.value, dict):
             entry.value.value[below] = place.to_entry(value)

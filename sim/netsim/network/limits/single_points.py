@@ -11,6 +11,7 @@ from netsim.network.model.entities import Model
 from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.scenario.safety import (
     get_storage,
+    is_data_store,
     is_singleton,
     suggest_fix_for_stored_data,
 )
@@ -135,6 +136,29 @@ def _find_lost_copies(model: Model, name: str) -> tuple[Message, Message] | None
                 )
                 return detail, message("limit.fix_too_few_copies", required=required)
     return None
+
+
+@limit_rule
+def check_broker_copies(model: Model) -> Iterator[Limit]:
+    """Report brokers with several tasks that do not replicate, and so are several brokers."""
+    scenario = model.scenario
+    for name in dict.fromkeys(queue.at for queue in scenario.queues.values()):
+        task_count = len(model.services.get(name, ()))
+        if task_count < 2 or not is_data_store(scenario, name):
+            continue
+        if get_storage(scenario, name) == "replicated" or find_replica_set_of(scenario, name):
+            continue
+        yield make_limit(
+            "separate-brokers",
+            name,
+            task_count,
+            1,
+            ("services", name),
+            message("limit.separate_brokers", service=name, tasks=task_count),
+            message("limit.fix_separate_brokers", service=name),
+            is_hard=True,
+            allows_start=True,
+        )
 
 
 @limit_rule

@@ -447,6 +447,10 @@ too_few_copies: >-
 fix_too_few_copies: >-
   Keep the data on {{ required + 1 }} nodes or more{% if required > 1 %}, with a full member in the place of any arbiter,
   or let fewer members confirm a request{% else %}, as with a quorum queue or a replica of each shard{% endif %}.
+separate_brokers: >-
+  The {{ tasks | number }} tasks of {{ service }} do not replicate, so each is a broker of its own. A consumer gets only
+  the messages of the task that it is connected to, and the others can wait forever.
+fix_separate_brokers: Run one task of {{ service }}, or use its own replication.
 single_entry_node: >-
   All external traffic enters through {{ node }}. If it fails, clients cannot reach any service.
 single_switch: One switch connects all {{ nodes | number }} nodes and is a single point of failure.

@@ -100,11 +100,53 @@ def test_primary_behind_a_vip_resumes_after_its_update() -> None:
     assert lab.swarm.replica_sets[0].was_waiting_for_member(lab.tasks("db1")[1].times.ready_ps)
 
 
-def test_killed_primary_does_not_resume() -> None:
-    lab = build(
-        faults("at: 1s, kill_task: db1"), settings="failover: 6s, resumes_after_update: true"
-    )
-    assert lab.run(8).subjects("promoted") == ["db2.1"]
+@pytest.mark.parametrize(
+    ("settings", "keys", "promoted", "is_data_lost"),
+    [
+        ("failover: 6s, known_by: task", "", ["db2.1"], False),
+        ("failover: 6s, known_by: address", "", [], True),
+        ("failover: 6s, known_by: address", "storage: local, ", [], False),
+        ("failover: 5s, known_by: address", "", ["db2.1"], False),  # It is back after 5.4 s.
+        ("failover: 6s, known_by: data", "endpoint_mode: dnsrr, ", [], False),
+    ],
+)
+def test_killed_primary_that_is_back_in_time_keeps_its_role(settings, keys, promoted, is_data_lost):
+    lab = build(faults("at: 1s, kill_task: db1"), settings=settings, keys=keys).run(9)
+    (outcome,) = evaluate_recovery_outcomes(lab.swarm)
+    assert lab.subjects("promoted") == promoted
+    assert (getattr(outcome.cause, "code", None) == "data_lost") == is_data_lost
+
+
+def list_states(lab: ExactSwarm, task: str) -> list[tuple[float, int]]:
+    sent = (each for each in lab.sent(CommandKind.MEMBER_STATE) if each.subject == task)
+    return [(each.at_ps / PS_PER_S, each.value) for each in sent if each.at_ps > 0]
+
+
+def test_members_confirm_again_when_they_have_caught_up_with_the_new_primary() -> None:
+    lab = build(faults("at: 1s, crash: worker-1"), settings="failover: 6s, catch_up: 2s").run(10)
+    assert list_states(lab, "db2.1")[-2:] == [(7, 1), (9, 2)]
+
+
+@pytest.mark.parametrize(
+    ("mode", "node", "states"),
+    [
+        ("forwarding", 1, [(1, 0), (7, 2)]),
+        ("forwarding", 2, [(1, 2)]),
+        ("multi-primary", 2, [(1, 0), (7, 2)]),
+    ],
+)
+def test_survivor_waits_for_the_primary_or_for_any_lost_member(mode, node, states) -> None:
+    crash = faults(f"at: 1s, crash: worker-{node}")
+    lab = build(crash, settings=f"failover: 6s, mode: {mode}").run(8)
+    assert list_states(lab, "db3.1") == states
+
+
+@pytest.mark.parametrize(("needs_all", "state"), [("true", 0), ("false", 1)])
+def test_shard_without_a_replica_can_stop_the_others(needs_all, state) -> None:
+    settings = f"failover: 6s, shards: 3, needs_all_shards: {needs_all}"
+    lab = build(faults("at: 1s, crash: worker-1"), settings=settings).run(8)
+    sent = [each.value for each in lab.sent(CommandKind.MEMBER_STATE) if each.subject == "db2.1"]
+    assert (sent[-1], lab.subjects("promoted")) == (state, [])
 
 
 def test_unnamed_voters_are_on_the_larger_side_of_a_partition() -> None:
@@ -152,7 +194,7 @@ def test_promoted_primary_does_not_resume_after_its_update() -> None:
     lab = build(
         faults("at: 1s, kill_task: db1"),
         operations("at: 9s, update: {db2: {image: v2}}"),
-        settings="failover: 6s, switchover: 2s, resumes_after_update: true",
+        settings="failover: 4s, switchover: 2s, resumes_after_update: true",
     )
     assert lab.run(13).subjects("promoted") == ["db2.1", "db3.1"]
 
