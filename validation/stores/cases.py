@@ -10,6 +10,7 @@ from typing import Any
 import yaml
 
 FOLDER = Path(__file__).parent
+GROUPS = ("recorded", "drawn", "redrawn")
 #: A request that takes longer has failed.
 DEADLINE_S = 2
 #: How long the event `partition` lasts.
@@ -47,5 +48,5 @@ class Experiment:
 
 
 def list_experiments(group: str) -> list[Experiment]:
-    """Return the experiments of the group `recorded` or `drawn`."""
+    """Return the experiments of one of the `GROUPS`."""
     return [Experiment(name, **keys) for name, keys in load_cases()[group].items()]

@@ -1,5 +1,6 @@
 # An experiment fails a member of a store under several clients. A case is EXPERIMENT.CLIENT.
 versions:
+  docker: 20.10.24
   servers: >-
     Valkey 9.1.0, MongoDB 8.3.7, Patroni 4.1.6 with PostgreSQL 18.6, etcd 3.4.16, MariaDB 10.11.19
     with Galera 26.4.23, RabbitMQ 4.2.5, NATS 2.9.10, HAProxy 2.6.12
@@ -17,7 +18,7 @@ stores:
   mongo: {member: mongodb, set: {software: mongodb}}
   patroni: {member: patroni, voter: etcd, set: {software: patroni}}
   galera: {member: mariadb, set: {software: galera}}
-  rabbit: {member: rabbitmq, set: {software: rabbitmq}}
+  rabbit: {member: rabbitmq, image: {shutdown_time: 100ms}, set: {software: rabbitmq}}
   nats: {member: nats, set: {software: nats}}
   etcd: {member: etcd, set: {software: etcd}}
 
@@ -119,3 +120,15 @@ drawn:
   etcd-drain: {store: etcd, event: drain, watch_s: 40, clients: [js_etcd]}
   nats-drain: {store: nats, event: drain, watch_s: 40, clients: [js_nt_own]}
   patroni-leader: {store: patroni, event: crash, clients: [pg_new]}
+
+# The second blind set, after the corrections that the first led to.
+redrawn:
+  nats-swarm-update: {store: nats, event: update, on_swarm: true, watch_s: 80, clients: [nt_other, js_nt_own]}
+  nats-swarm-follower: {store: nats, event: partition, victim: 1, on_swarm: true, watch_s: 60, clients: [nt_other, nt_own_cure]}
+  mongo-swarm-crash: {store: mongo, event: crash, on_swarm: true, watch_s: 55, clients: [js_mg, mg_py_majority]}
+  etcd-leader: {store: etcd, event: crash, watch_s: 40, clients: [js_etcd]}
+  cluster-replica: {store: cluster, event: crash, victim: 3, watch_s: 30, clients: [rc_py]}
+  cluster-stop: {store: cluster, event: drain, watch_s: 45, clients: [rc_py, js_rc_ioredis]}
+  galera-stop: {store: galera, event: drain, watch_s: 35, clients: [js_my_cluster, my_ha_writer_cure]}
+  patroni-stop: {store: patroni, event: drain, watch_s: 35, clients: [pg_new, pg_pool_cure]}
+  sentinel-restart: {store: sentinel, event: kill, options: {down_after_ms: 30000}, watch_s: 45, clients: [js_rs_ioredis]}

@@ -51,7 +51,7 @@ def agrees(predicted: Outage, measured: Outage) -> bool:
 
 
 def load_trials(group: str) -> dict[str, list[Outage]]:
-    """Return the measured trials of each case of the group `recorded` or `drawn`."""
+    """Return the measured trials of each case of one of the `GROUPS`."""
     trials: dict[str, list[Outage]] = {}
     path = FOLDER / f"{group}.jsonl"
     for line in path.read_text(encoding="utf-8").splitlines() if path.exists() else ():

@@ -18,7 +18,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from validation.stores.cases import DEADLINE_S, FOLDER, Experiment, list_experiments
+from validation.stores.cases import DEADLINE_S, FOLDER, GROUPS, Experiment, list_experiments
 from validation.stores.grading import summarize_failures
 from validation.stores.hosts import CLIENT_HOST, Hosts, Namespaces, Swarm
 from validation.stores.servers import PYTHON_CLIENTS, STARTERS
@@ -86,7 +86,7 @@ def measure(experiment: Experiment) -> Iterator[dict[str, Any]]:
 def main(*names: str) -> None:
     """Measure the experiments with these names."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # Remove the hosts.
-    known = {each.name: each for group in ("recorded", "drawn") for each in list_experiments(group)}
+    known = {each.name: each for group in GROUPS for each in list_experiments(group)}
     for name in names:
         for result in measure(known[name]):
             print(json.dumps(result), flush=True)

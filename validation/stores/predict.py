@@ -1,6 +1,6 @@
 """Simulates the cases of `cases.yaml`, and prints them as Markdown next to their measurements.
 
-python -m validation.stores.predict recorded|drawn [EXPERIMENT...]
+python -m validation.stores.predict recorded|drawn|redrawn [EXPERIMENT...]
 """
 
 from __future__ import annotations
@@ -55,8 +55,9 @@ def _describe_store(experiment: Experiment, client: dict[str, Any]) -> dict[str,
     # In the namespaces, a restarted member keeps its address, as it does behind a VIP.
     has_vip = experiment.event == "kill" and not experiment.on_swarm
     member = {"software": store["member"], "endpoint_mode": "vip" if has_vip else "dnsrr"}
+    member["image"] = dict(store.get("image", {}))
     if experiment.startup_s:
-        member["image"] = {"startup_time": f"{experiment.startup_s}s"}
+        member["image"]["startup_time"] = f"{experiment.startup_s}s"
     services = {}
     voters = []
     for number, name in enumerate(experiment.members, 1):
@@ -88,6 +89,8 @@ def build_scenario(experiment: Experiment, client_name: str) -> dict[str, Any]:
     else:
         call["hosts"] = hosts
     scenario["services"]["api"] = {"ports": ["8080:80"], "calls": [call], **_place_on("manager-1")}
+    if experiment.on_swarm:
+        scenario["swarm"] = {"engine": load_cases()["versions"]["docker"]}
     users = {"from": "outside", "to": "manager-1:8080", "rate": {"constant": "10/s"}}
     return {
         "netsim": 1,

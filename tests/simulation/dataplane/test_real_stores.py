@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from validation.stores.cases import Experiment, list_experiments, load_cases
+from validation.stores.cases import GROUPS, Experiment, list_experiments, load_cases
 from validation.stores.grading import agrees, find_median, load_trials
 from validation.stores.predict import predict
 
 pytestmark = pytest.mark.slow
 CASES = [
     pytest.param(group, experiment, client, id=f"{experiment.name}.{client}")
-    for group in ("recorded", "drawn")
+    for group in GROUPS
     for experiment in list_experiments(group)
     for client in experiment.clients
 ]
