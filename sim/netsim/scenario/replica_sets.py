@@ -36,8 +36,8 @@ def resolve_replica_set_targets(scenario: Scenario) -> Scenario:
         members = [each for each in spec.members if each in scenario.services] if spec else []
         if not members:
             return client
-        listed = [each for each in client.hosts if each in members]
-        members = list(dict.fromkeys([*listed, *members]))
+        hosts = client.hosts
+        members.sort(key=lambda each: hosts.index(each) if each in hosts else len(hosts))
         targets = [Target(member, port) for member in members]
         if resolve_target_to_endpoint(scenario, Target(source)) not in scenario.endpoints:
             targets = [_find_published_address(scenario, member, port) for member in members]

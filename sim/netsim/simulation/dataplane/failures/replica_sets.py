@@ -17,9 +17,8 @@ def explain_wait_for_members(failure: Failure) -> NamedFailure | None:
     reason = failure.row.reason
     use = call.client.member_use
     if use and reason == Reason.UNCONFIRMED:
-        name = use.access.replica_set
-        text = message("impact.unconfirmed", replica_set=name)
-        return failure.blame(CauseCode.MEMBER_LOST, name, text)
+        text = message("impact.unconfirmed", replica_set=use.access.replica_set)
+        return failure.blame(CauseCode.MEMBER_LOST, use.access.replica_set, text)
     if use and reason == Reason.NO_PRIMARY:
         return _explain_failover(failure, use.access.replica_set)
     name = _find_set_behind_proxy(failure)
