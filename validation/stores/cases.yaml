@@ -108,6 +108,15 @@ recorded:
 misses:
   sentinel-drain.js_rs_ioredis: >-
     The real client waited out its connect timeout at the address of the stopped primary.
+  mongo-swarm-update.mg_py: &quiesce >-
+    Writes stalled for 4.5 s when Swarm killed the old primary, 10 s after its SIGTERM.
+  mongo-swarm-update.js_mg: *quiesce
+  nats-swarm-update.nt_other: &few >-
+    netsim fails a few requests at each of the three stops, and the rule counts from the first to the last.
+  nats-swarm-update.js_nt_own: *few
+  nats-swarm-follower.nt_other: &return >-
+    After the partition, the stream lost its leader again and again. Swarm had evicted a healthy node.
+  nats-swarm-follower.nt_own_cure: *return
 
 # These were chosen after the model was finished, and all were predicted before any was measured.
 drawn:

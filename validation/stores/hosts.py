@@ -248,7 +248,14 @@ class Swarm(Hosts):
 
     def wrap(self, host: str, line: str) -> list[str]:
         """Return the command that runs a shell line in the clients' container."""
-        return [*shlex.split(self._docker), "exec", "clients", "sh", "-c", self._in_folder(host, line)]
+        return [
+            *shlex.split(self._docker),
+            "exec",
+            "clients",
+            "sh",
+            "-c",
+            self._in_folder(host, line),
+        ]
 
     def start(self, host: str, line: str, *, is_store: bool = True) -> None:
         """Start a member's service, or a process in the clients' container."""

@@ -751,8 +751,14 @@ risk:
   single-point.replica-set:
     title: Replica set depends on one node
     harm: lasting_outage
-    why: A promotion needs a running member and a quorum of the voters. If one node runs all members, or so many voters that the rest are no quorum, its failure leaves the set without a primary. Requests also fail if too few members remain to confirm them, as with an arbiter and majority writes, or a queue on one node.
+    why: A promotion needs a running member and a quorum of the voters. If one node runs all members, or so many voters that the rest are no quorum, its failure leaves the set without a primary. Requests also fail if too few members remain to confirm them.
     fix: Run at least three members that hold data and vote, and place the members and the voters on different nodes.
+  single-point.copies:
+    title: Replica set has no member to spare
+    rests_on: []
+    harm: lasting_outage
+    why: A request needs every member that holds its data. That is so for majority writes with an arbiter, a classic queue, and a shard without a replica.
+    fix: Keep the data on one more member, or let fewer members confirm a request.
   single-point.service:
     title: Service runs on one node
     harm: brief_outage

@@ -127,7 +127,7 @@ rows:
      set: {replica_sets.db.software: patroni, load.calls.client: sqlalchemy,
            load.calls.client_options: {tcp_user_timeout: 5s}, duration: 72s},
      miss: "libpq tries the dead host first for every new connection, also after the promotion.
-       netsim connects to the primary at once."}
+       In Swarm, its name is gone by then."}
   - {id: patroni/silent/sqlalchemy_ut5_ct2, situation: silent,
      measured: [28.4, 32.29, 35.72],
      set: {replica_sets.db.software: patroni, load.calls.client: sqlalchemy,

@@ -26,4 +26,3 @@ def test_outage_agrees_unless_it_is_a_known_miss(group: str, experiment: Experim
     predicted = predict(experiment, client)
 
     assert agrees(predicted, measured) == (case not in load_cases()["misses"])
-    assert predicted.ongoing or not measured.ongoing

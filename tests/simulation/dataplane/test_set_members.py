@@ -153,7 +153,7 @@ def test_tcp_proxy_ties_a_connection_to_one_member(
 def test_data_that_depends_on_one_node_is_reported(settings: dict[str, Any], *, is_reported: bool):
     codes = {each.code for each in netsim.check(loads(TEXT, overrides=settings)).findings}
 
-    assert ("single-point.replica-set" in codes) == is_reported
+    assert ("single-point.copies" in codes) == is_reported
 
 
 @pytest.mark.parametrize(

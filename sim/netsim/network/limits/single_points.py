@@ -84,9 +84,9 @@ def check_single_node_services(model: Model) -> Iterator[Limit]:
 
 @limit_rule
 def check_replica_set_placement(model: Model) -> Iterator[Limit]:
-    """Report replica sets that cannot serve their clients after the failure of one node."""
+    """Report replica sets that cannot elect a primary after the failure of one node."""
     for name in model.scenario.replica_sets:
-        if found := _find_lost_election(model, name) or _find_lost_copies(model, name):
+        if found := _find_lost_election(model, name):
             path = ("replica_sets", name)
             yield make_limit("single-point.replica-set", name, 1, None, path, *found)
 
@@ -120,22 +120,30 @@ def _find_lost_election(model: Model, name: str) -> tuple[Message, Message] | No
     return None
 
 
-def _find_lost_copies(model: Model, name: str) -> tuple[Message, Message] | None:
-    """Describe a node without which too few members hold the data for a request, and the fix."""
-    clients = (edge.spec for edge in model.graph.edges if edge.spec.to.replica_set == name)
-    required = max((model.count_confirmations(name, x.confirmations) for x in clients), default=1)
-    for tasks in model.list_shards(name):
-        for node, count in Counter(task.node.name for task in tasks).items():
-            if len(tasks) - count < required:
-                detail = message(
-                    "limit.too_few_copies",
-                    replica_set=name,
-                    node=node,
-                    remaining=len(tasks) - count,
-                    required=required,
-                )
-                return detail, message("limit.fix_too_few_copies", required=required)
-    return None
+@limit_rule
+def check_replica_set_copies(model: Model) -> Iterator[Limit]:
+    """Report replica sets in which too few members hold the data after the failure of one node."""
+    for name in model.scenario.replica_sets:
+        clients = (edge.spec for edge in model.graph.edges if edge.spec.to.replica_set == name)
+        counts = (model.count_confirmations(name, each.confirmations) for each in clients)
+        required = max(counts, default=1)
+        for tasks in filter(None, model.list_shards(name)):
+            ((node, count),) = Counter(task.node.name for task in tasks).most_common(1)
+            remaining = len(tasks) - count
+            if remaining >= required or _find_lost_election(model, name):
+                continue
+            detail = message(
+                "limit.too_few_copies",
+                replica_set=name,
+                node=node,
+                remaining=remaining,
+                required=required,
+            )
+            fix = message("limit.fix_too_few_copies", required=required)
+            # With no member to spare, the placement makes no difference.
+            code = "single-point.copies" if len(tasks) <= required else "single-point.replica-set"
+            yield make_limit(code, name, 1, None, ("replica_sets", name), detail, fix)
+            break
 
 
 @limit_rule

@@ -170,7 +170,9 @@ def _classify_recovery(
     if all(sets.values()):
         cause = _explain_missing_replicas(swarm, record, incomplete)
         if cause:
-            name = str(sets[cause.where if cause.where in sets else incomplete[0]])
+            used = {each.name for each in swarm.replica_sets if each.is_used}
+            names = [sets[each] for each in (cause.where, *incomplete) if each in sets]
+            name = str(next((each for each in names if each in used), names[0]))
             reason = message("cause.member_lost", replica_set=name, cause=cause.message)
             return Outcome.DEGRADED, Cause(code=CauseCode.MEMBER_LOST, where=name, message=reason)
     no_quorum = swarm.blockers.explain_lost_quorum()
