@@ -108,6 +108,7 @@ recorded:
 misses:
   sentinel-drain.js_rs_ioredis: >-
     The real client waited out its connect timeout at the address of the stopped primary.
+  nats-swarm-partition.nt_other: In most runs, but not in the trial, Swarm evicts a healthy node.
   mongo-swarm-update.mg_py: &quiesce >-
     Writes stalled for 4.5 s when Swarm killed the old primary, 10 s after its SIGTERM.
   mongo-swarm-update.js_mg: *quiesce

@@ -51,9 +51,9 @@ def _tie_past_connections(memory: DataPlaneMemory, proxy: SimulatedClient) -> No
     is_open = (rows["reference_count"] > 0) & (rows["is_closed"] == 0)
     (conn_ids,) = (is_open & (rows["server_id"] == builder.server_ids[proxy.source])).nonzero()
     for conn_id, (pool, task) in zip(conn_ids.tolist(), cycle(ties), strict=False):
-        use = memory.run.connections[ConnectionId(conn_id)].app
-        use.tied_client_number = builder.client_ids[pool] + 1
-        use.tied_server_id = builder.server_ids[task.name]
+        tie = memory.run.ties[ConnectionId(conn_id)]
+        tie.client_number = builder.client_ids[pool] + 1
+        tie.server_id = builder.server_ids[task.name]
 
 
 @register_handler(CommandKind.MEMBER_STATE)
@@ -84,6 +84,8 @@ def _change_primary(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     previous, topology.primaries[shard] = topology.primaries[shard], primary
     if previous not in (None, primary) and topology.scenario.replica_sets[name].mode == "primary":
         memory.break_connections(memory.builder.server_ids[previous], ServerSocketState.RESET)
+    if primary:
+        get_server_row(memory, primary).is_standby = 0
     for client in topology.primary_followers.get(shard, ()):
         if primary is None or _get_promotion_policy(client) != "close":
             _point_client_at_primary(plane, client, primary)

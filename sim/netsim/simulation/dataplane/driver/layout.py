@@ -51,7 +51,7 @@ FREE_LIST_LINK_OFFSET_BY_TABLE = {
 #: Each table of rarely used fields, and the table whose row IDs it shares.
 PARENT_TABLE_BY_SIDE_TABLE = {
     f"{owner}_breakdowns": f"{owner}s" for owner in ("skb", "attempt", "request")
-} | {"request_failures": "requests", "idle_entries": "connections"}
+} | {"request_failures": "requests", "idle_entries": "connections", "ties": "connections"}
 #: Free rows use memory too, so a table with more rows than this grows by only a part of its size.
 MAX_ROWS_TO_DOUBLE = 1 << 11
 LARGE_TABLE_GROWTH_DIVISOR = 16
@@ -75,7 +75,7 @@ SPARE_SPACE_FACTOR = 3
 #: Up to this size, a run takes so little memory that saving some is not worth any time.
 MAX_TASKS_OF_SMALL_SWARM = 100
 #: In a larger swarm, the steady start would move these tables several times, so they get room.
-TABLES_WITH_CONNECTIONS = ("connections", "pool_slots", "idle_entries", "threads")
+TABLES_WITH_CONNECTIONS = ("connections", "pool_slots", "idle_entries", "ties", "threads")
 CONNECTIONS_RESERVED_PER_TASK = 32
 #: These grow with each new task, and start with room to replace those of a zone.
 TABLES_WITH_TASKS = (

@@ -481,9 +481,9 @@ def reset_connections_tied_to(
     Return False if it must be called again with more memory, like `break_server_connections`.
     """
     for conn_id in ConnectionId.range(run.connections.rows):
-        conn = run.connections[conn_id]
-        is_tied = conn.reference_count > 0 and conn.app.tied_client_number > 0
-        if is_tied and conn.app.tied_server_id == server_id:
+        tie = run.ties[conn_id]
+        is_tied = run.connections[conn_id].reference_count > 0 and tie.client_number > 0
+        if is_tied and tie.server_id == server_id:
             if are_tables_nearly_full(run, reserve_rows, max_finished):
                 return False
             reset_client_connection(run, conn_id)

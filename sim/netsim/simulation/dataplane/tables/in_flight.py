@@ -13,7 +13,6 @@ from netsim.simulation.dataplane.tables.ids import (
     EventId,
     Ps,
     RequestId,
-    ServerId,
     SlotId,
     SocketId,
     SubchannelId,
@@ -164,9 +163,6 @@ class ConnectionUse(Row, line=False):
     client_number: int  # See `call_limits.get_client_number`.
     opened_at_ps: Ps  # For a client with a `ConnectionManager`, like the next field.
     expires_at_ps: Ps
-    # At a proxy in TCP mode: the ID of its pool to the member plus 1, or else 0.
-    tied_client_number: int
-    tied_server_id: ServerId  # That member, once it has answered.
     # Only a shared connection uses the next fields.
     subchannel_id: SubchannelId  # `NULL_ROW_INDEX` once it takes no new streams.
     stream_count: int

@@ -10,6 +10,7 @@ from netsim.simulation.dataplane.tables.ids import (
     ConnectionRoutesId,
     LimitId,
     Ps,
+    ServerId,
 )
 
 #: Longer waits (13 days) are cut to this, so that a sum of several cannot overflow.
@@ -91,3 +92,10 @@ class BackendRow(Row, line=False):
     failure_routes_id: ConnectionRoutesId
     passive: PassiveCheckState
     active: ActiveCheckState
+
+
+class Tie(Row, line=False):
+    """The member to which a TCP proxy has tied a connection. It is apart, as few runs need it."""
+
+    client_number: int  # The ID of the proxy's pool to that member plus 1, or else 0.
+    server_id: ServerId  # The member's task, once it has answered.

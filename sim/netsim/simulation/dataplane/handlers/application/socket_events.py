@@ -113,7 +113,7 @@ def handle_message(run: RunState, attempt_id: AttemptId, kind: int, skb_id: SkbI
         tls.handle_client_hello(run, attempt_id)
     elif kind == MessageKind.SERVER_HELLO:
         tls.handle_server_hello(run, attempt_id)
-    elif kind == MessageKind.PING and conn.app.tied_client_number:
+    elif kind == MessageKind.PING and run.units.replica_sets:
         push_operation(run, Event.admit_message(attempt_id))
     else:
         push_operation(run, Event.handle_arrived_ping(attempt_id, kind))

@@ -209,12 +209,12 @@ def choose_or_keep_backend(run: RunState, request: RequestRow) -> ClientId:
     parent_id = request.parent_attempt_id
     if not run.clients[request.client_id].members.is_tied or parent_id == NULL_ROW_INDEX:
         return choose_backend(run, request)
-    use = run.connections[run.attempts[parent_id].connection_id].app
-    is_redispatched = request.attempt_count > 1 and use.tied_server_id == NULL_ROW_INDEX
-    if is_redispatched or not use.tied_client_number:
-        use.tied_client_number = choose_backend(run, request) + 1
-        use.tied_server_id = NULL_ROW_INDEX
-    return ClientId(use.tied_client_number - 1)
+    tie = run.ties[run.attempts[parent_id].connection_id]
+    is_redispatched = request.attempt_count > 1 and tie.server_id == NULL_ROW_INDEX
+    if is_redispatched or not tie.client_number:
+        tie.client_number = choose_backend(run, request) + 1
+        tie.server_id = NULL_ROW_INDEX
+    return ClientId(tie.client_number - 1)
 
 
 @event(unit="route_choice")

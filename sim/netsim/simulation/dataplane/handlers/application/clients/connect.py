@@ -231,6 +231,8 @@ def create_client_socket(
     conn.app.client_id = attempt.client_id
     conn.app.attempt_id = attempt_id
     conn.app.held_bucket_id = NULL_ROW_INDEX
+    if run.units.replica_sets:
+        run.ties[conn_id].client_number = 0
     if run.units.call_limits:
         conn.app.client_number = call_unit(run, Event.get_client_number(attempt_id))
     return outcome

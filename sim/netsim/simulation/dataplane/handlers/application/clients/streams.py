@@ -148,6 +148,8 @@ def should_retire_connection(
     ):
         return False
     is_stopping = conn.server_id != NULL_ROW_INDEX and not run.servers[conn.server_id].is_listening
+    if client.members.confirmations:  # The protocols of replicated stores have no GOAWAY.
+        is_stopping = False
     return (
         run.now_ps >= conn.app.expires_at_ps
         or 0 <= client.pool.max_requests_per_connection <= conn.app.request_count

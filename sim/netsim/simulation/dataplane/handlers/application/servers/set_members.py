@@ -32,7 +32,7 @@ def admit_message(run: RunState, attempt_id: AttemptId) -> None:
     is_ping = attempt.kind == AttemptKind.PING
     manager_id = get_sending_client(run, attempt_id).connection_manager_id
     is_for_kernel = is_ping and run.connection_managers[manager_id].is_tcp_keepalive != 0
-    if not is_for_kernel and tcp_proxy.is_tied_to_silent_member(run, conn):
+    if not is_for_kernel and tcp_proxy.is_tied_to_silent_member(run, attempt.connection_id):
         if attempt.failure_reason != Reason.TIED_TO_LOST_MEMBER:
             tcp_proxy.start_server_timeout(run, attempt_id)
         attempt.failure_reason = Reason.TIED_TO_LOST_MEMBER

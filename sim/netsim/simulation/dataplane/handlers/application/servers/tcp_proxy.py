@@ -16,22 +16,23 @@ from netsim.simulation.dataplane.handlers.engine.primitives import schedule_afte
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
 from netsim.simulation.dataplane.handlers.transport.tcp_close import send_reset
 from netsim.simulation.dataplane.randomness.keys import SimultaneousEventPriority
-from netsim.simulation.dataplane.tables import ConnectionRow, RunState
+from netsim.simulation.dataplane.tables import RunState
 from netsim.simulation.dataplane.tables.failures import ServingPhase
 from netsim.simulation.dataplane.tables.ids import AttemptId, ClientId, ConnectionId, Ps
 
 
-def is_tied_to_silent_member(run: RunState, conn: ConnectionRow) -> bool:
+def is_tied_to_silent_member(run: RunState, conn_id: ConnectionId) -> bool:
     """Return whether nothing that a client sends on its connection to a proxy gets an answer.
 
     Behind a VIP, IPVS resets the connections to a lost member, which the proxy's pool finds out.
     """
-    if not conn.app.tied_client_number or conn.app.tied_server_id == NULL_ROW_INDEX:
+    tie = run.ties[conn_id]
+    if not tie.client_number or tie.server_id == NULL_ROW_INDEX:
         return False
-    pool = run.clients[ClientId(conn.app.tied_client_number - 1)]
+    pool = run.clients[ClientId(tie.client_number - 1)]
     if run.reaches[pool.resolver.reach_id].ipvs_mode:
         return False
-    member = run.servers[conn.app.tied_server_id]
+    member = run.servers[tie.server_id]
     if member.is_unreachable or member.node_id == pool.node_id:
         return member.is_unreachable != 0
     near = run.nodes[pool.node_id]
@@ -57,7 +58,8 @@ def start_server_timeout(run: RunState, attempt_id: AttemptId) -> None:
     """
     attempt = run.attempts[attempt_id]
     conn = run.connections[attempt.connection_id]
-    timeout_ps = run.clients[ClientId(conn.app.tied_client_number - 1)].retry.timeout_ps
+    pool_id = ClientId(run.ties[attempt.connection_id].client_number - 1)
+    timeout_ps = run.clients[pool_id].retry.timeout_ps
     if timeout_ps >= 0 and not conn.is_shared:
         phase = SimultaneousEventPriority.TIMEOUT
         expiry = Event.handle_server_timeout(attempt_id)
@@ -83,8 +85,8 @@ def pass_result_to_client(run: RunState, attempt_id: AttemptId, outcome: int) ->
     conn_id = run.attempts[parent_id].connection_id
     conn = run.connections[conn_id]
     if outcome == RequestOutcome.COMPLETED:
-        conn.app.tied_client_number = attempt.client_id + 1
-        conn.app.tied_server_id = run.connections[attempt.connection_id].server_id
+        run.ties[conn_id].client_number = attempt.client_id + 1
+        run.ties[conn_id].server_id = run.connections[attempt.connection_id].server_id
     elif outcome != RequestOutcome.SERVER_ERROR and not conn.is_udp:
         reset_client_connection(run, conn_id)
 
@@ -100,7 +102,7 @@ def close_connections_to_member(run: RunState, client_id: ClientId, first_id: in
         conn = run.connections[conn_id]
         if conn.reference_count <= 0 or conn.is_closed:
             continue
-        if conn.app.tied_client_number == client_id + 1:
+        if run.ties[conn_id].client_number == client_id + 1:
             reset_client_connection(run, conn_id)
         elif conn.app.client_id == client_id:
             handle_reset(run, conn_id)
