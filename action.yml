@@ -33,7 +33,9 @@ inputs:
     description: Thresholds for a scenario or stack file, one per line. They replace its own.
     default: ""
   arguments:
-    description: Additional options for netsim run or sweep, such as "--precision 5% --max-time 10m".
+    description: >-
+      Additional options for netsim run or sweep, such as "--precision 5% --max-time 10m", on any
+      number of lines. Quotes group words, as in a shell.
     default: ""
   allow-inconclusive:
     description: If "true", an inconclusive result (exit code 98) does not fail the step.
@@ -82,7 +84,24 @@ runs:
         NETSIM_ALLOW_INCONCLUSIVE: ${{ inputs.allow-inconclusive }}
         NETSIM_BASE: ${{ inputs.base }}
       run: |
-        read -r -a extra_args <<< "$NETSIM_ARGUMENTS"
+        refuse() {
+          echo "::error::$1"
+          printf '## netsim\n\n**ERROR** %s\n' "$1" >> "${GITHUB_STEP_SUMMARY:-/dev/null}"
+          echo "exit-code=2" >> "$GITHUB_OUTPUT"
+          exit 2
+        }
+        # A runner may keep its workspace, and not every command below writes all of these.
+        rm -f "$NETSIM_OUT"/{junit.xml,netsim.sarif,change.md}
+        # Split as a shell does, but expand and run nothing.
+        words=$(mktemp)
+        python -I - > "$words" <<'END' || refuse "The input arguments has an unclosed quote."
+        import os, re, shlex, sys
+        text = re.sub(r"(?m)^\s*#.*|\\$", "", os.environ["NETSIM_ARGUMENTS"])
+        sys.stdout.buffer.write("".join(word + "\0" for word in shlex.split(text)).encode())
+        END
+        extra_args=()
+        while IFS= read -r -d '' word; do extra_args+=("$word"); done < "$words"
+        rm "$words"
         if [ -n "$NETSIM_BASELINE" ]; then extra_args+=(--baseline "$NETSIM_BASELINE"); fi
         while read -r threshold; do
           if [ -n "$threshold" ]; then extra_args+=(--threshold "$threshold"); fi
@@ -95,13 +114,11 @@ runs:
           netsim sweep "$NETSIM_SWEEP" --out "$NETSIM_OUT" --fail-on "$NETSIM_FAIL_ON" \
             "${extra_args[@]}" || code=$?
         else
-          echo "::error::Set either scenario, or sweep without base and baseline."
-          exit 2
+          refuse "Set either scenario, or sweep without base and baseline."
         fi
         compare_with_base() {
           if ! git worktree add --quiet --detach "$1" "$NETSIM_BASE"; then
-            echo "::error::The base is not in the checkout. Use fetch-depth: 0."
-            return 2
+            refuse "The base is not in the checkout. Use fetch-depth: 0."
           fi
           # The file may have had another name. Git gives paths from the root of the repository.
           local path before status old new shared_args=() compare_code=0
@@ -112,22 +129,22 @@ runs:
           done < <(git diff -z --name-status --find-renames=30% --diff-filter=R "$NETSIM_BASE" --)
           # The result has the other options.
           local where=" (--jobs|-j)[ =]?([0-9]+) "
-          if [[ " $NETSIM_ARGUMENTS " =~ $where ]]; then shared_args+=(--jobs "${BASH_REMATCH[2]}"); fi
-          if [[ " $NETSIM_ARGUMENTS " == *" --no-cache "* ]]; then shared_args+=(--no-cache); fi
-          netsim compare "$1/$before" "$NETSIM_SCENARIO" --like "$NETSIM_OUT" --fail-on regression \
-            --summary "$NETSIM_OUT/change.md" "${shared_args[@]}" || compare_code=$?
+          if [[ " ${extra_args[*]} " =~ $where ]]; then shared_args+=(--jobs "${BASH_REMATCH[2]}"); fi
+          if [[ " ${extra_args[*]} " == *" --no-cache "* ]]; then shared_args+=(--no-cache); fi
+          GITHUB_STEP_SUMMARY= netsim compare "$1/$before" "$NETSIM_SCENARIO" --like "$NETSIM_OUT" \
+            --fail-on regression --summary "$NETSIM_OUT/change.md" "${shared_args[@]}" || compare_code=$?
           git worktree remove --force "$1"
           if [ "$compare_code" = 3 ]; then
             local text="Nothing could be compared: in the base, the file is missing or invalid."
             echo "::warning::$text"
-            printf '## netsim compare\n\n**INCONCLUSIVE** %s\n' "$text" \
-              | tee "$NETSIM_OUT/change.md" >> "${GITHUB_STEP_SUMMARY:-/dev/null}"
-            return 98
+            printf '## netsim compare\n\n**INCONCLUSIVE** %s\n' "$text" > "$NETSIM_OUT/change.md"
+            compare_code=98
           fi
+          cat "$NETSIM_OUT/change.md" >> "${GITHUB_STEP_SUMMARY:-/dev/null}"
           return "$compare_code"
         }
-        # With any other code, the run has left no result, and the step fails anyway.
-        if [ -n "$NETSIM_BASE" ] && [[ "$code" =~ ^(0|98|99)$ ]]; then
+        # A run without a result has nothing to compare, and its exit code says why.
+        if [ -n "$NETSIM_BASE" ] && [[ "$code" =~ ^(0|98|99)$ && -f "$NETSIM_OUT/result.json" ]]; then
           compare_code=0
           compare_with_base "$(mktemp -d)/tree" || compare_code=$?
           if [ "$compare_code" != 0 ] && [ "$code" != 99 ]; then code=$compare_code; fi

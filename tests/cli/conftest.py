@@ -44,6 +44,6 @@ def shell_environment(tmp_path: Path) -> dict[str, str]:
     script.write_text(f'#!/bin/sh\nexec {shlex.quote(sys.executable)} -m netsim "$@"\n')
     script.chmod(0o755)
     return os.environ | {
-        "PATH": f"{script.parent}:{os.environ['PATH']}",
+        "PATH": f"{script.parent}:{Path(sys.executable).parent}:{os.environ['PATH']}",
         "PYTHONPATH": NETSIM_IMPORT_DIR,
     }

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
+from unittest.mock import Mock
 from xml.etree import ElementTree
 
 import pytest
 
+from netsim.api import run as api_run
+from netsim.core.errors import RunawayError, TimeLimitError
 from tests.cli.helpers import FakeSimulator, invoke, set_thresholds
 from tests.results.fake_results import SCENARIO_TEXT
 
@@ -91,7 +94,10 @@ def test_scenario_problems_become_annotations(monkeypatch: pytest.MonkeyPatch) -
 
     result = invoke("run bad.yaml")
 
-    assert "::error file=bad.yaml,line=2,col=28,title=UNKNOWN_KEY::" in result.stderr
+    assert (
+        "::error file=bad.yaml,line=2,col=28,title=netsim invalid-input::UNKNOWN_KEY"
+        in result.stderr
+    )
 
 
 @pytest.mark.slow
@@ -109,3 +115,93 @@ def test_sarif_results_have_rules_and_locations() -> None:
     assert all(rules[result["ruleIndex"]]["id"] == result["ruleId"] for result in run["results"])
     assert location["artifactLocation"] == {"uri": "sub%20dir/tiny.yaml"}
     assert location["region"]["startLine"] == FIRST_THRESHOLD_LINE
+
+
+OUTPUTS = "-o out --sarif out/n.sarif --summary out/s.md"
+FULL_SUBNET = "--set services.web.replicas=400"
+
+
+def leave_earlier_files() -> None:
+    Path("out").mkdir()
+    for name in ("junit.xml", "result.json", "report.html", "timeseries.csv", "resources.csv"):
+        Path("out", name).write_text("earlier")
+    Path("out/s.md").write_text("## netsim: earlier")
+    Path("out/n.sarif").write_text('{"$schema": "earlier/sarif"}')
+
+
+@pytest.mark.parametrize(
+    ("options", "exception", "exit_code", "rule", "element"),
+    [
+        ("--no-such-option", None, 2, "command-error", "error"),
+        ("--runs 0", None, 2, "command-error", "error"),
+        ("--max-runs 3", None, 2, "command-error", "error"),
+        ("--set nodez=1", None, 3, "invalid-input", "error"),
+        (FULL_SUBNET, None, 4, "addresses", "failure"),
+        ("", TimeLimitError(), 98, "unfinished", "skipped"),
+        ("", RunawayError(), 1, "internal-error", "error"),
+        ("", KeyboardInterrupt(), 130, "unfinished", "error"),
+    ],
+)
+def test_ending_without_a_result_reaches_every_output(
+    monkeypatch: pytest.MonkeyPatch,
+    options: str,
+    exception: BaseException | None,
+    exit_code: int,
+    rule: str,
+    element: str,
+) -> None:
+    monkeypatch.setenv("GITHUB_ACTIONS", "true")
+    monkeypatch.setenv("GITHUB_STEP_SUMMARY", "job.md")
+    monkeypatch.setattr(api_run, "run", Mock(side_effect=exception))
+    leave_earlier_files()
+
+    result = invoke(f"{RUN} {options} {OUTPUTS}")
+
+    assert result.exit_code == exit_code
+    assert {each.name for each in Path("out").iterdir()} == {"junit.xml", "n.sarif", "s.md"}
+    assert ElementTree.parse("out/junit.xml").find(f"testcase/{element}") is not None
+    (run,) = json.loads(Path("out/n.sarif").read_text("utf-8"))["runs"]
+    assert {each["ruleId"] for each in run["results"]} == {rule}
+    assert all(each["locations"][0]["physicalLocation"]["region"] for each in run["results"])
+    assert f"exit code {exit_code}." in Path("out/s.md").read_text("utf-8")
+    assert Path("job.md").read_text("utf-8").strip() == Path("out/s.md").read_text("utf-8").strip()
+    assert f"title=netsim {rule}::" in result.stderr
+
+
+@pytest.mark.parametrize("command", ["sweep missing.yaml", "compare missing.yaml tiny.yaml"])
+def test_other_gates_replace_their_summary(command: str) -> None:
+    leave_earlier_files()
+
+    assert invoke(f"{command} -o out --summary out/s.md").exit_code == 3
+    assert "exit code 3" in Path("out/s.md").read_text("utf-8")
+    assert (Path("out/junit.xml").read_text() == "earlier") == command.startswith("compare")
+
+
+def test_error_spares_the_baseline_and_a_file_named_by_mistake() -> None:
+    leave_earlier_files()
+
+    assert invoke("run -o out --baseline out --summary tiny.yaml").exit_code == 2
+    assert Path("out/result.json").exists()
+    assert Path("tiny.yaml").read_text() == SCENARIO_TEXT
+
+
+@pytest.mark.slow
+def test_interrupted_run_is_not_green(simulator: FakeSimulator) -> None:
+    set_thresholds("users.errors < 50%")
+    simulator.interrupt_at = 2
+
+    assert invoke(f"run tiny.yaml --runs 5 --jobs 1 {OUTPUTS}").exit_code == 130
+    assert ElementTree.parse("out/junit.xml").find("testcase/error") is not None
+    assert '"ruleId": "unfinished"' in Path("out/n.sarif").read_text("utf-8")
+
+
+def test_paths_start_at_the_root_of_the_repository(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("GITHUB_ACTIONS", "true")
+    Path(".git").mkdir()
+    monkeypatch.chdir("sub dir")
+    Path("bad.yaml").write_text("netsim: 1\nnodez: 1\n")
+
+    result = invoke("run bad.yaml --sarif n.sarif")
+
+    assert "file=sub dir/bad.yaml,line=2" in result.stderr
+    assert '"uri": "sub%20dir/bad.yaml"' in Path("n.sarif").read_text("utf-8")

@@ -93,4 +93,4 @@ def test_sweep_with_some_failures_is_saved_with_any_exit_code(
     files = {file.name: file.read_text(encoding="utf-8") for file in Path("out").iterdir()}
     assert files.keys() == {"points.csv", "sweep.json", "junit.xml", "report.html"}
     assert files["points.csv"].splitlines()[1].startswith("0,ok,,pass,2,100/s,0.005,")
-    assert 'tests="10"' in files["junit.xml"]
+    assert f'tests="{11 if exit_code == 130 else 10}"' in files["junit.xml"]

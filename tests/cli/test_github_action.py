@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -130,9 +129,8 @@ def test_action_restores_the_runs_where_netsim_keeps_them(
     steps = yaml.safe_load((REPO_ROOT / "action.yml").read_text(encoding="utf-8"))["runs"]["steps"]
     locate = next(step for step in steps if step.get("id") == "cache")
     restore = steps[steps.index(locate) + 1]
-    path = f"{Path(sys.executable).parent}:{shell_environment['PATH']}"
 
-    run_bash(locate["run"], shell_environment | {"GITHUB_OUTPUT": "output", "PATH": path})
+    run_bash(locate["run"], shell_environment | {"GITHUB_OUTPUT": "output"})
 
     directory = (tmp_path / "output").read_text().strip().removeprefix("dir=")
     restored = restore["with"]["path"].replace("${{ steps.cache.outputs.dir }}", directory)
@@ -146,3 +144,26 @@ def test_action_passes_each_line_as_a_threshold(shell_environment: dict[str, str
     result = run_action(shell_environment, NETSIM_THRESHOLDS="errors < 5%\np50 < 1us\n")
 
     assert result.returncode == 99, result.stderr
+
+
+@pytest.mark.parametrize(
+    ("arguments", "words"),
+    [
+        ("\n--effort verdict\n--load 20x\n", ["--effort", "verdict", "--load", "20x"]),
+        ('--threshold "p99 < 300ms"', ["--threshold", "p99 < 300ms"]),
+        ("-v \\\n# Don't.\n--set a=b#c '$(id) *'", ["-v", "--set", "a=b#c", "$(id) *"]),
+        ("--threshold 'p99 < 1s", None),
+    ],
+)
+def test_action_splits_all_lines_of_its_arguments_as_a_shell_does(
+    shell_environment: dict[str, str], arguments: str, words: list[str] | None
+) -> None:
+    Path("bin/netsim").write_text('#!/bin/sh\nprintf "%s\\n" "$@"\n')
+    Path("out").mkdir()
+    Path("out/change.md").touch()
+
+    result = run_action(shell_environment, arguments)
+
+    assert not Path("out/change.md").exists()
+    assert Path("output").read_text() == f"exit-code={0 if words else 2}\n"
+    assert result.stdout.splitlines()[8:] == (words or [])

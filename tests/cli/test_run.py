@@ -94,11 +94,11 @@ def test_ctrl_c_saves_the_completed_runs(simulator: FakeSimulator) -> None:
     assert (manifest.interrupted, manifest.runs) == (True, 2)
 
 
-def test_ctrl_c_during_the_first_run_saves_nothing(simulator: FakeSimulator) -> None:
+def test_ctrl_c_during_the_first_run_saves_no_result(simulator: FakeSimulator) -> None:
     simulator.interrupt_at = 0
 
     assert invoke("run tiny.yaml -o out").exit_code == 130
-    assert not os.listdir("out")
+    assert os.listdir("out") == ["junit.xml"]
 
 
 @pytest.mark.slow

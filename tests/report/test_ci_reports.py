@@ -63,7 +63,7 @@ def test_sarif_has_the_rule_level_and_place_of_each_problem() -> None:
     assert rows[3:] == [
         ("threshold-inconclusive", "warning", "shop.yaml", 44, 5),
         ("threshold-failed", "error", "shop.yaml", 45, 5),
-        ("internal-error", "error", "shop.yaml", None, None),
+        ("internal-error", "error", "shop.yaml", 1, 1),
         ("bottleneck", "note", "shop.yaml", 10, 29),
         ("local-data", "warning", "my%20stack.yml", 7, 1),
         ("external-resource", "note", "my%20stack.yml", 9, 1),

@@ -8,7 +8,8 @@ from typing import Any
 import typer
 from typer.core import TyperCommand, TyperGroup
 
-from netsim.cli.errors import report_error
+from netsim.cli.ci import CiOutputs
+from netsim.cli.errors import ExitCode, UsageError, report_error
 
 
 class NetsimGroup(TyperGroup):
@@ -46,8 +47,10 @@ class NetsimCommand(TyperCommand):
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Parse the arguments. For an option of another command, the error names that command."""
         try:
-            return super().parse_args(ctx, args)
+            return super().parse_args(ctx, list(args))  # The parser empties its list.
         except Exception as error:
+            if hasattr(error, "format_message"):  # Unlike the exit after --help.
+                self._report_usage_error(ctx, args, error.format_message())
             option = getattr(error, "option_name", None)
             commands = ctx.find_root().command.commands
             owners = [k for k, x in commands.items() if any(option in p.opts for p in x.params)]
@@ -56,14 +59,27 @@ class NetsimCommand(TyperCommand):
                 ctx.fail(f"No such option: {option}. It is an option of {names}.")
             raise
 
+    def _report_usage_error(self, ctx: Any, args: list[str], text: str) -> None:
+        """Send an error in the command line to the CI outputs that the rest of it names."""
+        parser = self.make_parser(ctx)
+        parser.ignore_unknown_options = True
+        ctx.resilient_parsing = True
+        values, _, _ = parser.parse_args(list(args))
+        ctx.resilient_parsing = False
+        CiOutputs(str(self.name), values).report_ending(UsageError(text), ExitCode.USAGE)
+
     def invoke(self, ctx: Any) -> Any:
-        """Run the command, and turn any exception into a message and an exit code."""
+        """Run the command, and turn any exception into messages and an exit code."""
+        outputs = CiOutputs(str(self.name), ctx.params)
+        outputs.remove_earlier_verdicts()
         try:
             return super().invoke(ctx)
         except (typer.Exit, typer.Abort, BrokenPipeError):
             raise
         except (Exception, KeyboardInterrupt) as error:
-            raise typer.Exit(report_error(error, debug=ctx.find_root().params["debug"])) from None
+            exit_code = report_error(error, debug=ctx.find_root().params["debug"])
+            outputs.report_ending(error, exit_code)
+            raise typer.Exit(exit_code) from None
 
     def collect_usage_pieces(self, ctx: Any) -> list[str]:
         """Return the parts of the usage line, which Typer formats differently in each version."""

@@ -5,7 +5,8 @@ from __future__ import annotations
 import typer
 
 from netsim.cli import options
-from netsim.cli.errors import ExitCode, print_stderr, require_complete
+from netsim.cli.ci import print_annotations
+from netsim.cli.errors import ExitCode, is_github_actions, print_stderr, require_complete
 from netsim.cli.options import OutputFormat
 from netsim.cli.output import print_result
 
@@ -57,6 +58,12 @@ def check_scenario(
         errors = render_check_errors(report)
         if errors:
             print_stderr(errors)
+    if is_github_actions():
+        from netsim.report.ci.annotations import annotate_findings
+        from netsim.report.ci.ending import annotate_problem
+
+        print_annotations(map(annotate_problem, report.problems))
+        print_annotations(annotate_findings(report.findings))
     require_complete(report.missing_parts)
     if not report.valid:
         raise typer.Exit(ExitCode.INVALID_INPUT)

@@ -9,7 +9,7 @@ from typing import Annotated
 import typer
 
 from netsim.cli import options
-from netsim.cli.ci import write_summary
+from netsim.cli.ci import annotate_verdict, write_summary
 from netsim.cli.errors import get_exit_code, require_complete
 from netsim.cli.options import OutputFormat, declare_option
 from netsim.cli.output import create_output_directory, print_result, save_report
@@ -115,6 +115,7 @@ def compare_scenarios(
         )
     comparison = comparison.model_copy(update={"is_gate": fail_on is FailCondition.REGRESSION})
     write_summary(lambda: render_comparison_markdown(comparison), summary_file)
+    annotate_verdict("compare", *describe_verdict(comparison)[:2])
     report_path = save_report(comparison, out)
     print_result(
         comparison.to_json,

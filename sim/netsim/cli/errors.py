@@ -5,7 +5,7 @@ from __future__ import annotations
 import errno
 import os
 import traceback
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from enum import IntEnum
 from typing import TYPE_CHECKING
 
@@ -24,7 +24,9 @@ from netsim.core.formatting import format_count
 
 if TYPE_CHECKING:
     from netsim.core.missing_parts import MissingPart
+    from netsim.scenario.findings import Finding
 
+PASSING_VERDICTS = ("PASS", "DONE", "ESTIMATE")
 # These come from a full, broken or read-only disk, so they are not bugs.
 _DISK_FAILURE_ERRNOS = (errno.ENOSPC, errno.EDQUOT, errno.EIO, errno.EROFS)
 
@@ -44,11 +46,21 @@ class ExitCode(IntEnum):
 
 def get_exit_code(verdict: str) -> ExitCode:
     """Return the exit code for the word with which every report of a result starts its verdict."""
-    return ExitCode.OK if verdict in ("PASS", "DONE", "ESTIMATE") else ExitCode[verdict]
+    return ExitCode.OK if verdict in PASSING_VERDICTS else ExitCode[verdict]
 
 
 class UsageError(NetsimError):
     """The command line is wrong, or a file that it names cannot be written."""
+
+
+class LimitExceededError(NetsimError):
+    """Hard limits would prevent the deployment. `hostnames` has the nodes' names to show."""
+
+    def __init__(self, findings: Sequence[Finding], hostnames: Mapping[str, str]) -> None:
+        limits = format_count(len(findings), "hard limit")
+        super().__init__(f"{limits} exceeded; pass --ignore-limits to simulate anyway")
+        self.findings = findings
+        self.hostnames = hostnames
 
 
 class IncompleteResultError(InternalError):
@@ -92,15 +104,13 @@ def report_error(error: BaseException, *, debug: bool = False) -> ExitCode:
     if isinstance(error, ScenarioError):
         print_stderr(str(error))
         print_stderr(f"error: found {format_count(len(error.problems), 'problem')} in the input")
-        if is_github_actions():
-            from netsim.report.ci.annotations import format_github_command
-
-            for problem in error.problems:
-                location = problem.file, problem.line, problem.col
-                print_stderr(
-                    format_github_command("error", problem.summary, problem.code, *location)
-                )
         return ExitCode.INVALID_INPUT
+    if isinstance(error, LimitExceededError):
+        from netsim.report.text.check import render_findings
+
+        print_stderr(render_findings(error.findings, error.hostnames))
+        print_stderr(f"error: {error}")
+        return ExitCode.LIMIT_EXCEEDED
     if isinstance(error, KeyboardInterrupt):
         detail = " before the first run finished" if isinstance(error, Interrupted) else ""
         print_stderr(f"Interrupted{detail}.")

@@ -10,10 +10,9 @@ import typer
 from netsim.cli import options
 from netsim.cli.ci import write_ci_reports
 from netsim.cli.errors import (
-    ExitCode,
+    LimitExceededError,
     UsageError,
     get_exit_code,
-    print_stderr,
     print_warning,
     require_complete,
 )
@@ -245,11 +244,10 @@ def _parse_stopping_rule(
 
 
 def _build_model_within_limits(scenario: Scenario, *, ignore_limits: bool) -> Model:
-    """Build the model, or print the exceeded hard limits and exit unless they are ignored."""
+    """Build the model, or raise `LimitExceededError` unless the hard limits are ignored."""
     from netsim.analysis.result_base import get_hostnames
     from netsim.network.build import ModelError, build_model
     from netsim.network.limits import check_limits
-    from netsim.report.text.check import render_findings
     from netsim.results.findings import convert_limit_to_finding
 
     try:
@@ -268,10 +266,5 @@ def _build_model_within_limits(scenario: Scenario, *, ignore_limits: bool) -> Mo
             )
     elif exceeded := [limit for limit in check_limits(model) if limit.blocks_simulation]:
         findings = [convert_limit_to_finding(limit, scenario) for limit in exceeded]
-        print_stderr(render_findings(findings, get_hostnames(scenario)))
-        print_stderr(
-            f"error: {format_count(len(exceeded), 'hard limit')} exceeded; "
-            "pass --ignore-limits to simulate anyway"
-        )
-        raise typer.Exit(ExitCode.LIMIT_EXCEEDED)
+        raise LimitExceededError(findings, get_hostnames(scenario))
     return model if is_complete else build_model(scenario)

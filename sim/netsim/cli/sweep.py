@@ -9,7 +9,7 @@ from typing import Annotated
 import typer
 
 from netsim.cli import options
-from netsim.cli.ci import write_summary
+from netsim.cli.ci import annotate_verdict, write_summary
 from netsim.cli.errors import ExitCode, UsageError, get_exit_code, print_stderr, require_complete
 from netsim.cli.options import OutputFormat, declare_option
 from netsim.cli.output import (
@@ -164,6 +164,7 @@ def run_sweep(
         )
     result = result.model_copy(update={"fail_on": fail_on and fail_on.value})
     write_summary(lambda: render_sweep_markdown(result), summary_file)
+    annotate_verdict("sweep", *describe_verdict(result)[:2])
     report_path = None
     if out is not None:
         with convert_write_errors_to_usage_errors(out):

@@ -5,27 +5,72 @@ from __future__ import annotations
 import json
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 from urllib.parse import quote
 
+import netsim
 from netsim.core.formatting import format_percent
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.messages import render
 from netsim.report.presentation.parts import describe_missing_parts
-from netsim.report.presentation.verdict import format_measured_threshold_value, format_threshold
+from netsim.report.presentation.verdict import (
+    describe_verdict,
+    format_measured_threshold_value,
+    format_threshold,
+)
 from netsim.results.result import ResultData
-from netsim.scenario.findings import Severity, get_finding_kind
+from netsim.scenario.findings import Finding, Severity, get_finding_kind
 
-ANNOTATION_RULE_DESCRIPTIONS = {
-    "threshold-failed": "The entire 95% confidence interval violates the threshold.",
-    "threshold-inconclusive": "The runs cannot decide whether the threshold is met.",
-    "bottleneck": "The busiest of the resources that can limit the load.",
+
+class Rule(NamedTuple):
+    """A kind of annotation: its title, what it means, and what to do about it."""
+
+    title: str
+    why: str
+    fix: str
+
+
+#: The rules that are not kinds of findings.
+RULES = {
+    "threshold-failed": Rule(
+        "A threshold failed",
+        "The entire 95% confidence interval violates the threshold.",
+        "The report names the cause, and the changes that help.",
+    ),
+    "threshold-inconclusive": Rule(
+        "A threshold is inconclusive",
+        "The runs cannot decide whether the threshold is met.",
+        "Simulate more runs with --runs or --precision.",
+    ),
+    "bottleneck": Rule(
+        "The busiest resource",
+        "This is the busiest of the resources that can limit the load.",
+        "The report shows at which load it runs out.",
+    ),
+    "internal-error": Rule(
+        "A bug in netsim",
+        "An internal error has left out the result, or a part of it.",
+        "Run the command again with NETSIM_DEBUG=1 and include the output in a bug report.",
+    ),
+    "invalid-input": Rule(
+        "An input file is invalid",
+        "Nothing was simulated, because an input file has an error.",
+        "Correct the file. netsim check lists all its errors.",
+    ),
+    "command-error": Rule(
+        "The command could not be carried out",
+        "An option is wrong, or the machine lacks something that the command needs.",
+        "Correct what the message names, and run the command again.",
+    ),
+    "unfinished": Rule(
+        "The command ended early",
+        "An interrupt or --max-time ended the command before it had checked all thresholds.",
+        "Allow more time, or simulate less with --effort verdict.",
+    ),
 }
-#: Unlike those above, this rule is in a log only if it has a result.
-INTERNAL_ERROR_RULE = "internal-error"
 #: Names the address at which the documentation is published, for links to the pages of findings.
 DOCS_URL_VARIABLE = "NETSIM_DOCS_URL"
 # SARIF reads this as the start of an embedded link (SARIF 2.1.0, section 3.11.6).
@@ -44,7 +89,10 @@ class SourceAnnotation(NamedTuple):
 
 
 def _list_annotations(result: ResultData) -> Iterator[SourceAnnotation]:
+    """Yield the failed and inconclusive thresholds, the busiest resource and the findings."""
     result = copy_result_with_node_hostnames(result)
+    if early_end := describe_early_end(result):
+        yield early_end
     for threshold in result.thresholds:
         text = f"{format_threshold(threshold)}: {format_measured_threshold_value(threshold)}"
         place = result.source, threshold.line, threshold.column
@@ -54,7 +102,7 @@ def _list_annotations(result: ResultData) -> Iterator[SourceAnnotation]:
             yield SourceAnnotation("threshold-inconclusive", "warning", text, *place)
     for part in result.summary.missing_parts:
         text = f"{describe_missing_parts([part])} {part.error}"
-        yield SourceAnnotation(INTERNAL_ERROR_RULE, "error", text, result.source, 0)
+        yield SourceAnnotation("internal-error", "error", text, result.source, 0)
     busiest = result.bottleneck
     if busiest.resource is not None:
         label = render(resource_label(busiest.resource))
@@ -62,19 +110,35 @@ def _list_annotations(result: ResultData) -> Iterator[SourceAnnotation]:
         yield SourceAnnotation(
             "bottleneck", "note", text, result.source, busiest.line, busiest.column
         )
-    findings = [each for first in result.findings for each in first.list_places()]
-    for finding in (*findings, *result.summary.not_modeled):
-        text = " ".join(render(part) for part in (finding.detail, finding.remedy) if part)
-        file = finding.file or None
-        yield SourceAnnotation(finding.code, finding.severity, text, file, finding.line)
+    yield from annotate_findings([*result.findings, *result.summary.not_modeled])
+
+
+def describe_early_end(result: ResultData) -> SourceAnnotation | None:
+    """Say that a run ended before its verdict, which the thresholds that it has do not show."""
+    if not result.interrupted and "thresholds" not in result.summary.skipped_steps:
+        return None
+    verdict = describe_verdict(result)
+    severity: Severity = "error" if result.interrupted else "warning"
+    text = f"{verdict.word}: {verdict.sentence}"
+    return SourceAnnotation("unfinished", severity, text, result.source, 0)
+
+
+def annotate_findings(findings: Iterable[Finding]) -> Iterator[SourceAnnotation]:
+    """Yield an annotation for each place of each finding."""
+    for first in findings:
+        for finding in first.list_places():
+            text = " ".join(render(part) for part in (finding.detail, finding.remedy) if part)
+            file = finding.file or None
+            yield SourceAnnotation(finding.code, finding.severity, text, file, finding.line)
 
 
 def render_github_annotations(result: ResultData) -> list[str]:
-    """Return the GitHub Actions commands that show a result as annotations on its input files.
+    """Return the GitHub Actions commands that show a result as annotations on its input files."""
+    return format_github_annotations(_list_annotations(result))
 
-    They mark failed and inconclusive thresholds, the busiest resource, problems in the input and
-    settings that are not modeled.
-    """
+
+def format_github_annotations(annotations: Iterable[SourceAnnotation]) -> list[str]:
+    """Return the GitHub Actions commands that show annotations on their files."""
     return [
         format_github_command(
             "notice" if each.severity == "note" else each.severity,
@@ -84,7 +148,7 @@ def render_github_annotations(result: ResultData) -> list[str]:
             each.line,
             each.column,
         )
-        for each in _list_annotations(result)
+        for each in annotations
     ]
 
 
@@ -105,7 +169,7 @@ def format_github_command(
         A line such as `::error file=F,line=L,col=C,title=T::text`.
     """
     properties = {
-        "file": file and to_relative_path(file),
+        "file": file and to_repository_path(file),
         "line": line,
         "col": column,
         "title": title,
@@ -122,67 +186,81 @@ def _escape_github_command_text(text: str) -> str:
     return text.replace("%", "%25").replace("\r", "%0D").replace("\n", "%0A")
 
 
-def to_relative_path(file: str) -> str:
-    """Return a path with slashes, relative to the working directory if it lies below it."""
-    path = Path(file)
-    try:
-        return path.resolve().relative_to(Path.cwd()).as_posix()
-    except ValueError:
-        return path.as_posix()
+def to_repository_path(file: str) -> str:
+    """Return a path with slashes, from the root of its repository, as CI services expect it.
+
+    The repository of the working directory comes first, because the file may be in a submodule.
+    Outside a repository, the path starts at the working directory if it lies below it.
+    """
+    path = Path(file).resolve()
+    here = Path.cwd()
+    roots = [each for each in (here, *here.parents, *path.parents) if os.path.exists(each / ".git")]
+    for root in (*roots, here):
+        if path.is_relative_to(root):
+            return path.relative_to(root).as_posix()
+    return Path(file).as_posix()
 
 
 def render_sarif(result: ResultData) -> str:
-    """Return a result's problems as a SARIF 2.1.0 log, which code scanning tools can show.
+    """Return the annotations of a result as a SARIF log."""
+    return format_sarif_log(list(_list_annotations(result)), result.source, has_result=True)
 
-    The log lists failed and inconclusive thresholds, the busiest resource, problems in the input
-    and settings that are not modeled.
+
+def format_sarif_log(
+    annotations: Sequence[SourceAnnotation], source: str | None, *, has_result: bool
+) -> str:
+    """Return a SARIF 2.1.0 log, which code scanning tools can show.
+
+    Args:
+        annotations: The results of the log.
+        source: The input file. GitHub rejects a result without a place, so such results get the
+            first line of this file.
+        has_result: False if the command ended without a result.
     """
-    annotations = list(_list_annotations(result))
-    ids = list(dict.fromkeys([*ANNOTATION_RULE_DESCRIPTIONS, *(each.rule for each in annotations)]))
-    rules = [_to_sarif_rule(rule) for rule in ids]
-    driver = {"name": "netsim", "version": result.manifest.versions["netsim"], "rules": rules}
-    results = [_to_sarif_result(each, ids.index(each.rule)) for each in annotations]
+    ids = list(dict.fromkeys(each.rule for each in annotations))
+    driver = {"name": "netsim", "version": netsim.__version__, "rules": [*map(_to_sarif_rule, ids)]}
+    run = {
+        "tool": {"driver": driver},
+        "invocations": [{"executionSuccessful": has_result}],
+        "columnKind": "unicodeCodePoints",
+        "results": [_to_sarif_result(each, ids.index(each.rule), source) for each in annotations],
+    }
     log = {
         "$schema": "https://json.schemastore.org/sarif-2.1.0.json",
         "version": "2.1.0",
-        "runs": [
-            {"tool": {"driver": driver}, "columnKind": "unicodeCodePoints", "results": results}
-        ],
+        "runs": [run],
     }
     return json.dumps(log, indent=1, ensure_ascii=False) + "\n"
 
 
 def _to_sarif_rule(rule: str) -> dict[str, Any]:
     """Return the SARIF description of one kind of annotation, with its help text embedded."""
-    if rule in ANNOTATION_RULE_DESCRIPTIONS:
-        return {"id": rule, "shortDescription": {"text": ANNOTATION_RULE_DESCRIPTIONS[rule]}}
-    if rule == INTERNAL_ERROR_RULE:
-        return {"id": rule, "shortDescription": {"text": "A bug in netsim left out a part."}}
-    kind = get_finding_kind(rule)
+    kind = RULES.get(rule) or get_finding_kind(rule)
     entry = {
         "id": rule,
         "shortDescription": {"text": kind.title},
         "fullDescription": {"text": kind.why},
         "help": {"text": f"{kind.why} {kind.fix}"},
     }
-    if docs_url := os.environ.get(DOCS_URL_VARIABLE):
+    docs_url = os.environ.get(DOCS_URL_VARIABLE)
+    if docs_url and rule not in RULES:
         entry["helpUri"] = f"{docs_url.rstrip('/')}/findings/{rule}/"
     return entry
 
 
-def _to_sarif_result(annotation: SourceAnnotation, rule_index: int) -> dict[str, Any]:
+def _to_sarif_result(
+    annotation: SourceAnnotation, rule_index: int, source: str | None
+) -> dict[str, Any]:
     entry: dict[str, Any] = {
         "ruleId": annotation.rule,
         "ruleIndex": rule_index,
         "level": annotation.severity,
         "message": {"text": _SARIF_LINK_START_PATTERN.sub(r"\\[", annotation.text)},
     }
-    if annotation.file is not None:
-        path = to_relative_path(annotation.file)
+    if file := annotation.file or source:
+        path = to_repository_path(file)
         uri = Path(path).as_uri() if os.path.isabs(path) else quote(path)
-        location: dict[str, Any] = {"artifactLocation": {"uri": uri}}
-        if annotation.line:
-            column = max(annotation.column, 1)
-            location["region"] = {"startLine": annotation.line, "startColumn": column}
+        region = {"startLine": max(annotation.line, 1), "startColumn": max(annotation.column, 1)}
+        location = {"artifactLocation": {"uri": uri}, "region": region}
         entry["locations"] = [{"physicalLocation": location}]
     return entry
