@@ -373,6 +373,31 @@ def test_running_or_stepping_past_the_end_gives_the_same_result() -> None:
     assert get_measurements(overrun.run()) == get_measurements(stepped.run()) == expected
 
 
+def test_stepping_with_peek_sees_the_same_responses_as_running() -> None:
+    def start(ends_s: list[float]) -> simpy.Environment:
+        sim = create(ONE_SERVER, {"warmup": "0s"})
+
+        def user() -> Process:
+            while True:
+                yield sim.request("users")
+                ends_s.append(sim.env.now)
+
+        sim.env.process(user())
+        return sim.env
+
+    expected_s: list[float] = []
+    stepped_s: list[float] = []
+    start(expected_s).run(until=0.1)
+    env = start(stepped_s)
+    while env.peek() < 0.1:
+        next_s = env.peek()
+        env.step()
+        assert env.now == next_s
+
+    assert len(expected_s) > 3
+    assert stepped_s == expected_s
+
+
 def test_repeating_the_current_rate_needs_no_memory() -> None:
     sim = create(ONE_SERVER)
     sizes = set()

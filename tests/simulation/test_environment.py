@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import math
+import random
 import traceback
 
+import numpy as np
 import pytest
 import simpy
 
@@ -82,3 +84,81 @@ def test_a_process_can_run_ahead_to_the_next_event_and_stop_early():
     env.timeout_ps(5), env.timeout_ps(5), env.timeout_ps(9)
     env.run()
     assert seen == [(0, 5), (5, 9), (6, 9)]
+
+
+def act(env, rng, desk, store, processes):
+    delay = rng.random()
+    match rng.randrange(7):
+        case 0:
+            yield env.timeout(0)
+        case 1:
+            yield env.timeout(delay) | store.get()
+        case 2:
+            yield env.timeout(delay) & store.put(delay)
+        case 3:
+            with desk.request() as request:
+                yield request
+                yield env.timeout(delay)
+        case 4:
+            victim = rng.choice(processes)
+            if victim.is_alive and victim is not env.active_process:
+                victim.interrupt()
+        case 5:
+            yield env.process(wait_until(env, env.now + delay))
+        case _:
+            yield env.timeout(np.float32(delay).item())
+
+
+def wait_until(env, due):
+    while env.now < due:
+        yield env.timeout(due - env.now)
+
+
+def run_generated_program(env, seed):
+    """Run random processes. Their delays are too irregular for rounding to reorder two events."""
+    log = []
+    desk = simpy.Resource(env, capacity=2)
+    store = simpy.Store(env)
+    processes = []
+
+    def actor(number):
+        rng = random.Random(f"{seed} {number}")
+        for step in range(8):
+            try:
+                yield from act(env, rng, desk, store, processes)
+                log.append(((number, step, "done"), env.now))
+            except simpy.Interrupt:
+                log.append(((number, step, "interrupted"), env.now))
+
+    processes += [env.process(actor(number)) for number in range(5)]
+    env.run(until=1 / 3)
+    while env.peek() < 1:
+        env.step()
+    log.append(("stepped", env.now))
+    env.run()
+    return zip(*log, strict=True)
+
+
+def test_generated_programs_give_the_same_events_as_in_simpy():
+    for seed in range(30):
+        events, times = run_generated_program(PicosecondEnvironment(), seed)
+        expected_events, expected_times = run_generated_program(simpy.Environment(), seed)
+        assert events == expected_events
+        assert times == pytest.approx(expected_times, abs=40e-12)  # One for each of the 40 waits.
+
+
+@pytest.mark.parametrize("due", [1 / 3, 2 / 3, 1797751856.12 - 1797751855.935, 86400 + 1 / 7])
+def test_a_wait_reaches_its_time_and_can_be_repeated(due):
+    env = PicosecondEnvironment(-(10**12))
+    for _ in range(3):
+        env.run(env.timeout(due - env.now))
+        assert 0 <= env.now - due <= 1e-12 + math.ulp(due)
+    with pytest.raises(ValueError, match="Negative"):
+        env.timeout(-1e-9)
+
+
+def test_narrow_numpy_delays_do_not_overflow():
+    env = PicosecondEnvironment()
+    env.run(env.timeout(np.int32(1)))
+    env.run(until=np.int32(3))
+    assert env.now == 3

@@ -35,6 +35,8 @@ class PicosecondEnvironment(simpy.Environment):
         now_ps: The current time in picoseconds.
         ended_at_ps: The time at which `end` was first called, or None.
         processed_events: The number of events so far.
+        find_hidden_event_ps: Receives the time of the next scheduled event. Returns an earlier one,
+            if a process with a clock of its own may schedule an event for then.
     """
 
     def __init__(self, initial_time_ps: int = 0) -> None:
@@ -42,6 +44,7 @@ class PicosecondEnvironment(simpy.Environment):
         self.now_ps = initial_time_ps
         self.ended_at_ps: int | None = None
         self.processed_events = 0
+        self.find_hidden_event_ps: Callable[[int], int] = lambda next_event_ps: next_event_ps
         self._events_at_this_instant = 0
         #: Keeps canceled processes alive, so that garbage collection runs no `finally` block.
         self._canceled: list[object] = []
@@ -60,8 +63,23 @@ class PicosecondEnvironment(simpy.Environment):
     ) -> None:
         """Schedule an event `delay` seconds from now. An infinite delay never ends."""
         if delay != math.inf:
-            at_ps = self.now_ps + round(delay * PS_PER_S)
+            at_ps = self.now_ps + self._convert_delay_to_ps(delay) if delay else self.now_ps
             heappush(self._queue, (at_ps, priority, next(self._eid), event))
+
+    def timeout(self, delay: float = 0, value: object = None) -> simpy.Timeout:  # type: ignore[override]
+        """Return an event that occurs after `delay` seconds, rounded up to a picosecond.
+
+        The clock can therefore be just past a time that a process has waited for. A second wait
+        for that time has a negative delay, and ends at once.
+        """
+        is_rounding_error = -(1 / PS_PER_S + 2 * math.ulp(self.now)) <= delay < 0
+        return simpy.Timeout(self, 0 if is_rounding_error else delay, value)
+
+    def _convert_delay_to_ps(self, delay_s: float) -> int:
+        """Round up, so that a wait reaches its time, but not for the error of a float like 0.1."""
+        delay_s = float(delay_s)  # NumPy's narrow types would overflow.
+        error_ps = min(0.5, 2 * math.ulp(abs(self.now) + delay_s) * PS_PER_S)
+        return max(1, math.ceil(delay_s * PS_PER_S - error_ps))
 
     def timeout_ps(self, delay_ps: int, priority: EventPriority = NORMAL) -> simpy.Event:
         """Return an event that occurs `delay_ps` picoseconds from now."""
@@ -137,8 +155,17 @@ class PicosecondEnvironment(simpy.Environment):
             self._before_advance, self._active_proc = suspended
 
     def peek(self) -> float:
-        """Return the time of the next scheduled event in seconds, or infinity if there is none."""
-        return self._queue[0][0] / PS_PER_S if self._queue else math.inf
+        """Return the time to which `step` moves the clock (s), or infinity without events."""
+        if not self._queue:
+            return math.inf
+        next_event_ps = int(self._queue[0][0])
+        if self._before_advance is not None and next_event_ps > self.now_ps:
+            hidden_ps = self.find_hidden_event_ps(next_event_ps)
+            if hidden_ps < next_event_ps:
+                # Running ahead would be wrong if the caller acts now, so the next step stops there.
+                next_event_ps = hidden_ps
+                self.timeout_ps(hidden_ps - self.now_ps)
+        return next_event_ps / PS_PER_S
 
     def step(self) -> None:
         """Process the next event.
@@ -187,7 +214,7 @@ class PicosecondEnvironment(simpy.Environment):
             raise ValueError(f"until ({until}) must be greater than the current simulation time")
         if until == math.inf:
             return super().run()
-        self.run_until_ps(round(until * PS_PER_S))
+        self.run_until_ps(self.now_ps + self._convert_delay_to_ps(float(until) - self.now))
         return None
 
     def run_until_ps(self, until_ps: int) -> None:

@@ -134,6 +134,14 @@ class Simulation(FaultAndOperationMethods):
             self.workloads = {name: WorkloadView(plane, ids[name]) for name in self.scenario.load}
             self.queues = {name: QueueView(plane, name) for name in self.scenario.queues}
             self.hosts = attach_hosts(plane)
+            run.env.find_hidden_event_ps = self._find_earliest_notification_ps
+
+    def _find_earliest_notification_ps(self, until_ps: int) -> int:
+        plane = self._run.data_plane
+        assert plane is not None
+        if self._open_requests or plane.may_notify_by(until_ps):
+            return max(self._run.env.now_ps, plane.find_earliest_notification_ps(until_ps))
+        return until_ps
 
     def run(self) -> Result:
         """Simulate until the scenario's `duration`, let the open requests finish, and summarize.
