@@ -65,6 +65,7 @@ def made_up_machine(monkeypatch: pytest.MonkeyPatch) -> None:
         ([iperf(8, 0.61)], ["fitted"], {"data": 2.5}),
         ([iperf(8, 0.59)], ["link_limited"], {}),
         ([iperf(8, 0.9, is_one_free_flow=False)], ["not_one_flow"], {}),
+        ([iperf(0.15, 0.1, option="-l 1024")], ["option"], {}),
         # The CPUs have carried at least this much.
         ([iperf(25, 0.3), iperf(40, 0.3)], ["link_limited"] * 2, {"data": 0.5}),
         ([iperf(2 * 11.184, 0.3, "overlay")], ["link_limited"], {"data": 0.5}),

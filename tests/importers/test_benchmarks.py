@@ -53,3 +53,29 @@ def test_run_that_measured_nothing_has_failed(tmp_path: Path) -> None:
     for text in (format_iperf3(received_bps=0), "sockperf: No messages were received"):
         with pytest.raises(ScenarioError, match="FAILED_RUN"):
             read(tmp_path, text)
+
+
+@pytest.mark.parametrize(
+    ("header", "end", "option"),
+    [
+        ("(10.9.0.2) 56(84) bytes of data.", "", ""),
+        ("(10.9.0.2) 30000(30028) bytes of data.", "", "-s 30000"),
+        ("(10.9.0.2): 1400 data bytes", "", "-s 1400"),
+        ("(10.9.0.2) 56(84) bytes of data.\n.\b \b", ", ipg/ewma 0.071/0.006 ms", "-f or -A"),
+    ],
+)
+def test_ping_is_read_with_its_options(tmp_path: Path, header: str, end: str, option: str) -> None:
+    text = f"PING 10.9.0.2 {header}\nrtt min/avg/max/mdev = 0.036/0.062/0.238/0.040 ms{end}"
+    assert read(tmp_path, text).option == option
+
+
+@pytest.mark.parametrize(
+    ("write_bytes", "window_bytes", "option"),
+    [(131072, 0, ""), (1024, 0, "-l 1024"), (131072, 8192, "-w 8192"), (131072, 2**23, "")],
+)
+def test_iperf3_is_read_with_its_options(
+    tmp_path: Path, write_bytes: int, window_bytes: int, option: str
+) -> None:
+    document = json.loads(format_iperf3(blksize=write_bytes))
+    document["start"]["sock_bufsize"] = window_bytes
+    assert read(tmp_path, json.dumps(document)).option == option

@@ -65,7 +65,9 @@ PING_PONG = """
 {from: a, to: b, users: 1, request_size: 64B, response_size: 64B, connection: {pool: 1}}
 """
 #: Whether a measurement has set a cost, or else why not. `link_limited` makes it a lower bound.
-Use = Literal["fitted", "compared", "link_limited", "distant", "not_one_flow", "out_of_range"]
+Use = Literal[
+    "fitted", "compared", "link_limited", "distant", "not_one_flow", "option", "out_of_range"
+]
 
 
 @dataclass(frozen=True, slots=True)
@@ -178,6 +180,8 @@ def calibrate(measurements: Sequence[Measurement], base: str = "stock") -> HostC
 def _classify(measurement: Measurement, measurements: Sequence[Measurement]) -> Use:
     if measurement.tool == "mpstat":
         return "compared"
+    if measurement.option:
+        return "option"
     if measurement.busy_fraction is None:
         return "distant" if measurement.value * PS_PER_S > RULES["max_host_rtt_ps"] else "compared"
     if not measurement.is_one_free_flow:
@@ -186,7 +190,7 @@ def _classify(measurement: Measurement, measurements: Sequence[Measurement]) -> 
         return "compared"
     # iperf3 counts only its own CPU time, and not that of the kernel on another CPU. So an overlay
     # is limited by its link only if the hosts are no faster.
-    hosts = [x for x in measurements if x.tool == "iperf3" and x.network == "host"]
+    hosts = [x for x in measurements if x.tool == "iperf3" and x.network == "host" and not x.option]
     if measurement.network == "host" or not hosts:
         return "link_limited"
     fastest = max(hosts, key=_compute_wire_bps)
@@ -257,9 +261,12 @@ class _Fitter:
         bound = math.log(RULES["max_factor"])
         self._fit(evidence, partial(_scale, self.costs, name), -bound, bound)
 
+    def _has_host_throughput(self) -> bool:
+        return any(x.tool == "iperf3" and x.network == "host" and not x.option for x in self.uses)
+
     def _satisfy_bounds(self) -> None:
         """Lower the cost of data if the CPUs could not carry what was measured."""
-        has_host = any(each.tool == "iperf3" and each.network == "host" for each in self.uses)
+        has_host = self._has_host_throughput()
         network = "host" if has_host else "overlay"
         uses: Sequence[Use] = (
             ["link_limited"] if has_host else ["link_limited", "compared", "fitted"]
@@ -277,7 +284,7 @@ class _Fitter:
         """Fit the tunnel's cost for each packet to the throughput of the overlay."""
         evidence = self._select("iperf3", "overlay")
         bounds = self._select("iperf3", "overlay", ["link_limited"])
-        has_host = any(each.tool == "iperf3" and each.network == "host" for each in self.uses)
+        has_host = self._has_host_throughput()
         if not (evidence or (bounds and has_host)):
             return
         is_sender = all(each.is_sender_busier and _is_cpu_bound(each) for each in evidence)

@@ -8,6 +8,8 @@
 #            status, size, request, method, path, flags, and nth (the number of the request on its
 #            connection, counted from 0 or 1). Of several timestamps, the most precise one is used.
 #            upstream is where the request went: the `name` of a backend, or the requested `host`.
+#            serial is the program's count of all requests, whose gaps show what was not logged.
+# filter:    regex for a directive of the proxy that keeps some requests out of the log
 # left:      how an aborted request shows: status codes ("-" is 0), or a regex for the flags
 # switch_on: what to add to the configuration if the log lacks a piece of information
 nginx:
@@ -34,6 +36,7 @@ nginx:
     $request_completion: flags
     $connection_requests: nth 1
   left: {status: [499], flags: "^$"}
+  filter: 'access_log .* if='
   switch_on: {arrival: $msec and $request_time, total: $request_time, backend: $upstream_response_time}
 haproxy:
   version: 2.6.12
@@ -46,6 +49,7 @@ haproxy:
   fields: {'%tr': at haproxy, '%b': upstream name, '%TR': read ms, '%Tw': queue ms, '%Tc': connect ms, '%Ta': total ms, '%ST': status, '%B': size, '%tsc': flags, '%ts': flags,
     '%r': request, '%{+Q}r': request, '%HM': method, '%HU': path, '%HP': path}
   left: {flags: "^C"}
+  filter: 'option dontlog-normal|log .* sample |http-re\w+ set-log-level silent'
   switch_on: {left: option abortonclose, arrival: option httplog, total: option httplog, backend: option httplog}
 apache:
   version: 2.4.72
@@ -91,8 +95,9 @@ traefik:
   stamp: start
   formats:
     common: '%host% - %user% [%at%] "%request%" %status% %size% "%referer%" "%agent%" %count% "%router%" "%server%" %total%ms'
-  fields: {'%at%': at clf, '%request%': request, '%status%': status, '%size%': size, '%router%': upstream name, '%total%': total ms}
+  fields: {'%at%': at clf, '%request%': request, '%status%': status, '%size%': size, '%count%': serial, '%router%': upstream name, '%total%': total ms}
   left: {status: [499]}
+  filter: &traefik_filter 'accesslog\.filters\.'
   switch_on: {arrival: "--accesslog.format=json", total: "--accesslog.format=json", backend: "--accesslog.format=json"}
 envoy:
   version: 1.40.2
@@ -170,12 +175,14 @@ caddy:
   json: {ts: at s, duration: total s, status: status, size: size, request.method: method, request.uri: path, request.host: upstream host, resp_headers.Upgrade: upgrade}
   known_by: [ts, duration, request.uri]
   left: {status: [0]}
+  filter: '(log_skip|skip_log)\b'
   switch_on: {backend: another proxy's log}
 traefik-json:
   version: 3.7.15
   stamp: start
-  json: {StartUTC|StartLocal: at iso, ServiceName|RouterName: upstream name, Duration: total ns, OriginDuration: backend ns, DownstreamStatus: status, DownstreamContentSize: size, RequestMethod: method, RequestPath: path}
+  json: {StartUTC|StartLocal: at iso, ServiceName|RouterName: upstream name, RequestCount: serial, Duration: total ns, OriginDuration: backend ns, DownstreamStatus: status, DownstreamContentSize: size, RequestMethod: method, RequestPath: path}
   known_by: [StartUTC|StartLocal, Duration, RequestPath]
+  filter: *traefik_filter
   left: {status: [499]}
   switch_on: {}
 k6:

@@ -15,6 +15,10 @@ from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.text_files import read_text
 
 _TRUNCATED = "TRUNCATED", "the output ends before its summary"
+#: A larger ping measures the cost of its bytes. With smaller writes, windows or segments, iperf3
+#: measures system calls, round trips or packets. Linux lets a send buffer grow to this window.
+MAX_PING_BYTES = 256
+MIN_WRITE_BYTES, MIN_WINDOW_BYTES, MIN_SEGMENT_BYTES = 64 * 2**10, 4 * 2**20, 1000
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,6 +33,7 @@ class Measurement:
         is_one_free_flow: For iperf3, whether it ran one TCP flow without a rate limit.
         mss_bytes: For iperf3, the segment size, or 0 if it is unknown.
         is_sender_busier: For iperf3, whether the busier end is the one that sent.
+        option: The option that made it measure something else, such as "-s 30000", if any.
         file: Where it was read from. For mpstat, the scenario with the load of that time.
         network: "host" or "overlay".
     """
@@ -39,6 +44,7 @@ class Measurement:
     is_one_free_flow: bool = True
     mss_bytes: int = 0
     is_sender_busier: bool = False
+    option: str = ""
     file: str = ""
     network: str = "host"
 
@@ -118,7 +124,20 @@ def _parse_iperf3(text: str, file: str) -> Measurement:
         test["protocol"] == "TCP" and len(start["connected"]) == 1 and not is_limited,
         int(start.get("tcp_mss", start.get("tcp_mss_default", 0))),
         (cpu["host_total"] > cpu["remote_total"]) != bool(test.get("reverse")),
+        _find_limiting_option(start) if test["protocol"] == "TCP" else "",
     )
+
+
+def _find_limiting_option(start: Mapping[str, Any]) -> str:
+    """Return the option that has kept a TCP flow of iperf3 below what the hosts can carry."""
+    for option, size_bytes, min_bytes in (
+        ("-l", start["test_start"].get("blksize"), MIN_WRITE_BYTES),
+        ("-w", start.get("sock_bufsize"), MIN_WINDOW_BYTES),
+        ("-M", start.get("tcp_mss"), MIN_SEGMENT_BYTES),
+    ):
+        if size_bytes and size_bytes < min_bytes:
+            return f"{option} {size_bytes}"
+    return ""
 
 
 def _parse_sockperf(text: str, file: str) -> Measurement:
@@ -133,9 +152,17 @@ def _parse_sockperf(text: str, file: str) -> Measurement:
 
 def _parse_ping(text: str, file: str) -> Measurement:
     if mean := re.search(r"min/avg/max\S* = [\d.]+/([\d.]+)/[\d./]+ ms", text):
-        return Measurement("ping", float(mean[1]) * 1e-3)
+        return Measurement("ping", float(mean[1]) * 1e-3, option=_find_ping_option(text))
     if "100% packet loss" in text:
         raise _refuse(file, "FAILED_RUN", "ping got no reply")
     if text.startswith("PING"):
         raise _refuse(file, *_TRUNCATED, len(text.splitlines()))
     raise ValueError
+
+
+def _find_ping_option(text: str) -> str:
+    """Return the option with which ping has not timed a small packet between idle hosts."""
+    size = re.search(r"(\d+)(?:\(\d+\) bytes of data| data bytes)", text)
+    if size and int(size[1]) > MAX_PING_BYTES:
+        return f"-s {size[1]}"
+    return "-f or -A" if "ipg/ewma" in text else ""

@@ -51,7 +51,7 @@ def read_text(
         scope: That of the input which names it, or `COMMAND_LINE`.
         on_too_large: Receives the start and the path of a larger file, so that it can raise a more
             helpful error than the one about the size.
-        has_colors: Whether to remove the color codes of a terminal.
+        has_colors: Whether to remove the color codes and backspaces of a terminal.
 
     Raises:
         ScenarioError: The file cannot be read, is too large, or is not text.
@@ -79,7 +79,7 @@ def read_text(
         )
     if on_too_large and len(raw) > MAX_FILE_BYTES:
         on_too_large(raw.decode("utf-8-sig", "replace"), path)
-    return decode_text(re.sub(rb"\x1b\[[\d;]*m", b"", raw) if has_colors else raw, path)
+    return decode_text(re.sub(rb"\x1b\[[\d;]*m|\x08", b"", raw) if has_colors else raw, path)
 
 
 def decode_text(raw: bytes, file: str) -> str:

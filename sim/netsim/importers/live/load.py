@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any, cast
 
 from netsim.core.formatting import join_with_conjunction
@@ -72,6 +73,7 @@ def apply_traffic(
             services as they are, for traces to describe.
     """
     draft = imported.draft
+    traffic = _apply_log_filter(imported, traffic)
     proxies = _list_proxy_names(imported)
     destinations = list_destinations(draft, proxies) if fit else []
     groups = divide_requests(draft, traffic, destinations, _collect_aliases(imported))
@@ -103,6 +105,18 @@ def apply_traffic(
         each.model_copy(update={"file": imported.stack.files[0], "line": 0})
         for each in result.contradictions
     ]
+
+
+def _apply_log_filter(imported: ImportedStack, traffic: Traffic) -> Traffic:
+    """Distrust a log without a counter, if the stack tells its program to leave out requests."""
+    if traffic.is_counted:
+        return traffic
+    for proxy in list_proxies(imported.stack).values():
+        for program, directive in proxy.log_filters.items():
+            if traffic.program in (program, "any"):
+                reason = f"{directive.name} keeps some requests out of the log"
+                return replace(traffic.keep_only_arrivals(reason), rate_caveat=reason)
+    return traffic
 
 
 def _summarize(group: RequestGroup | None) -> ResponseTimes | None:
@@ -198,9 +212,10 @@ def apply_recorded_load(
                 f"averaged over {when}"
             )
     if load is None and traffic.rate_caveat:
+        source = "the file from `k6 run --out json`" if traffic.program == "k6" else "all requests"
         draft.header_comment_sentences.append(
             f"The load of {rate:.3g} req/s is uncertain: {traffic.rate_caveat}. Specify it with "
-            "--load, or import the file from `k6 run --out json`"
+            f"--load, or import {source}"
         )
     if rate:
         draft.duration_s = max(

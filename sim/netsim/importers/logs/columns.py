@@ -47,6 +47,7 @@ class RequestColumns:
         is_aborted: Whether the client closed the connection before the response.
         is_websocket: Whether the request is a WebSocket.
         is_new_connection: Whether the request is the first on its connection.
+        serial: The number of the request among all that the program has received.
     """
 
     arrival_s: Float64Array
@@ -60,6 +61,7 @@ class RequestColumns:
     is_aborted: NDArray[np.bool_]
     is_websocket: NDArray[np.bool_]
     is_new_connection: NDArray[np.bool_]
+    serial: Float64Array
 
     @property
     def is_served(self) -> NDArray[np.bool_]:
@@ -198,8 +200,20 @@ class LogFieldParser:
         )
         arrival = self._parse_arrivals(fields, total, count)
         backends = self._number_backends(fields.get("upstream"), count)
+        serial = parse_numbers(fields["serial"]) if "serial" in fields else np.full(count, np.nan)
         columns = RequestColumns(
-            arrival, total, backend, queue, size, status, routes, backends, left, stream, opened
+            arrival,
+            total,
+            backend,
+            queue,
+            size,
+            status,
+            routes,
+            backends,
+            left,
+            stream,
+            opened,
+            serial,
         )
         requested = np.fromiter(map(bool, fields["path"]), np.bool_)
         # Squid logs a connection without a request with the method "-".

@@ -14,12 +14,19 @@ from typing import Any
 
 import numpy as np
 
+from netsim.core.formatting import join_with_conjunction
 from netsim.importers.logs.columns import RouteNumberByUrlPath
 from netsim.importers.logs.reader import open_log
 from netsim.importers.logs.saturation import MIN_WINDOW_RESPONSES, WINDOW_COUNT, LoadLevel
 from netsim.importers.logs.table import AccessLog
 from netsim.importers.logs.traffic import MAX_REPORTED_ROUTES, Traffic, redact_rare_url_segments
+from netsim.importers.logs.transactions import (
+    find_transaction_types,
+    has_full_history,
+    remove_transactions,
+)
 from netsim.scenario.file_scope import FileScope
+from netsim.scenario.sanitize import sanitize_strings
 
 #: The names of each latency statistic (in ms) in the output formats of k6 and Locust.
 _K6_LATENCY_KEYS = {
@@ -223,6 +230,10 @@ def read_locust_tables(path: Path) -> Traffic:
     stats, history = (
         _read_csv_rows(path.with_name(f"{stem}{end}"), scope) for end in (".csv", "_history.csv")
     )
+    transactions = find_transaction_types(stats, history)
+    has_levels = not transactions or has_full_history(history)
+    if transactions:
+        stats, history = remove_transactions(stats, history, transactions)
     values = [item for item in history if item["Name"] == "Aggregated"]
     # With --reset-stats, the totals start again when all users have been spawned.
     resets = np.flatnonzero(np.diff([int(item["Total Request Count"]) for item in values]) < 0)
@@ -246,8 +257,11 @@ def read_locust_tables(path: Path) -> Traffic:
     traffic.hints.append(
         "Locust measures responses after decompression: if they were compressed, set response_size"
     )
+    if transactions:
+        types = join_with_conjunction(sanitize_strings(sorted(transactions)))
+        traffic.hints.append(f"the rows of type {types} are taken as transactions, not as requests")
     if values:
-        traffic.levels = _list_locust_levels(values)
+        traffic.levels = _list_locust_levels(values) if has_levels else []
         traffic.start_s, traffic.step_s, traffic.counts = _count_arrivals_per_second(values)
         if len(resets) and sum(traffic.counts):  # The first row already has some requests.
             traffic.span_s = count * len(traffic.counts) / sum(traffic.counts)

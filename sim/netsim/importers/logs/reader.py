@@ -31,6 +31,7 @@ from netsim.importers.logs.formats import (
 from netsim.importers.logs.json_logs import extract_json_fields
 from netsim.importers.logs.table import AccessLog, concatenate_logs
 from netsim.importers.logs.units import detect_units
+from netsim.importers.logs.unlogged import find_gaps
 from netsim.scenario.sanitize import sanitize_strings
 
 #: The size of a block, and of the sample from which the format is detected.
@@ -100,8 +101,10 @@ def read_log(path: str | os.PathLike[str], log_format: str | None = None) -> Acc
             "check --log-format"
         )
     log = concatenate_logs(parts)
+    gaps = find_gaps(log.columns)
     return replace(
         log,
+        gaps=[gaps] if gaps else [],
         routes=sanitize_strings(log.routes),
         backends=sanitize_strings(log.backends),
         line_count=lines,

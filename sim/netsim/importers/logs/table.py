@@ -10,6 +10,7 @@ import numpy as np
 from netsim.core.arrays import Float64Array
 from netsim.importers.logs.columns import RequestColumns
 from netsim.importers.logs.formats import LogFormat
+from netsim.importers.logs.unlogged import Gaps
 
 
 @dataclass(slots=True)
@@ -25,6 +26,7 @@ class AccessLog:
         unparsed_lines: The number of lines that do not match the format.
         dropped_s: The Unix time of each request that a load test lacked the users to send.
         hints: What was left out of the files.
+        gaps: The requests that the program did not log, for each file that lacks many.
     """
 
     log_format: LogFormat
@@ -35,6 +37,7 @@ class AccessLog:
     unparsed_lines: int
     dropped_s: Float64Array = field(default_factory=lambda: np.empty(0))
     hints: list[str] = field(default_factory=list)
+    gaps: list[Gaps] = field(default_factory=list)
 
 
 def concatenate_logs(logs: Sequence[AccessLog]) -> AccessLog:
@@ -60,6 +63,7 @@ def concatenate_logs(logs: Sequence[AccessLog]) -> AccessLog:
         sum(log.unparsed_lines for log in logs),
         np.concatenate([log.dropped_s for log in logs]),
         list(dict.fromkeys(hint for log in logs for hint in log.hints)),
+        [each for log in logs for each in log.gaps],
     )
 
 
@@ -82,5 +86,6 @@ def close_gaps(logs: Sequence[AccessLog]) -> list[AccessLog]:
         gap_s += max(0.0, np.floor(np.nanmin(arrival_s) - covered_s))
         covered_s = max(np.nanmax(arrival_s), covered_s) if moved else np.nanmax(arrival_s)
         columns = replace(log.columns, arrival_s=arrival_s - gap_s)
-        moved.append(replace(log, columns=columns, dropped_s=log.dropped_s - gap_s))
+        gaps = [each._replace(periods_s=each.periods_s - gap_s) for each in log.gaps]
+        moved.append(replace(log, columns=columns, dropped_s=log.dropped_s - gap_s, gaps=gaps))
     return moved + untimed

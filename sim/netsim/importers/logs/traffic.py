@@ -24,6 +24,7 @@ from netsim.importers.logs.periods import (
 )
 from netsim.importers.logs.saturation import LoadLevel, split_into_levels
 from netsim.importers.logs.table import AccessLog
+from netsim.importers.logs.unlogged import Gaps
 from netsim.scenario.schema.distributions import Distribution
 from netsim.scenario.writing import distribution_to_data
 
@@ -103,7 +104,8 @@ class Traffic:
         ignored: The number of requests that the other fields leave out, by reason: `earlier` or
             `later` than the recording, or in a `cold_start`.
         hints: What the file does not contain, and how to log it.
-        rate_caveat: Why the rate may not be that of a load test's steady part, if it may not.
+        rate_caveat: Why the rate may not be that of the real load, if it may not.
+        is_counted: Whether the log numbers its requests, so that missing ones would be noticed.
     """
 
     program: str
@@ -135,6 +137,7 @@ class Traffic:
     ignored: dict[str, int] = field(default_factory=dict)
     hints: list[str] = field(default_factory=list)
     rate_caveat: str = ""
+    is_counted: Annotated[bool, Field(exclude=True)] = False
 
     @property
     def duration_s(self) -> float:
@@ -182,6 +185,21 @@ class Traffic:
         rps = float(steady.mean()) / self.step_s
         return RequestRates(rps, len(steady) * self.step_s, float(mean_rps), max(rps, peak_rps))
 
+    def keep_only_arrivals(self, hint: str) -> Traffic:
+        """Return a copy without the times, sizes and routes, which a filtered log distorts."""
+        return replace(
+            self,
+            response_bytes=None,
+            response_sizes=None,
+            latency_s=None,
+            backend_latency_s=None,
+            low_load_latency_s=None,
+            connections=None,
+            routes={},
+            busiest={},
+            hints=[hint],
+        )
+
     def count_arrivals_before(self, times: Any) -> Any:
         """Return the cumulative number of arrivals at each of the given Unix times."""
         edges = self.start_s + self.step_s * np.arange(len(self.counts) + 1)
@@ -224,6 +242,7 @@ def summarize_log(log: AccessLog, period: tuple[float, float] | None = None) -> 
         rejected=int((columns.status == TOO_MANY_REQUESTS).sum()),
         are_backends_hosts=log.log_format.units.get("upstream") == "host",
         ignored=ignored,
+        is_counted=not np.isnan(columns.serial).all(),
         hints=list_hints_for_missing_log_fields(log.log_format) + log.hints,
     )
     known = _drop_nan((log.columns if is_long else columns).arrival_s)
@@ -247,6 +266,23 @@ def summarize_log(log: AccessLog, period: tuple[float, float] | None = None) -> 
     traffic.busiest = _summarize_backends(_select_busiest(columns, traffic), log.backends)
     if traffic.is_client_side:
         traffic.levels = split_into_levels(columns)
+    return _add_unlogged_requests(traffic, log.gaps) if log.gaps else traffic
+
+
+def _add_unlogged_requests(logged: Traffic, gaps: list[Gaps]) -> Traffic:
+    """Return the arrivals of all requests, from a log that has only some of them."""
+    steps = len(logged.counts)
+    missing = sum(each.count_by_step(logged.start_s, logged.step_s, steps) for each in gaps)
+    totals = np.cumsum(np.array(logged.counts) + missing).round().astype(np.int64)
+    share = sum(logged.counts) / totals[-1]
+    traffic = logged.keep_only_arrivals(
+        f"the log has only {share:.0%} of the requests that its counter shows, so the rate comes "
+        "from the counter, and times, sizes and routes are not used: log all requests"
+    )
+    traffic.counts = np.diff(totals, prepend=0).tolist()
+    traffic.requests = round(logged.requests / share)
+    if any(each.has_several_counters for each in gaps):
+        traffic.rate_caveat = "the log is filtered, and mixes the counters of several processes"
     return traffic
 
 

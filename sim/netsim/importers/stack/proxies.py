@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import NamedTuple
 
+from netsim.core.data_files import load_data_table
 from netsim.core.messages import message
 from netsim.importers.proxies.caddy import read_caddy
 from netsim.importers.proxies.config import Directive, ProxyConfig, Server, Upstream, select
@@ -84,6 +85,7 @@ class StackProxy:
         depends_on_release: Whether its calls differ between the releases that its tag allows.
         local_servers: The upstream servers at a TCP port of the loopback address.
         service_by_alias: The service behind each name that its log can have for an upstream.
+        log_filters: The setting that keeps some requests out of its access log, by log format.
     """
 
     calls: list[ProxyCall] = field(default_factory=list)
@@ -96,6 +98,7 @@ class StackProxy:
     depends_on_release: bool = False
     local_servers: list[Server] = field(default_factory=list)
     service_by_alias: dict[str, str] = field(default_factory=dict)
+    log_filters: dict[str, Directive] = field(default_factory=dict)
 
     def get_call(self, service: str) -> ProxyCall | None:
         """Return the call that reaches a service, if there is one."""
@@ -250,6 +253,7 @@ class _Linker:
             and matters_without_upstream(self.source.program, each)
         ]
         self.proxy.findings += _report_directives(self.name, self.omitted, self.source)
+        self.proxy.log_filters = _find_log_filters(self.source.program, config)
         has_missing_include = any(each.name == "include" for each in self.omitted)
         self.proxy.is_complete &= bool(self.proxy.calls) and not has_missing_include
         return self.proxy
@@ -310,6 +314,16 @@ class _Linker:
         compared = (each for each in call.settings if each.key != "max_request_size")
         self.omitted += [each.directive for each in compared if each[:2] not in known]
         self.omitted += [s.directive for n, s in call.servers.items() if not self.proxy.get_call(n)]
+
+
+def _find_log_filters(program: str, config: ProxyConfig) -> dict[str, Directive]:
+    return {
+        name: each
+        for name, log_format in load_data_table("access_logs.yaml").items()
+        if name.startswith(program) and "filter" in log_format
+        for each in config.directives
+        if re.match(log_format["filter"], each.text)
+    }
 
 
 def _report_directives(

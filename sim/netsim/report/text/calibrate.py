@@ -53,6 +53,7 @@ NOTE_BY_USE = {
     "distant": "the link limited it, not the CPU. Use small messages, and set fabric.latency for a "
     "long distance.",
     "not_one_flow": "only one TCP flow without a rate limit shows what a CPU can carry.",
+    "option": "with {option}, it does not show the usual costs. Measure without that option.",
     "out_of_range": "no plausible factor reproduces it. Measure again on idle machines.",
 }
 
@@ -86,7 +87,8 @@ def _list_notes(calibration: HostCalibration) -> Iterator[str]:
         elif row.use in NOTE_BY_USE:
             role = "is a lower bound" if row.use == "link_limited" else "was not used"
             busy = format_percent(row.measurement.busy_fraction, 2)
-            yield f"{row.measurement.file} {role}: {NOTE_BY_USE[row.use].format(busy=busy)}"
+            note = NOTE_BY_USE[row.use].format(busy=busy, option=row.measurement.option)
+            yield f"{row.measurement.file} {role}: {note}"
     if calibration.link_bps:
         rate = format_bit_rate(calibration.link_bps)
         yield f"The predictions assume a link of {rate}. In a scenario, set it with nic.rate."
