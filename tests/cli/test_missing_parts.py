@@ -83,7 +83,8 @@ def test_later_steps_go_on_and_the_verdict_stays(
 
 @pytest.mark.slow
 def test_error_in_an_estimate_ends_only_its_step(monkeypatch: pytest.MonkeyPatch) -> None:
-    step = replace(make_step("cure", Mock()), estimate_work_s=Mock(side_effect=KeyError))
+    estimate = Mock(side_effect=KeyError)
+    step = replace(make_step("cure", Mock()), estimate_work_s=estimate, always_starts=False)
     set_later_steps(monkeypatch, step)
 
     (part,) = netsim.run("tiny.yaml", runs=2).summary.missing_parts

@@ -60,7 +60,7 @@ settings:
     - {image: {shutdown_time: 2s, keeps_connections: none, drops_queued_requests: true}}
     - {sysctls: {tcp_keepalive_time: 600}, ulimits: {nofile: 65536}, role: app}
     - {work: {io_wait: 5ms, keepalive_timeout: 120s, backlog: 1024, connect_cpu: 100us}}
-    - {work: {wakeup_cpu: 20us, queue_timeout: 5s}}
+    - {work: {wakeup_cpu: 20us, queue_timeout: 5s, background_cpu: 1%}}
   call:
     - {retries: {max: 1}, connect_timeout: 1s}
     - {request_size: 2KiB, response_size: 12KiB, parallel: true}

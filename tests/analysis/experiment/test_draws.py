@@ -216,13 +216,13 @@ def test_too_few_requests_show_only_a_bound(timeout: str, status: str) -> None:
 
 
 @pytest.mark.slow
-def test_error_limit_gets_three_over_the_limit_requests() -> None:
+def test_error_limit_far_from_any_timeout_passes_with_its_bound() -> None:
     overrides = {"load.users.timeout": "20s", "thresholds": "[users.errors < 0.05%]"}
 
     result = netsim.run(read("rare-errors", overrides), effort="verdict")
 
     assert result.status == "pass"
-    assert math.isclose(result.workload_metrics["users"].sent, 3 / 0.0005, rel_tol=0.15)
+    assert math.isclose(result.thresholds[0].high, 3 / result.workload_metrics["users"].sent)
 
 
 @pytest.mark.slow

@@ -30,7 +30,8 @@ def simulate(overrides: dict[str, str], max_runs: int = 1) -> Trial:
 @pytest.mark.slow
 @pytest.mark.parametrize(("timeout", "period_s"), [("1s", 3 * (10 + 1)), ("30s", 0)])
 def test_health_check_counts_only_if_requests_approach_its_timeout(timeout, period_s) -> None:
-    trial = simulate({"services.web.healthcheck": f"{{interval: 10s, timeout: {timeout}}}"})
+    check = f"{{interval: 10s, timeout: {timeout}}}"
+    trial = simulate({"services.web.healthcheck": check, "services.web.work.workers": "20"})
 
     assert find_feedback_period_ps(trial.scenario, trial.records[0]) == period_s * PS_PER_S
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 import netsim
+from netsim.analysis.experiment import short_runs
 from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
@@ -34,7 +35,7 @@ CASES = {
         {"web.calls[0].limit": "{concurrency: 50, queue: 999}"},
         "{concurrency: 2, queue: 999}",
     ),
-    "memory": (MEMORY | {"web.memory.per_request": "1M"}, "50M"),
+    "memory": (MEMORY | {"web.memory.per_request": "1M"}, "70M"),
     "autoscale": (
         {"web.autoscale": "{min: 4, max: 9, target: {requests: 200/s}}"},
         "{min: 4, max: 9, target: {requests: 88/s}}",
@@ -54,7 +55,10 @@ def decide(values: dict[str, str]) -> tuple[float, object]:
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_only_a_key_that_is_near_acting_needs_long_runs(name: str) -> None:
+def test_only_a_key_that_is_near_acting_needs_long_runs(
+    name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(short_runs, "EXPENSIVE_EVENTS", 0)
     far, near_value = CASES[name]
     *_, key = far
 

@@ -123,9 +123,9 @@ def test_large_matrix_simulates_only_the_likely_worst(
 
     # db is the only service that can go down, and it runs on worker-1.
     simulated = {row.target for row in summary.failure_matrix if row.method == "simulated"}
-    assert simulated == {"worker-1", "db", "all", "leader"}
+    assert simulated == {"worker-1", "db", "all", "worker-2"}
     skipped = {case.target for case in summary.failure_matrix_skipped}
-    assert skipped == {"worker-2", "manager-1", "web"}
+    assert skipped == {"leader", "manager-1", "web"}
     assert summary.failure_matrix_note.code == "matrix.some_screened"
     assert summary.skipped_steps == ()
 

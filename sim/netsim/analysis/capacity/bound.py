@@ -26,9 +26,11 @@ from netsim.scenario.load_factor import list_request_workloads
 from netsim.scenario.peaks import get_peak_rates
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.services import ServiceSpec
 
 #: The search covers loads up to this multiple of the current load.
 MAX_LOAD_FACTOR = 1024.0
+HIGH_LOAD_FACTOR = 32.0
 
 
 class LoadBound(NamedTuple):
@@ -58,10 +60,11 @@ def compute_load_bound(evidence: Evidence) -> LoadBound:
 
     model = trial.model
     candidates = trial.bottleneck_candidates
+    highest = math.inf
     if any(spec.autoscale for spec in peak.system.services.values()):
         # The bound is that of the most replicas, which also have other tables.
         try:
-            scaled_out = peak.at_load(MAX_LOAD_FACTOR).loaded.services
+            scaled_out, highest = _scale_out(peak)
             model = build_model(trial.scenario.model_copy(update={"services": scaled_out}))
         except ScenarioError:
             return LoadBound()
@@ -70,6 +73,8 @@ def compute_load_bound(evidence: Evidence) -> LoadBound:
 
     open_workloads = _list_scaled_open_workloads(peak, trial.scenario)
     saturation = _compute_saturation_load(model, trial.scenario, open_workloads)
+    if saturation > highest:
+        return LoadBound()
     if peak.scaled_share != 1:
         return LoadBound(saturation)
 
@@ -84,6 +89,14 @@ def compute_load_bound(evidence: Evidence) -> LoadBound:
         if runs_out and not _is_independent_of_load(candidate, peak, trial):
             return LoadBound(min(saturation, 1 / utilization), candidate)
     return LoadBound(saturation)
+
+
+def _scale_out(peak: Experiment) -> tuple[dict[str, ServiceSpec], float]:
+    """Return the services with the most replicas, and the load up to which that is certain."""
+    try:
+        return peak.at_load(MAX_LOAD_FACTOR).loaded.services, math.inf
+    except ScenarioError:  # That may be more sessions or users than a scenario allows.
+        return peak.at_load(HIGH_LOAD_FACTOR).loaded.services, HIGH_LOAD_FACTOR / peak.load_factor
 
 
 def _list_scaled_open_workloads(peak: Experiment, scenario: Scenario) -> list[str]:

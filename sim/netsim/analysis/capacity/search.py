@@ -58,6 +58,8 @@ MIN_FRACTION_OF_GUESS = 1 / 32
 TOLERANCE = 0.12
 #: A search that would exceed its budget gets this multiple of its tolerance.
 OVER_BUDGET_TOLERANCE_FACTOR = 2
+#: However heavy a swarm is, single runs look for a failure up to this multiple of its load.
+MAX_COSTLY_LOAD = 8
 #: A load that has been tested stands in for one within this fraction of the tolerance.
 MAX_REUSE_TOLERANCES = 0.25
 
@@ -111,6 +113,8 @@ class LoadSearch:
             guess = find_crossing(ramp, self.tolerance) or tester.probe(space, guess, rule)
         guess = space.clamp(guess)
         bracket = limit_to_saturation(tester, _find_bracket(tester, space, guess, rule))
+        if bracket.passing_bound and not bracket.failing_bound and rule.runs > 1:
+            bracket = _probe_for_failure(tester, bracket, bracket.passing_bound)
 
         if rule.runs > 1:
             estimate = estimate_max_load(tester, bracket, guess, tolerance)
@@ -265,6 +269,15 @@ def _find_bracket(
         # Only short runs say that the current load passes, and the summary depends on that.
         ends = [end for end in (bracket.passing_bound, bracket.failing_bound) if end]
         bracket = tester.bisect(space, [first, *ends], rule)
+    return bracket
+
+
+def _probe_for_failure(tester: LoadTester, bracket: SearchResult, load: float) -> SearchResult:
+    """Return a bracket with an upper end, if single runs at costly loads find one."""
+    while (load := 2 * load) <= MAX_COSTLY_LOAD * tester.first_load:
+        if tester.test(PROBE, load).status == "fail":
+            crossing = load / math.sqrt(2)
+            return bracket._replace(end_reason="found", failing_bound=load, crossing=crossing)
     return bracket
 
 

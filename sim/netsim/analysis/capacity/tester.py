@@ -31,6 +31,8 @@ from netsim.core.messages import Message, message
 MAX_RUN_STRETCH = 4
 #: The verdict's own runs count for the search if they have this part of the length that it wants.
 MIN_RELIABLE_LENGTH_FRACTION = 0.5
+#: If no load has failed, a calculated bound within this factor is worth a run just below it.
+MAX_FACTOR_TO_BOUND = 4
 
 
 @dataclass
@@ -117,11 +119,12 @@ class LoadTester:
         """Return the loads between which the verdict changes, testing those of `start` first."""
         test = partial(self.test, rule)
         found = find_pass_fail_boundary(test, space, start, self.stop)
-        if found.failing_bound or not (self.stop() and self.bound.factor < math.inf):
+        passing = found.passing_bound or self.first_load
+        if found.failing_bound or self.bound.factor > MAX_FACTOR_TO_BOUND * passing:
             return found
         # The calculated bound fails without a run.
-        ends = [found.passing_bound or self.first_load, self.bound.factor]
-        return find_pass_fail_boundary(test, space._replace(hardest=ends[1]), ends, self.stop)
+        ends = [passing, self.bound.factor]
+        return find_pass_fail_boundary(test, space._replace(hardest=ends[1]), ends, lambda: True)
 
     def probe(self, space: SearchSpace, guess: float, rule: StoppingRule) -> float:
         """Return where single runs begin to fail."""

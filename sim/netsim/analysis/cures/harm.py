@@ -63,6 +63,7 @@ from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.outcome import is_better_state
 from netsim.results.schema.summary import Performance, Recommendation, RecommendationGoal
 from netsim.scenario.fan_out import list_unreached_services
+from netsim.scenario.safety import can_move
 from netsim.scenario.schema.root import Scenario
 
 # An event needs a remedy if more than this fraction of a run's requests fail because of it.
@@ -215,6 +216,9 @@ class EventImpact(Assessment):
         is_damaged = event.outcome != "recovered" and not event.rolled_back
         is_damaged &= not any(harm.is_ongoing for harm in event.harms)  # That is worse still.
         lasting = event.outcome_cause if is_damaged else None
+        scenario = self.evidence.scenario
+        if lasting and lasting.where in scenario.services and lasting.code == "no_suitable_node":
+            lasting = lasting if can_move(scenario, lasting.where) else None  # It never could.
         if lasting and lasting.code == self.cause.code and not is_overload(lasting):
             return [cause for cause in causes if cause.code == lasting.code]
         of_same_harm = [x for x in causes if is_about_requests(x) == is_about_requests(self.cause)]

@@ -58,7 +58,9 @@ class Reach:
     def is_near_timeout(self, edge: AnyEdge) -> bool:
         """Return whether a call or workload came close to its timeout."""
         client = edge.spec
-        if not client.timeout or client.timeout > self.longest_ps:
+        # The rare times of an external service are known, even if no request has met them.
+        is_external = any(name in self._scenario.external for name in edge.callees)
+        if not client.timeout or (client.timeout > self.longest_ps and not is_external):
             return False
         if isinstance(client, WorkloadSpec):
             return client.timeout <= self.by_workload.get(str(edge.path[1]), self.longest_ps)
