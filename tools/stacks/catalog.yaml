@@ -495,7 +495,7 @@ redis-cluster:
       cluster-enabled {{ cluster_enabled }}
       cluster-node-timeout {{ node_timeout_ms }}
       cluster-require-full-coverage {{ full_coverage }}
-    /create.sh: redis-cli --cluster create --cluster-replicas {{ cluster_replicas }}
+      cluster-replicas {{ cluster_replicas }}
   values:
     primary: {redis-cluster1: redis-cluster1}
     cluster_enabled: {"yes": "yes"}
