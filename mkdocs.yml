@@ -82,6 +82,7 @@ nav:
   - Reference:
       - commands.md
       - Scenario keys: scenario.md
+      - Preset keys: preset-keys.md
       - thresholds.md
       - findings/index.md
       - result.md

@@ -17,13 +17,21 @@ from netsim.simulation.dataplane.handlers.devices import skb as skb_handlers
 from netsim.simulation.dataplane.handlers.engine.opcodes import PacketKind
 from netsim.simulation.dataplane.handlers.engine.primitives import allocate_row
 from netsim.simulation.dataplane.measurement.collect import collect_resource_table
+from netsim.simulation.dataplane.setup.packed_routes import pack_hop, pack_route_ends
 from netsim.simulation.dataplane.setup.route import PacketRoute
+from netsim.simulation.dataplane.setup.route_rows import RouteTables
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables.hosts import ResourceCounters
 from tests.helpers import load_scenario_text
 
 #: The skb handlers, interpreted, so that Python can call those that are not entry points.
 SKB_HANDLERS = Interpreter()(skb_handlers)
+
+
+def add_route(tables: RouteTables, route: PacketRoute) -> int:
+    hops = (tables.build_hop_fields(pack_hop(hop)) for hop in route.hops_including_sender)
+    hop_ids = tuple(map(tables.add_hop_row, hops))
+    return tables.add_route_row(hop_ids, tables.build_route_fields(pack_route_ends(route)))
 
 
 class PacketHarness:
@@ -50,8 +58,8 @@ class PacketHarness:
             topology = Topology(scenario, build_model(scenario), 1, 0)
         self.memory = DataPlaneMemory(topology)
         self.route_ids = [
-            self.memory.builder.route_tables.add_route(
-                PacketRoute(PacketPath(tuple(stages), mss_bytes))
+            add_route(
+                self.memory.builder.route_tables, PacketRoute(PacketPath(tuple(stages), mss_bytes))
             )
             for stages in paths
         ]

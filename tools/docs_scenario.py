@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable
 from typing import Any, NamedTuple
 
 from netsim.core.units import BIT_RATE_UNITS, DURATION_UNITS, SIZE_UNITS
@@ -17,11 +17,12 @@ INTRO = """<!-- Generated from the schema by `python -m tools.record pages`. Do 
 # Scenario reference
 
 A scenario is a YAML file that describes a swarm, the load on it, and the thresholds that it must
-meet. This page lists every key. Each example is a complete scenario that you can pass to
+meet. This page lists its keys. Each example is a complete scenario that you can pass to
 `netsim check`. For completion in your editor, `netsim schema` prints the JSON Schema.
 
 Most scenarios need only the [core keys](core.md). Keys that are marked as
-[experimental](core.md#experimental-features) may still change.
+[experimental](core.md#experimental-features) may still change. Keys that describe the inside of one
+program or library are [set by presets](preset-keys.md).
 
 Top-level keys that begin with `x-` are ignored, as in Compose, except for `x-netsim`. To share
 settings, define `x-app: &app {replicas: 3}`, and write `web: {<<: *app}` under `services`.
@@ -313,6 +314,22 @@ fabric:
     ),
 )
 HEADING_BY_MODEL = {model: title for section in SECTIONS for model, title in section.tables.items()}
+#: The keys that describe the inside of one program or library, and have a page of their own.
+PRESET_KEYS = {
+    "WorkSpec": ("reclaim_at",),
+    "CallSpec": (
+        "distinct_choices",
+        "shared_counts",
+        "approximates",
+        "max_backends",
+        "ignore_disconnect",
+    ),
+    "ConnectionPolicy": ("on_error", "detect_close", "on_timeout", "timeout_from"),
+    "RedeliverySpec": ("sweep_chance",),
+    "DnsSpec": ("min_interval", "aaaa"),
+    "ReplicaSetSpec": ("failover_after_exit", "announcement", "resumes_after_update", "steps_down"),
+    "SessionSpec": ("first_backoff", "stop_on"),
+}
 
 #: The name of each string type, by a fragment that occurs only in its pattern.
 _TYPE_BY_PATTERN_FRAGMENT = {
@@ -340,6 +357,19 @@ _UNITS_BY_TYPE = {
 
 def render_page() -> str:
     """Return the page as Markdown."""
+    models = load_models()
+    blocks = [INTRO]
+    for section in SECTIONS:
+        blocks += [f"## {section.title}", f"```yaml\nnetsim: 1\n{section.example}```"]
+        for name, heading in section.tables.items():
+            model = models[name]
+            keys = [key for key in model["properties"] if key not in PRESET_KEYS.get(name, ())]
+            blocks += [f"### {heading}", model["description"], format_table(model, keys)]
+    return "\n\n".join(blocks) + "\n"
+
+
+def load_models() -> dict[str, Schema]:
+    """Return the schema of the long form of each model that has a table."""
     root = Scenario.model_json_schema(by_alias=True)
     models = {**root["$defs"], "Scenario": root}
     # These forms are inlined wherever they are used, so they have no definition.
@@ -347,22 +377,22 @@ def render_page() -> str:
         form.__name__: form.model_json_schema()
         for form in (ArrivalsForm, DistributionForm, SizeForm)
     }
-    blocks = [INTRO]
-    for section in SECTIONS:
-        blocks += [f"## {section.title}", f"```yaml\nnetsim: 1\n{section.example}```"]
-        for name, heading in section.tables.items():
-            forms = (models[name], *models[name].get("anyOf", ()))
-            model = next(form for form in forms if form.get("properties"))
-            blocks += [f"### {heading}", model["description"], "\n".join(_iter_table_lines(model))]
-    return "\n\n".join(blocks) + "\n"
+    long_forms = {}
+    for name in HEADING_BY_MODEL:
+        forms = (models[name], *models[name].get("anyOf", ()))
+        long_forms[name] = next(form for form in forms if form.get("properties"))
+    return long_forms
 
 
-def _iter_table_lines(model: Schema) -> Iterator[str]:
-    yield "| Key | Type | Default | Description |\n|---|---|---|---|"
-    for key, field in model["properties"].items():
+def format_table(model: Schema, keys: Iterable[str]) -> str:
+    """Return the Markdown table of some keys of a model."""
+    lines = ["| Key | Type | Default | Description |", "|---|---|---|---|"]
+    for key in keys:
+        field = model["properties"][key]
         default = "**required**" if key in model.get("required", ()) else _format_default(field)
         description = field["description"].replace("|", "\\|")
-        yield f"| `{key}` | {_describe_type(field)} | {default} | {description} |"
+        lines.append(f"| `{key}` | {_describe_type(field)} | {default} | {description} |")
+    return "\n".join(lines)
 
 
 def _describe_type(schema: Schema) -> str:

@@ -91,8 +91,8 @@ def list_snapshot_tests() -> list[str]:
 def list_parts() -> list[Part]:
     """Return all parts, the cheap ones first. Each follows those whose files it reads."""
     pages = [
-        Command([f"tools.docs_{name}"], output=f"docs/{name}.md")
-        for name in ("scenario", "model", "software", "machines")
+        Command([f"tools.docs_{name}"], output=f"docs/{name.replace('_', '-')}.md")
+        for name in ("scenario", "preset_keys", "model", "software", "machines")
     ]
     schema = Command(["tools.scenario_schema"], output="sim/netsim/data/scenario.schema.json")
     pytest = ["pytest", "-q", "-n0", "-m", ""]  # Without a marker, tests of every suite run.

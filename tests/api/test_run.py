@@ -71,7 +71,7 @@ def test_seed_and_runs_override_the_scenario_and_appear_in_the_command(engine: F
     [
         {"runs": 0},
         {"engine": "warp"},
-        {"advice": "lots"},
+        {"effort": "lots"},
         {"stopping": netsim.Stopping(precision=2)},
     ],
     ids=lambda option: next(iter(option)),

@@ -83,7 +83,7 @@ def test_write_repairs_an_overload_and_keeps_the_rest_of_the_file() -> None:
     # 1.6 CPUs are 70% of 4.6 replicas with half a CPU each.
     assert Path("stack.yml").read_text() == STACK.replace("replicas: 2", "replicas: 5")
     assert result.exit_code == 0
-    assert invoke("run swarm.yaml --load 4x --advice none --seed 77").exit_code == 0
+    assert invoke("run swarm.yaml --load 4x --effort verdict --seed 77").exit_code == 0
 
 
 @pytest.mark.full

@@ -104,6 +104,6 @@ def test_run_places_tasks_and_checks_limits_only_once() -> None:
         patch.object(build, "choose_placement", wraps=build.choose_placement) as placer,
         patch.object(limits, "LIMIT_RULES", [rule]),
     ):
-        result = invoke(f"run full.yaml {FEWER_TASKS} --advice none")
+        result = invoke(f"run full.yaml {FEWER_TASKS} --effort verdict")
 
     assert (result.exit_code, placer.call_count, rule.call_count) == (0, 1, 1)

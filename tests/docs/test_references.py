@@ -21,7 +21,7 @@ from netsim.results.io import build_json_schema
 from netsim.results.schema.summary import LoadStatus
 from netsim.scenario import thresholds
 from tests.helpers import REPO_ROOT
-from tools import docs_scenario
+from tools import docs_preset_keys, docs_scenario
 from tools.examples import EXAMPLE_FILES
 from tools.pages import PAGES, find_inline_code, read_code_blocks, read_page
 
@@ -139,6 +139,7 @@ def test_example_list_matches_the_shipped_scenarios() -> None:
 @pytest.mark.slow
 def test_scenario_reference_is_current() -> None:
     assert read_page("scenario.md") == docs_scenario.render_page()
+    assert read_page("preset-keys.md") == docs_preset_keys.render_page()
 
 
 def test_core_page_names_every_experimental_key() -> None:

@@ -9,7 +9,7 @@ import pytest
 from tests.helpers import REPO_ROOT
 from tools.pages import PAGES, find_inline_code, read_page
 
-GENERATED = ("findings/", "machines.md", "model.md", "scenario.md", "software.md")
+GENERATED = ("findings/", "machines.md", "model.md", "preset-keys.md", "scenario.md", "software.md")
 HAND_WRITTEN = ["../README.md", *(page for page in PAGES if not page.startswith(GENERATED))]
 
 

@@ -142,7 +142,7 @@ def test_proxy_that_cancels_requests_does_not_hide_the_bound_behind_it() -> None
         {"web": "calls: [{to: db, optional: true, timeout: 50ms}]"},
         {"web": "calls: [{to: db, wait: false, timeout: 50ms}]"},
         {
-            "web": "work: {io_wait: 1s, workers: 2, cancel_on_disconnect: true}",
+            "web": "work: {io_wait: 1s, workers: 2, on_disconnect: cancel}",
             "load": "rate: 10/s, timeout: 2s",
         },
         QUEUE | {"more": "queues: {jobs: {at: broker, size: 5, overflow: drop}}"},
@@ -453,7 +453,7 @@ def test_choice_of_services_bounds_nothing_because_either_can_take_the_calls() -
 
 def test_cpu_time_before_a_cancellation_still_bounds_the_load() -> None:
     keys = {
-        "web": "work: {cpu: 100ms, cancel_on_disconnect: true}",
+        "web": "work: {cpu: 100ms, on_disconnect: cancel}",
         "load": "rate: 9/s, timeout: 2s",
     }
 

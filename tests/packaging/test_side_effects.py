@@ -37,7 +37,7 @@ import netsim
 
 scenario = netsim.load("scenarios/networks/single-host-bridge.yaml")
 scenario = scenario.model_copy(update={"duration": 10**11, "warmup": 0})
-netsim.run(scenario, runs=2, advice="quick")
+netsim.run(scenario, runs=2, effort="quick")
 
 import scipy.special
 

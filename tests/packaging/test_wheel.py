@@ -20,7 +20,7 @@ def needs_compilation(site_dir: Path, cache_dir: Path) -> bool:
     """Run an installed netsim, and return whether it compiled the engine."""
     scenario = REPO_ROOT / "scenarios" / "quickstart.yaml"
     process = subprocess.run(
-        [sys.executable, "-m", "netsim", "run", scenario, "--runs", "1", "--advice", "none"],
+        [sys.executable, "-m", "netsim", "run", scenario, "--runs", "1", "--effort", "verdict"],
         env=os.environ | {"PYTHONPATH": str(site_dir), "NETSIM_CACHE_DIR": str(cache_dir)},
         capture_output=True,
         text=True,

@@ -39,20 +39,20 @@ _CRASH = "faults: [{at: 2s, crash: worker-1}]\n"
 #: The scenario and the advice level of each kind of result.
 _SCENARIOS = {
     "steady": (_CLUSTER + _LOAD + _THRESHOLDS, "quick"),
-    "fault": (_CLUSTER + _LOAD + _THRESHOLDS + _CRASH, "none"),
-    "no_advice": (_CLUSTER + _LOAD, "none"),
-    "no_load": (_CLUSTER.replace("duration: 6s", "duration: 40s") + _CRASH, "none"),
+    "fault": (_CLUSTER + _LOAD + _THRESHOLDS + _CRASH, "verdict"),
+    "no_advice": (_CLUSTER + _LOAD, "verdict"),
+    "no_load": (_CLUSTER.replace("duration: 6s", "duration: 40s") + _CRASH, "verdict"),
     "no_responses": (_CLUSTER.replace("cpu: 1ms", "io_wait: 1h") + _LOAD, "quick"),
-    "bulk": (_CLUSTER + "load: {backup: {from: web, to: db, bulk: 2MiB}}\n", "none"),
+    "bulk": (_CLUSTER + "load: {backup: {from: web, to: db, bulk: 2MiB}}\n", "verdict"),
     "udp": (
         _CLUSTER + "load: {metrics: {from: web, to: db, datagram: 300B, rate: {poisson: 99/s}}}\n",
-        "none",
+        "verdict",
     ),
     "large": (
         _CLUSTER.replace("count: 3", "count: 999").replace("runs: 2", "runs: 1")
         + _LOAD
         + "swarm: {default_addr_pool_mask_length: 20}\n",
-        "none",
+        "verdict",
     ),
 }
 QUICK_KINDS = [kind for kind in _SCENARIOS if kind != "large"]
@@ -61,5 +61,5 @@ QUICK_KINDS = [kind for kind in _SCENARIOS if kind != "large"]
 @cache
 def simulate(kind: str) -> ResultData:
     """Return the result of one of `QUICK_KINDS`, or of "large", which has 1,000 nodes."""
-    text, advice = _SCENARIOS[kind]
-    return share(f"shop-{kind}", lambda: run(loads(text, "shop.yaml"), effort=advice))
+    text, effort = _SCENARIOS[kind]
+    return share(f"shop-{kind}", lambda: run(loads(text, "shop.yaml"), effort=effort))

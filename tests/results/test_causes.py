@@ -36,7 +36,7 @@ LINK_DOWN = {"faults": "[{at: 2s, link_down: back-1}]", "duration": "4s"}
 
 
 def run_chain(overrides: dict[str, Any], **options: Any) -> netsim.Result:
-    return netsim.run(loads(CHAIN, overrides=overrides), advice="none", **options)
+    return netsim.run(loads(CHAIN, overrides=overrides), effort="verdict", **options)
 
 
 def get_shares(causes: tuple[Cause, ...]) -> dict[str, float]:

@@ -15,7 +15,7 @@ from netsim.analysis.loading import loads
 from netsim.report.ci.annotations import DOCS_URL_VARIABLE, render_sarif
 from netsim.report.messages import load_catalog
 from netsim.report.text.check import render_check
-from netsim.scenario.findings import Finding, find_new_findings, load_finding_kinds
+from netsim.scenario.findings import Finding, load_finding_kinds
 from tools import docs_findings
 
 PACKAGE = Path(netsim.__file__).parent
@@ -183,29 +183,6 @@ def test_invalid_ignore_is_reported_and_silences_nothing(
     (finding,) = select(findings, "invalid-ignore")
     assert (finding.line, finding.remedy and finding.remedy.params["name"]) == (7, suggestion)
     assert select(findings, "single-replica")
-
-
-def test_moved_finding_is_not_new_but_another_service_is(tmp_path: Path) -> None:
-    stack = STACK + "    ports: ['81:81']\n    healthcheck: {test: 'true'}\n"
-    before = check_stack(tmp_path, stack + "    deploy: {replicas: 2}\n")
-    moved = check_stack(tmp_path, "# A comment.\n" + stack + "    deploy: {replicas: 3}\n")
-    worse = check_stack(tmp_path, stack)
-
-    assert find_new_findings(before, moved) == []
-    assert [f.code for f in find_new_findings(before, worse)] == [
-        "update-downtime",
-        "single-replica",
-    ]
-    assert find_new_findings(worse, before) == []
-
-
-def test_limit_that_becomes_exceeded_is_new() -> None:
-    close, exceeded = (
-        netsim.check(loads(OPEN_FILES.replace("1500", users))).findings
-        for users in ("1000", "1500")
-    )
-
-    assert [finding.code for finding in find_new_findings(close, exceeded)] == ["open-files"]
 
 
 def test_sarif_rule_explains_the_code_and_links_to_its_page(

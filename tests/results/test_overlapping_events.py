@@ -144,7 +144,7 @@ def test_a_threshold_on_the_outage_uses_the_figure_of_the_event() -> None:
 
 def test_an_outage_that_needs_two_events_names_both() -> None:
     scenario = build((2, "scale: {web: 1}"), (20, HARMFUL[0]))
-    scaling, update = netsim.run(scenario, advice="none").failovers
+    scaling, update = netsim.run(scenario, effort="verdict").failovers
     (joint,) = update.joint_failures
     assert (joint.fault, joint.at_s) == (scaling.fault, 2)
     assert joint.failed_requests > 0.9 * update.failed_requests > 0

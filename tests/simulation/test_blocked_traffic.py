@@ -54,8 +54,8 @@ def load(text: str, settings: dict[str, Any]) -> netsim.Scenario:
     return loads(text, overrides=settings)
 
 
-def run(text: str, settings: dict[str, Any], advice: Any = "none") -> netsim.Result:
-    return netsim.run(load(text, settings), advice=advice, failure_matrix=False)
+def run(text: str, settings: dict[str, Any], effort: str = "verdict") -> netsim.Result:
+    return netsim.run(load(text, settings), effort=effort, failure_matrix=False)
 
 
 def block(traffic: str, *nodes: str, **options: object) -> dict[str, Any]:

@@ -102,7 +102,7 @@ def test_command_ends_although_a_compiled_handler_never_returns(
 ) -> None:
     (tmp_path / "s.yaml").write_text(PACKET_LOSS_YAML)
     script = STUCK_COMMAND.replace("ACTION", action)
-    command = [sys.executable, "-c", script, "run", "s.yaml", "--runs", "1", "--advice", "none"]
+    command = [sys.executable, "-c", script, "run", "s.yaml", "--runs", "1", "--effort", "verdict"]
     done = subprocess.run(
         command, cwd=tmp_path, capture_output=True, text=True, timeout=300, check=False
     )

@@ -211,7 +211,7 @@ def _run(deployment: Deployment, effort: int, **extra: object) -> netsim.Result:
     """Simulate a deployment. Effort 1 adds the max load, and effort 2 the failure matrix."""
     with tempfile.TemporaryDirectory() as folder:
         file = deployment.write(Path(folder), **extra)
-        return netsim.run(file, advice="quick" if effort else "none", failure_matrix=effort > 1)
+        return netsim.run(file, effort="quick" if effort else "verdict", failure_matrix=effort > 1)
 
 
 def shows_harm(before: Deployment, after: Deployment, exposure: Exposure, max_rps: float) -> bool:

@@ -92,7 +92,7 @@ left_out:
     software_options unmodeled_options proxy_options extension: They only select other keys.
   Image: {}
   WorkSpec:
-    cancel_on_disconnect blocking reclaim_at receive_buffer: They describe one program, and presets set them.
+    blocking reclaim_at receive_buffer: They describe one program, and presets set them.
   CallSpec:
     distinct_choices shared_counts approximates max_backends: They describe one proxy, and presets set them.
   QueueSpec:

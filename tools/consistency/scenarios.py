@@ -127,7 +127,7 @@ class _Generator:
             limits = self.some(0.5, cpus=0.25)
             work |= {"cpu": self.draw_duration(busy_s * limits.get("cpus", 1))}
             work |= {} if limits else self.some(0.7, threads=1)
-        work |= self.some(0.15, blocking=False, cancel_on_disconnect=True)
+        work |= self.some(0.15, blocking=False, on_disconnect="cancel")
         work |= self.some(0.06, backlog=4, connections=30, connect_cpu="2ms")
         service = {"replicas": replicas, "networks": ["app"], "work": work}
         if self.chance(0.1):

@@ -82,7 +82,11 @@ class Swarm:
             "networks": ["app"],
             "placement": {"constraints": ["node.role == worker"]},
             "image": {"startup_time": rng.choice(["1s", "3s", "8s"]), "shutdown_time": "1s"},
-            "work": {"cpu": cpu, "workers": workers, "cancel_on_disconnect": rng.random() < 0.2},
+            "work": {
+                "cpu": cpu,
+                "workers": workers,
+                "on_disconnect": "cancel" if rng.random() < 0.2 else "finish",
+            },
             "calls": [],
         }
         if rng.random() < 0.6:

@@ -56,7 +56,6 @@ def compare(
     effort: str | None = None,
     execution: Execution | None = None,
     progress: ProgressCallbacks | None = None,
-    advice: str | None = None,
 ) -> Comparison:
     """Test every metric for a significant change from `a` to `b`.
 
@@ -80,7 +79,6 @@ def compare(
             not compared.
         execution: The number of threads or a Dask address. This does not affect the results.
         progress: Functions that receive progress updates.
-        advice: The older name of `effort`, in which "none" stands for "verdict".
 
     Returns:
         The comparison.
@@ -106,7 +104,7 @@ def compare(
             seed=seed,
             runs=runs,
             engine=engine,
-            effort=effort or advice,
+            effort=effort,
             execution=execution,
             progress=progress,
         )

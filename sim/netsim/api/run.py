@@ -28,7 +28,6 @@ def run(
     stopping: Stopping | None = None,
     execution: Execution | None = None,
     progress: ProgressCallbacks | None = None,
-    advice: str | None = None,
 ) -> Result:
     """Simulate a scenario and return its metrics with 95% confidence intervals.
 
@@ -50,7 +49,6 @@ def run(
         execution: The number of threads or a Dask address. By default, all cores are used.
             This does not affect the results.
         progress: Functions that receive progress updates.
-        advice: The older name of `effort`, in which "none" stands for "verdict".
 
     Returns:
         The result. After Ctrl-C it holds the completed runs, and `Result.interrupted` is true.
@@ -78,7 +76,7 @@ def run(
         runs=runs,
         first_run=first_run,
         engine=engine,
-        effort=effort or advice,
+        effort=effort,
         failure_matrix=failure_matrix,
         baseline=baseline,
         stopping=stopping,

@@ -56,7 +56,6 @@ def compare_scenarios(
         ),
     ] = None,
     effort: options.EffortOption = None,
-    advice: options.AdviceOption = None,
     set_values: options.SetOverrideOption = None,
     add_values: options.AddOverrideOption = None,
     loads: options.LoadOption = None,
@@ -109,7 +108,7 @@ def compare_scenarios(
             seed=seed,
             runs=runs,
             engine=engine,
-            effort=effort or advice,
+            effort=effort,
             execution=options.choose_execution(jobs, None, no_cache=no_cache, quiet=quiet),
             progress=progress,
         )

@@ -203,9 +203,6 @@ EffortOption = Annotated[
         ANALYSIS_HELP_HEADING,
     ),
 ]
-AdviceOption = Annotated[
-    str | None, declare_option("--advice LEVEL", "An alias of --effort.", hidden=True)
-]
 RunsOption = Annotated[
     int | None,
     declare_option(

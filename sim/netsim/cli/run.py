@@ -61,7 +61,6 @@ def run_scenario(
     spine_down: options.SpineDownOption = False,
     accept: options.AcceptOption = None,
     effort: options.EffortOption = None,
-    advice: options.AdviceOption = None,
     failure_matrix: Annotated[
         bool | None,
         declare_option(
@@ -203,7 +202,7 @@ def run_scenario(
                 runs=runs,
                 first_run=first_run,
                 engine=engine,
-                effort=effort or advice,
+                effort=effort,
                 failure_matrix=failure_matrix,
                 baseline=baseline,
                 stopping=stopping,

@@ -7,7 +7,7 @@ of codes.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Hashable, Iterable, Sequence
+from collections.abc import Collection, Hashable, Sequence
 from functools import cache
 from typing import Literal, NamedTuple, get_args
 
@@ -320,14 +320,3 @@ def _name_others(details: Sequence[Message]) -> list[Message]:
 def _list_subjects(detail: Message) -> tuple[str, ...]:
     named = next(filter(None, map(detail.params.get, _FINDING_SUBJECT_PARAMETER_NAMES)), ())
     return tuple(map(str, named if isinstance(named, tuple) else (named,)))
-
-
-def find_new_findings(before: Sequence[Finding], after: Iterable[Finding]) -> list[Finding]:
-    """Return the findings in `after` that `before` lacks, or has only in a less serious form."""
-    worst_last = sorted(before, key=lambda finding: finding.rank, reverse=True)
-    ranks = {key: finding.rank for finding in worst_last for key in finding.keys}
-    return [
-        finding
-        for finding in after
-        if any(key not in ranks or finding.rank < ranks[key] for key in finding.keys)
-    ]

@@ -13,7 +13,7 @@ import pytest
 import netsim
 from netsim.analysis.answer.plan import STEPS, select_steps
 from netsim.analysis.experiment.budget import Share, spend
-from netsim.analysis.experiment.effort import EFFORTS, Effort, get_effort
+from netsim.analysis.experiment.effort import EFFORTS, Effort
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.loading import loads
 from netsim.analysis.run import open_run
@@ -53,12 +53,6 @@ def test_options_select_the_steps(
 ) -> None:
     steps = select_steps(EFFORTS[effort], failure_matrix=failure_matrix)
     assert {step.name for step in steps} == names
-
-
-@pytest.mark.slow
-def test_older_level_none_stands_for_verdict() -> None:
-    assert get_effort("none") is EFFORTS["verdict"]
-    assert run(advice="none").manifest.command.effort == "verdict"
 
 
 def test_effort_stays_small() -> None:

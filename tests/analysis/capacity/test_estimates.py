@@ -10,7 +10,7 @@ from unittest import mock
 
 import pytest
 
-from netsim.analysis.capacity import interval, placement_range
+from netsim.analysis.capacity import interval
 from netsim.analysis.capacity.bisection import SearchResult
 from netsim.analysis.capacity.bound import LoadBound, compute_load_bound
 from netsim.analysis.capacity.caveats import list_capacity_caveats
@@ -29,7 +29,6 @@ from netsim.analysis.capacity.trial import Trial
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.core.stats.intervals import Estimate
-from netsim.results.schema.summary import Capacity
 from netsim.scenario.peaks import list_peaks
 from tests.analysis.capacity.trials import (
     fail,
@@ -40,7 +39,7 @@ from tests.analysis.capacity.trials import (
     make_web,
     send,
 )
-from tests.results.made_up import USERS, get_ends, make_cause, make_model, near
+from tests.results.made_up import USERS, get_ends, make_model, near
 
 #: Ten workers that each hold a request for 10 ms serve five times the load.
 WORKERS = "work: {io_wait: 10ms, workers: 10}"
@@ -266,32 +265,6 @@ def test_failure_is_explained_by_its_errors_and_the_limit_behind_them(
     assert explain_failure(evidence).code == f"overload.{code}"
     assert list_failing_workloads(evidence) == ["users"]
     assert list_failing_workloads(judge(trial, make_check(-0.5))) == []
-
-
-@pytest.mark.parametrize(
-    ("code", "factor", "figures"),
-    [
-        ("cpu", 1.5, (150, 300, 0.5)),
-        ("timeout", 1.5, (250, 300, 0)),  # The CPUs matter only once they are full.
-        ("link", 1.5, None),
-    ],
-)
-def test_placement_that_doubles_the_busiest_node_halves_the_max_load(
-    code: str, factor: float, figures: tuple[float, ...] | None
-) -> None:
-    """Each task needs 40% of a node, and the network adds a little."""
-    model = make_web("replicas: 2, work: {cpu: 8ms}")
-    crowded = make_web("replicas: 2, placement: {constraints: [node.hostname == node-1]}")
-    placements = {0: model.placement, 1: crowded.placement}
-    capacity = Capacity(factor=Estimate(factor), rps=Estimate(200 * factor), cause=make_cause(code))
-
-    with mock.patch.object(placement_range, "sample_placements", return_value=placements):
-        found = placement_range.add_placement_range(capacity, model)
-
-    ends = found.placement_range_rps
-    assert (ends and (ends.low, ends.high, found.overloaded_placement_share)) == (
-        figures and pytest.approx(figures, rel=0.03)
-    )
 
 
 def test_cpu_ceiling_is_the_lower_of_the_limit_and_the_threads() -> None:

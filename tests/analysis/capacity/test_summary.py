@@ -54,8 +54,8 @@ NEW_CONNECTION_PER_CALL = (
 )
 
 
-def run(text: str, overrides: dict[str, Any] | None = None, advice: str = "quick") -> netsim.Result:
-    return netsim.run(loads(text, overrides=overrides or {}), advice=advice, failure_matrix=False)
+def run(text: str, overrides: dict[str, Any] | None = None, effort: str = "quick") -> netsim.Result:
+    return netsim.run(loads(text, overrides=overrides or {}), effort=effort, failure_matrix=False)
 
 
 def summarize_at(rps: int, text: str = SMALL) -> Summary:
@@ -103,7 +103,7 @@ def test_faults_do_not_change_the_capacity() -> None:
 
 
 def test_hostnames_are_listed_by_node_name() -> None:
-    summary = run(SMALL, {"nodes.worker.hostnames": "[vm1, vm2]"}, advice="none").summary
+    summary = run(SMALL, {"nodes.worker.hostnames": "[vm1, vm2]"}, effort="verdict").summary
 
     assert summary.hostnames == {"worker-1": "vm1", "worker-2": "vm2"}
 
@@ -157,7 +157,7 @@ class TestRecommendationFigures:
     def test_after_is_the_figure_of_a_run_with_the_change(self, result: netsim.Result) -> None:
         (recommendation,) = result.summary.recommendations
 
-        changed = run(SMALL, NEAR_CAPACITY | recommendation.set, advice="none")
+        changed = run(SMALL, NEAR_CAPACITY | recommendation.set, effort="verdict")
 
         assert recommendation.after.p99_s == pytest.approx(
             changed.workload_metrics["users"].latency_s["p99"].value, rel=1e-12
@@ -331,7 +331,7 @@ def test_crash_is_recovered_only_if_one_worker_can_serve_the_load(rps, duration,
         "faults": "[{at: 1s, crash: worker-1}]",
     }
 
-    result = run(SMALL, overrides, advice="none")
+    result = run(SMALL, overrides, effort="verdict")
 
     assert [event.outcome for event in result.failovers] == [outcome]
 

@@ -15,7 +15,7 @@ from tools.examples import EXAMPLE_FILES
 pytestmark = pytest.mark.slow
 
 # Shipped scenarios that get a recommendation, with the advice level that finds it.
-ADVICE_LEVELS = {
+EFFORTS = {
     "quickstart": "quick",
     "node-crash": "quick",
     "cloud-burst": "quick",
@@ -36,13 +36,13 @@ SHOWS_ERRORS = ("time-wait-ceiling", "conntrack-full", "udp-stream", "flapping-l
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("name", ADVICE_LEVELS)
+@pytest.mark.parametrize("name", EFFORTS)
 @pytest.mark.usefixtures("run_cache")
 def test_applying_a_recommendation_gives_its_figures(
     name: str, request: pytest.FixtureRequest
 ) -> None:
     file = EXAMPLE_FILES[name]
-    summary = netsim.run(load(file, {}), advice=ADVICE_LEVELS[name], failure_matrix=False).summary
+    summary = netsim.run(load(file, {}), effort=EFFORTS[name], failure_matrix=False).summary
 
     changes = [*summary.recommendations, *list_client_changes(summary)]
 

@@ -94,7 +94,7 @@ def test_threshold_judges_the_worst_row_that_it_covers(text: str, status: str) -
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "options", [{"advice": "none"}, {"advice": "quick", "failure_matrix": False}]
+    "options", [{"effort": "verdict"}, {"effort": "quick", "failure_matrix": False}]
 )
 def test_threshold_on_a_matrix_that_is_off_is_inconclusive(options: dict[str, object]) -> None:
     overrides = {"thresholds": "['failure_matrix.node.errors_for < 1h']", "load": "{}"}

@@ -36,7 +36,7 @@ def test_printed_commands_repeat_each_row(
     text: str, options: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (file := tmp_path / "my app.yml").write_text(text)
-    flags = ["--advice", "quick", "--jobs", "1", "-v", "-o", str(tmp_path)]
+    flags = ["--effort", "quick", "--jobs", "1", "-v", "-o", str(tmp_path)]
     main(["run", str(file), *split_command(options), *flags])
     lines = capsys.readouterr().out.splitlines()
     commands = [split_command(line) for line in lines if line.lstrip().startswith("netsim run ")]

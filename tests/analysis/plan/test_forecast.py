@@ -106,7 +106,7 @@ def test_shop_with_a_daily_peak() -> None:
     assert forecast.today.node_down.months.value < 2
     assert forecast.steps[-1].last_month == 7
     for step in forecast.stages:
-        assert main([*split_command(step.command)[1:], "--advice", "none"]) == 0
+        assert main([*split_command(step.command)[1:], "--effort", "verdict"]) == 0
     later = netsim.load(shop, netsim.Overrides(load=1.08 ** (forecast.months_left + 1)))
     assert netsim.run(later, effort="verdict").status == "fail"
 

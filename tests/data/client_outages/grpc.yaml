@@ -214,7 +214,7 @@ rows:
   - {id: grpc/silent/py_dns_rr_ka10_5, situation: silent, measured: [5.89, 6.17, 6.32],
      set: {load.calls.client: grpcio, load.calls.to: tasks.api, duration: 200s, load.calls.client_options: {lb_policy: round_robin, keepalive_time: 10s, keepalive_timeout: 5s}}}
   - {id: grpc/silent/py_ngx_upstream_vip, situation: silent, measured: [14.11, 14.66, 15.31],
-     set: {load.calls.client: grpcio, load.calls.to: proxy, services.proxy: {software: nginx, calls: [{to: api, connection: {pool: 32, requests: 1000, order: lifo}, timeout: 1s}], work: {cancel_on_disconnect: true}}},
+     set: {load.calls.client: grpcio, load.calls.to: proxy, services.proxy: {software: nginx, calls: [{to: api, connection: {pool: 32, requests: 1000, order: lifo}, timeout: 1s}], work: {on_disconnect: cancel}}},
      miss: "nginx replaced its upstream connections every few calls, for an unknown reason."}
   - {id: grpc/silent/py_vip, situation: silent, measured: [952.1, 955.6, 956.8],
      set: {load.calls.client: grpcio}}

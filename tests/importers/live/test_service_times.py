@@ -68,7 +68,7 @@ services:
     work: {{cpu: {work_s * 1000:g}ms}}
 load: {{users: {{from: outside, to: "web:80", rate: 0.02/s, connection: new}}}}
 """)
-    actual = run(scenario, runs=3, advice="none").to_dict()["workloads"]["users"]["latency_s"]
+    actual = run(scenario, runs=3, effort="verdict").to_dict()["workloads"]["users"]["latency_s"]
     alone = compute_elapsed_s_under_cpu_limit(
         np.full(100_000, work_s), CFS_PERIOD_S * np.random.default_rng(1).random(100_000), cores
     )

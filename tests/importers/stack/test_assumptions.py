@@ -208,7 +208,7 @@ def test_import_takes_rate_or_factor(load: str, rate: float, tmp_path: Path) -> 
 def test_options_of_run_replace_all_assumptions(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    options = "--nodes 2x8 --load 120/s --cpu web=10ms --advice none --runs 1 --set duration=2s"
+    options = "--nodes 2x8 --load 120/s --cpu web=10ms --effort verdict --runs 1 --set duration=2s"
 
     main(["run", str(write_stack(tmp_path, WEB)), *options.split(), "--format", "json"])
 

@@ -194,7 +194,7 @@ def test_every_output_names_the_logging_driver_of_an_included_stack(
     commands = (
         "check swarm.yaml",
         "import stack.yml -o imported.yaml",
-        "run swarm.yaml --advice none --jobs 1 -o out --summary summary.md",
+        "run swarm.yaml --effort verdict --jobs 1 -o out --summary summary.md",
     )
     outputs = []
     for command in commands:

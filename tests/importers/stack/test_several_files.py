@@ -45,5 +45,5 @@ def test_run_compare_and_sweep_take_several_files(tmp_path: Path) -> None:
     command = netsim.run(FILES, runs=1, effort="verdict").manifest.command
 
     assert FILES[1] in command.format_for_shell()
-    assert main(["compare", both, both, "--advice", "none", "--runs", "1"]) == 0
+    assert main(["compare", both, both, "--effort", "verdict", "--runs", "1"]) == 0
     assert read_sweep_file(sweep).scenario == list(map(Path, FILES))

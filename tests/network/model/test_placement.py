@@ -7,12 +7,9 @@ from collections.abc import Iterator, Sequence
 
 import pytest
 
-from netsim.analysis.capacity.placement_range import add_placement_range
 from netsim.analysis.loading import loads
-from netsim.core.stats.intervals import Estimate
 from netsim.network.build import build_model, reuse_model
 from netsim.network.model.deployments import get_deployments
-from netsim.results.schema.summary import Capacity
 from netsim.simulation.run import simulate
 from tests.network.limits.helpers import find_limits, model_of
 
@@ -71,21 +68,6 @@ def test_samples_include_the_placements_of_four_real_deployments() -> None:
         tasks = ("".join(x for x in "abcd" if node in each.nodes[x]) for node in model.nodes)
         sampled.add(tuple(sorted(tasks)))
     assert {tuple(sorted(each.split())) for each in measured} <= sampled
-
-
-@pytest.mark.parametrize(("listed", "low_rps", "share"), [("", 70, 1 / 6), (LISTED, 140, 0)])
-def test_range_covers_the_placements_that_swarm_may_choose(
-    listed: str, low_rps: float, share: float
-) -> None:
-    """One of the six pairs of services shares a node. If it is web and db, capacity halves."""
-    apart = listed.replace("node-2: [], node-3: [web.1, db.1]", "node-2: [web.1], node-3: [db.1]")
-    capacity = Capacity(rps=Estimate(140.0), factor=Estimate(1.4))
-    capacity = add_placement_range(capacity, model_of(apart + TWO_BUSY))
-    assert capacity.placement_range_rps
-    assert capacity.placement_range_rps.low == pytest.approx(low_rps, rel=0.03)
-    assert capacity.placement_range_rps.high == pytest.approx(140, rel=0.03)
-    # Two standard errors of a share of 100 samples.
-    assert capacity.overloaded_placement_share == pytest.approx(share, abs=0.075)
 
 
 DRAINED = """nodes: {boss: {count: 3, role: manager, availability: drain}, app: {count: 2}}

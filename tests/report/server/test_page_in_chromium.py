@@ -22,13 +22,13 @@ pytestmark = [
 
 
 @pytest.fixture
-def advice() -> str:
-    return "none"
+def effort() -> str:
+    return "verdict"
 
 
 @pytest.fixture
-def page(scenario_file: Path, advice: str, monkeypatch: pytest.MonkeyPatch) -> Iterator[Page]:
-    monkeypatch.setenv("NETSIM_EFFORT", advice)
+def page(scenario_file: Path, effort: str, monkeypatch: pytest.MonkeyPatch) -> Iterator[Page]:
+    monkeypatch.setenv("NETSIM_EFFORT", effort)
     errors: list[object] = []
     with open_what_if_page(scenario_file) as (page, _):
         page.on("pageerror", lambda error: errors.append(error))
@@ -43,7 +43,7 @@ def copy(page: Page, label: str) -> str:
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("advice", ["quick"])
+@pytest.mark.parametrize("effort", ["quick"])
 def test_refined_figures_equal_those_of_the_copied_flags(page: Page, scenario_file: Path) -> None:
     # Everything is done with the keyboard.
     page.get_by_role("slider", name="Load").press("ArrowRight")

@@ -91,13 +91,6 @@ def test_departure_reaches_the_last_hop_only_if_each_hop_cancels(
     assert get_busy_ms(record, "db") == pytest.approx(busy_ms, rel=0.03)
 
 
-@pytest.mark.parametrize(("is_set", "reaction"), [(True, "cancel"), (False, "finish")])
-def test_cancel_on_disconnect_overrides_the_preset(*, is_set: bool, reaction: str) -> None:
-    web = {"software": "puma", "work": {"cancel_on_disconnect": is_set}}
-
-    assert make_scenario({"web": web}, {}).services["web"].work.on_disconnect == reaction
-
-
 @pytest.mark.parametrize(
     "call",
     [

@@ -41,7 +41,7 @@ services:
     placement: {constraints: [node.role == worker]}
     restart_policy: {delay: 100ms}
     resources: {limits: {cpus: 0.3}}
-    work: {cpu: {exponential: {mean: 15ms}}, io_wait: 20ms, threads: 2, cancel_on_disconnect: true}
+    work: {cpu: {exponential: {mean: 15ms}}, io_wait: 20ms, threads: 2, on_disconnect: cancel}
     calls:
       - share: 50%
         calls:
@@ -162,14 +162,12 @@ def test_connection_churn_follows_the_markov_chain(max_idle: int, tmp_path: Path
     ("work", "busy_ms"),
     [("cpu: 200ms", 50), ("io_wait: 200ms", 45), ("cpu: 40ms, io_wait: 160ms", 45)],
 )
-def test_worker_is_freed_early_only_with_cancel_on_disconnect(
-    work: str, busy_ms: int, tmp_path: Path
-) -> None:
-    for cancels, expected_ms, calls in ("true", busy_ms, 0), ("false", 200, 10):
+def test_worker_is_freed_early_only_if_it_cancels(work: str, busy_ms: int, tmp_path: Path) -> None:
+    for reaction, expected_ms, calls in ("cancel", busy_ms, 0), ("finish", 200, 10):
         record = run(
             tmp_path,
             10,
-            web=f"work: {{{work}, cancel_on_disconnect: {cancels}}}, calls: [{{to: a}}]",
+            web=f"work: {{{work}, on_disconnect: {reaction}}}, calls: [{{to: a}}]",
             users="rate: {constant: 1/s}, timeout: 45ms",
         )
 

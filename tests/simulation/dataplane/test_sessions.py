@@ -37,8 +37,8 @@ CRASH = {"faults": [{"at": "5s", "crash": "w-1"}]}
 PROXIED = {"load.clients.to": "proxy:81"}
 
 
-def run(overrides: dict[str, Any], advice: str = "none", engine: str = "fast") -> netsim.Result:
-    return netsim.run(loads(SCENARIO, overrides=overrides), advice=advice, engine=engine)
+def run(overrides: dict[str, Any], effort: str = "verdict", engine: str = "fast") -> netsim.Result:
+    return netsim.run(loads(SCENARIO, overrides=overrides), effort=effort, engine=engine)
 
 
 def count_by_task(result: netsim.Result, service: str) -> list[int]:
@@ -166,7 +166,7 @@ def test_checked_engine_agrees_with_the_fast_one() -> None:
 
 @pytest.mark.full
 def test_matrix_of_sessions_alone_has_rows_and_a_fix_that_reproduces() -> None:
-    result = run({"duration": "20s"}, advice="quick")
+    result = run({"duration": "20s"}, effort="quick")
 
     rows = {row.target: row for row in result.summary.failure_matrix}
     assert (rows["proxy"].outcome, rows["w-1"].outcome) == ("not_simulated", "recovered")
@@ -184,7 +184,7 @@ def test_eventsource_stays_closed_after_a_gateway_error_unless_it_is_reopened() 
     # Connects to a VIP without tasks hang, so nginx answers only after its timeout of 60 s.
     overrides["duration"] = "200s"
 
-    result = run(PROXIED | UPDATE | overrides, advice="quick")
+    result = run(PROXIED | UPDATE | overrides, effort="quick")
 
     (event,) = result.failovers
     assert (event.outcome, event.cause and event.cause.code) == ("not_recovered", "sessions_closed")

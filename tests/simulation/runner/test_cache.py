@@ -40,8 +40,8 @@ def run(values: dict[str, str] | None = None, **options: Any) -> tuple[dict[str,
 
 @pytest.mark.full
 def test_whole_answer_is_repeated_without_simulating() -> None:
-    first = run(advice="quick")
-    second = run(advice="quick")
+    first = run(effort="quick")
+    second = run(effort="quick")
 
     assert (first, second) == ((first[0], 0), (first[0], 1))
 
@@ -145,7 +145,7 @@ def test_command_continues_after_ctrl_c() -> None:
     def interrupt(partial: ResultData) -> None:
         signal.raise_signal(signal.SIGINT)
 
-    options = {"advice": "quick", "failure_matrix": False}
+    options = {"effort": "quick", "failure_matrix": False}
     first, _ = run(progress=netsim.ProgressCallbacks(on_partial_result=interrupt), **options)
     second, share = run(**options)
 

@@ -88,7 +88,7 @@ def test_every_experiment_runs_on_the_workers_with_the_local_result(
 
     def answer(execution: netsim.Execution, **options: object) -> list[dict[str, object]]:
         search = netsim.SearchOptions(tolerance=0.5, max_runs=3)
-        run = netsim.run(file, advice="quick", execution=execution, **options)
+        run = netsim.run(file, effort="quick", execution=execution, **options)
         assert run.summary.capacity
         assert run.summary.failure_matrix
         plan = netsim.plan(file, max_load="users", search=search, execution=execution)

@@ -135,7 +135,8 @@ def test_fault_adds_cost_of_heartbeats() -> None:
     healthy = estimate_fast_cost(write_busy_scenario())
     faulty = estimate_fast_cost(write_busy_scenario() + "faults: [{at: 10s, crash: worker-2}]")
     heartbeats_s = 10 * 3605 * load_unit_costs()["node_second_s"]
-    restarts_s = faulty.run_size.started_tasks * faulty.run_size.task_start_work_s
+    idle = faulty.run_size.with_steady_load(0)._replace(started_tasks=1)
+    restarts_s = faulty.run_size.started_tasks * (idle.work_s - faulty.run_size.setup_work_s)
     added_s = faulty.total_time_s(1) - healthy.total_time_s(1)
     assert added_s == pytest.approx(heartbeats_s + restarts_s)
 

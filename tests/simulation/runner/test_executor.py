@@ -72,7 +72,7 @@ from netsim.simulation.runner import executor
 
 executor.MAX_LOCAL_S, pools = 0, []
 executor.ProcessPool = lambda n, create=executor.ProcessPool: pools.append(n) or create(n)
-result = netsim.run(loads({SHOP!r}), advice="quick", execution=netsim.Execution(jobs=2))
+result = netsim.run(loads({SHOP!r}), effort="quick", execution=netsim.Execution(jobs=2))
 assert len(pools) == 2
 print(result.to_json())
 """

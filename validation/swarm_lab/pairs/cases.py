@@ -31,7 +31,7 @@ _TRAEFIK = {
     "replicas": 1,
     "placement": {"constraints": ["node.hostname == node-1"]},
     "ports": [{"published": 8082, "target": 80, "mode": "host"}],
-    "work": {"workers": 100_000, "cancel_on_disconnect": True},
+    "work": {"workers": 100_000, "on_disconnect": "cancel"},
     "calls": [{"to": "tasks.web", "client": "traefik-transport", "discovery": "15s"}],
 }
 

@@ -11,7 +11,6 @@ from netsim.analysis.capacity.bottlenecks.base import TARGET_UTILIZATION, Bottle
 from netsim.analysis.capacity.caveats import list_capacity_caveats
 from netsim.analysis.capacity.explain import explain_failure
 from netsim.analysis.capacity.interval import may_collapse
-from netsim.analysis.capacity.placement_range import add_placement_range
 from netsim.analysis.capacity.result import MaxLoad
 from netsim.analysis.capacity.root_cause import (
     RootCause,
@@ -105,7 +104,7 @@ def _describe_capacity(
     current = found.evidence[1.0]
     _, first_miss = find_first_miss(found)
     passed, failed = found.find_passed_and_failed()
-    capacity = Capacity(
+    return Capacity(
         factor=found.factor,
         rps=found.compute_rps(load_rps),
         passed_rps=passed and found.measure_rps(passed, load_rps),
@@ -118,8 +117,6 @@ def _describe_capacity(
         unmet_at_peak=tuple(check.metric for check in current.missed),
         **_describe_bottleneck(current, cause),
     )
-    trial = get_trial(current)
-    return add_placement_range(capacity, trial.model) if trial else capacity
 
 
 def _explain_low_end(found: MaxLoad, passed: float) -> LowEndReason | None:

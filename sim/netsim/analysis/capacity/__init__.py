@@ -8,7 +8,7 @@ All loads are multiples of the current load. The max load:
 - `crossing` estimates where a resource saturates inside a bracket.
 - `interval` turns the bracket into a confidence interval.
 - `result` is what the search returns, and `caveats` are the notes that qualify it.
-- `assumption_ranges` and `placement_range` vary the assumed inputs and the placement.
+- `assumption_ranges` varies the assumed inputs.
 
 The bottleneck:
 

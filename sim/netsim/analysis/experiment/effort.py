@@ -96,14 +96,10 @@ SEARCH_EFFORT = Effort(budget_s=EFFORTS["full"].budget_s)
 def get_effort(level: str | None) -> Effort:
     """Return the effort with a name. The default is `$NETSIM_EFFORT`, or else `quick`.
 
-    The level `none` of the alias `--advice` stands for `verdict`.
-
     Raises:
         EngineError: There is no such level.
     """
     level = level or os.environ.get("NETSIM_EFFORT") or "quick"
-    if level == "none":
-        level = "verdict"
     if level not in EFFORTS:
         raise EngineError(f'unknown effort "{level}": use verdict, quick or full')
     return EFFORTS[level]

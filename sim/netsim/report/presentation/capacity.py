@@ -40,7 +40,6 @@ from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME
 
 # A range from uncertain network costs is shown if its ends differ by more than this factor.
 MIN_HIGH_TO_LOW_RATIO_TO_SHOW_RANGE = 1.25
-MIN_PLACEMENT_RATIO_TO_SHOW_RANGE = 1.1
 MAX_NETWORK_RANGES_SHOWN = 8
 MAX_SLOWDOWNS_PER_KIND = 2
 MAX_SERVICE_LIMITS = 3
@@ -117,12 +116,7 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
         uncertainty = f"{possible}, depending on the assumed values"
     else:
         uncertainty = _describe_tested_loads(summary.capacity)
-    by_placement = ""
-    placed = summary.capacity.placement_range_rps
-    is_covered = spread is not None and spread.low != spread.high
-    if placed and not is_covered and placed.high > MIN_PLACEMENT_RATIO_TO_SHOW_RANGE * placed.low:
-        by_placement = f"{format_rps_range(placed.low, placed.high, 2)} by placement"
-    detail = ", ".join(filter(None, (uncertainty, headroom, by_placement)))
+    detail = ", ".join(filter(None, (uncertainty, headroom)))
     prefix = "about " if summary.estimates else ""
     return KeyFigure("Max load", prefix + value, detail)
 

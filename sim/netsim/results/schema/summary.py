@@ -204,12 +204,6 @@ class Capacity(ResultModel):
     """What runs out, in order of load. At most five of each kind are listed."""
     unmet_at_peak: tuple[str, ...] = ()
     """The metrics of the checks that fail if the current peak load lasts."""
-    placement_range_rps: CapacityRange | None = None
-    """The range across sampled placements that Swarm may choose. It is the simulated maximum load,
-    scaled by the calculated utilization of the busiest resource. Null without a maximum load, or if
-    the bottleneck is a link."""
-    overloaded_placement_share: RoundedFloat | None = None
-    """The share of those placements whose maximum load is below the current load."""
 
 
 class CurvePoint(ResultModel):

@@ -137,11 +137,6 @@ class RunSize(NamedTuple):
         return self.events + self.sessions * load_unit_costs()["session_s"] / self.event_work_s
 
     @property
-    def task_start_work_s(self) -> float:
-        """The work of each further task that starts, including the gossip about it."""
-        return self.with_steady_load(0)._replace(started_tasks=1).work_s - self.setup_work_s
-
-    @property
     def events_per_s(self) -> float:
         """The events in each simulated second."""
         return self.events / self.length_s if self.length_s else 0.0

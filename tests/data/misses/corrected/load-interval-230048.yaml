@@ -14,7 +14,7 @@ services:
         uniform: {high: 2000us}
       io_wait:
         exponential: {mean: 5000us}
-      cancel_on_disconnect: true
+      on_disconnect: cancel
     memory: {base: 100M, per_request: 2M}
     resources:
       limits: {memory: 512M}

@@ -13,7 +13,7 @@ services:
       cpu:
         exponential: {mean: 1000us}
       io_wait: 5000us
-      cancel_on_disconnect: true
+      on_disconnect: cancel
     calls:
     - to: api
       connection: {pool: 2, detect_close: on_use}
@@ -32,7 +32,7 @@ services:
         exponential: {mean: 5000us}
       threads: 1
       blocking: false
-      cancel_on_disconnect: true
+      on_disconnect: cancel
     software: php-fpm
     endpoint_mode: dnsrr
 nodes:

@@ -27,7 +27,7 @@ services:
   api:
     replicas: 2
     networks: [app]
-    work: {cpu: 1000us, io_wait: 5000us, workers: 32, cancel_on_disconnect: true}
+    work: {cpu: 1000us, io_wait: 5000us, workers: 32, on_disconnect: cancel}
 nodes:
   manager: {role: manager, count: 3, cores: 2}
   worker: {count: 2, cores: 2}

@@ -11,10 +11,8 @@ from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.setup.packed_routes import (
     PackedHop,
     RouteEnds,
-    pack_hop,
-    pack_route_ends,
 )
-from netsim.simulation.dataplane.setup.route import PackedStages, PacketRoute
+from netsim.simulation.dataplane.setup.route import PackedStages
 from netsim.simulation.dataplane.setup.row_buffer import RowBuffer, pack_int64_row
 from netsim.simulation.dataplane.tables.ids import HopId, RouteId, StageId
 
@@ -40,14 +38,6 @@ class RouteTables:
         self._route_ids: dict[Any, int] = {}
         self._hop_ids: dict[tuple[int, ...], int] = {}
         self._stage_ids: dict[PackedStages, int] = {}
-
-    def add_route(self, route: PacketRoute) -> int:
-        """Store a packet route as table rows for compiled code, and return the route's ID."""
-        hops = map(pack_hop, route.hops_including_sender)
-        return self.add_route_row(
-            tuple(self.add_hop_row(self.build_hop_fields(hop)) for hop in hops),
-            self.build_route_fields(pack_route_ends(route)),
-        )
 
     def build_route_fields(self, ends: RouteEnds) -> tuple[int, ...]:
         """Return all fields of a `RouteRow` except the hop count."""
