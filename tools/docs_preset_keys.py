@@ -20,7 +20,7 @@ def render_page() -> str:
         heading = HEADING_BY_MODEL[name]
         link = f"scenario.md#{heading.lower().replace(' ', '-')}"
         blocks += [f"## {heading}", f"They go beside the [other keys]({link})."]
-        blocks.append(format_table(models[name], keys))
+        blocks.append(format_table(models[name], keys).replace("](#", "](scenario.md#"))
     return "\n\n".join(blocks) + "\n"
 
 

@@ -113,7 +113,7 @@ class CiOutputs:
         if self._summary and _is_replaceable(self._summary):
             texts[self._summary] = markdown
         if self._sarif and _is_replaceable(self._sarif):
-            source = self._source and str(self._source)
+            source = str(self._source) if self._source else None
             texts[self._sarif] = format_sarif_log(reasons, source, has_result=False)
         for file, text in texts.items():
             with suppress(UsageError):  # The error that is being reported may be just this one.

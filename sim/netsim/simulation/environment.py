@@ -66,7 +66,7 @@ class PicosecondEnvironment(simpy.Environment):
             at_ps = self.now_ps + self._convert_delay_to_ps(delay) if delay else self.now_ps
             heappush(self._queue, (at_ps, priority, next(self._eid), event))
 
-    def timeout(self, delay: float = 0, value: object = None) -> simpy.Timeout:  # type: ignore[override]
+    def timeout(self, delay: float = 0, value: object = None) -> simpy.Timeout:
         """Return an event that occurs after `delay` seconds, rounded up to a picosecond.
 
         The clock can therefore be just past a time that a process has waited for. A second wait

@@ -345,7 +345,7 @@ def _summarize_locust_routes(
     return dict(sorted(by_route.items(), key=lambda item: -item[1]["share"])[:MAX_REPORTED_ROUTES])
 
 
-def _read_csv_rows(path: Path, scope: FileScope) -> list[dict[str, str]]:
+def _read_csv_rows(path: Path, scope: FileScope) -> list[Mapping[str, str]]:
     if not path.exists():
         return []
     text = scope.read(str(path)).decode("utf-8-sig")
