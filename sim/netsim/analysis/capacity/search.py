@@ -277,7 +277,7 @@ def _probe_for_failure(tester: LoadTester, bracket: SearchResult, load: float) -
     while (load := 2 * load) <= MAX_COSTLY_LOAD * tester.first_load:
         if tester.test(PROBE, load).status == "fail":
             crossing = load / math.sqrt(2)
-            return bracket._replace(end_reason="found", failing_bound=load, crossing=crossing)
+            return bracket._replace(end_reason="wide", failing_bound=load, crossing=crossing)
     return bracket
 
 
