@@ -97,5 +97,5 @@ bulk_sync_interval_s: {value: 30, unit: s, source: "Moby networkdb/cluster.go bu
 bulk_sync_timeout_s: {value: 30, unit: s, source: "Moby networkdb/cluster.go bulkSyncNode: the wait for the peer's reply", confidence: high}
 rejoin_interval_s: {value: 60, unit: s, source: "Moby networkdb/networkdb.go rejoinClusterInterval: how often a node that sees no manager in the gossip cluster looks for one", confidence: high}
 rejoin_duration_s: {value: 10, unit: s, source: "Moby networkdb/networkdb.go rejoinClusterDuration: how long it then tries, once per second", confidence: high}
-join_spacing_s: {value: 2, unit: s, source: "assumed: a script started the nodes one after the other, so their rejoin and bulk sync timers are this far apart. Nodes that started at unrelated times find a manager and lost entries sooner", confidence: low}
+join_spacing_s: {value: 30, unit: s, source: "assumed: the mean time between the starts of two nodes. Gaps of up to a minute leave their rejoin and bulk sync timers unrelated, as in a swarm whose daemons have restarted one by one. Nodes that a script has just started find a manager and lost entries later", confidence: low}
 reconnect_interval_s: {value: 1, unit: s, source: "Moby networkdb/cluster.go reconnectNode, retryInterval", confidence: high}

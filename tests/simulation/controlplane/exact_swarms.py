@@ -122,6 +122,7 @@ class ExactSwarm:
     ) -> None:
         model = _build_model("\n".join(lines), managers, workers)
         exact = {"work_cv": 0, "background_threads": 0, "fsync_ps": 0, "start_cores": 1}
+        exact["join_spacing_ps"] = 2 * 10**12
         table = replace(load_swarm_constants(), **(exact | constants))
         self.env = PicosecondEnvironment(-model.scenario.warmup_ps)
         with pytest.MonkeyPatch.context() as patch:

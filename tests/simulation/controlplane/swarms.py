@@ -78,6 +78,10 @@ def simulate_runs(scenario: str, count: int, seed: int = 1) -> list[RunRecord]:
     return [simulate(model.scenario, model, seed, k) for k in range(count)]
 
 
+#: A script started the nodes of the labs one after the other, so their timers were nearly in step.
+LAB_JOIN_SPACING_PS = 2 * 10**12
+
+
 @dataclass(frozen=True)
 class LabMachine:
     """The state of the lab host during one series of measurements.
@@ -94,8 +98,12 @@ class LabMachine:
     first_run: int = 0
 
     def build_swarm_table(self) -> SwarmConstants:
-        """Return the Swarm constants with this host's background load."""
-        return replace(load_swarm_constants(), background_threads=self.background_threads)
+        """Return the Swarm constants with this host's background load and timers."""
+        return replace(
+            load_swarm_constants(),
+            background_threads=self.background_threads,
+            join_spacing_ps=LAB_JOIN_SPACING_PS,
+        )
 
     def build_dockerd_behavior(self, release: str) -> DockerdBehavior:
         """Return the behavior of a Docker release with this host's container start cost."""

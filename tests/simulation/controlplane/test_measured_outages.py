@@ -4,11 +4,17 @@ Each stream sent 10 req/s with a timeout of 2 s. Eight runs do not reach the end
 and the speed of the recorded nodes varied, so a recording may lie 25% outside their range.
 """
 
+from dataclasses import replace
 from pathlib import Path
+from statistics import fmean
+from unittest.mock import patch
 
 import pytest
 
+from netsim.network.model.swarm_constants import load_swarm_constants
+from tests.helpers import REPO_ROOT
 from tests.simulation.controlplane.loaded_swarms import failed_request_times_s, simulate_with_load
+from tests.simulation.controlplane.swarms import LAB_JOIN_SPACING_PS
 
 pytestmark = pytest.mark.full
 
@@ -58,8 +64,25 @@ def test_failed_requests_match_docker(
     text = SWARM_YAML.replace("RULE", rule) + events
     text = text.replace("ON_MANAGER" if "manager" in rule else "ON_WORKER", "db.1")
     text = text.replace("ON_MANAGER", "").replace("ON_WORKER", "")
-    records = [simulate_with_load(text, tmp_path, number) for number in range(8)]
+    table = replace(load_swarm_constants(), join_spacing_ps=LAB_JOIN_SPACING_PS)
+    with patch("netsim.simulation.controlplane.swarm.load_swarm_constants", lambda: table):
+        records = [simulate_with_load(text, tmp_path, number) for number in range(8)]
     failed = [len(failed_request_times_s(each.workloads["calls"].log)) for each in records]
 
     assert min(failed) / MARGIN <= min(recorded)
     assert max(recorded) <= max(failed) * MARGIN
+
+
+@pytest.mark.parametrize(
+    ("workers", "recorded_s"), [(2, [32, 35, 39]), (7, [8, 12, 14, 14, 14, 17, 18, 30])]
+)
+def test_more_workers_find_the_only_manager_sooner(
+    workers: int, recorded_s: list[int], tmp_path: Path
+) -> None:
+    """These workers had joined 20 s and 6 s apart. The scenario sends 5 req/s."""
+    text = (REPO_ROOT / "tests/analysis/cures/cases/only-manager.yaml").read_text()
+    text = text.replace("count: 7", f"count: {workers}")
+    records = [simulate_with_load(text, tmp_path, number) for number in range(24)]
+    failed = [len(failed_request_times_s(each.workloads["users"].log)) for each in records]
+
+    assert 1 / 1.5 < fmean(failed) / 5 / fmean(recorded_s) < 1.5

@@ -46,6 +46,9 @@ class BusyPlane:
     def count_active_requests(self, name: str) -> int:
         return int(self.now_ps < self.request_ps)
 
+    def is_transferring(self, name: str) -> bool:
+        return False
+
     def count_open_connections(self, name: str) -> int:
         return int(self.now_ps < self.connection_ps)
 

@@ -222,7 +222,9 @@ class NetworkDB(SwarmComponent):
             queues, EntryUpdate.array(0), np.zeros((count, 0), np.bool_), np.zeros(0, np.int64)
         )
         first_ps = self.rng.uniform("gossip", "rejoin phase", 0, constants.rejoin_interval_ps)
-        self.timer_phases_ps = round(first_ps) + np.arange(count) * constants.join_spacing_ps
+        max_gap_ps = 2 * constants.join_spacing_ps
+        gaps_ps = [self.rng.uniform("gossip", "join gap", 0, max_gap_ps) for _ in range(count - 1)]
+        self.timer_phases_ps = np.cumsum([round(each) for each in (first_ps, *gaps_ps)])
         until_sync_ps = (self.timer_phases_ps - self.env.now_ps) % constants.bulk_sync_interval_ps
         self.next_sync_ps = self.env.now_ps + until_sync_ps
         self._earliest_sync_ps = self.env.now_ps
