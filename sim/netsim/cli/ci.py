@@ -9,6 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+import netsim
 from netsim.cli.errors import (
     PASSING_VERDICTS,
     ExitCode,
@@ -114,7 +115,9 @@ class CiOutputs:
             texts[self._summary] = markdown
         if self._sarif and _is_replaceable(self._sarif):
             source = str(self._source) if self._source else None
-            texts[self._sarif] = format_sarif_log(reasons, source, has_result=False)
+            texts[self._sarif] = format_sarif_log(
+                reasons, source, version=netsim.__version__, has_result=False
+            )
         for file, text in texts.items():
             with suppress(UsageError):  # The error that is being reported may be just this one.
                 create_output_directory(file.parent if file == self._junit else None)

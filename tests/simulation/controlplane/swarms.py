@@ -31,6 +31,7 @@ from netsim.simulation.dataplane.commands import (
 )
 from netsim.simulation.environment import PicosecondEnvironment
 from netsim.simulation.run import simulate
+from validation.swarm_lab.pairs.replay import LAB_JOIN_SPACING_PS
 
 ValueT = TypeVar("ValueT")
 #: Milestones that depend on gossip. The others are identical without gossip, which takes most of
@@ -76,10 +77,6 @@ def simulate_runs(scenario: str, count: int, seed: int = 1) -> list[RunRecord]:
     """Simulate the control plane of a YAML scenario `count` times, each for its full duration."""
     model = build_model(loads(scenario))
     return [simulate(model.scenario, model, seed, k) for k in range(count)]
-
-
-#: A script started the nodes of the labs one after the other, so their timers were nearly in step.
-LAB_JOIN_SPACING_PS = 2 * 10**12
 
 
 @dataclass(frozen=True)

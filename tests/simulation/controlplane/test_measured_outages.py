@@ -14,7 +14,7 @@ import pytest
 from netsim.network.model.swarm_constants import load_swarm_constants
 from tests.helpers import REPO_ROOT
 from tests.simulation.controlplane.loaded_swarms import failed_request_times_s, simulate_with_load
-from tests.simulation.controlplane.swarms import LAB_JOIN_SPACING_PS
+from validation.swarm_lab.pairs.replay import LAB_JOIN_SPACING_PS
 
 pytestmark = pytest.mark.full
 

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import NamedTuple
 from unittest.mock import patch
 
 from netsim.core.time_units import PS_PER_S
+from netsim.network.model.swarm_constants import load_swarm_constants
+from netsim.simulation.controlplane import swarm
 from netsim.simulation.controlplane.managers import raft
 from netsim.simulation.run import SimulationRun
 from validation.swarm_lab.pairs.cases import TIMEOUT_S, Case, build_case_model
@@ -16,6 +19,8 @@ RUNS = 8
 #: A stream agrees if it is within this factor, or this many requests, of the range of the runs.
 MAX_FACTOR = 1.5
 MAX_DIFFERENCE = 5
+#: A script started the nodes of the labs one after the other, so their timers were nearly in step.
+LAB_JOIN_SPACING_PS = 2 * PS_PER_S
 
 
 class Miss(NamedTuple):
@@ -34,8 +39,12 @@ def simulate(case: Case, run_count: int = RUNS) -> Iterator[dict[str, int]]:
     """Yield the failed requests of each run by stream. As in the lab, node-1 leads at first."""
     model = build_case_model(case)
     counted_ps = model.scenario.duration - TIMEOUT_S * PS_PER_S
+    constants = replace(load_swarm_constants(), join_spacing_ps=LAB_JOIN_SPACING_PS)
     for number in range(run_count):
-        with patch.object(raft, "draw_first_leader", lambda _, members: members[0]):
+        with (
+            patch.object(raft, "draw_first_leader", lambda _, members: members[0]),
+            patch.object(swarm, "load_swarm_constants", lambda: constants),
+        ):
             run = SimulationRun(model, 1, number, may_lag=True)
             record = run.run()
         failed = {}

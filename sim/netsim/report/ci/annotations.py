@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import Any, NamedTuple
 from urllib.parse import quote
 
-import netsim
 from netsim.core.formatting import format_percent
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.hostnames import copy_result_with_node_hostnames
@@ -203,11 +202,13 @@ def to_repository_path(file: str) -> str:
 
 def render_sarif(result: ResultData) -> str:
     """Return the annotations of a result as a SARIF log."""
-    return format_sarif_log(list(_list_annotations(result)), result.source, has_result=True)
+    annotations = list(_list_annotations(result))
+    version = result.manifest.versions["netsim"]
+    return format_sarif_log(annotations, result.source, version=version, has_result=True)
 
 
 def format_sarif_log(
-    annotations: Sequence[SourceAnnotation], source: str | None, *, has_result: bool
+    annotations: Sequence[SourceAnnotation], source: str | None, *, version: str, has_result: bool
 ) -> str:
     """Return a SARIF 2.1.0 log, which code scanning tools can show.
 
@@ -215,10 +216,11 @@ def format_sarif_log(
         annotations: The results of the log.
         source: The input file. GitHub rejects a result without a place, so such results get the
             first line of this file.
+        version: The version of netsim.
         has_result: False if the command ended without a result.
     """
     ids = list(dict.fromkeys(each.rule for each in annotations))
-    driver = {"name": "netsim", "version": netsim.__version__, "rules": [*map(_to_sarif_rule, ids)]}
+    driver = {"name": "netsim", "version": version, "rules": [*map(_to_sarif_rule, ids)]}
     run = {
         "tool": {"driver": driver},
         "invocations": [{"executionSuccessful": has_result}],
