@@ -99,6 +99,7 @@ def _give_up(
     base = answer.base
     changes = ChangeSearch(base.with_changes, admits=lambda _, x: attempt.admits(base.system, x))
     known = [each.cli_overrides for each in tried]
+    known += [each.set for each in answer.summary.recommendations]
     for change in changes.iter_admitted(search.propose()):
         if change.cli_overrides not in known:
             answer.skip(_STEP_BY_SOURCE[search.problem.source])
