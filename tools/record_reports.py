@@ -60,7 +60,8 @@ EXAMPLES = {
     "quickstart": Example("netsim run scenarios/quickstart.yaml", "first-screen.png"),
 }
 README_EXAMPLE, README_PAGE = "datacenter", "../README.md"
-EXCERPT_LINES_BY_SECTION = {"CAPACITY": 4, "FAILURE": 4, "RECOMMENDATIONS": 3}
+FAILOVER_EXAMPLE, FAILOVER_IMAGE = "quickstart", ROOT / "docs/images/failover.png"
+EXCERPT_LINES_BY_SECTION = {"CAPACITY": 4, "FAILURE": 4, "RECOMMENDATIONS": 2}
 BROWSER_NAMES = ("chromium", "chromium-browser", "google-chrome")
 
 
@@ -84,7 +85,7 @@ def shorten_output(output: str) -> str:
     )
     excerpts = []
     for section in sections:
-        lines = section.splitlines()
+        lines = re.sub(r"; \d+ more with -v", "", section).splitlines()
         count = EXCERPT_LINES_BY_SECTION.get(lines[0].split()[0])
         if not count:
             continue
@@ -187,6 +188,9 @@ def record_reports(names: Sequence[str] = ()) -> None:
             static_html = make_charts_static(page, html)
         (ROOT / "reports" / f"{name}.html").write_text(static_html, encoding="utf-8")
         take_screenshot(browser, html, EXAMPLES[name])
+        if name == FAILOVER_EXAMPLE:
+            with open_report(browser, html) as page:
+                page.locator(".timeline.course").first.screenshot(path=FAILOVER_IMAGE)
 
 
 if __name__ == "__main__":

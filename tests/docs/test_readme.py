@@ -48,7 +48,8 @@ def user_environment(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_sample_output_is_current() -> None:
     result = load_result(get_benchmark_folder(README_EXAMPLE) / "result.json")
     output = shorten_output(render_run(result) + "\n")
-    assert read_blocks("text")[0] == output, "run `python -m tools.record outputs`"
+    # A table that is printed early may have fewer rows, and so narrower columns.
+    assert read_blocks("text")[0].split() == output.split(), "run `python -m tools.record outputs`"
 
 
 @pytest.mark.slow

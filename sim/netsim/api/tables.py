@@ -7,6 +7,7 @@ in the first columns, so the columns do not depend on the scenario.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
+from itertools import zip_longest
 from typing import TYPE_CHECKING, Any
 
 from netsim.core.stats.intervals import COLUMN_SUFFIX_BY_ESTIMATE_FIELD, Estimate
@@ -95,9 +96,9 @@ def _list_link_traffic(result: ResultData) -> Rows:
 
 
 def _list_backends(result: ResultData) -> Rows:
-    keys = "service", "task", "node", "rps", "connections_per_s"
+    keys = "service", "task", "node", "rps", "connections_per_s", "cpus"
     for service, backends in result.network.backends.items():
-        for values in zip(*backends.model_dump().values(), strict=True):
+        for values in zip_longest(*backends.model_dump().values()):
             yield dict(zip(keys, (service, *values), strict=True))
 
 

@@ -123,7 +123,10 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
 
 def _describe_tested_loads(capacity: Capacity) -> str:
     """Return a phrase such as `passes at 240, fails at 269 req/s`."""
-    passed = capacity.passed_rps and f"passes at {format_rps(capacity.passed_rps)}"
+    # Near a collapse, the max load is estimated below a load whose short runs have passed.
+    is_brief = (capacity.rps.value or math.inf) < 0.99 * (capacity.passed_rps or 0)
+    passes = "passes for a while" if is_brief else "passes"
+    passed = capacity.passed_rps and f"{passes} at {format_rps(capacity.passed_rps)}"
     check = capacity.failed_check
     is_saturation = check and check.kind == "capacity" and check.status != "fail"
     verb = "saturates" if is_saturation else "fails"
