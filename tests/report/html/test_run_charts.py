@@ -24,6 +24,7 @@ from netsim.report.html.utilization import (
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.results.records.run_record import REQUEST_OUTCOMES
 from netsim.results.schema.setup import PathStage
+from tests.answers import get_default_answer
 from tests.network_limits import simulate_limit
 from tests.report.simulated_results import simulate
 
@@ -32,6 +33,7 @@ from tests.report.simulated_results import simulate
 @pytest.mark.parametrize("name", FIGURE_BUILDERS)
 def test_every_figure_has_data_for_some_result(name: str) -> None:
     results = chain([simulate_limit("uplink")], map(simulate, ("steady", "fault", "no_load")))
+    results = chain(results, map(get_default_answer, ["quickstart"]))
 
     assert any(build_figure(result, name).data for result in results)
 

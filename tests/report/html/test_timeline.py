@@ -56,6 +56,6 @@ def test_fault_shows_its_causes_its_longest_phase_and_a_failed_request() -> None
     (event,) = simulate("fault").failovers
     page = render("fault")
 
-    assert page.count("#timeline .areas path") == len(event.causes) > 0
+    assert page.count("#timeline .plot .areas path[fill]") == len(event.causes) > 0
     assert page.count("#timeline .waterfall li") == len(event.sample_request.hops) > 0
     assert page.count("#timeline .longest") == 1

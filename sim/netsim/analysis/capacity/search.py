@@ -113,7 +113,8 @@ class LoadSearch:
             guess = find_crossing(ramp, self.tolerance) or tester.probe(space, guess, rule)
         guess = space.clamp(guess)
         bracket = limit_to_saturation(tester, _find_bracket(tester, space, guess, rule))
-        if bracket.passing_bound and not bracket.failing_bound and rule.runs > 1:
+        is_open = not (bracket.failing_bound or tester.bound.exhausted)
+        if bracket.passing_bound and is_open and rule.runs > 1:
             bracket = _probe_for_failure(tester, bracket, bracket.passing_bound)
 
         if rule.runs > 1:

@@ -11,7 +11,6 @@ from __future__ import annotations
 import math
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
-from typing import NamedTuple
 
 from netsim.core.data_files import load_data_table
 from netsim.core.grouping import sum_by_key
@@ -19,6 +18,7 @@ from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.flows import Flow, get_node_name, group_flows_by_path, list_flows
 from netsim.network.limits.base import Limit, limit_rule, make_limit
+from netsim.network.limits.connection_usage import ConnectionUsageEstimate
 from netsim.network.limits.nat_ports import NatClient, find_max_load_factor
 from netsim.network.limits.pools import estimate_held_connections
 from netsim.network.linux.sysctl import (
@@ -34,8 +34,6 @@ from netsim.network.path.reachability import UnreachableError, determine_how_tar
 from netsim.scenario.call_graph import AnyEdge, Member
 from netsim.scenario.clients import get_effective_policy
 from netsim.scenario.fan_out import count_session_calls, count_visits
-from netsim.scenario.problems import PathTuple
-from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.work import LOCALHOST
@@ -46,36 +44,6 @@ from netsim.scenario.time_scales import estimate_handling_ps
 SNAT_PORT_COUNT = 65_536 - 1_024
 #: Port usage by fewer keep-alive connections than this is not reported.
 MIN_CONNECTIONS_TO_REPORT_PORT_USAGE = 1_000
-
-
-class ConnectionUsageEstimate(NamedTuple):
-    """The connections that one workload or call opens to one of its members.
-
-    Attributes:
-        edge: The workload, or the first of the calls that share a pool.
-        member: The destination.
-        new_connections_per_s: New connections per second, over all clients.
-        keep_alive_connection_count: Connections that stay open, over all clients.
-        client_count: Number of source IP addresses.
-        key_path: The scenario key of the workload or call.
-        flow: Its flow, unless it carries sessions or one end has no task.
-        on_demand: For a pool that opens connections only when it needs them: its settings, and
-            its rate per second over all clients. `keep_alive_connection_count` is then the maximum.
-    """
-
-    edge: AnyEdge
-    member: Member
-    new_connections_per_s: float
-    keep_alive_connection_count: int
-    client_count: int
-    key_path: PathTuple
-    flow: Flow | None = None
-    on_demand: tuple[ClientSpec, float] | None = None
-
-    @property
-    def source(self) -> str:
-        """The service, container or node that connects, or "outside"."""
-        return self.edge.source
 
 
 @cached_per_model

@@ -20,10 +20,10 @@ from netsim.network.flows import find_stops, share_by_node
 from netsim.network.limits import dns, egress
 from netsim.network.limits.alignment import reuses_tracked_ports
 from netsim.network.limits.base import Limit, limit_rule, make_limit
+from netsim.network.limits.connection_usage import ConnectionUsageEstimate
 from netsim.network.limits.connections import (
     MIN_CONNECTIONS_TO_REPORT_PORT_USAGE,
     SNAT_PORT_COUNT,
-    ConnectionUsageEstimate,
     check_ephemeral_port_exhaustion,
     check_ipvs_idle_timeout,
     check_masquerade_port_exhaustion,

@@ -10,8 +10,8 @@ from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.flows import Flow, list_flows, share_by_node
 from netsim.network.limits.base import Limit, limit_rule, make_limit
+from netsim.network.limits.connection_usage import ConnectionUsageEstimate
 from netsim.network.limits.connections import (
-    ConnectionUsageEstimate,
     estimate_connection_usage,
     peak_request_rate,
 )

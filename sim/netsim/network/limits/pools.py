@@ -7,17 +7,14 @@ highest number of concurrent calls so far, which is the high-water mark of an M/
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING
 
 from netsim.core.time_units import PS_PER_S
+from netsim.network.limits.connection_usage import ConnectionUsageEstimate
 from netsim.network.model.entities import Model
 from netsim.scenario.clients import get_effective_policy
 from netsim.scenario.fan_out import get_endpoint_fan_out
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.work import CallSpec
-
-if TYPE_CHECKING:
-    from netsim.network.limits.connections import ConnectionUsageEstimate
 
 #: How long the load is assumed to last: the busy hour of traffic engineering (ITU-T E.500). The
 #: high-water mark grows more slowly than the logarithm of this time.
