@@ -1,6 +1,7 @@
 """What an import concludes from real logs, whose clients and servers had known rates and delays.
 
-The logs are from HAProxy 3.2.26, nginx 1.31.1 and Traefik 3.7.15.
+The logs are from HAProxy 3.2.26, nginx 1.31.1 and Traefik 3.7.15. `rate-limited` and `two-sites`
+are hosts from one log, whose requests were numbered again so that they have no gaps.
 """
 
 from __future__ import annotations
