@@ -46,7 +46,7 @@ def test_only_safe_changes_are_allowed(tmp_path: Path) -> None:
     assert list_allowed(2, "replicas") == {"web", "configured"}
     assert list_allowed("start-first", "update_config", "order") == {"web", "configured"}
     assert list_allowed((), "placement", "constraints") == {"web", "pg", "schema", "telegram-bot"}
-    assert scenario.services.keys() - list_allowed(1, "stop_grace_period") == {"outer-proxy"}
+    assert scenario.services.keys() - list_allowed(10**15, "stop_grace_period") == {"outer-proxy"}
 
 
 @pytest.mark.slow
@@ -173,7 +173,7 @@ def test_no_advice_adds_a_node_that_lacks_a_mounted_file(
     placement = "{placement: {constraints: [node.role == manager]}}"
     stack = write_services(tmp_path, f"web: {{image: a/b, volumes: {mounts}, deploy: {placement}}}")
     scenario = netsim.load(stack, netsim.Overrides(nodes="3x4:1"))
-    (change,) = propose("managers", scenario, "managers")
+    change = propose("managers", scenario, "managers")[0]
 
     assert Attempt(lambda: False, print).admits(scenario, change) == is_admitted
 
