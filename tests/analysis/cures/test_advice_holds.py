@@ -74,7 +74,7 @@ def test_lost_zone_is_cured_by_a_placement_setting(name: str, key: str) -> None:
     ("name", "values", "share"),
     [
         ("stuck-stop", {"services.edge.stop_grace_period": "10s"}, 0.12),
-        ("only-manager", {"nodes.manager.count": "3"}, 0.28),  # 4.4 s, of 16 s with real Docker.
+        ("only-manager", {"nodes.manager.count": "3"}, 0.15),
     ],
 )
 def test_long_phase_or_warning_leads_to_the_cure(
