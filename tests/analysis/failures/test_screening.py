@@ -120,6 +120,37 @@ def test_zone_whose_tasks_cannot_be_replaced_does_not_recover(
     assert zone.cause.code == code
 
 
+@pytest.mark.parametrize(
+    ("connection", "held_s"),
+    [
+        ("{streams: 100}", 60),
+        ("{streams: 100, user_timeout: 20s}", 20),
+        ("{streams: 100, keepalive: {interval: 10s, timeout: 5s}}", 15),
+    ],
+)
+def test_channel_sends_to_a_lost_task_until_it_gives_up(connection: str, held_s: float) -> None:
+    call = f"[{{to: tasks.api, timeout: 1s, connection: {connection}}}]"
+    api = "{replicas: 5, networks: [shop], placement: {constraints: [node.role == worker]}}"
+    text = ZONES.replace("services:", f"services:\n  api: {api}")
+    model = build_model(loads(text, overrides={"services.web.calls": call}))
+
+    exposure = Screener(model, compute_demand(model)).traffic.estimate_crash("api", 0.2, 0)
+
+    assert exposure == pytest.approx((30 * 0.2 * held_s, held_s))
+
+
+def test_calls_to_a_replica_set_are_at_risk_until_its_promotion() -> None:
+    parts = "services:\n  db1: {networks: [shop]}\n  db2: {networks: [shop]}"
+    sets = "replica_sets: {db: {members: [db1, db2], voters: [], failover: 30s, switchover: 9s}}"
+    text = ZONES.replace("services:", parts) + sets
+    model = build_model(loads(text, overrides={"services.web.calls": "[{to: db, timeout: 1s}]"}))
+
+    traffic = Screener(model, compute_demand(model)).traffic
+
+    assert traffic.estimate_crash("db1", 1, 0).requests == pytest.approx(30 * 30)
+    assert traffic.estimate_restart("db1", 0) == pytest.approx(30 * 9, rel=0.01)
+
+
 @pytest.mark.slow
 def test_client_without_a_timeout_is_a_doubt() -> None:
     assert predict()["manager-1"].screening.doubts == ()
