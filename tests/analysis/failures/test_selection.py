@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from netsim.analysis.experiment.budget import Share, spend
 from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.part import Part
 from netsim.analysis.failures.matrix import FailureMatrix
@@ -86,6 +87,23 @@ def test_rows_are_simulated_by_priority_and_the_worst_even_without_a_budget(
     simulate_rows(matrix)
 
     assert count_runs(matrix) == dict.fromkeys(targets.split(), 1)
+
+
+@pytest.mark.parametrize(("worst_s", "method"), [(1000, "simulated"), (20, "screened")])
+def test_worst_crash_gets_the_share_of_the_cures_if_they_cannot_use_it(
+    worst_s: float, method: str
+) -> None:
+    matrix = screen(budget_s=100, **NO_BUDGET)
+    worst = find_series(matrix, "all")
+    add_runs(worst, Errors(1000))
+    worst.work_s = worst_s
+    matrix.series.sort(key=lambda each: each is not worst)
+
+    with spend(Share.FAILURES):
+        matrix.runner.ledger.charge(75)
+        simulate_rows(matrix)
+
+    assert find_series(matrix, "worker-1").row.method == method
 
 
 @pytest.mark.parametrize(("budget_s", "method"), [(0, "screened"), (100, "simulated")])
