@@ -117,3 +117,15 @@ def test_each_point_is_evaluated_once() -> None:
     )
 
     assert len(points) == len(set(points)) <= 16
+
+
+def test_search_that_has_to_stop_looks_for_a_pass_in_wide_steps() -> None:
+    points: list[float] = []
+
+    def evaluate(x: float) -> SearchPointVerdict:
+        points.append(x)
+        return make_exact_evaluator(2.5)(x)
+
+    result = find_pass_fail_boundary(evaluate, LOADS, [3.0], stop=lambda: True)
+
+    assert (result.passing_bound, result.failing_bound, len(points)) == (pytest.approx(2.4), 3, 2)

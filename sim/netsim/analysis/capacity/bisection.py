@@ -159,6 +159,8 @@ class _Search:
         """Return a point to test unless one passes near the first that does not, or else 0."""
         passing, _ = self.get_bracket()
         if not passing:
+            step = self._step_by_end.get(-1, 0.0)
+            self._step_by_end[-1] = max(step, math.log(WIDE_STEP_FACTOR))
             return self.choose_point()
         _, nearest, *_ = *self.list_bracket_points(), passing
         if abs(math.log(nearest / passing)) < 2 * math.log(WIDE_STEP_FACTOR):
