@@ -6,6 +6,7 @@ and one of:
 
 - `value`: the value in scenario notation. `never` stands for no value.
 - `formula`: a Jinja expression that computes the value from the program's options.
+- `if_given`: next to the formula of a health check, its keys that also hold for a given one.
 - `after_last_request`: the shutdown time of a program that waits for its last request, for at most
   its `image.drain_timeout`. Next to a `formula`, it applies if that yields `drain`.
 """
@@ -317,6 +318,9 @@ def _apply_to_call(
         or (key == "dns" and (call.to.replica_set or any(map(scenario.is_external, callees))))
     }
     given = CallSpec.expand_short_form(scenario.get_input_at(path))
+    if given.get("active_check") and has_many_addresses:
+        entry = identify_endpoint(scenario, caller).facts.get("calls.active_check", {})
+        values["active_check"] = entry.get("if_given", {}) | (values.get("active_check") or {})
     if entries.get("discovery") == "once" and not has_many_addresses and "discovery" not in given:
         values["dns"] = {"once": True}  # The single address is not looked up again either.
     is_inferred = "connection" not in given or scenario.is_set_by_proxy_config(path, "connection")

@@ -15,6 +15,7 @@ from netsim.analysis.experiment.stopping import PROBE
 from netsim.analysis.failures.cases import list_zone_failures
 from netsim.analysis.failures.resolving import find_same_case
 from netsim.network.build import build_model
+from tests.analysis.cures.remedies import propose
 from tests.analysis.cures.small_swarm import make_swarm
 from tests.analysis.cures.test_alternatives import Harm
 from tests.results.made_up import make_run
@@ -95,3 +96,12 @@ def test_cause_names_the_proxy_that_kept_routing() -> None:
 
     assert event.cause.message.code == "impact.caller_routing"
     assert event.cause.message.params == {"caller": "traefik", "node": "app-1", "has_check": False}
+
+
+def test_health_check_for_traefik_probes_as_traefik_does() -> None:
+    scenario = netsim.load(CASES / "traefik.yaml")
+
+    (change,) = propose("active_check", scenario, "web")
+
+    (call,) = change.apply_to(scenario).services["traefik"].calls
+    assert (call.active_check.sequential, call.active_check.calls_service) == (True, True)

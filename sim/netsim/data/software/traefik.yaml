@@ -88,6 +88,7 @@ calls.active_check:
     {'interval': route.check_interval | default('30s'),
     'timeout': route.check_timeout | default('5s'), 'sequential': true, 'calls_service': true}
     if route.check_path else none
+  if_given: {sequential: true, calls_service: true}
   source: >-
     documented: https://doc.traefik.io/traefik/reference/routing-configuration/http/load-balancing/service/
 # Go's TCP keepalive: the dialer's 30 idle seconds, then 9 probes 15 s apart (documented, package net).
