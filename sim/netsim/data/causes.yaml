@@ -88,7 +88,6 @@ restart_policy: {remedies: [restart_policy], findings: [restart-attempts]}
 rejoin_failed: {reason: no_change.by_hand}
 permanent_fault: {traits: [lasting], reason: no_change.permanent_fault}
 run_ended: {reason: no_change.run_ended}
-data_lost: {findings: [local-data, local-volume, no-data-volume, wrong-data-mount]}
 no_network: {remedies: [attach_network]}
 two_copies: {remedies: [stop_first], findings: [update-overlap]}
 # A threshold on the time to recover is missed, or the recovery outlasts the run.
@@ -144,7 +143,8 @@ swarm.dispatcher_heartbeat: {remedies: [usual_heartbeat, heartbeat]}
 failover: {remedies: [faster_failover, follow_primary]}
 member_lost: {traits: [tasks_run], reason: no_change.members}
 no_primary: {reason: no_change.members}
-data_lost: {traits: [tasks_run], reason: no_change.data_lost, outcome: data_lost}
+data_lost: {traits: [tasks_run], reason: no_change.data_lost, outcome: data_lost,
+  findings: [local-data, local-volume, no-data-volume, wrong-data-mount]}
 jobs_lost: {remedies: [job_delivery], findings: [job-loss], outcome: loses_jobs}
 slow_redelivery: {remedies: [job_delivery]}
 stalled_consumer: {reason: no_change.stalled_consumer}

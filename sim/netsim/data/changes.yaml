@@ -42,8 +42,6 @@ changes:
   change.faster: {manual: application, is_workaround: true}
   change.start_interval: {side_effects: [change.needs_engine_25]}
   change.check_interval: {}
-  change.restart_delay: {}
-  change.earlier_kill: {side_effects: [change.ignores_sigterm]}
   change.heartbeat: {side_effects: [change.false_node_failures], manual: hosts, is_workaround: true}
 
   # Updates and shutdown
@@ -129,13 +127,12 @@ changes:
   # Servers
   change.open_files: {}
   change.server_timeout: {manual: application}
-  change.backlog: {manual: application}
   change.connections: {manual: application}
   change.faster_failover: {side_effects: [change.false_failovers], manual: application}
 
   # Jobs and sessions
-  jobs.set_options: {manual: application}
-  jobs.set_keys: {manual: application}
+  jobs.set_options: {side_effects: [jobs.caveat], manual: application}
+  jobs.set_keys: {side_effects: [jobs.caveat], manual: application}
   sessions.set_options: {manual: clients}
   sessions.add_pings: {manual: clients}
   sessions.keep_reconnecting: {manual: clients}
@@ -204,7 +201,6 @@ changes:
     scope: proxies
     unless: [active_check]
     set: {active_check: {interval: 2s, timeout: 1s, failures: 1}}
-    side_effects: [change.parallel_probes]
     manual: application
   change.faster_active_check:
     {scope: calls, at_most: {active_check.interval: 2s, active_check.timeout: 1s, active_check.failures: 2}, manual: application}
@@ -225,6 +221,9 @@ changes:
   # Tasks
   change.usual_restart_delay: {scope: services, at_most: {restart_policy.delay: 5s}}
   change.usual_grace_period: {scope: services, at_most: {stop_grace_period: 10s}}
+  change.restart_delay: {scope: services, at_most: {restart_policy.delay: 1s}}
+  change.earlier_kill: {scope: services, at_most: {stop_grace_period: 3s}, side_effects: [change.ignores_sigterm]}
+  change.backlog: {scope: services, at_least: {work.backlog: 4096}, manual: application}
   change.update_delay: {scope: services, at_most: {update_config.delay: 1s}}
   change.rollback: {scope: services, set: {update_config.failure_action: rollback}}
   change.enable_healthcheck: {scope: services, set: {healthcheck.disable: false}}
@@ -243,10 +242,9 @@ changes:
     manual: application
   change.call_retries:
     scope: calls
-    unless: [retries.max, retries.try_all_backends]
+    unless: [retries.max, retries.try_all_backends, publish]
     set: {retries: 2}
     at_most: {connect_timeout: 250ms}
-    side_effects: [change.must_be_idempotent]
     manual: application
     is_workaround: true
   change.parallel_calls:

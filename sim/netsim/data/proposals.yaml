@@ -1,13 +1,11 @@
 # The values that recommended changes start from. Each change is simulated before it is shown, so a
 # poor value costs a recommendation, but does not make one wrong.
 # Confidence: high (a documented value), medium (calculated) or low (chosen).
-backlog: {value: 4096, unit: connections, source: "the default of net.core.somaxconn since Linux 5.4", confidence: high}
 call_timeout_s: {value: 1, unit: s, source: "chosen: far longer than a normal call, and far shorter than TCP keeps retransmitting", confidence: low}
 client_retries: {value: 2, unit: retries, source: "chosen: reaches another task, and at most triples the load", confidence: low}
-delay_s: {value: 1, unit: s, source: "chosen: for restart_policy.delay and healthcheck.start_interval, which default to 5 s", confidence: low}
+delay_s: {value: 1, unit: s, source: "chosen: for healthcheck.start_interval, which defaults to 5 s", confidence: low}
 dns_validity_s: {value: 5, unit: s, source: "chosen: shorter than drain_time_s", confidence: low}
 drain_time_s: {value: 10, unit: s, source: "chosen: long enough for gossip to remove a stopping task everywhere, and for its requests to finish", confidence: low}
-grace_period_s: {value: 3, unit: s, source: "chosen: Docker's default is 10 s", confidence: low}
 healthcheck_interval_s: {value: 5, unit: s, source: "chosen: Docker's default is 30 s", confidence: low}
 heartbeat_s: {value: 2, unit: s, source: "chosen: SwarmKit's default is 5 s", confidence: low}
 idle_connections: {value: 20, unit: connections, source: "chosen: the pool of a call that opens connections to an expensive server", confidence: low}

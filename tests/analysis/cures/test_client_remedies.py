@@ -354,7 +354,6 @@ def test_sessions_get_pings_and_keep_reconnecting() -> None:
     settings, _ = explain("pings", where="users", users=users)
 
     assert settings == {
-        "load.users.client": "ws",
         "load.users.connection.keepalive": {"interval": "10s", "timeout": "5s", "tcp": False},
         "load.users.session.stop_on": "never",
     }

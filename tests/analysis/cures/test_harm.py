@@ -149,6 +149,14 @@ def test_lasting_cause_is_fixed_first_if_it_has_a_remedy(
     assert choose_cause_to_fix(make_event(9, first, lasting=lasting)) == parse_cause(chosen)
 
 
+def test_event_that_recovers_is_not_cured_for_a_few_of_its_failures() -> None:
+    shares = ("failover db 0.99", "grace_period pool 0.01")
+
+    cause = choose_cause_to_fix(make_event(9, *shares, lasting="grace_period pool"))
+
+    assert cause.code == "failover"
+
+
 def test_causes_below_a_tenth_of_the_harm_get_no_remedy() -> None:
     shares = ("timeout web 0.81", "not_ready web 0.1", "dns web 0.09")
 

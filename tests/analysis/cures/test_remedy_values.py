@@ -333,7 +333,6 @@ def test_machine_is_the_smallest_with_enough_cores_or_else_the_largest(
         ("first_replica", "replicas: 0", {"old": 0, "new": 1}),
         ("workers", "work: {workers: 7}", {"old": 7, "new": 14}),
         ("processes", "work: {threads: 3}", {"old": 3, "new": 6}),
-        ("backlog", "work: {backlog: 128}", {"old": 128, "new": 4096}),
         ("cpu_limit", "resources: {limits: {cpus: 0.4}}", {"old": 0.4, "new": 0.8}),
         (
             "memory_limit",
@@ -361,7 +360,6 @@ def test_machine_is_the_smallest_with_enough_cores_or_else_the_largest(
             "healthcheck: {timeout: 25s, retries: 7}",
             {"timeout_s": 50, "retries": 7},
         ),
-        ("restart_delay", "restart_policy: {delay: 8s}", {"period_s": 1}),
     ],
 )
 def test_instruction_has_the_figures_that_are_simulated(

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from importlib.resources import files
 from pathlib import Path
 from typing import get_args
 
 import pytest
+import yaml
 
 from netsim.analysis.cures.catalog import load_change_catalog
 from netsim.analysis.cures.change import ScenarioChange
@@ -28,6 +30,12 @@ BALANCERS = {"balancer_check": "{healthcheck: none}", "faster_vrrp": "{vrrp: {ad
 
 def test_each_cause_has_a_remedy_or_a_reason() -> None:
     assert set(CauseCode) - EXPLAINED == set()
+
+
+def test_no_cause_is_listed_twice() -> None:
+    text = (files("netsim") / "data" / "causes.yaml").read_text(encoding="utf-8")
+
+    assert len(yaml.compose(text).value) == len(KINDS)
 
 
 def test_each_delay_leads_to_a_remedy_or_a_reason() -> None:

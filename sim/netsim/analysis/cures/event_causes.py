@@ -14,6 +14,7 @@ from netsim.network.model.entities import Model
 from netsim.results.findings import collect_findings
 from netsim.results.schema.causes import ExplainedEvent
 from netsim.results.schema.failovers import FailoverMetrics
+from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.problems import format_key_path
 from netsim.scenario.schema.root import Scenario
@@ -23,15 +24,19 @@ from netsim.scenario.schema.root import Scenario
 MIN_PHASE_SHARE, MIN_OTHER_PHASE_SHARE = 1 / 3, 2 / 3
 
 
-def choose_cause_to_fix(event: ExplainedEvent) -> Cause | None:
+def choose_cause_to_fix(event: FailoverMetrics | FailureImpact) -> Cause | None:
     """Return what kept the swarm from recovering if that has remedies, or else the first cause."""
     lasting = event.outcome_cause
     first = event.cause
-    if lasting and first and (lasting.code, first.code) == ("backlog", "stale_backends"):
+    if not (lasting and get_cause_kind(lasting.code).remedies):
+        return first
+    if first and (lasting.code, first.code) == ("backlog", "stale_backends"):
         return first  # Requests to an unused address pile up until they time out.
-    if lasting and first and lasting.code == first.code:
+    if first and lasting.code == first.code:
         return first  # Of several services that stay down, requests fail because of this one.
-    return lasting if lasting and get_cause_kind(lasting.code).remedies else first
+    shares = [each.share or 0.0 for each in event.causes if each.code == lasting.code]
+    is_minor = event.outcome == "recovered" and max(shares, default=1.0) < MIN_CAUSE_SHARE
+    return first if is_minor else lasting
 
 
 def list_main_causes(event: FailoverMetrics) -> list[Cause]:

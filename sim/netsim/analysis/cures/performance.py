@@ -64,7 +64,6 @@ def find_event(evidence: Evidence, event_index: int) -> FailoverMetrics | None:
 
 
 def _list_events(evidence: Evidence) -> Sequence[FailoverMetrics]:
-    """Return the metrics of each event. Those of a part of one are scaled up."""
     if runs := evidence.case_runs:
         return [summarize_event(evidence.records, 0, [each.impact for each in runs])]
     return evidence.metrics.failovers if evidence.metrics else ()

@@ -26,7 +26,6 @@ workers: >-
   {%- if process_setting %} ({{ process_setting }}){% endif %}
 processes: run {{ new }} processes in each replica of {{ service }} instead of {{ old }}
 reuse_connections: let {{ client }} keep its connections to {{ callee }} open ({{ settings | join(", ") }})
-backlog: raise the listen backlog of {{ service }} from {{ old }} to {{ new }}
 cpu_limit: raise the CPU limit of {{ service }} from {{ old | number }} to {{ new | number }}
 add_cpu_limit: set the CPU limit of {{ service }} to {{ cpus | number }}
 memory_limit: >-
@@ -107,14 +106,12 @@ resolve_again: >-
   and a variable in proxy_pass)
 proxy_vip: let {{ proxy }} call the VIP of {{ service }} (the label lbswarm)
 assume: assume that a guess is wrong
-start_interval: check the health of {{ service }} every second while it starts{% if start_period_s %}, with a start_period of {{ start_period_s | duration }}{% endif %}
+start_interval: check the health of {{ service }} every {{ period_s | duration }} while it starts{% if start_period_s %}, with a start_period of {{ start_period_s | duration }}{% endif %}
 check_interval: >-
   check the health of {{ service }} every {{ period_s | duration }}
   {%- if start_period_s %}, with a start_period of {{ start_period_s | duration }} so that a slow start does not count as unhealthy{% endif %}
-restart_delay: set the restart delay of {{ service }} to {{ period_s | duration }}
 shorter: shorten {{ key }} from {{ old_s | duration }} to {{ new_s | duration }}
 faster: cut the time that {{ key }} stands for from {{ old_s | duration }} to {{ new_s | duration }}
-earlier_kill: lower the stop_grace_period of {{ service }} to {{ period_s | duration }}
 heartbeat: run `docker swarm update --dispatcher-heartbeat {{ period_s }}s`
 one_at_a_time: update {{ "one task" if count == 1 else count ~ " tasks" }} of {{ service }} at a time
 host_mode: publish the ports of {{ service }} in host mode
@@ -158,6 +155,9 @@ convergence: let the switches reroute sooner ({{ settings | join(", ") }})
 link_monitoring: monitor the bonded links of the {{ names | listed(limit=3) }} nodes more often ({{ settings | join(", ") }})
 usual_restart_delay: restore the default restart delay of {{ names | listed(limit=3) }} ({{ settings | join(", ") }})
 usual_grace_period: restore the default grace period of {{ names | listed(limit=3) }} ({{ settings | join(", ") }})
+restart_delay: let Swarm restart {{ names | listed(limit=3) }} sooner ({{ settings | join(", ") }})
+earlier_kill: let Swarm kill {{ names | listed(limit=3) }} sooner ({{ settings | join(", ") }})
+backlog: lengthen the accept queue of {{ names | listed(limit=3) }} ({{ settings | join(", ") }})
 update_delay: shorten the pause between the update batches of {{ names | listed(limit=3) }} ({{ settings | join(", ") }})
 rollback: roll back a failed update of {{ names | listed(limit=3) }}
 enable_healthcheck: turn on the health check of {{ names | listed(limit=3) }}
@@ -167,7 +167,7 @@ receive_buffer: enlarge the UDP receive buffer of {{ names | listed(limit=3) }} 
 queue_size: enlarge the queue {{ names | listed(limit=3) }} ({{ settings | join(", ") }})
 prefetch: let the consumers of {{ names | listed(limit=3) }} reserve fewer messages ({{ settings | join(", ") }})
 proxy_retries: let {{ names | listed(limit=3) }} try another task if it cannot connect ({{ settings | join(", ") }})
-call_retries: let {{ names | listed(limit=3) }} retry the calls to {{ callees | listed(limit=3) }} ({{ settings | join(", ") }})
+call_retries: let {{ names | listed(limit=3) }} retry the calls to {{ callees | listed(limit=3) }}, if they are idempotent ({{ settings | join(", ") }})
 parallel_calls: let {{ names | listed(limit=3) }} make the calls to {{ callees | listed(limit=3) }} in parallel
 dns_cache: cache DNS responses in {{ names | listed(limit=3) }}
 longer_connect_timeout: give {{ names | listed(limit=3) }} more time to connect to {{ callees | listed(limit=3) }} ({{ settings | join(", ") }})
@@ -212,8 +212,6 @@ connections_stay: A kept connection stays with one task, so some tasks get far m
 aligned_entry: >-
   Strict round robin keeps the routing mesh of all nodes aligned, so up to {{ nodes }} connections in a row reach one task of {{ service }}.
 no_vip: With dnsrr, each connection to {{ names | listed(limit=3) }} goes to a random task, unless its caller caches DNS answers.
-parallel_probes: >-
-  This needs parallel probes, as in HAProxy and Caddy. Traefik probes one task after another, which takes longer.
 must_be_independent: Do this only if no call needs the result of another.
 buffers_are_fixed: If the switches cannot give a port that much, this needs other switches.
 no_manager_api: Do this only if {{ service }} does not use the Docker API of a manager.
@@ -226,7 +224,7 @@ callers_hang: Without a timeout, calls to a dead task never return.
 slower_detection: Swarm then also takes longer to replace a task that really hangs.
 healthcheck_test: The check must fail until the task can serve requests.
 needs_engine_25: start_interval needs Docker 25 or later, on the nodes and in the CLI.
-ignores_sigterm: "{{ service }} is killed anyway, so a longer wait only delays its replacement."
+ignores_sigterm: "{{ names | listed(limit=3) }} is killed anyway, so a longer wait only delays its replacement."
 false_node_failures: A short network outage then moves tasks sooner, away from any local data.
 not_enough: This may not be enough for the current load. `netsim fix` searches further.
 next_problem: >-

@@ -41,8 +41,6 @@ from netsim.scenario.schema.root import Scenario
 REMEDIES_BY_PLACE: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]]] = {
     "start_interval": phases.propose_start_interval,
     "check_interval": phases.propose_check_interval,
-    "restart_delay": phases.propose_restart_delay,
-    "earlier_kill": phases.propose_earlier_kill,
     "heartbeat": phases.propose_faster_heartbeat,
     "proxy_vip": discovery.propose_proxy_vip,
     "resolve_again": discovery.propose_resolving_again,
@@ -76,7 +74,6 @@ REMEDIES_BY_PLACE: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]]
     "first_replica": services.propose_first_replica,
     "second_replica": services.propose_second_replica,
     "spare_replicas": services.propose_spare_replicas,
-    "backlog": services.propose_longer_backlog,
     "standby": services.propose_standby,
     "faster_failover": replica_sets.propose_faster_failover,
     "job_delivery": jobs.propose_safer_job_delivery,

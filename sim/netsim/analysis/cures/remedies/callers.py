@@ -3,20 +3,18 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
-from functools import reduce
+from collections.abc import Iterable, Iterator
 
 from netsim.analysis.capacity.bottlenecks.base import TARGET_UTILIZATION, get_proposed
 from netsim.analysis.capacity.bottlenecks.timeouts import list_repeating_retries, rank_timeouts
 from netsim.analysis.capacity.diagnosis import Diagnosis
-from netsim.analysis.cures.change import ScenarioChange, can_scale, propose_settings
+from netsim.analysis.cures.change import ScenarioChange, can_scale, join_changes, propose_settings
 from netsim.analysis.cures.load_generator import list_variants
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import MAX_EVENT_RATE_PER_S
 from netsim.scenario.call_graph import get_call_graph, iter_endpoint_calls, list_callers_of
-from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.safety import is_assumed_service
@@ -44,43 +42,29 @@ def propose_retries_until_restarted(scenario: Scenario, where: str) -> Iterator[
     """
     if where not in scenario.services or can_scale(scenario, where):
         return
-    callers = list_callers_of(scenario, where)
-    changes = []
-    if paths := [(*path, "retries") for path, each in callers if not each.retries.max]:
-        names = list(dict.fromkeys(path[1] for path in paths))
-        changes.append(
-            ScenarioChange.from_keys_and_value(
-                paths,
-                RetrySpec.model_validate(RETRIES_DURING_RESTART),
-                message("change.retry_until_restarted", service=where, callers=names),
-                to_yaml_text(RETRIES_DURING_RESTART),
-            )
-        )
-    if changes := [*changes, *_propose_connect_timeouts(scenario, where)]:
-        yield reduce(ScenarioChange.combine, changes)
+    timeout_s = get_proposed("call_timeout_s")
+    has_vip = scenario.services[where].endpoint_mode == "vip"
+    retries = dict[PathTuple, object]()
+    timeouts = dict[PathTuple, str]()
+    for path, each in list_callers_of(scenario, where):
+        if not each.retries.max:
+            retries[*path, "retries"] = RETRIES_DURING_RESTART
+        limit_ps = min(each.connect_timeout or math.inf, each.timeout or math.inf)
+        uses_vip = has_vip and not all(target.is_tasks for target in each.to.members)
+        if path[0] != "load" and uses_vip and limit_ps > timeout_s * PS_PER_S:
+            timeouts[*path, "connect_timeout"] = f"{timeout_s}s"
+    step = message("change.retry_until_restarted", service=where, callers=_list_owners(retries))
+    changes = list(propose_settings(scenario, retries, step))
+    step = message(
+        "change.connect_timeout", service=where, callers=_list_owners(timeouts), timeout_s=timeout_s
+    )
+    changes += propose_settings(scenario, timeouts, step)
+    if changes:
+        yield join_changes(changes)
 
 
-def _propose_connect_timeouts(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
-    timeout_ps = get_proposed("call_timeout_s") * PS_PER_S
-    paths = [
-        (*path, "connect_timeout")
-        for path, each in list_callers_of(scenario, service)
-        if path[0] != "load" and not all(target.is_tasks for target in each.to.members)
-        if all(
-            limit is None or limit > timeout_ps for limit in (each.connect_timeout, each.timeout)
-        )
-    ]
-    if paths and scenario.services[service].endpoint_mode == "vip":
-        names = list(dict.fromkeys(path[1] for path in paths))
-        step = message(
-            "change.connect_timeout",
-            service=service,
-            callers=names,
-            timeout_s=get_proposed("call_timeout_s"),
-        )
-        yield ScenarioChange.from_keys_and_value(
-            paths, timeout_ps, step, f"{get_proposed('call_timeout_s')}s"
-        )
+def _list_owners(paths: Iterable[PathTuple]) -> list[str | int]:
+    return list(dict.fromkeys(path[1] for path in paths))
 
 
 def propose_no_retries(scenario: Scenario, where: str = "") -> Iterator[ScenarioChange]:
@@ -90,7 +74,7 @@ def propose_no_retries(scenario: Scenario, where: str = "") -> Iterator[Scenario
     """
     for variant in list_variants(scenario, dict.fromkeys(list_repeating_retries(scenario))):
         paths = list(variant)
-        step = message("change.no_retries", clients=list(dict.fromkeys(p[1] for p in paths)))
+        step = message("change.no_retries", clients=_list_owners(paths))
         yield ScenarioChange.from_keys_and_value(paths, RetrySpec(max=0), step, "0")
 
 
@@ -101,13 +85,9 @@ def propose_client_retries(scenario: Scenario, where: str) -> Iterator[ScenarioC
         for name, load in scenario.load.items()
         if load.bulk is None and load.datagram is None and not load.retries.max
     ]
-    if workloads:
-        yield ScenarioChange.from_keys_and_value(
-            [("load", name, "retries") for name in workloads],
-            RetrySpec(max=get_proposed("client_retries")),
-            message("change.retries", workloads=workloads, retries=get_proposed("client_retries")),
-            str(get_proposed("client_retries")),
-        )
+    retries = get_proposed("client_retries")
+    step = message("change.retries", workloads=workloads, retries=retries)
+    return propose_settings(scenario, {("load", x, "retries"): retries for x in workloads}, step)
 
 
 def propose_call_timeouts(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
@@ -121,24 +101,14 @@ def propose_call_timeouts(scenario: Scenario, where: str) -> Iterator[ScenarioCh
         for path, name, call in iter_endpoint_calls(scenario)
         if call.timeout is None and not is_assumed_service(name)
     ]
-    yield from _propose_timeouts(paths)
+    groups = [paths]
     if scenario.faults:  # After a fault, users without a timeout can wait forever.
         names = [name for name, load in scenario.load.items() if load.users and not load.timeout]
-        yield from _propose_timeouts([("load", name, "timeout") for name in names])
-
-
-def _propose_timeouts(paths: list[PathTuple]) -> Iterator[ScenarioChange]:
-    """Propose setting the `timeout` keys at `paths`, if there are any."""
-    if paths:
-        callers = list(dict.fromkeys(path[1] for path in paths))
-        yield ScenarioChange.from_keys_and_value(
-            paths,
-            get_proposed("call_timeout_s") * PS_PER_S,
-            message(
-                "change.call_timeouts", callers=callers, timeout_s=get_proposed("call_timeout_s")
-            ),
-            f"{get_proposed('call_timeout_s')}s",
-        )
+        groups.append([("load", name, "timeout") for name in names])
+    timeout_s = get_proposed("call_timeout_s")
+    for group in groups:
+        step = message("change.call_timeouts", callers=_list_owners(group), timeout_s=timeout_s)
+        yield from propose_settings(scenario, dict.fromkeys(group, f"{timeout_s}s"), step)
 
 
 def propose_longer_timeout(cause: Diagnosis) -> Iterator[ScenarioChange]:

@@ -5,7 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from netsim.analysis.capacity.bottlenecks.base import get_proposed
-from netsim.analysis.cures.change import ScenarioChange, change_workers, propose_cpu_limits
+from netsim.analysis.cures.change import (
+    ScenarioChange,
+    change_workers,
+    propose_cpu_limits,
+    propose_settings,
+)
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
@@ -15,21 +20,15 @@ from netsim.scenario.schema.work import UNLIMITED_WORKERS
 
 def propose_tolerant_health_check(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
     """Propose a longer health check timeout and more retries, so that tasks survive load peaks."""
-    if service not in scenario.services:
-        return
-    check = scenario.services[service].healthcheck
+    check = scenario.services[service].healthcheck if service in scenario.services else None
     if not check:
         return
     path = ("services", service, "healthcheck")
     timeout_s = max(get_proposed("min_healthcheck_timeout_s"), 2 * check.timeout // PS_PER_S)
     retries = max(get_proposed("min_healthcheck_retries"), check.retries)
     step = message("change.tolerant_check", service=service, timeout_s=timeout_s, retries=retries)
-    prefix = ".".join(path)
-    yield ScenarioChange(
-        {(*path, "timeout"): timeout_s * PS_PER_S, (*path, "retries"): retries},
-        {f"{prefix}.timeout": f"{timeout_s}s", f"{prefix}.retries": str(retries)},
-        (step,),
-    )
+    values = {(*path, "timeout"): f"{timeout_s}s", (*path, "retries"): retries}
+    yield from propose_settings(scenario, values, step)
 
 
 def propose_fixes_for_check_timeouts(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+import yaml
+
 from netsim.analysis.capacity.bottlenecks.base import get_proposed
-from netsim.analysis.cures.change import ScenarioChange
+from netsim.analysis.cures.change import ScenarioChange, propose_settings
 from netsim.core.messages import message
-from netsim.scenario.problems import PathTuple
 from netsim.scenario.queues import recommend_job_safety_options
-from netsim.scenario.schema.queues import RedeliverySpec
 from netsim.scenario.schema.root import Scenario
 
 
@@ -20,19 +20,14 @@ def propose_safer_job_delivery(scenario: Scenario, where: str) -> Iterator[Scena
     `where` names the consuming service. The first proposal sets the options of its software, if any
     of them help. The second sets `ack` and `redeliver` on its queue.
     """
-    spec = scenario.services[where]
-    notes = (message("jobs.caveat"),)
     options, step = recommend_job_safety_options(scenario, where)
     if step is not None:
-        path: PathTuple = ("services", where, "software_options")
-        overrides = {f"services.{where}.software_options.{k}": v for k, v in options.items()}
-        yield ScenarioChange({path: spec.software_options | options}, overrides, (step,), notes)
-    queue = spec.consume or ""
-    after = f"{get_proposed('redelivery_timeout_s')}s"
-    rule = RedeliverySpec.model_validate({"after": after})
-    yield ScenarioChange(
-        {("queues", queue, "ack"): "late", ("queues", queue, "redeliver"): rule},
-        {f"queues.{queue}.ack": "late", f"queues.{queue}.redeliver": f"{{after: {after}}}"},
-        (message("jobs.set_keys", queue=queue, after_s=get_proposed("redelivery_timeout_s")),),
-        notes,
-    )
+        section = ("services", where, "software_options")
+        values = {(*section, key): yaml.safe_load(text) for key, text in options.items()}
+        yield from propose_settings(scenario, values, step)
+    queue = scenario.services[where].consume or ""
+    after_s = get_proposed("redelivery_timeout_s")
+    path = ("queues", queue)
+    keys = {(*path, "ack"): "late", (*path, "redeliver"): {"after": f"{after_s}s"}}
+    step = message("jobs.set_keys", queue=queue, after_s=after_s)
+    yield from propose_settings(scenario, keys, step)

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from netsim.analysis.cures.change import ScenarioChange
+from netsim.analysis.cures.change import ScenarioChange, propose_settings
 from netsim.core.messages import message
-from netsim.scenario.problems import format_key_path
-from netsim.scenario.replica_sets import apply_replica_set_preset, identify_replica_set_software
+from netsim.scenario.replica_sets import identify_replica_set_software
 from netsim.scenario.schema.root import Scenario
 
 
@@ -18,13 +17,10 @@ def propose_faster_failover(scenario: Scenario, where: str) -> Iterator[Scenario
     fix = identify_replica_set_software(spec).facts.get("faster_failover")
     if fix is None:
         return
-    options = {key: str(value) for key, value in fix["options"].items()}
-    changed = spec.model_copy(update={"software_options": spec.software_options | options})
-    faster = apply_replica_set_preset(changed)
-    path = ("replica_sets", where)
-    if faster.failover and spec.failover and faster.failover.mean < spec.failover.mean:
-        yield ScenarioChange(
-            {path: faster},
-            {format_key_path((*path, "software_options", k)): v for k, v in options.items()},
-            (message("change.faster_failover", replica_set=where, settings=fix["settings"]),),
-        )
+    path = ("replica_sets", where, "software_options")
+    values = {(*path, key): value for key, value in fix["options"].items()}
+    step = message("change.faster_failover", replica_set=where, settings=fix["settings"])
+    for change in propose_settings(scenario, values, step):
+        faster = change.apply_to(scenario).replica_sets[where].failover
+        if faster and spec.failover and faster.mean < spec.failover.mean:
+            yield change

@@ -100,18 +100,6 @@ def propose_more_processes(cause: Diagnosis) -> Iterator[ScenarioChange]:
     yield add_memory_for_processes(scenario, cause.service, change, new / old)
 
 
-def propose_longer_backlog(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose the usual length for a shorter accept queue."""
-    service = scenario.services.get(where)
-    new = get_proposed("backlog")
-    if service and service.work.backlog < new:
-        old = service.work.backlog
-        step = message("change.backlog", service=where, old=old, new=new)
-        yield ScenarioChange.from_keys_and_value(
-            [("services", where, "work", "backlog")], new, step
-        )
-
-
 def propose_higher_memory_limit(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose a memory limit for the measured peak, or twice the memory if tasks were killed."""
     service = cause.scenario.services.get(cause.service)

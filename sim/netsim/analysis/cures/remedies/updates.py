@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from netsim.analysis.capacity.bottlenecks.base import get_proposed
-from netsim.analysis.cures.change import ScenarioChange, can_scale
+from netsim.analysis.cures.change import ScenarioChange, can_scale, propose_settings
 from netsim.analysis.cures.remedies.discovery import find_services_discovered_by_polling
 from netsim.analysis.experiment.run_length import estimate_settling_ps
 from netsim.core.messages import message
@@ -17,7 +17,6 @@ from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.safety import has_two_writers, is_singleton
 from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.events import parse_service_update
-from netsim.scenario.schema.lifecycle import Healthcheck
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import ServiceSpec, estimate_startup_ps
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
@@ -75,16 +74,11 @@ def propose_healthcheck(scenario: Scenario, where: str) -> Iterator[ScenarioChan
         "interval": f"{get_proposed('healthcheck_interval_s')}s",
         "start_period": f"{period_s}s",
     }
-    change = ScenarioChange.from_keys_and_value(
-        [("services", where, "healthcheck")],
-        Healthcheck.model_validate(settings),
-        message("change.healthcheck", service=where, period_s=period_s),
-        "{" + ", ".join(f"{key}: {value}" for key, value in settings.items()) + "}",
-    )
-    for start_first in propose_start_first(scenario, where):
+    step = message("change.healthcheck", service=where, period_s=period_s)
+    for change in propose_settings(scenario, {("services", where, "healthcheck"): settings}, step):
         if scenario.services[where].replicas == 1:
-            yield change.combine(start_first)
-    yield change
+            yield from map(change.combine, propose_start_first(scenario, where))
+        yield change
 
 
 def _list_updated_services(scenario: Scenario, where: str) -> list[str]:
@@ -142,9 +136,7 @@ def propose_graceful_shutdown(scenario: Scenario, where: str) -> Iterator[Scenar
         if period_s and not service.image.shutdown_time:
             path = ("services", where, "image", "shutdown_time")
             step = message("change.graceful_shutdown", service=where, period_s=period_s)
-            yield ScenarioChange.from_keys_and_value(
-                [path], period_s * PS_PER_S, step, f"{period_s}s"
-            )
+            yield from propose_settings(scenario, {path: f"{period_s}s"}, step)
 
 
 def propose_longer_healthcheck_start_period(
@@ -157,24 +149,18 @@ def propose_longer_healthcheck_start_period(
     check = service.healthcheck
     longest_ps = max(_get_longest_startup_time_ps(scenario, where), check.interval * check.retries)
     period_s = 2 * longest_ps // PS_PER_S
-    yield ScenarioChange.from_keys_and_value(
-        [("services", where, "healthcheck", "start_period")],
-        period_s * PS_PER_S,
-        message("change.start_period", service=where, period_s=period_s),
-        f"{period_s}s",
-    )
+    path = ("services", where, "healthcheck", "start_period")
+    step = message("change.start_period", service=where, period_s=period_s)
+    yield from propose_settings(scenario, {path: f"{period_s}s"}, step)
 
 
 def propose_longer_stop_grace_period(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose a longer `stop_grace_period`, so that stopping tasks can finish their requests."""
     if (service := scenario.services.get(where)) is not None:
         period_s = max(MIN_GRACE_PERIOD_S, 4 * service.stop_grace_period // PS_PER_S)
-        yield ScenarioChange.from_keys_and_value(
-            [("services", where, "stop_grace_period")],
-            period_s * PS_PER_S,
-            message("change.grace_period", service=where, period_s=period_s),
-            f"{period_s}s",
-        )
+        path = ("services", where, "stop_grace_period")
+        step = message("change.grace_period", service=where, period_s=period_s)
+        yield from propose_settings(scenario, {path: f"{period_s}s"}, step)
 
 
 def _change_shutdown(scenario: Scenario, service: str, period_s: int) -> ScenarioChange:
