@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 import json
 import os
 from functools import partial
@@ -44,7 +45,10 @@ def result_to_json(result: ResultData) -> str:
         items = document.pop(section).items()
         lines = ",".join(f"\n  {_dump_json(key)}: {_dump_json(value)}" for key, value in items)
         compact += f',\n "{section}": {{{lines}\n }}'
-    return _dump_json(document, indent=1).removesuffix("\n}") + compact + "\n}\n"
+    # With an indent, `dumps` would keep millions of small strings until the end.
+    text = io.StringIO()
+    json.dump(document, text, ensure_ascii=False, allow_nan=False, indent=1)
+    return text.getvalue().removesuffix("\n}") + compact + "\n}\n"
 
 
 def save_result(result: ResultData, directory: str | os.PathLike[str]) -> list[str]:

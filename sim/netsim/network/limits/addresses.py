@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.network.drivers.ipam import usable_address_count
 from netsim.network.limits.base import Limit, limit_rule, make_limit, scenario_key_path_of_network
-from netsim.network.model.entities import DeployedNetwork, Model, Task
+from netsim.network.model.entities import DeployedNetwork, Model, Task, cached_per_model
 from netsim.network.model.fabric import find_nodes_targeted_by_fault
 from netsim.network.model.subnets import list_subnet_overlaps
 from netsim.network.model.swarm_constants import load_swarm_constants
@@ -77,13 +78,14 @@ def check_free_addresses_during_updates(model: Model) -> Iterator[Limit]:
     Such an update runs old and new tasks side by side, so each task in a batch needs an extra
     address.
     """
+    batches = {
+        name: _count_tasks_in_batch(spec, len(model.services[name]))
+        for name, spec in model.scenario.services.items()
+        if spec.update_config.order == "start-first"
+    }
     for deployed_network in model.networks.values():
-        extra = {
-            name: _count_tasks_in_batch(spec, len(model.services[name]))
-            for name, spec in model.scenario.services.items()
-            if spec.update_config.order == "start-first"
-            and _is_service_on_network(model, deployed_network, name)
-        }
+        names = _group_services_by_network(model).get(deployed_network.name, ())
+        extra = {name: batches[name] for name in names if name in batches}
         if extra and deployed_network.subnet and not deployed_network.driver.has_subnet_per_node:
             used = deployed_network.requested_address_counts.get("", 0) + sum(extra.values())
             yield make_limit(
@@ -123,9 +125,8 @@ def check_free_addresses_after_scaling(model: Model) -> Iterator[Limit]:
             continue
         services = [
             name
-            for name in model.scenario.services
-            if _is_service_on_network(model, deployed_network, name)
-            and (name in autoscaled or any(step.get(name) for step in steps))
+            for name in _group_services_by_network(model).get(deployed_network.name, ())
+            if name in autoscaled or any(step.get(name) for step in steps)
         ]
         scheduled = max(sum(step.get(name, 0) for name in services) for step in steps)
         tasks = max(
@@ -275,9 +276,13 @@ def _scenario_key_path_of_scaling(model: Model, service: str) -> PathTuple:
     )
 
 
-def _is_service_on_network(model: Model, deployed_network: DeployedNetwork, service: str) -> bool:
-    """Return whether a service joins a network, by name or by publishing an ingress port."""
-    return deployed_network.name in model.scenario.services[service].networks or (
-        deployed_network.name == model.ingress_network
-        and any(port.mode == "ingress" for port in model.ports_of(service))
-    )
+@cached_per_model
+def _group_services_by_network(model: Model) -> dict[str, list[str]]:
+    """Return the services that join each network, by name or by publishing an ingress port."""
+    pairs = list[tuple[str, str]]()
+    for name, spec in model.scenario.services.items():
+        networks = dict.fromkeys(spec.networks)
+        if model.ingress_network and any(x.mode == "ingress" for x in model.ports_of(name)):
+            networks[model.ingress_network] = None
+        pairs += ((network, name) for network in networks)
+    return group_by_key(pairs)

@@ -236,10 +236,18 @@ def enforced_connection_limits(model: Model, *, are_pools_full: bool = False) ->
 
     Their usage is that at the scenario's load, unless `are_pools_full`, as in an overload.
     """
+    for limit in _list_enforced_limits(model):
+        yield limit if are_pools_full else limit.model_copy(update={"used": limit.used_at_load})
+
+
+@cached_per_model
+def _list_enforced_limits(model: Model) -> list[Limit]:
+    limits = []
     for limit in (*check_max_connections(model), *check_open_files(model)):
         task = next(iter(model.tasks_of(limit.where)), None)
         if task is None or (
             find_connection_cap(model, task)
             and (limit.id == "connections" or _find_open_file_limit(model, task))
         ):
-            yield limit if are_pools_full else limit.model_copy(update={"used": limit.used_at_load})
+            limits.append(limit)
+    return limits

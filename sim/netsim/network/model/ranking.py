@@ -97,6 +97,7 @@ class TaskPlacementRanker:
         # Keyed by id() of the spec. Each entry holds on to its spec, so that the id is not reused.
         self._requirements_cache: dict[int, tuple[ServiceSpec, TaskRequirements]] = {}
         self._eligible: dict[tuple[str, ...], list[SwarmNode]] = {}
+        self._matching: dict[tuple[str, ...], set[str]] = {}
         self._trees: dict[object, Branch] = {}
         self._with_inactive = with_inactive
 
@@ -111,6 +112,7 @@ class TaskPlacementRanker:
         """Give the node at an index of `nodes` another role, which constraints can refer to."""
         self.nodes[index] = replace(self.nodes[index], role=role)
         self._eligible = {}
+        self._matching = {}
         self._trees = {}
 
     def eligible_nodes(self, service: ServiceSpec) -> list[SwarmNode]:
@@ -201,23 +203,23 @@ class TaskPlacementRanker:
         """
         reasons: Counter[NodeRejectionReason] = Counter()
         for node in self.nodes if nodes is None else nodes:
-            reason = (
-                NodeRejectionReason.READY
-                if not ready(node)
-                else self.find_node_rejection_reason(node, service, tasks_by_node)
-            )
-            if reason not in (
-                NodeRejectionReason.READY,
-                NodeRejectionReason.RESOURCES,
-            ) and not meets_constraints(node, service):
-                reason = NodeRejectionReason.CONSTRAINTS
-            if reason is not None:
-                reasons[reason] += 1
+            if not ready(node):
+                reasons[NodeRejectionReason.READY] += 1
+            elif node.name not in self._find_matching_nodes(service):
+                is_full = self.find_insufficient_resource(node, service)
+                reasons[NodeRejectionReason["RESOURCES" if is_full else "CONSTRAINTS"]] += 1
+            elif rejection := self.find_node_rejection_reason(node, service, tasks_by_node):
+                reasons[rejection] += 1
         details = "; ".join(
             reason.format_for_node_count(reasons[reason])
             for reason in sorted(reasons, key=lambda r: (-reasons[r], NODE_FILTER_ORDER[r]))
         )
         return f"no suitable node ({details})" if details else "no suitable node"
+
+    def _find_matching_nodes(self, service: ServiceSpec) -> set[str]:
+        if (key := service.placement.constraints) not in self._matching:
+            self._matching[key] = {x.name for x in self.nodes if meets_constraints(x, service)}
+        return self._matching[key]
 
     def get_preference_tree(self, service: ServiceSpec) -> Branch:
         """Return the root of the tree over which a service's tasks are spread."""

@@ -127,11 +127,11 @@ def _fail_exceeded_limits(model: Model, findings: Sequence[Finding]) -> list[Thr
 
     Usage is predicted by formulas, so a limit fails even if a run is too short to reach it.
     """
-    enforced = {limit.detail for limit in enforced_connection_limits(model)}
     first_by_code = {}
-    for finding in reversed(findings):
+    for finding in (each for each in reversed(findings) if each.is_exceeded_limit):
         is_assumed = finding.code in _LIMITS_WITH_ASSUMED_DEFAULTS
-        if finding.is_exceeded_limit and (not is_assumed or finding.detail in enforced):
+        enforced = (limit.detail for limit in enforced_connection_limits(model))
+        if not is_assumed or finding.detail in enforced:
             first_by_code[finding.code] = finding
     return [_fail_limit(finding) for finding in first_by_code.values()]
 
