@@ -48,7 +48,9 @@ def _describe(result: ResultData, name: str, found: Availability) -> Availabilit
     threshold = find_absolute_threshold_for_metric(result, f"{name}.availability")
     budget = 1 - threshold.limit if threshold else 0.0
     downtime = format_seconds(total * S_PER_MONTH)
-    if found.value is None:
+    if found.value is None and not total:
+        value = downtime = "unknown"
+    elif found.value is None:
         value = f"at most {format_share(found.high)}"
         downtime = f"over {downtime}"
     elif found.caveat:
