@@ -79,7 +79,7 @@ def describe_fabric(model: Model) -> Message:
     sites = wan and message(
         "setup.wan",
         sites=len({model.switch.site_of(node) for node in model.nodes.values()}),
-        rate_bps=wan.rate,
+        rate_bps=wan.rate if "rate" in wan.model_fields_set else None,
         latency_s=wan.latency / PS_PER_S,
     )
     return message("setup.fabric", layers=[layer for layer in (racks, sites) if layer])

@@ -28,5 +28,5 @@ request_workload: >-
 leaf_spine: >-
   {{ racks | plural("rack") }} with a leaf switch each and {{ spines | plural("spine") }},
   {{ uplink_bps | bit_rate }} per uplink
-wan: '{{ sites | plural("site") }} linked at {{ rate_bps | bit_rate }} with {{ latency_s | duration }} latency'
+wan: '{{ sites | plural("site") }} linked{% if rate_bps %} at {{ rate_bps | bit_rate }}{% endif %} with {{ latency_s | duration }} latency'
 fabric: '{{ layers | join("; ") or "One switch" }}'

@@ -4,7 +4,7 @@ import re
 from typing import Annotated, Any
 
 from netsim.core.time_units import PS_PER_MS, PS_PER_US
-from netsim.core.units import UnitError
+from netsim.core.units import MAX_RATE_BPS, UnitError
 from netsim.scenario.schema.effects import Effect, declare_key
 from netsim.scenario.schema.external import NatGatewaySpec
 from netsim.scenario.schema.ingress import LoadBalancerSpec
@@ -112,7 +112,11 @@ class Wan(SchemaModel):
         "Overrides `latency`.",
     )
     rate: BitsPerSecond = declare_key(
-        Effect.STEADY, flow_engine=True, description="Bandwidth of each site's WAN link."
+        Effect.STEADY,
+        flow_engine=True,
+        default=MAX_RATE_BPS,
+        description="Bandwidth of each site's WAN link. The default sets no limit, as between the "
+        "zones of a cloud.",
     )
     buffer: PositiveSizeBytes = declare_key(
         Effect.STEADY,
