@@ -17,6 +17,7 @@ from __future__ import annotations
 
 import json
 import math
+from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date
@@ -259,14 +260,7 @@ class Forecaster:
                     break
         elif start > first_month and misses(start - 1):
             # The max load leaves out the scenario's own faults, so it can be far too high.
-            low = first_month
-            high = start - 1
-            while low < high:
-                middle = (low + high) // 2
-                if misses(middle):
-                    high = middle
-                else:
-                    low = middle + 1
+            bisect_left(range(first_month, start - 1), 1, key=misses)
         return runs
 
     def _narrow_interval(self, factor: Estimate, runs: Mapping[int, Evidence]) -> Estimate:

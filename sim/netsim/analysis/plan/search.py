@@ -42,11 +42,7 @@ from netsim.analysis.plan.result import (
 )
 from netsim.analysis.plan.sizing import size_services
 from netsim.analysis.plan.thresholds import expand_thresholds
-from netsim.analysis.plan.variants import (
-    add_nodes,
-    lacks_nodes,
-    remove_nodes,
-)
+from netsim.analysis.plan.variants import add_nodes, lacks_nodes, resize_group
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.analysis.result_base import get_hostnames, require_known_name
 from netsim.core.errors import EngineError, Interrupted
@@ -59,7 +55,6 @@ from netsim.results.docker_releases import list_newer_release_notes
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.scenario.goals import Goals
 from netsim.scenario.instance_types import load_machine_catalog
-from netsim.scenario.node_removal import choose_nodes_to_remove
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
@@ -129,28 +124,42 @@ def plan(
         is_interrupted = runner.stop()
 
     planner.notes += _list_closing_notes(planner, scenario, question, answer.summary)
+    notes += [*dict.fromkeys(planner.notes), *catalog_notes]
     checks = (each for point in planner.evaluated_points for each in point.thresholds)
     implicit = dict.fromkeys(each.text for each in checks if each.implicit and each.unit)
     redundancy = question.goals._replace(zero_downtime=False).list_thresholds()
     stated = dict.fromkeys([*scenario.thresholds, *redundancy])
     change = answer.change
-    result = PlanData(
+    best = next((each for each in answer.candidates if each.status == "pass"), None)
+    machine = None
+    if best:
+        machine = next(each for each in types if each.name == best.machine)
+        answer.summary = answer.summary.model_copy(update={"value": best.count})
+        notes += _list_price_source(machine)
+    notes += _list_notes_on_new_nodes(scenario, question, answer, machine)
+    price = types[0].price if types else scenario.price
+    return PlanData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
         question=question,
         thresholds=(*stated, *implicit),
         implicit_thresholds=len(implicit),
         status="inconclusive" if is_interrupted else planner.status,
         summary=answer.summary,
+        machine=best.machine if best else None,
+        count=best.count if best else None,
+        monthly_cost=best.monthly_cost if best else None,
         changes=change.instructions if change else (),
         set=dict(change.cli_overrides) if change else {},
         diff=describe_edits(original, change)["diff"] if change else "",
+        candidates=tuple(answer.candidates),
         limited_by=planner.limiting_point,
         forecast=answer.forecaster.forecast if answer.forecaster else None,
+        price=_estimate_price(scenario, question, answer.summary, machine),
         counts_traffic=bool(scenario.traffic_prices.by_kind),
-        currency=scenario.price.currency if scenario.price else None,
+        currency=price.currency if price else None,
         contradictions=tuple(planner.non_monotonic_pairs),
         points=tuple(sorted(planner.evaluated_points, key=lambda point: point.at or 0.0)),
-        notes=(*notes, *dict.fromkeys(planner.notes), *catalog_notes),
+        notes=tuple(notes),
         hostnames=get_hostnames(scenario),
         manifest=PlanManifest(
             seed=seed,
@@ -162,11 +171,6 @@ def plan(
             interrupted=is_interrupted,
         ),
     )
-    if types:
-        result = _add_cheapest_machine_to_plan(result, answer.candidates, types)
-    all_notes = result.notes + _list_notes_on_new_nodes(scenario, result, types, change)
-    price = _estimate_price(scenario, result, types)
-    return result.model_copy(update={"price": price, "notes": all_notes})
 
 
 def _include_redundancy_thresholds(question: PlanQuestion, scenario: Scenario) -> PlanQuestion:
@@ -248,13 +252,21 @@ def _validate_swarm(question: PlanQuestion, base: Experiment) -> None:
 def _list_closing_notes(
     planner: CapacityPlanner, scenario: Scenario, question: PlanQuestion, summary: PlanSummary
 ) -> list[Message]:
-    """Return the caveats of an answer, or else the notes on the point that failed."""
+    """Return the notes on the point that failed, or else the risks that an answer does not cover.
+
+    With tolerated node failures, these are local data that is left behind and the time until the
+    swarm has recovered. Without them, a smaller cluster was not checked for redundancy.
+    """
+    has_spares = question.n_plus or question.zone_down
+    is_smaller = question.min_nodes and summary.value and summary.value < (summary.current or 0)
     notes: list[Message] = []
-    if planner.status not in ("fail", "impossible"):
-        notes += _list_caveats(scenario, question, summary)
-    elif planner.limiting_point:
-        notes += planner.limiting_point.notes
-    if question.accept and (question.n_plus or question.zone_down):
+    if planner.status in ("fail", "impossible"):
+        notes += planner.limiting_point.notes if planner.limiting_point else ()
+    elif has_spares:
+        notes += list_redundancy_caveats(scenario, question.accept)
+    elif is_smaller or question.cheapest:
+        notes.append(message("analysis.no_redundancy"))
+    if question.accept and has_spares:
         notes.append(message("analysis.accepted", services=question.accept))
     return notes
 
@@ -386,86 +398,52 @@ def _conclude_cheapest(
         planner.notes.append(message("analysis.margin", margin=search.margin))
 
 
-def _add_cheapest_machine_to_plan(
-    result: PlanData,
-    candidates: Sequence[PlanCandidate],
-    types: Sequence[MachineType],
-) -> PlanData:
-    values: dict[str, object] = {"candidates": tuple(candidates)}
-    values["currency"] = types[0].price.currency
-    if best := next((each for each in candidates if each.status == "pass"), None):
-        values |= best.model_dump(include={"machine", "count", "monthly_cost"})
-        values["summary"] = result.summary.model_copy(update={"value": best.count})
-        machine = next(each for each in types if each.name == best.machine)
-        listed = load_machine_catalog().get(machine.spec.machine or "", {}).get("price")
-        if listed and parse_price(listed.value) == machine.price:
-            values["notes"] = (
-                *result.notes,
-                message("analysis.price_source", source=listed.source),
-            )
-    return result.model_copy(update=values)
-
-
-def _list_caveats(
-    scenario: Scenario, question: PlanQuestion, summary: PlanSummary
-) -> list[Message]:
-    """Return warnings about the node failure risks that a `netsim plan` answer does not cover.
-
-    With tolerated node failures, these are local data that is left behind and the time until the
-    swarm has recovered. Without them, a smaller cluster was not checked for redundancy.
-    """
-    if question.n_plus or question.zone_down:
-        return list(list_redundancy_caveats(scenario, question.accept))
-    is_smaller = question.min_nodes and summary.value and summary.value < (summary.current or 0)
-    if is_smaller or question.cheapest:
-        return [message("analysis.no_redundancy")]
+def _list_price_source(machine: MachineType) -> list[Message]:
+    """Say where a price comes from, if it is that of the built-in catalog."""
+    listed = load_machine_catalog().get(machine.spec.machine or "", {}).get("price")
+    if listed and parse_price(listed.value) == machine.price:
+        return [message("analysis.price_source", source=listed.source)]
     return []
 
 
 def _list_notes_on_new_nodes(
-    scenario: Scenario, plan: PlanData, types: Sequence[MachineType], change: ScenarioChange | None
+    scenario: Scenario, question: PlanQuestion, answer: _Answer, machine: MachineType | None
 ) -> tuple[Message, ...]:
     """Say where the tasks go if the answer keeps a group's machines, and adds more of them."""
-    group = _get_resized_group(plan.question)
-    count = round(plan.summary.value or 0)
+    group = _get_resized_group(question)
+    count = round(answer.summary.value or 0)
     if group is None or count <= scenario.nodes[group].count:
         return ()
     old = scenario.nodes[group]
-    new = next((each.spec for each in types if each.name == plan.machine), old)
+    new = machine.spec if machine else old
     if (new.machine, new.cores, new.memory) != (old.machine, old.cores, old.memory):
         return ()
-    sized = change.apply_to(scenario) if change else scenario
+    sized = answer.change.apply_to(scenario) if answer.change else scenario
     return list_rebalancing_notes(scenario, add_nodes(sized, group, count))
 
 
 def _estimate_price(
-    scenario: Scenario, plan: PlanData, types: Sequence[MachineType]
+    scenario: Scenario, question: PlanQuestion, summary: PlanSummary, machine: MachineType | None
 ) -> PlanPrice | None:
     """Return the cost of the planned swarm, at its max load if that was the question."""
-    question = plan.question
-    summary = plan.summary
     if not summary.value:
         return None
-    if types and not plan.counts_traffic:
+    if machine and not scenario.traffic_prices.by_kind:
         return None  # The candidates already give the whole cost.
+    price = None
     per_million_requests = None
-    if group := question.min_nodes or question.cheapest:
-        machine = next((each for each in types if each.name == plan.machine), None)
-        planned = machine.apply_to(scenario, group) if machine else scenario
-        price = estimate_price(_set_node_count(planned, group, round(summary.value)), {})
-    elif summary.unit == "/s" and summary.current:
-        names = [question.max_load] if question.max_load in scenario.load else list(scenario.load)
-        factors = dict.fromkeys(names, summary.value / summary.current)
-        price = estimate_price(scenario, factors)
+    if group := _get_resized_group(question):
+        on_machine = machine.apply_to(scenario, group) if machine else scenario
+        planned, _ = resize_group(on_machine, group, round(summary.value))
+        assert isinstance(planned, Scenario)  # This count has passed.
+        price = estimate_price(planned)
+    elif question.max_load and summary.unit == "/s" and summary.current:
+        factor = summary.value / summary.current
+        price = estimate_price(scenario, {question.max_load: factor})
         # The max load is the peak of a profile, so its requests bear the traffic of that peak.
-        peak_factors = {
-            name: factor * _compute_peak_to_mean_ratio(scenario, name)
-            for name, factor in factors.items()
-        }
-        if peak_price := estimate_price(scenario, peak_factors):
+        peak_factor = factor * _compute_peak_to_mean_ratio(scenario, question.max_load)
+        if peak_price := estimate_price(scenario, {question.max_load: peak_factor}):
             per_million_requests = peak_price.per_h / (summary.value * 3600) * 1e6
-    else:
-        return None
     if not price:
         return None
     current = estimate_price(scenario)
@@ -476,15 +454,8 @@ def _estimate_price(
     )
 
 
-def _set_node_count(scenario: Scenario, group: str, count: int) -> Scenario:
-    if removed := choose_nodes_to_remove(scenario, group, count):
-        return remove_nodes(scenario, removed)
-    return add_nodes(scenario, group, count)
-
-
 def _compute_peak_to_mean_ratio(scenario: Scenario, workload: str) -> float:
     rate = scenario.load[workload].rate
-    if not rate:
-        return 1.0
+    assert rate is not None
     mean_per_s = rate.compute_mean_per_s(scenario.duration)
     return rate.peak_per_s / mean_per_s if mean_per_s else 1.0

@@ -12,7 +12,8 @@ from netsim.scenario.node_removal import (
     rename_nodes_in,
 )
 from netsim.scenario.node_selectors import rename_target_nodes
-from netsim.scenario.problems import ScenarioError
+from netsim.scenario.problems import PathTuple, ScenarioError
+from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.root import Scenario
 
 
@@ -38,10 +39,11 @@ def lacks_nodes(error: ScenarioError) -> bool:
 def add_nodes(scenario: Scenario, group: str, count: int) -> Scenario:
     """Return a copy of the scenario in which a group has grown to `count` nodes."""
     labels = list_labels_of_grown_group(scenario, group, count)
-    grown = scenario.nodes[group].model_copy(update={"count": count, "labels": labels})
-    return rename_target_nodes(
-        scenario.model_copy(update={"nodes": {**scenario.nodes, group: grown}}), {}
-    )
+    grown: dict[PathTuple, object] = {
+        ("nodes", group, "count"): count,
+        ("nodes", group, "labels"): labels,
+    }
+    return rename_target_nodes(replace_values(scenario, grown), {})
 
 
 def _map_remaining_nodes_to_new_names(
@@ -78,46 +80,28 @@ def remove_nodes(scenario: Scenario, removed: Collection[str]) -> Scenario:
             groups[group] = spec.model_copy(
                 update={"count": len(remaining), "labels": labels, "hostnames": hostnames}
             )
-    balancer = scenario.outside.load_balancer
-    if balancer.nodes != "all":
-        ingress_nodes = tuple(
-            new_names[name] for name in scenario.list_ingress_nodes() if name in new_names
-        )
-        balancer = balancer.model_copy(update={"nodes": ingress_nodes})
+    values: dict[PathTuple, object] = {("nodes",): groups}
+    if scenario.outside.load_balancer.nodes != "all":
+        remaining_names = (new_names[x] for x in scenario.list_ingress_nodes() if x in new_names)
+        values["outside", "load_balancer", "nodes"] = tuple(remaining_names)
     hosts = scenario.map_nodes_to_hypervisors()
-    hypervisors = {
+    values["hypervisors",] = {
         name: spec.model_copy(update={"nodes": guests})
         for name, spec in scenario.hypervisors.items()
         if (guests := tuple(new for old, new in new_names.items() if hosts.get(old) == name))
     }
-    load = {
-        name: workload.model_copy(update={"from_": new_names.get(workload.from_, workload.from_)})
-        for name, workload in scenario.load.items()
-    }
+    for name, workload in scenario.load.items():
+        values["load", name, "from"] = new_names.get(workload.from_, workload.from_)
     new_names |= dict.fromkeys(removed, "-")  # No node has this name.
-    services = {}
     for name, service in scenario.services.items():
-        constraints = tuple(
+        values["services", name, "placement", "constraints"] = tuple(
             _rename_node_in_constraint(text, new_names) for text in service.placement.constraints
         )
-        placement = service.placement.model_copy(update={"constraints": constraints})
-        services[name] = service.model_copy(update={"placement": placement})
-    smaller = scenario.model_copy(
-        update={
-            "nodes": groups,
-            "faults": rename_nodes_in(scenario.faults, lambda x: new_names.get(x, x)),
-            "operations": rename_nodes_in(scenario.operations, lambda x: new_names.get(x, x)),
-            "hypervisors": hypervisors,
-            "load": load,
-            "outside": scenario.outside.model_copy(update={"load_balancer": balancer}),
-            "services": services,
-            "containers": {
-                name: container.model_copy(update={"node": new_names[container.node]})
-                for name, container in scenario.containers.items()
-            },
-        }
-    )
-    return rename_target_nodes(smaller, new_names)
+    for name, container in scenario.containers.items():
+        values["containers", name, "node"] = new_names[container.node]
+    for key in ("faults", "operations"):
+        values[key,] = rename_nodes_in(getattr(scenario, key), lambda x: new_names.get(x, x))
+    return rename_target_nodes(replace_values(scenario, values), new_names)
 
 
 def _rename_node_in_constraint(constraint: str, new_names: Mapping[str, str]) -> str:
