@@ -9,6 +9,7 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
+from netsim.analysis.sweep.result import expand_variant
 from netsim.analysis.sweep.spec import apply_point, read_sweep_file
 from netsim.network.build import build_model
 from netsim.scenario import ScenarioError
@@ -108,7 +109,7 @@ def test_sweep_keeps_trailing_zero(tmp_path: Path, settings: str) -> None:
 
     (point,) = spec.list_parameter_combinations()
 
-    overrides = apply_point(Overrides(), spec.expand_variant(point))
+    overrides = apply_point(Overrides(), expand_variant(spec.variants, point))
     assert read_versions(loads(PLAIN, overrides=overrides)) == ("29.10", "6.10")
 
 

@@ -28,23 +28,25 @@ class FirstEstimate(NamedTuple):
     group: str | None = None
 
 
-def estimate_capacity(model: Model) -> FirstEstimate | None:
-    """Return the estimate, or None if the load is not a request rate on a fixed set of tasks."""
+def calculate_open_load_rps(model: Model) -> float:
+    """Return the peak load, or 0 if it is not a request rate on a fixed set of tasks."""
     scenario = model.scenario
     is_open = all(load.rate for load in scenario.load.values())
     if not is_open or any(spec.autoscale for spec in scenario.services.values()):
+        return 0.0
+    rates = compute_demand(model).rps_by_workload
+    return sum(rates[name] for name in list_counted_workloads(scenario))
+
+
+def estimate_capacity(model: Model) -> FirstEstimate | None:
+    """Return the estimate, or None if the load is not a request rate on a fixed set of tasks."""
+    rps = calculate_open_load_rps(model)
+    resources = compute_demand(model).resources if rps else ()
+    if not (resources and resources[0].utilization):
         return None
-    demand = compute_demand(model)
-    rps = sum(demand.rps_by_workload[k] for k in list_counted_workloads(scenario))
-    if not (rps and demand.resources and demand.resources[0].utilization):
-        return None
-    busiest = demand.resources[0]
-    tied = (
-        x
-        for x in demand.resources
-        if x.utilization * EQUAL_UTILIZATION_RATIO >= busiest.utilization
-    )
+    busiest = resources[0]
+    tied = (x for x in resources if x.utilization * EQUAL_UTILIZATION_RATIO >= busiest.utilization)
     nodes = [find_owner(model, x.name).node for x in tied if x.kind == busiest.kind]
     groups = [node.group if node else None for node in nodes]
     group = groups[0] if groups[0] in groups[1:] else None
-    return FirstEstimate(rps, busiest, get_hostnames(scenario), group)
+    return FirstEstimate(rps, busiest, get_hostnames(model.scenario), group)

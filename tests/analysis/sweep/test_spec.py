@@ -11,7 +11,8 @@ import yaml
 
 from netsim.analysis.loading import load
 from netsim.analysis.sweep.json_schema import build_sweep_schema
-from netsim.analysis.sweep.spec import SWEEP_FILE_KEYS, apply_point, read_sweep_file
+from netsim.analysis.sweep.result import expand_variant
+from netsim.analysis.sweep.spec import apply_point, read_sweep_file
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from tests.helpers import REPO_ROOT
@@ -25,11 +26,8 @@ def matches_schema(file: Path) -> bool:
     return validator.is_valid(yaml.safe_load(file.read_text()))
 
 
-def test_schema_is_valid_and_has_every_key() -> None:
-    schema = build_sweep_schema()
-
-    jsonschema.Draft7Validator.check_schema(schema)
-    assert tuple(schema["properties"]["sweep"]["properties"]) == SWEEP_FILE_KEYS
+def test_schema_is_valid() -> None:
+    jsonschema.Draft7Validator.check_schema(build_sweep_schema())
 
 
 @pytest.mark.slow
@@ -135,7 +133,7 @@ def test_shipped_sweep_has_only_valid_points_and_current_keys(file: Path) -> Non
 
     assert matches_schema(file)
     for values in spec.list_parameter_combinations():
-        load(spec.scenario, spec.expand_variant(values))
+        load(spec.scenario, expand_variant(spec.variants, values))
 
 
 @pytest.mark.parametrize(

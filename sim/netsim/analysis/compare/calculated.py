@@ -8,10 +8,11 @@ from typing import Any
 
 from netsim.analysis.compare.matching import Renames
 from netsim.analysis.compare.result import ChangeVerdict, MetricChange
+from netsim.analysis.first_estimate import calculate_open_load_rps
 from netsim.network.demand import compute_demand
 from netsim.network.model.entities import Model
 from netsim.results.result import ResultData
-from netsim.scenario.load_factor import list_counted_workloads
+from netsim.scenario.call_graph import find_reachable
 
 CALCULATED_CAPACITY_METRIC = "capacity.calculated"
 #: A calculated capacity must change by this factor...
@@ -25,14 +26,9 @@ Capacities = tuple[float | None, float | None]
 
 def calculate_capacity_rps(model: Model) -> float | None:
     """Return the load that fills the first resource even with ideal balancing, if there is one."""
-    scenario = model.scenario
-    if not all(load.rate for load in scenario.load.values()):
-        return None
-    demand = compute_demand(model)
-    rps = sum(demand.rps_by_workload[name] for name in list_counted_workloads(scenario))
-    is_known = rps and math.isfinite(demand.max_load_factor)
-    has_fixed_tasks = not any(spec.autoscale for spec in scenario.services.values())
-    return rps * demand.max_load_factor if is_known and has_fixed_tasks else None
+    rps = calculate_open_load_rps(model)
+    factor = compute_demand(model).max_load_factor if rps else math.inf
+    return rps * factor if math.isfinite(factor) else None
 
 
 def list_calculated_changes(
@@ -91,14 +87,8 @@ def _count_cpus(result: ResultData) -> int:
 def _list_used_services(result: ResultData) -> set[str]:
     """Return the services that requests reach."""
     callees = {service.name: service.callees for service in result.setup.services}
-    pending = [load.service for load in result.setup.loads]
-    used = set()
-    while pending:
-        name = pending.pop()
-        if name in callees and name not in used:
-            used.add(name)
-            pending += callees[name]
-    return used
+    entries = (load.service for load in result.setup.loads)
+    return find_reachable(entries, lambda name: callees.get(name, ())) & callees.keys()
 
 
 def _get_settings(result: ResultData, *path: str) -> dict[str, Any]:

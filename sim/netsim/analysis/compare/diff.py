@@ -93,7 +93,7 @@ class _MetricSamplePair(NamedTuple):
 def compare_results(
     a: ResultData,
     b: ResultData,
-    names: tuple[str, str] | None = None,
+    names: tuple[str, str] = ("", ""),
     renames: Renames | None = None,
     capacities: Capacities = (None, None),
 ) -> ComparisonData:
@@ -104,14 +104,14 @@ def compare_results(
     Args:
         a: The baseline.
         b: The changed result.
-        names: The names to show. They default to the names of the scenarios.
+        names: The names to show. Unless they differ, those of the scenarios are used.
         renames: What corresponds to what, if that is already known.
         capacities: The calculated capacities, which a result does not have.
 
     Returns:
         The comparison.
     """
-    name_a, name_b = names or (a.name, b.name)
+    name_a, name_b = names if names[0] != names[1] else (a.name, b.name)
     renames = renames or Renames.find(a.inputs, b.inputs)
     inputs = list_input_changes(a, b, renames)
     rows = pair_rows(a.summary.failure_matrix, b.summary.failure_matrix, renames)
@@ -240,16 +240,14 @@ def _pair_failover_times_across_results(
     Two faults match if they have the same position and label in both scenarios.
     """
     for index, (first, second) in enumerate(zip(a.failovers, b.failovers, strict=False)):
+        if second.fault not in renames.list_spellings(first.fault):
+            continue
+        suffix = f"[{index}]" if index else ""
         for milestone in list_compared_metrics("failover"):
-            field = milestone.path
-            time_a = getattr(first, field)
-            time_b = getattr(second, field)
-            is_same_fault = second.fault in renames.list_spellings(first.fault)
-            if is_same_fault and time_a is not None and time_b is not None:
-                metric = f"failover.{field.removesuffix('_s')}" + (f"[{index}]" if index else "")
-                yield _MetricSamplePair(
-                    metric, "s", time_a.samples, time_b.samples, section="events"
-                )
+            old, new = (getattr(each, milestone.path) for each in (first, second))
+            if old is not None and new is not None:
+                metric = f"failover.{milestone.path.removesuffix('_s')}{suffix}"
+                yield _MetricSamplePair(metric, "s", old.samples, new.samples, section="events")
 
 
 def _pair_utilizations_across_results(

@@ -95,7 +95,7 @@ def _add_doubt(comparison: ComparisonData, reason: Message) -> ComparisonData:
 
 def _compare_saved(a: ResultData, b: ResultData, names: tuple[str, str]) -> ComparisonData:
     renames = Renames.find(a.inputs, b.inputs)
-    comparison = compare_results(a, b, None if names[0] == names[1] else names, renames)
+    comparison = compare_results(a, b, names, renames)
     efforts = {x.manifest.command and x.manifest.command.effort for x in (a, b)}
     is_alike = len(efforts) == 1 and not (comparison.new_findings or comparison.missing_parts)
     if is_alike and not a.interrupted and is_only_renamed_or_reordered(a, b, renames):
@@ -139,15 +139,8 @@ class _RunOptions:
             on_progress=report and (lambda fraction: report((done + fraction) / total)),
             on_compile=self.progress.on_compile,
         )
-        run = stack.enter_context(
-            open_run(
-                scenario,
-                execution=self.execution,
-                progress=progress,
-                tries_changes=False,
-                **options,
-            )
-        )
+        options |= {"execution": self.execution, "progress": progress, "tries_changes": False}
+        run = stack.enter_context(open_run(scenario, **options))
         return Side(run.run_steps(), run)
 
 
@@ -194,21 +187,17 @@ class _Gate:
         self, sides: tuple[Side, Side], names: tuple[str, str], *, may_add_own_runs: bool
     ) -> None:
         self._sides = sides
-        self._before, self._after = sides
         self._names = names
         self._may_add_own_runs = may_add_own_runs
         self._suspects: list[Message] = []
-        self._renames = Renames.find(self._before.result.inputs, self._after.result.inputs)
-        self._capacities = (
-            self._before.calculate_capacity_rps(),
-            self._after.calculate_capacity_rps(),
-        )
+        before, after = sides
+        self._renames = Renames.find(before.result.inputs, after.result.inputs)
+        self._capacities = before.calculate_capacity_rps(), after.calculate_capacity_rps()
 
     def compare(self) -> ComparisonData:
         """Return the comparison of the results so far."""
-        names = None if self._names[0] == self._names[1] else self._names
         before, after = (side.result for side in self._sides)
-        comparison = compare_results(before, after, names, self._renames, self._capacities)
+        comparison = compare_results(before, after, self._names, self._renames, self._capacities)
         # If the budget has paid for plain runs on one side only, their figures no longer compare.
         lacking = name_rows(list(filter(lacks_figures, self._pair_rows())))
         lost = [row for row in lacking if row in self._suspects]
@@ -251,7 +240,8 @@ class _Gate:
         crashes = [pair for pair in pairs if _is_brief_crash(pair)]
         crashes.sort(key=_get_requests_at_risk, reverse=True)
         wanted += crashes[:1]
-        for name in list_changed_services(self._before.result, self._after.result, self._renames):
+        before, after = (side.result for side in self._sides)
+        for name in list_changed_services(before, after, self._renames):
             wanted += [pair for pair in pairs if (pair[1].kind, pair[1].target) == ("update", name)]
             wanted += [pair for pair in crashes if name in pair[1].services][:1]
         return list(filter(lacks_figures, wanted))

@@ -150,12 +150,9 @@ class Fixer:
         unmet = [self._add_aim(name, goal, is_required=needed) for name, goal, needed in goals]
         for _ in range(MAX_PASSES):
             earlier = self.changes
-            still_unmet = []
             for aim in unmet:
-                is_met = self._pursue(aim)
-                if not is_met and not aim.is_out_of_reach:
-                    still_unmet.append(aim)
-            unmet = still_unmet
+                self._pursue(aim)
+            unmet = [aim for aim in unmet if not (aim.was_met or aim.is_out_of_reach)]
             if self.changes == earlier:
                 break
 
@@ -226,14 +223,10 @@ class Fixer:
             is_minor = aim.name.kind == "node" and aim.before.has_recovered
             if aim.goal is not None and not is_minor:
                 yield from self._find_manual_steps_for(aim, aim.goal)
-            missed = self._find_missed_alternative(aim) if aim.was_met else None
-            if missed and missed.goal:
+            unmet = (x for x in self.alternatives if x.name == aim.name and not x.was_met)
+            missed = next(unmet, None)
+            if aim.was_met and missed and missed.goal:
                 yield from self._find_manual_steps_for(missed, missed.goal)
-
-    def _find_missed_alternative(self, aim: Aim) -> Aim | None:
-        """Return the first choice of other guesses with which the search has not met a goal."""
-        others = (other for other in self.alternatives if other.name == aim.name)
-        return next((other for other in others if not other.was_met), None)
 
     def _find_manual_steps_for(self, aim: Aim, goal: Goal[Any]) -> Iterator[ManualStep]:
         """Yield the steps for one goal. They build on the patch, not on other goals' steps."""
@@ -326,8 +319,8 @@ class Fixer:
             can_wait = is_combination or original.guesses[first_guess].kind == "client"
             if holds and is_expensive and can_wait:
                 continue
-            is_met = self._pursue(other)
-            holds = holds and is_met
+            self._pursue(other)
+            holds = holds and other.was_met
 
     def _is_expensive(self, aim: Aim) -> bool:
         found = self._search.recall(aim.goal, self.changes) if aim.goal else None
@@ -338,8 +331,8 @@ class Fixer:
         aims = (*self.aims, *self.alternatives)
         return [aim for aim in aims if aim.is_required and not aim.is_out_of_reach]
 
-    def _pursue(self, aim: Aim, *, is_guarded: bool = True) -> bool:
-        """Add changes that the files can express, and return whether the goal is met.
+    def _pursue(self, aim: Aim, *, is_guarded: bool = True) -> None:
+        """Add changes that the files can express, and record whether the goal is met.
 
         If the goal `is_guarded`, no change for it may harm the thresholds.
         """
@@ -349,7 +342,7 @@ class Fixer:
 
         goal = aim.goal
         if goal is None:
-            return False
+            return
         search = self._search
         earlier = self.changes
         search.admits = admits
@@ -359,7 +352,6 @@ class Fixer:
         aim.was_met = bool(assessment and assessment.is_met)
         if not aim.was_met and self.changes == earlier and aim.before.status == "fail":
             aim.is_out_of_reach = not search.has_proposals(goal, earlier)
-        return aim.was_met
 
     def _prune(self) -> None:
         """Drop the changes that no required goal needs."""

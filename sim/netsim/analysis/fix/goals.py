@@ -102,21 +102,15 @@ def iter_event_goals(
         if options.zero_downtime:
             yield GoalName(kind="update"), None, True
         return
-    has_explicit_goal = options.zero_downtime or options.n_plus or options.zone_down or spine_down
-    others = [each for each in parse_thresholds(base.system) if read_goals(each) is None]
-    wants_all = not has_explicit_goal or any(each.needs_matrix for each in others)
-    yield from _iter_lossless_goals(runner, options, base, cases, wants_all=wants_all)
+    yield from _iter_lossless_goals(runner, options._replace(spine_down=spine_down), base, cases)
 
 
 def _iter_lossless_goals(
-    runner: Runner,
-    options: Goals,
-    base: Experiment,
-    cases: Sequence[CaseSeries],
-    *,
-    wants_all: bool,
+    runner: Runner, options: Goals, base: Experiment, cases: Sequence[CaseSeries]
 ) -> Iterator[tuple[GoalName, Goal[Any] | None, bool]]:
-    """Yield the goals that updates, and with `wants_all` also crashes, lose no request."""
+    """Yield the goals that updates lose no request. Without a narrower goal, crashes count too."""
+    others = [each for each in parse_thresholds(base.system) if read_goals(each) is None]
+    wants_all = not options.list_thresholds() or any(each.needs_matrix for each in others)
     ignored = {*options.accept, *list_unreached_services(base.system)}
     followers = {each.case.subject for each in cases if not each.case.has_leader}
     for series in sorted(cases, key=lambda each: each.case.description.kind != "update"):

@@ -30,6 +30,7 @@ from netsim.analysis.sweep.roles import (
     map_ordered_paths,
     sort_parameters,
 )
+from netsim.analysis.sweep.summaries import find_minimal
 from netsim.core.grouping import group_by_key
 from netsim.core.stats.compare import MAX_NEGLIGIBLE_RELATIVE_CHANGE
 
@@ -164,12 +165,5 @@ class _Ranker:
     def _keep_smallest(self, points: Sequence[SweepPoint]) -> list[SweepPoint]:
         """Return the points than which no other is smaller in one size, and larger in none."""
         sizes = [tuple(numbers[point.point] for numbers in self._sizes) for point in points]
-        minimal: list[tuple[float, ...]] = []
-        for size in sorted(set(sizes)):
-            if not any(_fits_into(other, size) for other in minimal):
-                minimal.append(size)
+        minimal = find_minimal(sizes)
         return [point for point, size in zip(points, sizes, strict=True) if size in minimal]
-
-
-def _fits_into(small: Sequence[float], large: Sequence[float]) -> bool:
-    return all(x <= y for x, y in zip(small, large, strict=True))

@@ -1,4 +1,4 @@
-"""The JSON Schema of sweep files, for completion and validation in editors."""
+"""The JSON Schema of sweep files, for editors. The reader takes its keys and bounds from it."""
 
 from __future__ import annotations
 
@@ -6,8 +6,10 @@ from typing import Any
 
 from netsim.analysis.sweep.axes import DEFAULT_RANGE_STEPS, MAX_SWEEP_POINTS, SAMPLING_DESIGNS
 from netsim.analysis.sweep.result import OPTIONAL_MEASUREMENTS
-from netsim.analysis.sweep.spec import MAX_RUNS, MAX_SEED
 from netsim.scenario.json_schema import JSON_SCHEMA_DRAFT_URL
+
+MAX_RUNS = 10_000
+MAX_SEED = 2**31 - 1
 
 
 def _build_object_schema(properties: dict[str, Any], *required: str) -> dict[str, Any]:

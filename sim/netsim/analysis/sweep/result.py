@@ -99,6 +99,10 @@ class SweepPoint(AnalysisModel):
         """The currency of the point's price, if it has one."""
         return str(self.metrics.get("currency", "")) or None
 
+    def reject(self, status: PointStatus, reason: Message) -> SweepPoint:
+        """Return a copy that says why the point has no results."""
+        return self.model_copy(update={"status": status, "reason": reason})
+
     def get_number(self, metric: str) -> float | None:
         """Return the value of a metric, or None if it is missing or not a number."""
         value = self.metrics.get(metric)

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import partial
-from typing import NamedTuple
+from typing import Any
 
 from netsim.analysis.experiment.models import describe_invalid_scenario
 from netsim.analysis.experiment.runner import Execution, open_executor
@@ -14,7 +14,7 @@ from netsim.analysis.loading import load
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.analysis.sweep.answer import find_answer
 from netsim.analysis.sweep.axes import drop_duplicate_points, get_axis_values_at
-from netsim.analysis.sweep.result import SweepData, SweepPoint
+from netsim.analysis.sweep.result import SweepData, SweepPoint, expand_variant
 from netsim.analysis.sweep.schedule import Schedule, calculate_utilization, place_points
 from netsim.analysis.sweep.sensitivity import (
     Sensitivity,
@@ -35,15 +35,6 @@ from netsim.simulation.runner.engines import fit_executor_to_largest, resolve_en
 
 #: Receives a sweep without results, and one of its points as soon as that is finished.
 PointCallback = Callable[[SweepData, SweepPoint], None]
-
-
-class _PointSimulationArgs(NamedTuple):
-    """The arguments of `simulate_point`."""
-
-    point: SweepPoint
-    scenario: Scenario
-    settings: PointSettings
-    execution: Execution
 
 
 def sweep(
@@ -82,14 +73,13 @@ def sweep(
         points=tuple(SweepPoint(point=index, values=values) for index, values in enumerate(design)),
     )
     execution = execution or Execution(jobs=1)
-    in_worker = Execution(jobs=1, cache=cache and execution.cache)
-    loop = _SweepLoop(planned, progress or ProgressCallbacks(), on_point, fail_fast=fail_fast)
+    loop = _SweepLoop(planned, progress or ProgressCallbacks(), on_point)
     for point in planned.points:
+        values = expand_variant(spec.variants, point.values)
         try:
-            scenario = load(spec.scenario, apply_point(base, spec.expand_variant(point.values)))
+            scenario = load(spec.scenario, apply_point(base, values))
         except ScenarioError as error:
-            reason = describe_invalid_scenario(error, with_help=True)
-            loop.finish(point.model_copy(update={"status": "invalid", "reason": reason}))
+            loop.finish(point.reject("invalid", describe_invalid_scenario(error, with_help=True)))
             continue
         settings = PointSettings(
             scenario.seed if seed is None else seed,
@@ -98,9 +88,9 @@ def sweep(
             spec.measure,
             until_decided=runs is None and sensitivity is None,
         )
-        loop.tasks[point.point] = _PointSimulationArgs(point, scenario, settings, in_worker)
+        loop.tasks[point.point] = scenario, settings
 
-    result = loop.run(execution)
+    result = loop.run(execution, Execution(jobs=1, cache=cache and execution.cache))
     if not result.is_complete:
         return result
     if sensitivity is None:
@@ -113,28 +103,26 @@ class _SweepLoop:
     """Simulates the points of a sweep in the rounds of a `Schedule`.
 
     Attributes:
-        tasks: The points that have a valid scenario, by their number.
+        tasks: The scenario and the settings of each valid point, by its number.
     """
 
     def __init__(
-        self,
-        planned: SweepData,
-        progress: ProgressCallbacks,
-        on_point: PointCallback | None,
-        *,
-        fail_fast: bool,
+        self, planned: SweepData, progress: ProgressCallbacks, on_point: PointCallback | None
     ) -> None:
-        self.tasks: dict[int, _PointSimulationArgs] = {}
+        self.tasks: dict[int, tuple[Scenario, PointSettings]] = {}
         self._planned = planned
         self._progress = progress
         self._on_point = on_point
-        self._fail_fast = fail_fast
+        self._fail_fast = planned.fail_on is not None
         self._points = list(planned.points)
         self._finished = 0
         self._is_over = False
 
     def finish(self, point: SweepPoint) -> None:
-        """Record the outcome of a point, and report it."""
+        """Record the outcome of a point, and report it. One that was not run ends the sweep."""
+        if point.status == "not run":
+            self._is_over = True
+            return
         self._points[point.point] = point
         self._finished += 1
         if self._fail_fast and point.gate_status == "fail":
@@ -144,22 +132,30 @@ class _SweepLoop:
         if self._progress.on_progress:
             self._progress.on_progress(self._finished / len(self._points))
 
-    def run(self, execution: Execution) -> SweepData:
+    def run(self, execution: Execution, in_worker: Execution) -> SweepData:
         """Simulate the tasks until all are done, one fails with `fail_fast`, or Ctrl-C."""
         with catch_first_ctrl_c() as interrupt, open_executor(execution) as executor:
             if execution.is_automatic and executor.jobs > 1:
-                fit_executor_to_largest(executor, [each.scenario for each in self.tasks.values()])
+                fit_executor_to_largest(executor, [scenario for scenario, _ in self.tasks.values()])
+            call: Callable[..., Any] = partial(
+                executor.call, stop=lambda: self._is_over or interrupt.is_set()
+            )
 
-            def stop() -> bool:
-                return self._is_over or interrupt.is_set()
-
-            def calculate(task: _PointSimulationArgs) -> float:
+            def calculate(scenario: Scenario) -> float:
                 with suppress(WorkerDiedError):  # Its simulation reports that.
-                    return executor.call(calculate_utilization, task.scenario, stop=stop) or 0.0
+                    return call(calculate_utilization, scenario) or 0.0
                 return 0.0
 
             def simulate(item: tuple[int, Status | None]) -> None:
-                self._receive(_simulate_point_on(executor.call, self._expect(*item), stop))
+                number, expected = item
+                point = self._planned.points[number]
+                scenario, settings = self.tasks[number]
+                settings = settings._replace(expected=expected)
+                try:
+                    point = call(simulate_point, point, scenario, settings, in_worker) or point
+                except WorkerDiedError:
+                    point = point.reject("error", message("analysis.worker_died"))
+                self.finish(point)
 
             schedule = self._build_schedule(partial(executor.map, calculate))
             for expected_by_point in schedule.iter_rounds(self._points):
@@ -168,26 +164,15 @@ class _SweepLoop:
         has_failed = self._fail_fast and any(each.gate_status == "fail" for each in self._points)
         return result.model_copy(update={"interrupted": not (result.is_complete or has_failed)})
 
-    def _build_schedule(
-        self, calculate: Callable[[Iterable[_PointSimulationArgs]], list[float]]
-    ) -> Schedule:
+    def _build_schedule(self, calculate: Callable[[list[Scenario]], list[float]]) -> Schedule:
         tasks = self.tasks.values()
-        may_stop_early = any(task.settings.runs is None for task in tasks)
+        may_stop_early = any(settings.runs is None for _, settings in tasks)
         difficulties = place_points(self._planned) if may_stop_early else {}
         utilizations = dict.fromkeys(self.tasks, 0.0)
         if difficulties or self._fail_fast:
-            utilizations = dict(zip(self.tasks, calculate(tasks), strict=True))
+            scenarios = [scenario for scenario, _ in tasks]
+            utilizations = dict(zip(self.tasks, calculate(scenarios), strict=True))
         return Schedule(difficulties, utilizations, fail_fast=self._fail_fast)
-
-    def _expect(self, number: int, expected: Status | None) -> _PointSimulationArgs:
-        task = self.tasks[number]
-        return task._replace(settings=task.settings._replace(expected=expected))
-
-    def _receive(self, point: SweepPoint) -> None:
-        if point.status == "not run":
-            self._is_over = True
-        else:
-            self.finish(point)
 
 
 def _check_override_paths(spec: SweepSpec, overrides: Overrides) -> None:
@@ -200,14 +185,3 @@ def _check_override_paths(spec: SweepSpec, overrides: Overrides) -> None:
     except ScenarioError as error:
         if problems := select_override_path_problems(error):
             raise ScenarioError(problems) from None
-
-
-def _simulate_point_on(
-    call: Callable[..., SweepPoint | None], task: _PointSimulationArgs, stop: Callable[[], bool]
-) -> SweepPoint:
-    """Simulate a point. One whose worker dies repeatedly gets an error status."""
-    try:
-        return call(simulate_point, *task, stop=stop) or task.point
-    except WorkerDiedError:
-        failure = {"status": "error", "reason": message("analysis.worker_died")}
-        return task.point.model_copy(update=failure)

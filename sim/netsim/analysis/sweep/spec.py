@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import os
 from collections.abc import Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -20,7 +20,8 @@ from netsim.analysis.sweep.axes import (
     parse_axis,
 )
 from netsim.analysis.sweep.constraints import ConstraintError, SweepConstraint
-from netsim.analysis.sweep.result import OPTIONAL_MEASUREMENTS, VARIANT_PARAMETER, expand_variant
+from netsim.analysis.sweep.json_schema import build_sweep_schema
+from netsim.analysis.sweep.result import OPTIONAL_MEASUREMENTS, VARIANT_PARAMETER
 from netsim.results.schema.thresholds import Status
 from netsim.scenario.file_scope import COMMAND_LINE, FileScope
 from netsim.scenario.key_paths import select_override_path_problems
@@ -30,7 +31,6 @@ from netsim.scenario.problems import (
     PathTuple,
     Problem,
     ScenarioError,
-    format_key_path,
     format_yaml_value,
     shorten_text,
     suggest_valid_names,
@@ -41,19 +41,8 @@ from netsim.scenario.yaml_tree import YamlNode, parse_yaml
 
 #: A path that starts with this creates an entry, as `--add` does.
 ADD_PREFIX = "+"
-SWEEP_FILE_KEYS = (
-    "scenario",
-    "variants",
-    "measure",
-    "vary",
-    "design",
-    "points",
-    "seed",
-    "where",
-    "runs",
-)
-MAX_RUNS = 10_000
-MAX_SEED = 2**31 - 1
+#: The JSON Schema of each key in the `sweep` section.
+_SCHEMA_BY_KEY = build_sweep_schema()["properties"]["sweep"]["properties"]
 
 
 class PointSettings(NamedTuple):
@@ -94,13 +83,13 @@ class SweepSpec:
 
     scenario: list[Path]
     axes: dict[str, SweepAxis]
-    design: str = "grid"
-    sample_count: int = 0
-    seed: int = 1
-    constraints: list[SweepConstraint] = field(default_factory=list)
-    runs: int | None = None
-    variants: dict[str, dict[str, str]] = field(default_factory=dict)
-    measure: tuple[str, ...] = ()
+    design: str
+    sample_count: int
+    seed: int
+    constraints: list[SweepConstraint]
+    runs: int | None
+    variants: dict[str, dict[str, str]]
+    measure: tuple[str, ...]
 
     def list_parameter_combinations(self) -> list[dict[str, str]]:
         """Return the combinations of parameter values to simulate, filtered by the constraints."""
@@ -109,10 +98,6 @@ class SweepSpec:
         if self.variants:  # Variants are comparable only if they all get the same samples.
             points = [{VARIANT_PARAMETER: name} | p for name in self.variants for p in points]
         return [p for p in points if all(rule.is_satisfied_by(p) for rule in self.constraints)]
-
-    def expand_variant(self, values: Mapping[str, str]) -> dict[str, str]:
-        """Return the scenario values of a point."""
-        return expand_variant(self.variants, values)
 
 
 def read_sweep_file(path: str | os.PathLike[str]) -> SweepSpec:
@@ -159,23 +144,18 @@ class _SweepReader:
             self._problems.append(Problem(*location, "UNKNOWN_KEY", shorten_text(key), text))
         self._settings = root["sweep"]
         for key in self._settings:
-            if key not in SWEEP_FILE_KEYS:
-                hint = suggest_valid_names(key, SWEEP_FILE_KEYS, "keys")
-                self._report_problem(
-                    (key,),
-                    "UNKNOWN_KEY",
-                    f"unknown key {format_yaml_value(key)}",
-                    hint,
-                    of_key=True,
-                )
+            if key not in _SCHEMA_BY_KEY:
+                hint = suggest_valid_names(key, _SCHEMA_BY_KEY, "keys")
+                text = f"unknown key {format_yaml_value(key)}"
+                self._report_problem((key,), "UNKNOWN_KEY", text, hint, of_key=True)
         varied = self._read_axes()
         variants = self._read_variants(varied)
         names_axis = {VARIANT_PARAMETER: ValueListSweepAxis(tuple(variants))} if variants else {}
         axes = {**names_axis, **varied}
         design, sample_count = self._read_sampling_design(axes)
         measure = self._read_measurements()
-        seed = self._read_integer("seed", 0, MAX_SEED)
-        runs = self._read_integer("runs", 1, MAX_RUNS)
+        seed = self._read_integer("seed")
+        runs = self._read_integer("runs")
         constraints = self._read_constraints(varied)
         given = self._settings.get("scenario")
         names = given if given and isinstance(given, list) else [given]
@@ -202,13 +182,11 @@ class _SweepReader:
         column_offset: int = 0,
     ) -> None:
         """Record a validation problem at a key path within the file's `sweep` section."""
-        path = ("sweep", *path)
-        file, line, column = self._tree.get_position(path, of_key=of_key)
-        self._problems.append(
-            Problem(file, line, column + column_offset, code, format_key_path(path), text, help)
-        )
+        problem = self._tree.create_problem(("sweep", *path), code, text, help, of_key=of_key)
+        self._problems.append(replace(problem, col=problem.col + column_offset))
 
-    def _read_integer(self, key: str, low: int, high: int) -> int | None:
+    def _read_integer(self, key: str) -> int | None:
+        low, high = _SCHEMA_BY_KEY[key]["minimum"], _SCHEMA_BY_KEY[key]["maximum"]
         value = self._settings.get(key)
         if value is None or (type(value) is int and low <= value <= high):
             return value
@@ -267,7 +245,7 @@ class _SweepReader:
     def _read_sampling_design(self, axes: dict[str, SweepAxis]) -> tuple[str, int]:
         """Return the sweep's sampling design (grid, lhs or sobol) and its number of samples."""
         design = self._settings.get("design", "grid")
-        sample_count = self._read_integer("points", 1, MAX_SWEEP_POINTS)
+        sample_count = self._read_integer("points")
         grid_size = math.prod(len(axis.list_grid_values()) for axis in axes.values())
         if design not in SAMPLING_DESIGNS:
             text = f'expected "grid", "lhs" or "sobol", got {format_yaml_value(design)}'

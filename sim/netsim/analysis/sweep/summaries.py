@@ -6,16 +6,12 @@ Every value in a view is that of one point. A mean of percentiles would not be a
 from __future__ import annotations
 
 import math
+import operator
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Iterable
 from dataclasses import dataclass
 
-from netsim.analysis.sweep.result import (
-    MAX_LOAD_METRIC,
-    PRICE_METRIC,
-    SweepData,
-    SweepPoint,
-)
+from netsim.analysis.sweep.result import MAX_LOAD_METRIC, PRICE_METRIC, SweepData, SweepPoint
 from netsim.analysis.sweep.roles import list_numbers
 from netsim.core.metrics import METRICS
 
@@ -24,6 +20,8 @@ P99_METRIC_SUFFIX = ".latency.p99"
 _UNIT_BY_FIGURE = {MAX_LOAD_METRIC: "/s", "network_cpu": "s", "reached": "share", "offered": "/s"}
 #: A chart with more curves is unreadable.
 MAX_LOAD_CURVES = 8
+
+_Costs = tuple[float, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,16 +126,16 @@ def build_pareto_front(sweep: SweepData) -> ParetoFront | None:
         is_comparable = x_metric != PRICE_METRIC or sweep.has_comparable_prices
         if is_comparable and len({x for _, x, _ in known}) > 1:
             costs = {p.point: (sign * x, y) for p, x, y in known if p.gate_status != "fail"}
-            candidates = [
-                ParetoCandidate(point, x, y, _is_pareto_optimal(point.point, costs))
-                for point, x, y in known
-            ]
+            best = find_minimal(costs.values())
+            candidates = [ParetoCandidate(p, x, y, costs.get(p.point) in best) for p, x, y in known]
             return ParetoFront(x_metric, latency, candidates)
     return None
 
 
-def _is_pareto_optimal(number: int, costs: Mapping[int, tuple[float, float]]) -> bool:
-    if number not in costs:
-        return False
-    cost = costs[number]
-    return not any(x != cost and x[0] <= cost[0] and x[1] <= cost[1] for x in costs.values())
+def find_minimal(costs: Iterable[_Costs]) -> list[_Costs]:
+    """Return the Pareto front: the costs that no others match or beat in every part."""
+    minimal: list[_Costs] = []
+    for each in sorted(set(costs)):
+        if not any(all(map(operator.le, other, each)) for other in minimal):
+            minimal.append(each)
+    return minimal

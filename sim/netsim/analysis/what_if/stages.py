@@ -68,12 +68,8 @@ def add_what_if_fault_or_operation(
         ScenarioError: The scenario is invalid, or cannot be simulated with the action.
     """
     scenario = load(file, overrides)
-    hostnames = {
-        spec.hostname(group, index)
-        for group, spec in scenario.nodes.items()
-        for index in range(spec.count)
-    }
-    names = scenario.services if action.verb == "deploy" else {*hostnames, *scenario.node_names()}
+    nodes = {*scenario.node_names(), *scenario.map_hostnames_to_nodes()}
+    names = scenario.services if action.verb == "deploy" else nodes
     if action.target not in names:
         raise InvalidChangeError(f'cannot {action.verb} "{action.target}": it does not exist')
     verb = "update" if action.verb == "deploy" else action.verb
