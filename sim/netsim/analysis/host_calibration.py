@@ -9,7 +9,7 @@ the `container` devices. See `data/host_calibration.yaml`.
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass, field, replace
 from functools import cache, partial
@@ -44,6 +44,7 @@ from netsim.results.metrics.resources import ResourceStatistics
 from netsim.scenario.problems import format_key_path
 
 RULES = extract_data_table_values(load_data_table("host_calibration.yaml"))
+_LOG_FACTOR_BOUNDS = -math.log(RULES["max_factor"]), math.log(RULES["max_factor"])
 PING_BYTES = 64
 #: The Ethernet header, checksum, preamble and gap of a frame.
 FRAME_OVERHEAD_BYTES = 38
@@ -89,10 +90,6 @@ class HostCosts:
     tunnel_ns: float | None = None
     tunnel_end: str = "decap"
     has_busy_wakeup: bool = False
-
-    def with_factor(self, name: str, factor: float) -> HostCosts:
-        """Return a copy with another factor for one group."""
-        return replace(self, factors={**self.factors, name: factor})
 
     def format_profile(self) -> str:
         """Return the text of a profile file with the costs that differ from the base."""
@@ -190,13 +187,17 @@ def _classify(measurement: Measurement, measurements: Sequence[Measurement]) -> 
         return "compared"
     # iperf3 counts only its own CPU time, and not that of the kernel on another CPU. So an overlay
     # is limited by its link only if the hosts are no faster.
-    hosts = [x for x in measurements if x.tool == "iperf3" and x.network == "host" and not x.option]
+    hosts = _select_host_throughputs(measurements)
     if measurement.network == "host" or not hosts:
         return "link_limited"
     fastest = max(hosts, key=_compute_wire_bps)
     is_slower = _compute_wire_bps(measurement) < RULES["full_link"] * _compute_wire_bps(fastest)
     is_free = fastest.is_one_free_flow and _is_cpu_bound(fastest)
     return "compared" if is_slower or is_free else "link_limited"
+
+
+def _select_host_throughputs(measurements: Iterable[Measurement]) -> list[Measurement]:
+    return [x for x in measurements if x.tool == "iperf3" and x.network == "host" and not x.option]
 
 
 def _is_cpu_bound(measurement: Measurement) -> bool:
@@ -253,20 +254,13 @@ class _Fitter:
         for name in RULES["factors"]:
             evidence = self._select_evidence(name)
             if evidence:
-                self._fit_factor(name, evidence)
+                self._fit(evidence, partial(_scale, self.costs, name), _LOG_FACTOR_BOUNDS)
         if not self._select_evidence("data"):
             self._satisfy_bounds()
 
-    def _fit_factor(self, name: str, evidence: Sequence[Measurement]) -> None:
-        bound = math.log(RULES["max_factor"])
-        self._fit(evidence, partial(_scale, self.costs, name), -bound, bound)
-
-    def _has_host_throughput(self) -> bool:
-        return any(x.tool == "iperf3" and x.network == "host" and not x.option for x in self.uses)
-
     def _satisfy_bounds(self) -> None:
         """Lower the cost of data if the CPUs could not carry what was measured."""
-        has_host = self._has_host_throughput()
+        has_host = bool(_select_host_throughputs(self.uses))
         network = "host" if has_host else "overlay"
         uses: Sequence[Use] = (
             ["link_limited"] if has_host else ["link_limited", "compared", "fitted"]
@@ -277,14 +271,13 @@ class _Fitter:
         fastest = max(bounds, key=lambda each: each.value)
         if _predict(fastest, self.costs, None) < RULES["full_link"] * fastest.value:
             scale = partial(_scale, self.costs, "data")
-            bound = math.log(RULES["max_factor"])
-            self.costs = _solve([fastest], scale, (-bound, bound), None)
+            self.costs = _solve([fastest], scale, _LOG_FACTOR_BOUNDS, None)
 
     def fit_tunnel(self) -> None:
         """Fit the tunnel's cost for each packet to the throughput of the overlay."""
         evidence = self._select("iperf3", "overlay")
         bounds = self._select("iperf3", "overlay", ["link_limited"])
-        has_host = self._has_host_throughput()
+        has_host = bool(_select_host_throughputs(self.uses))
         if not (evidence or (bounds and has_host)):
             return
         is_sender = all(each.is_sender_busier and _is_cpu_bound(each) for each in evidence)
@@ -297,7 +290,7 @@ class _Fitter:
 
         if evidence:
             highest = math.log(RULES["max_tunnel_ps"] / PS_PER_NS / usual_ns)
-            self._fit(evidence, add, 0.0, highest)
+            self._fit(evidence, add, (0.0, highest))
             if self.uses[evidence[0]] == "out_of_range":
                 self._share_error(evidence, add(0.0))
         else:
@@ -310,9 +303,8 @@ class _Fitter:
         host = self._select_evidence("data")
         if not host:
             return
-        bound = math.log(RULES["max_factor"])
         scale = partial(_scale, free_tunnel, "data")
-        costs = _solve([host[0], overlay[0]], scale, (-bound, bound), self.link_bps)
+        costs = _solve([host[0], overlay[0]], scale, _LOG_FACTOR_BOUNDS, self.link_bps)
         errors = (_compute_log_error(each, costs, self.link_bps) for each in (host, overlay))
         if all(abs(math.expm1(error)) <= RULES["tolerance"] for error in errors):
             self.costs = costs
@@ -322,10 +314,9 @@ class _Fitter:
         self,
         evidence: Sequence[Measurement],
         build: Callable[[float], HostCosts],
-        low: float,
-        high: float,
+        bounds: tuple[float, float],
     ) -> None:
-        costs = _solve(evidence, build, (low, high), self.link_bps)
+        costs = _solve(evidence, build, bounds, self.link_bps)
         error = _compute_log_error(evidence, costs, self.link_bps)
         is_close = abs(math.expm1(error)) <= RULES["tolerance"]
         self.uses.update((each, "fitted" if is_close else "out_of_range") for each in evidence)
@@ -352,7 +343,7 @@ class _Fitter:
 
 
 def _scale(costs: HostCosts, name: str, log_factor: float) -> HostCosts:
-    return costs.with_factor(name, round(math.exp(log_factor), 3))
+    return replace(costs, factors={**costs.factors, name: round(math.exp(log_factor), 3)})
 
 
 def _compute_log_error(

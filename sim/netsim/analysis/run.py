@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import os
 import time
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import cached_property
@@ -27,7 +27,7 @@ from netsim.analysis.experiment.judging import judge_runs, list_reported_checks
 from netsim.analysis.experiment.replay import describe_command
 from netsim.analysis.experiment.runner import Execution, open_runner
 from netsim.analysis.experiment.stopping import Stopping, read_stopping_rule
-from netsim.analysis.first_estimate import FirstEstimate, estimate_capacity
+from netsim.analysis.first_estimate import estimate_capacity
 from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.progress import ProgressCallbacks, ProgressTracker
 from netsim.core.errors import EngineError, Interrupted, TimeLimitError
@@ -100,7 +100,9 @@ def open_run(
         runs = 1
     planned = read_stopping_rule(model.scenario, runs, stopping).runs
     if progress.on_estimate and limits.level != "verdict" and set(unknowns) <= {"load"}:
-        _show_first_estimate(model, progress.on_estimate)
+        estimate = estimate_capacity(model)
+        if estimate:
+            progress.on_estimate(estimate)
     jobs = None if execution.dask_address else execution.jobs
     chosen, workers, cost = select_and_compile_engine(
         model, engine, planned, jobs, progress.on_compile
@@ -136,11 +138,6 @@ def _has_nothing_to_judge(scenario: Scenario, unknowns: Collection[Unknown]) -> 
     return {"load", "cpu"} <= set(unknowns) and not (
         is_asked or "runs" in scenario.model_fields_set
     )
-
-
-def _show_first_estimate(model: Model, show: Callable[[FirstEstimate], None]) -> None:
-    if estimate := estimate_capacity(model):
-        show(estimate)
 
 
 def _shorten(size: RunSize, short: Experiment | None) -> RunSize:

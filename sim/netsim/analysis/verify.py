@@ -315,14 +315,8 @@ def _explain_mismatch_by_cpu_time(scenario: Scenario, row: VerifiedMetric) -> Me
 
     This applies only if the service's CPU time was assumed instead of given.
     """
-    assumed = next(
-        (
-            g
-            for g in scenario.assumptions
-            if g.path[:2] == ("services", row.metric) and "work" in g.path
-        ),
-        None,
-    )
+    own = (each for each in scenario.assumptions if each.path[:2] == ("services", row.metric))
+    assumed = next((each for each in own if "work" in each.path), None)
     if row.unit != "cores" or assumed is None or not row.model:
         return None
     cpu_s = scenario.services[row.metric].work.cpu.mean / PS_PER_S

@@ -90,7 +90,7 @@ def make_candidate(
 ) -> BottleneckCandidate:
     """Return a candidate whose relief has its cause and owner as the key path."""
     text = message("bottleneck.backlog", service=f"{code} {owner}")
-    return BottleneckCandidate(code, owner, text, utilization, {(code, owner): None}, **fields)
+    return BottleneckCandidate(code, owner, text, {(code, owner): None}, utilization, **fields)
 
 
 def make_check(margin: float, kind: str = "latency", **fields: Any) -> ThresholdResult:
@@ -124,7 +124,7 @@ def judge(
 
 
 def get_relief(candidate: BottleneckCandidate) -> dict[str, Any]:
-    overrides = candidate.overrides_that_remove_bottleneck
+    overrides = candidate.relief
     return {format_key_path(path): value for path, value in overrides.items()}
 
 

@@ -73,7 +73,7 @@ def list_changes(
     trial = Trial(scenario, build_model(scenario), [run]) if run else None
     bottleneck = None
     if limit is not None:
-        bottleneck = BottleneckCandidate(code, where, message("change.assume"), 1, {}, **limit)
+        bottleneck = BottleneckCandidate(code, where, message("change.assume"), {}, 1, **limit)
     return list(propose_remedy(remedy, Diagnosis(scenario, code, where, trial, bottleneck, scale)))
 
 

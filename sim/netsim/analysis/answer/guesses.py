@@ -12,7 +12,7 @@ from dataclasses import replace
 
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
-from netsim.analysis.capacity.assumption_ranges import name_subject
+from netsim.analysis.capacity.assumption_ranges import name_subject, predict_max_utilization
 from netsim.analysis.experiment.budget import Share
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.stopping import CHANGE
@@ -165,10 +165,8 @@ def _withdraw_guessed_failure(
 ) -> None:
     """Make the failed checks inconclusive if a run passes with the best values of the guesses."""
     scenario = worst.experiment.system
-    peak = max(_calculate(scenario).values(), default=0.0)
-    relieved = {
-        x: max(_calculate(_vary(scenario, {x: x.low})).values(), default=0) for x in guesses
-    }
+    peak = predict_max_utilization(scenario)
+    relieved = {x: predict_max_utilization(_vary(scenario, {x: x.low})) for x in guesses}
     deciding = [each for each in guesses if MIN_RELIEF_RATIO * relieved[each] < peak]
     # Other routes take what one loses, so only a route that relieves the bottleneck is varied.
     varied = [each for each in guesses if each in deciding or "routes" not in each.path]

@@ -89,7 +89,7 @@ def estimate_capacity_range(
     capacity = search.factor.value
     if not capacity or not (variable or _may_run_out_of_ports(scenario, capacity)):
         return None, {}
-    before = _predict_max_utilization(scenario)
+    before = predict_max_utilization(scenario)
 
     def vary(assumptions: Iterable[Assumption], end: int) -> Scenario:
         """Return the scenario with these inputs at their worst (`end` 0) or best (1) values."""
@@ -98,7 +98,7 @@ def estimate_capacity_range(
         return _add_pools_to_avoid_port_exhaustion(variant) if end and variable else variant
 
     def predict(variant: Scenario) -> float:
-        after = _predict_max_utilization(variant)
+        after = predict_max_utilization(variant)
         return capacity * before / after if before and after else capacity
 
     def screen(assumption: Assumption) -> float:
@@ -132,12 +132,8 @@ def estimate_capacity_range(
                 return min(predicted, together) if end else max(predicted, together)
             return refine(alone, predict(alone))
 
-        factors = [together]
-        if len(influential) > 1:
-            factors.extend(runner.map(estimate_alone, influential))
-        else:
-            factors.append(together)
-        return [load_rps * factor for factor in factors]
+        alone = runner.map(estimate_alone, influential) if len(influential) > 1 else [together]
+        return [load_rps * factor for factor in (together, *alone)]
 
     # The best case has the highest load and takes longest, so it starts first.
     highs, lows = runner.map(estimate_end, (1, 0))
@@ -168,11 +164,11 @@ def list_assumed_inputs(scenario: Scenario, effects: MaxRpsRangeByAssumption) ->
 def _describe_assumption(
     scenario: Scenario, assumption: Assumption, effect: tuple[float, float] | None
 ) -> AssumedInput:
-    path = assumption.path
-    is_role = _classify(assumption) == "roles"
+    kind = _classify(assumption)
+    is_role = kind == "roles"
     return AssumedInput(
-        path=format_key_path(path),
-        kind=_classify(assumption),
+        path=format_key_path(assumption.path),
+        kind=kind,
         name=name_subject(scenario, assumption),
         value=str(scenario.nodes[assumption.subject].count) if is_role else assumption.value,
         low=assumption.low,
@@ -192,9 +188,7 @@ def name_subject(scenario: Scenario, assumption: Assumption) -> str:
     return calls[0].to.short_label if calls else assumption.subject
 
 
-def _classify(
-    assumption: Assumption,
-) -> AssumptionKind:
+def _classify(assumption: Assumption) -> AssumptionKind:
     if assumption.is_share:
         return "share"
     if assumption.path[2:] == ("role",):
@@ -263,7 +257,8 @@ def _get_worst_and_best_values(assumption: Assumption) -> tuple[str, str]:
     return assumption.low, assumption.high
 
 
-def _predict_max_utilization(scenario: Scenario) -> float:
+def predict_max_utilization(scenario: Scenario) -> float:
+    """Return the expected utilization of the busiest resource, or 0 if none is used."""
     resources = compute_demand(build_model(scenario, audit=True)).resources
     return resources[0].utilization if resources else 0.0
 

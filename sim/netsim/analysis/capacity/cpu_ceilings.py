@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Literal
+
 from netsim.results.schema.summary import CpuCeiling
 from netsim.scenario.fan_out import list_used_endpoints
 from netsim.scenario.programs import identify_endpoint
@@ -29,15 +31,11 @@ def _find_ceiling(scenario: Scenario, name: str) -> CpuCeiling | None:
         return None
     limit = spec.resources.limits.cpus
     threads = None if _follows_node_cpus(scenario, name) else spec.work.threads
-    if limit and not (threads and threads < limit):
-        return CpuCeiling(
-            service=name, replicas=spec.replicas, cpus_per_task=limit, kind="cpu_limit"
-        )
-    if threads:
-        return CpuCeiling(
-            service=name, replicas=spec.replicas, cpus_per_task=threads, kind="threads"
-        )
-    return None
+    cpus = min(filter(None, (limit, threads)), default=None)
+    if cpus is None:
+        return None
+    kind: Literal["cpu_limit", "threads"] = "cpu_limit" if cpus == limit else "threads"
+    return CpuCeiling(service=name, replicas=spec.replicas, cpus_per_task=cpus, kind=kind)
 
 
 def _follows_node_cpus(scenario: Scenario, name: str) -> bool:

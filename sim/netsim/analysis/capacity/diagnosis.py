@@ -144,11 +144,9 @@ class Diagnosis:
         elif self.code == "cpu" and self.named:  # The other uneven services would be next.
             names = [*names, *self._list_services_on_node()]
         uneven = [x for x in dict.fromkeys(names) if measure_excessive_task_share(trial, x)]
-        return (
-            Diagnosis(self.scenario, "imbalance", uneven[0], trial, named=uneven)
-            if uneven
-            else None
-        )
+        if not uneven:
+            return None
+        return Diagnosis(self.scenario, "imbalance", uneven[0], trial, named=uneven)
 
 
 def _list_heavy_servers(trial: Trial) -> list[str]:

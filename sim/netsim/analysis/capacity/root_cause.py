@@ -191,7 +191,7 @@ def _find_failure_in_one_run(runner: Runner, known: Evidence) -> Evidence:
 
 def _relieve(runner: Runner, before: Evidence, suspect: BottleneckCandidate) -> Evidence:
     usual = before.for_users.experiment.at_load(before.experiment.load_factor)
-    return runner.decide(usual.with_values(suspect.overrides_that_remove_bottleneck))
+    return runner.decide(usual.with_values(suspect.relief))
 
 
 def _find_saturated_hardware(
@@ -222,11 +222,7 @@ def _find_saturated_hardware(
     # Background threads and bulk transfers fill hardware without limiting the requests.
     if not parts or not any(_is_unmet_capacity(check) for check in failure.checks):
         return None
-    return RootCause(_join(parts))
-
-
-def _join(parts: list[BottleneckCandidate]) -> BottleneckCandidate:
-    return BottleneckCandidate.join(parts) if len(parts) > 1 else parts[0]
+    return RootCause(BottleneckCandidate.join(parts))
 
 
 def _is_unmet_capacity(check: ThresholdResult) -> bool:
@@ -345,7 +341,7 @@ def _find_joint_bottleneck(
         others = [each for each in needed if each is not candidate]
         if others and passes_without(others):
             needed = others
-    return RootCause(_join(needed))
+    return RootCause(BottleneckCandidate.join(needed))
 
 
 def find_cause_of_failure(runner: Runner, before: Evidence) -> RootCause | None:

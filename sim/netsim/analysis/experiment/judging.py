@@ -10,20 +10,11 @@ from dataclasses import replace
 from statistics import fmean
 
 from netsim.analysis.experiment.evidence import Evidence, find_worst, select_peaks
-from netsim.analysis.experiment.experiment import (
-    Event,
-    Experiment,
-    describe_window,
-)
+from netsim.analysis.experiment.experiment import Event, Experiment, describe_window
 from netsim.analysis.experiment.models import describe_invalid_scenario
-from netsim.analysis.experiment.observation import (
-    CaseRun,
-    find_worst_run,
-)
+from netsim.analysis.experiment.observation import CaseRun, find_worst_run
 from netsim.analysis.experiment.rates import compute_load_rps
-from netsim.analysis.experiment.run_length import (
-    RunPeriod,
-)
+from netsim.analysis.experiment.run_length import RunPeriod
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
@@ -51,7 +42,10 @@ RESOURCE_THRESHOLD_KINDS = ("node", "resource", "bottleneck")
 
 def judge_runs(experiment: Experiment, model: Model, records: Sequence[RunRecord]) -> Evidence:
     """Return the evidence of some finished runs of an experiment."""
-    metrics = _compute_metrics(experiment, model, records)
+    if experiment.event == "planned":  # Only the scenario's own runs need full metrics.
+        metrics = compute_run_metrics(model, records, brief=False)
+    else:
+        metrics = _compute_brief_metrics(model, records, experiment.scenario.duration)
     metrics = replace(metrics, paced_users=experiment.list_paced_users())
     samples = None
     baseline = experiment.baseline
@@ -87,15 +81,6 @@ def _bound_by_slowest(check: ThresholdResult, metrics: RunMetrics) -> ThresholdR
             return check
     reason = message("summary.too_few_for_percentile", threshold=check.text)
     return check.model_copy(update={"status": "pass", "reason": reason})
-
-
-def _compute_metrics(
-    experiment: Experiment, model: Model, records: Sequence[RunRecord]
-) -> RunMetrics:
-    """Return full metrics for the scenario's own runs, and brief ones for others if possible."""
-    if experiment.event == "planned":
-        return compute_run_metrics(model, records, brief=False)
-    return _compute_brief_metrics(model, records, experiment.scenario.duration)
 
 
 def _compute_brief_metrics(

@@ -14,10 +14,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from netsim.analysis.capacity.assumption_ranges import predict_max_utilization
 from netsim.analysis.sweep.result import SweepData, SweepPoint
 from netsim.analysis.sweep.roles import is_load, map_ordered_paths
-from netsim.network.build import build_model
-from netsim.network.demand import compute_demand
 from netsim.results.schema.thresholds import Status
 from netsim.scenario.schema.root import Scenario
 
@@ -60,10 +59,9 @@ def place_points(sweep: SweepData) -> dict[int, Difficulty]:
 def calculate_utilization(scenario: Scenario) -> float:
     """Return the expected utilization of the busiest resource, or inf if there is no model."""
     try:
-        resources = compute_demand(build_model(scenario, audit=True)).resources
+        return predict_max_utilization(scenario)
     except Exception:  # The simulation of the point meets the same error, and reports it.
         return math.inf
-    return resources[0].utilization if resources else 0.0
 
 
 @dataclass(frozen=True)

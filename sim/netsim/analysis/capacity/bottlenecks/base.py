@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
-from itertools import chain
+from itertools import chain, product
 from typing import Any, cast
 
 from netsim.core.cause import Cause, CauseCode, get_cause_kind, has_trait
@@ -14,7 +14,7 @@ from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.demand.ledger import REPLICA_RESOURCE_KINDS
-from netsim.network.model.entities import Model
+from netsim.network.model.entities import Model, Task
 from netsim.results.metrics.run_metrics import RunMetrics, compute_run_metrics
 from netsim.results.records.accounts import ConnectionUsage
 from netsim.results.records.resource_table import ResourceTable
@@ -28,6 +28,8 @@ from netsim.scenario.schema.work import CallSpec
 
 # A relief multiplies a resource by this factor, which is more than any trial needs.
 SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK = 8
+# A candidate that has no utilization gets this one, which ranks it behind saturated resources.
+PLACEHOLDER_UTILIZATION_FOR_RANKING = 0.5
 # Changes aim for this utilization at the current load, so that queues stay short.
 TARGET_UTILIZATION = 0.7
 
@@ -40,9 +42,9 @@ class BottleneckCandidate:
         cause_code: The kind of limit, such as "cpu".
         owner_name: The service, node group or workload that it belongs to.
         description: Its name for the user, as a noun phrase.
+        relief: Scenario values, by key path, that remove this limit and no other. Simulating them
+            tests whether it is the real bottleneck.
         utilization: The fraction of it that is in use. 1 means saturated.
-        overrides_that_remove_bottleneck: Scenario values, by key path, that remove this limit and
-            no other. Simulating them tests whether it is the real bottleneck.
         is_utilization_analytical_estimate: Whether `utilization` comes from a formula. This is so
             for resources that take longer to run out than a short simulation lasts.
         is_on_load_generator: Whether it belongs to the clients of a workload, not to the swarm.
@@ -61,8 +63,8 @@ class BottleneckCandidate:
     cause_code: str
     owner_name: str
     description: Message
-    utilization: float
-    overrides_that_remove_bottleneck: Mapping[PathTuple, Any]
+    relief: Mapping[PathTuple, Any]
+    utilization: float = PLACEHOLDER_UTILIZATION_FOR_RANKING
     is_utilization_analytical_estimate: bool = False
     is_on_load_generator: bool = False
     is_throttling: bool = False
@@ -83,12 +85,14 @@ class BottleneckCandidate:
         The result takes its cause code, location and utilization from the first of `parts`.
         Limits on each replica of one service count as one, because more replicas raise them all.
         """
+        if len(parts) == 1:
+            return parts[0]
         names = [each.description for each in _merge_limits(parts)]
-        relief = (part.overrides_that_remove_bottleneck.items() for part in parts)
+        relief = (part.relief.items() for part in parts)
         return replace(
             parts[0],
             description=message("bottleneck.together", limits=names) if names[1:] else names[0],
-            overrides_that_remove_bottleneck=dict(chain.from_iterable(relief)),
+            relief=dict(chain.from_iterable(relief)),
             parts=tuple(parts),
         )
 
@@ -111,13 +115,6 @@ class BottleneckCandidate:
         """
         return has_trait(self.cause_code, "no_utilization")
 
-    def has_same_cause(self, other: BottleneckCandidate) -> bool:
-        """Return whether both have the same kind of limit, such as "cpu", in the same place.
-
-        The place is `owner_name`, such as a service or a node group.
-        """
-        return (self.cause_code, self.owner_name) == (other.cause_code, other.owner_name)
-
     def find_candidate_for_same_resource(
         self, others: Sequence[BottleneckCandidate]
     ) -> BottleneckCandidate | None:
@@ -127,16 +124,13 @@ class BottleneckCandidate:
         """
         if self.parts:
             return self.join([p.find_candidate_for_same_resource(others) or p for p in self.parts])
-        similar = list(filter(self.has_same_cause, others))
-        identical = [each for each in similar if each._location == self._location]
-        if identical:
-            return identical[0]
+        kind = self.cause_code, self.owner_name
+        similar = [each for each in others if (each.cause_code, each.owner_name) == kind]
+        location = self.node, self.resource, tuple(self.calls)
+        for each in similar:
+            if (each.node, each.resource, tuple(each.calls)) == location:
+                return each
         return similar[0] if similar else None
-
-    @property
-    def _location(self) -> tuple[object, ...]:
-        """What distinguishes it from the other resources of the same kind and owner."""
-        return self.node, self.resource, tuple(self.calls)
 
     def list_limits(self) -> list[BottleneckCandidate]:
         """Return the limits that it stands for. Those on the replicas of one service are one."""
@@ -167,16 +161,14 @@ def _merge_per_replica_limits(parts: Sequence[BottleneckCandidate]) -> Bottlenec
     if len(parts) == 1:
         return parts[0]
     sizes = {part.cause_code: part.size for part in parts}
-    return replace(
-        parts[0],
-        description=message(
-            "bottleneck.per_replica",
-            service=parts[0].owner_name,
-            cpus=sizes.get("cpu_limit"),
-            threads=sizes.get("threads"),
-            workers=sizes.get("workers"),
-        ),
+    description = message(
+        "bottleneck.per_replica",
+        service=parts[0].owner_name,
+        cpus=sizes.get("cpu_limit"),
+        threads=sizes.get("threads"),
+        workers=sizes.get("workers"),
     )
+    return replace(parts[0], description=description)
 
 
 @dataclass
@@ -222,6 +214,15 @@ class TrialMeasurements:
     def get_task_rps(self, task: str) -> float:
         """Return the requests per second that reached a task, averaged over the runs."""
         return self.sum_worker_counter(task, "waits") / len(self.records) / self.duration_s
+
+    def measure_cpus(self, tasks: Iterable[Task]) -> float:
+        """Return the number of CPUs that some tasks keep busy, as a mean over the runs."""
+        cpu_ps = 0
+        for task, record in product(tasks, self.records):
+            endpoint = record.endpoints.get(task.endpoint)
+            if endpoint and task.name in endpoint.tasks:
+                cpu_ps += endpoint.tasks[task.name].cpu_ps
+        return cpu_ps / sum(record.duration_ps for record in self.records)
 
     def sum_worker_counter(self, task: str, counter: str) -> int:
         """Return one of the `RESOURCE_COUNTERS` of a task's worker pool, summed over the runs."""

@@ -17,4 +17,4 @@ def find_blocked_traffic_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottl
     for cause, _, repairs, _, is_in_use in list_traffic_blockages(trial.model):
         if is_in_use:
             description = message("bottleneck.blocked", reason=cause.message)
-            yield BottleneckCandidate(cause.code, cause.where, description, 1.0, repairs[-1].values)
+            yield BottleneckCandidate(cause.code, cause.where, description, repairs[-1].values, 1.0)

@@ -39,8 +39,8 @@ def find_call_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottleneck
                     size=limit.size,
                     per=limit.per,
                 ),
-                rank,
                 dict.fromkeys(calls),
+                rank,
                 calls=[path[:-1] for path in calls],
                 demand=max(x.calls / max(1, x.calls - x.rejected) for x in records),
             )

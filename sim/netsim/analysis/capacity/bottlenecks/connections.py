@@ -2,20 +2,17 @@
 
 from __future__ import annotations
 
-import dataclasses
 from collections.abc import Iterator
 from dataclasses import replace
 
 from netsim.analysis.capacity.bottlenecks.base import (
+    PLACEHOLDER_UTILIZATION_FOR_RANKING,
     SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK,
     BottleneckCandidate,
     TrialMeasurements,
     get_proposed,
 )
-from netsim.analysis.capacity.bottlenecks.timeouts import (
-    PLACEHOLDER_UTILIZATION_FOR_RANKING,
-    has_errors,
-)
+from netsim.analysis.capacity.bottlenecks.timeouts import has_errors
 from netsim.analysis.experiment.new_values import format_overrides, load_changed_values
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.messages import Message, message
@@ -76,7 +73,7 @@ def find_client_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
             pool = pool.replace(pool=pool.max_size)
         description = message("bottleneck.workload_pool", workload=name, size=pool.size)
         candidate = _build_pool_bottleneck_candidate([("load", name)], pool, description, demand)
-        yield dataclasses.replace(candidate, is_on_load_generator=True)
+        yield replace(candidate, is_on_load_generator=True)
 
 
 def find_service_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -139,7 +136,7 @@ def _build_pool_bottleneck_candidate(
     plenty = min(MAX_POOL_SIZE, max(1000, size * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK))
     relief = {(*path, "connection", key): plenty for path in calls}
     return BottleneckCandidate(
-        "client_pool", client, description, min(1.0, demand), relief, calls=calls, demand=demand
+        "client_pool", client, description, relief, min(1.0, demand), calls=calls, demand=demand
     )
 
 
@@ -173,8 +170,8 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
                 code,
                 str(limit.key_path[1]),
                 resource_label(f"{limit.where}/{kind}"),
-                limit.usage,
                 {(*limit.key_path, "connection"): pool},
+                limit.usage,
                 resource=f"{limit.where}/{kind}",
                 calls=[limit.key_path],
                 is_utilization_analytical_estimate=True,
@@ -203,9 +200,7 @@ def find_connection_cap_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
     demands = open_connections_per_task(trial.model, are_pools_full=True)
     for name in dict.fromkeys(names):
         tasks = trial.model.tasks_of(name)
-        if not tasks:
-            continue
-        cap = find_connection_cap(trial.model, tasks[0])
+        cap = find_connection_cap(trial.model, tasks[0]) if tasks else None
         if cap is None:
             continue
         old = cap.connections
@@ -221,24 +216,20 @@ def find_connection_cap_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
             cap.cause_code,
             name,
             description,
-            1.0 if needed > old else PLACEHOLDER_UTILIZATION_FOR_RANKING,
             {path: MAX_POOL_SIZE},
+            1.0 if needed > old else PLACEHOLDER_UTILIZATION_FOR_RANKING,
         )
 
 
 def find_port_reuse_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
     """Yield each service for which IPVS has dropped a SYN because its source port was reused."""
     usages = (each for run in trial.records for each in run.connections.values())
-    for name in sorted(
-        {each.callee for each in usages if each.delayed_by_reason.get("port_reused")}
-    ):
-        relief = load_changed_values(
-            trial.scenario, format_overrides(plan_newer_kernel(trial.model))
-        )
+    delayed = {each.callee for each in usages if each.delayed_by_reason.get("port_reused")}
+    for name in sorted(delayed):
+        overrides = format_overrides(plan_newer_kernel(trial.model))
+        relief = load_changed_values(trial.scenario, overrides)
         text = message("bottleneck.port_reuse", service=name)
-        yield BottleneckCandidate(
-            "port_reuse", name, text, PLACEHOLDER_UTILIZATION_FOR_RANKING, relief
-        )
+        yield BottleneckCandidate("port_reuse", name, text, relief)
 
 
 def plan_newer_kernel(model: Model) -> dict[PathTuple, str]:

@@ -58,8 +58,8 @@ def find_cpu_credit_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottleneck
             "cpu_credits",
             node.group,
             message("bottleneck.cpu_baseline", node=node.name, baseline=baseline),
-            ratio,
             {("nodes", node.group, "cpu_baseline"): 1.0},
+            ratio,
             top_service=top_service,
             node=node.name,
             is_utilization_analytical_estimate=True,
@@ -76,8 +76,8 @@ def _build_hypervisor_cpu_bottleneck(
         "cpu",
         name,
         message("bottleneck.hypervisor_cpu", hypervisor=name),
-        utilization,
         {path: min(MAX_HYPERVISOR_CORES, cores * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK)},
+        utilization,
     )
 
 
@@ -112,8 +112,8 @@ def _build_node_cpu_bottleneck(
         "cpu",
         node.group,
         description,
-        utilization,
         relief,
+        utilization,
         node=node.name,
         services=hot_spot.services if hot_spot else (),
         top_service=hot_spot.services[0] if hot_spot else top_service,
@@ -133,7 +133,7 @@ def _find_top_cpu_consumers(
     request_cpus: dict[str, float] = {}
     background_cpus: dict[str, float] = {}
     for name, service in trial.scenario.services.items():
-        tasks = _list_service_tasks_on_node(trial, name, node)
+        tasks = [task for task in trial.model.services.get(name, ()) if task.node.name == node.name]
         request_cpus[name] = math.fsum(_measure_request_cpus(trial, task) for task in tasks)
         limit_cpus = service.resources.limits.cpus or math.inf
         background_cpus[name] = len(tasks) * min(service.work.background_cpus, limit_cpus)
@@ -147,18 +147,10 @@ def _find_top_cpu_consumers(
 
 def _measure_request_cpus(trial: TrialMeasurements, task: Task) -> float:
     """Return the CPUs that a task's requests use, including its routes and system calls."""
-    runs = [run.endpoints[task.endpoint] for run in trial.records if task.endpoint in run.endpoints]
     rps = trial.get_task_rps(task.name)
     if task.spec.work.background_cpus or not rps:  # The counter includes other work.
         return rps * task.spec.work.cpu.mean / PS_PER_S
-    cpu_ps = sum(run.tasks[task.name].cpu_ps for run in runs if task.name in run.tasks)
-    return cpu_ps / PS_PER_S / trial.duration_s / len(trial.records)
-
-
-def _list_service_tasks_on_node(
-    trial: TrialMeasurements, service: str, node: SwarmNode
-) -> list[Task]:
-    return [task for task in trial.model.services.get(service, ()) if task.node.name == node.name]
+    return trial.measure_cpus([task])
 
 
 def find_cpu_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -187,8 +179,8 @@ def find_cpu_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
             "cpu_limit",
             name,
             message("bottleneck.cpu_limit", service=name, replicas=len(tasks), cpus=cpus),
-            demand,
             {("services", name, "resources", "limits", "cpus"): None},
+            demand,
             is_throttling=throttled >= MIN_THROTTLED_FRACTION and any(rates),
             size=cpus,
         )

@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 from netsim.analysis.capacity.bottlenecks.base import BottleneckCandidate, TrialMeasurements
-from netsim.analysis.capacity.bottlenecks.timeouts import PLACEHOLDER_UTILIZATION_FOR_RANKING
 from netsim.core.data_files import load_data_table
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
@@ -26,7 +25,6 @@ from netsim.scenario.thresholds import Threshold, parse_thresholds
 MIN_DELAY_SHARE = 0.15
 #: The waits for a round trip. Every other `queue:` component disappears at a low load.
 _WINDOW_WAITS = ("queue:tcp_window", "queue:outside_window")
-_RANK = PLACEHOLDER_UTILIZATION_FOR_RANKING
 _Relief = dict[PathTuple, Any]
 
 
@@ -158,7 +156,7 @@ def _find_wan(trial: TrialMeasurements, delay: Delay) -> Iterator[BottleneckCand
         awaited = sorted(list_awaited_endpoints(trial.scenario, delay.workload))
         relief: _Relief = {("fabric", "wan"): wan.replace(latency=1, between=type(wan.between)())}
         text = message("bottleneck.wan_hops", time_s=delay.time_s)
-        yield BottleneckCandidate("wan_latency", "fabric", text, _RANK, relief, services=awaited)
+        yield BottleneckCandidate("wan_latency", "fabric", text, relief, services=awaited)
 
 
 def _find_slow_start(trial: TrialMeasurements, delay: Delay) -> Iterator[BottleneckCandidate]:
@@ -169,7 +167,7 @@ def _find_slow_start(trial: TrialMeasurements, delay: Delay) -> Iterator[Bottlen
         paths = map(scenario.get_endpoint_path, names)
         relief: _Relief = {(*path, "sysctls", "tcp_slow_start_after_idle"): 0 for path in paths}
         text = message("bottleneck.slow_start", services=names)
-        yield BottleneckCandidate("slow_start", names[0], text, _RANK, relief, services=names)
+        yield BottleneckCandidate("slow_start", names[0], text, relief, services=names)
 
 
 def _find_external(trial: TrialMeasurements, delay: Delay) -> Iterator[BottleneckCandidate]:
@@ -179,7 +177,7 @@ def _find_external(trial: TrialMeasurements, delay: Delay) -> Iterator[Bottlenec
             relief: _Relief = {("external", name): spec.replace(rtt=1, response_time=ZERO_DURATION)}
             time_s = (spec.response_time.mean + scenario.get_external_rtt_ps(name)) / PS_PER_S
             text = message("bottleneck.external", service=name, time_s=time_s)
-            yield BottleneckCandidate("external", name, text, _RANK, relief)
+            yield BottleneckCandidate("external", name, text, relief)
 
 
 def _find_resolver(trial: TrialMeasurements, delay: Delay) -> Iterator[BottleneckCandidate]:
@@ -204,7 +202,7 @@ def _find_resolver(trial: TrialMeasurements, delay: Delay) -> Iterator[Bottlenec
     )
     relief: _Relief = {path: 1 for _, path in lookups}
     calls = [flow.key_path for flow, _ in lookups]
-    yield BottleneckCandidate("dns", slowest.source, text, _RANK, relief, calls=calls)
+    yield BottleneckCandidate("dns", slowest.source, text, relief, calls=calls)
 
 
 def _choose_sender_by_group(trial: TrialMeasurements, flow: Flow) -> dict[str, str]:
@@ -232,9 +230,7 @@ def _find_chain(trial: TrialMeasurements, delay: Delay) -> Iterator[BottleneckCa
         count=counts[flow],
         setting=format_key_path(path),
     )
-    yield BottleneckCandidate(
-        "round_trips", flow.source, text, _RANK, {path: 1}, calls=[flow.key_path]
-    )
+    yield BottleneckCandidate("round_trips", flow.source, text, {path: 1}, calls=[flow.key_path])
 
 
 def _find_client_rtt(trial: TrialMeasurements, delay: Delay) -> Iterator[BottleneckCandidate]:
@@ -248,7 +244,7 @@ def _find_client_rtt(trial: TrialMeasurements, delay: Delay) -> Iterator[Bottlen
     relief["outside", "rtt"] = 1
     text = message("bottleneck.client_rtt", rtt_s=scenario.outside.rtt / PS_PER_S)
     calls = [("load", delay.workload)]
-    yield BottleneckCandidate("client_rtt", delay.workload, text, _RANK, relief, calls=calls)
+    yield BottleneckCandidate("client_rtt", delay.workload, text, relief, calls=calls)
 
 
 def _find_service_time(trial: TrialMeasurements, delay: Delay) -> Iterator[BottleneckCandidate]:
@@ -265,7 +261,7 @@ def _find_service_time(trial: TrialMeasurements, delay: Delay) -> Iterator[Bottl
         path = (*scenario.get_endpoint_path(name), "work", key)
         time_s = mean_ps[name] / PS_PER_S
         text = message("bottleneck.service_time", service=name, key=key, time_s=time_s)
-        yield BottleneckCandidate("service_time", name, text, _RANK, {path: ZERO_DURATION})
+        yield BottleneckCandidate("service_time", name, text, {path: ZERO_DURATION})
 
 
 _Finder = Callable[[TrialMeasurements, Delay], Iterator[BottleneckCandidate]]

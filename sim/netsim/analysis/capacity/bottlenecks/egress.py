@@ -4,10 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from netsim.analysis.capacity.bottlenecks.base import (
-    BottleneckCandidate,
-    TrialMeasurements,
-)
+from netsim.analysis.capacity.bottlenecks.base import BottleneckCandidate, TrialMeasurements
 from netsim.core.messages import message
 from netsim.network.limits import egress
 from netsim.network.limits.max_connections import check_max_connections
@@ -30,8 +27,8 @@ def find_gateway_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCan
             "gateway_ports",
             name,
             resource_label(f"{where}/gateway_ports"),
-            max(limit.usage, has_failed),
             {path: MAX_GATEWAY_PORTS},
+            max(limit.usage, has_failed),
             calls=[limit.key_path],
         )
     idle = {x.key_path for x in egress.check_gateway_idle_timeout(model) if x.usage > 1}
@@ -44,8 +41,8 @@ def find_gateway_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCan
             "gateway_timeout",
             min(callers.values()),
             message("bottleneck.gateway_timeout"),
-            1.0,
             {("outside", "nat_gateway", "idle_timeout"): None},
+            1.0,
             calls=list(callers),
         )
 
@@ -65,7 +62,7 @@ def find_external_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
                     key,
                     name,
                     message("bottleneck.external_limit", service=name, connections=size),
-                    1.0,
                     {("external", name, key): None},
+                    1.0,
                     demand=exceeded.get(limit_id, 0.0),
                 )

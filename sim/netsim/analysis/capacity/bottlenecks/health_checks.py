@@ -26,6 +26,6 @@ def find_health_check_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
             "health_check",
             name,
             message("bottleneck.health_check", service=name, timeout_s=check.timeout / PS_PER_S),
-            timeouts / checks,
             {("services", name, "healthcheck", "disable"): True},
+            timeouts / checks,
         )

@@ -67,8 +67,6 @@ def find_node_hot_spot(trial: TrialMeasurements, group: str) -> NodeHotSpot | No
     large = (k for k, ps in excess_ps.most_common() if ps >= MIN_EXCESS_SHARE * excess_ps.total())
     names = [name for name in large if measure_excessive_task_share(trial, name)]
     used, fair = (sum(each[name] for name in names) for each in (used_ps, fair_ps))
-    return (
-        NodeHotSpot(names, used / fair)
-        if used - fair > MIN_EXCESS_SHARE * used_ps.total()
-        else None
-    )
+    if used - fair <= MIN_EXCESS_SHARE * used_ps.total():
+        return None
+    return NodeHotSpot(names, used / fair)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Sequence
-from itertools import product
 from typing import Any
 
 from netsim.analysis.capacity.bottlenecks.base import (
@@ -12,7 +11,6 @@ from netsim.analysis.capacity.bottlenecks.base import (
     BottleneckCandidate,
     TrialMeasurements,
 )
-from netsim.analysis.capacity.bottlenecks.timeouts import PLACEHOLDER_UTILIZATION_FOR_RANKING
 from netsim.core.criteria import BUSY_UTILIZATION
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
@@ -36,35 +34,31 @@ def find_node_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
             for name in (*node.tx_queue_names_per_link, *node.switch_port_names_per_link)
         }
         busiest = trial.metrics.resources.measure_busiest(owners)
-        utilization = busiest.mean
-        resource = busiest.name
-        node = nodes[0]
-        if not utilization:
+        if not busiest.mean:
             continue
-        path: PathTuple = ("nodes", group, "nic", "rate")
-        old_bps = node.nic.rate
-        relief: dict[PathTuple, Any] = {path: old_bps * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK}
-        if node.nic.pps is not None:
+        nic = nodes[0].nic
+        rate_bps = nic.rate * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK
+        relief: dict[PathTuple, Any] = {("nodes", group, "nic", "rate"): rate_bps}
+        if nic.pps is not None:
             relief["nodes", group, "nic", "pps"] = None
         description = message(
             "bottleneck.link",
-            link=resource_label(resource),
-            rate_bps=old_bps,
-            pps=node.nic.pps,
+            link=resource_label(busiest.name),
+            rate_bps=nic.rate,
+            pps=nic.pps,
             group=group if len({owners[x] for x in busiest.tied}) > 1 else None,
         )
-        bond = node.nic.bond
-        if bond is not None and bond.mode == "balance":
-            policy = bond.xmit_hash_policy
+        if nic.bond is not None and nic.bond.mode == "balance":
+            policy = nic.bond.xmit_hash_policy
             description = message("bottleneck.bond_link", link=description, policy=policy)
         yield BottleneckCandidate(
             "link",
             group,
             description,
-            utilization,
             relief,
-            resource=resource,
-            node=owners[resource],
+            busiest.mean,
+            resource=busiest.name,
+            node=owners[busiest.name],
         )
 
 
@@ -83,7 +77,7 @@ def find_fabric_link_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
         for path, bps in list_fabric_rates_bps(trial.scenario).items()
     }
     text = resource_label(busiest.name)
-    yield BottleneckCandidate("link", "fabric", text, busiest.mean, relief, resource=busiest.name)
+    yield BottleneckCandidate("link", "fabric", text, relief, busiest.mean, resource=busiest.name)
 
 
 def list_fabric_rates_bps(scenario: Scenario) -> dict[PathTuple, int]:
@@ -101,7 +95,6 @@ def find_buffer_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCand
     """Yield the buffers that bursts overflow: those of switch ports and of UDP sockets."""
     fabric = trial.scenario.fabric
     resources = trial.metrics.resources
-    rank, factor = PLACEHOLDER_UTILIZATION_FOR_RANKING, SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK
     dropping = [name for name in resources.list_by_kind("switch") if resources.count_drops(name)]
     # No buffer is enough for a link that is always busy.
     if any(resources.get_utilization(name) < BUSY_UTILIZATION for name in dropping):
@@ -113,14 +106,13 @@ def find_buffer_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCand
             if getattr(part, "buffer", usual_bytes) < usual_bytes
         }
         if relief:
-            yield BottleneckCandidate(
-                "buffer", "fabric", message("bottleneck.buffer"), rank, relief
-            )
+            yield BottleneckCandidate("buffer", "fabric", message("bottleneck.buffer"), relief)
     for name in sorted(trial.list_places("receive_queue").intersection(trial.scenario.services)):
-        size_bytes = factor * max(trial.scenario.services[name].work.receive_buffer or 0, 2**20)
+        old_bytes = max(trial.scenario.services[name].work.receive_buffer or 0, 2**20)
+        size_bytes = SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK * old_bytes
         relief = {("services", name, "work", "receive_buffer"): size_bytes}
         text = message("bottleneck.socket_buffer", service=name)
-        yield BottleneckCandidate("buffer", name, text, rank, relief)
+        yield BottleneckCandidate("buffer", name, text, relief)
 
 
 def find_cloud_baseline_rate_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -141,8 +133,8 @@ def find_cloud_baseline_rate_bottlenecks(trial: TrialMeasurements) -> Iterator[B
             "burst_credit",
             group,
             message("bottleneck.burst_baseline", node=name),
-            ratio,
             {("nodes", group, "nic", "burst"): None},
+            ratio,
             node=name,
             is_utilization_analytical_estimate=True,
         )
@@ -170,7 +162,7 @@ def find_receive_queue_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlen
         }
         description = message("bottleneck.receive_queues", node=name)
         yield BottleneckCandidate(
-            "receive_queue", group, description, utilization, relief, node=name
+            "receive_queue", group, description, relief, utilization, node=name
         )
 
 
@@ -199,15 +191,5 @@ def _measure_receive_cpu_utilization(
     is_balanced = highest < MIN_SOFTIRQ_CPU_IMBALANCE_RATIO * (math.fsum(busy) - highest) / (
         len(busy) - 1
     )
-    outside_tasks = math.fsum(busy) - _measure_cpus_used(trial, tasks)
+    outside_tasks = math.fsum(busy) - trial.measure_cpus(tasks)
     return 0.0 if is_balanced or outside_tasks < highest / 2 else highest
-
-
-def _measure_cpus_used(trial: TrialMeasurements, tasks: Sequence[Task]) -> float:
-    """Return the number of CPUs that some tasks keep busy, as a mean over the runs."""
-    cpu_ps = 0
-    for task, record in product(tasks, trial.records):
-        endpoint = record.endpoints.get(task.endpoint)
-        if endpoint and task.name in endpoint.tasks:
-            cpu_ps += endpoint.tasks[task.name].cpu_ps
-    return cpu_ps / sum(record.duration_ps for record in trial.records)

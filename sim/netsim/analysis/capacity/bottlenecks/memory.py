@@ -31,8 +31,8 @@ def find_memory_limit_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
             "memory",
             name,
             message("bottleneck.memory_limit", service=name, limit_bytes=limit_bytes),
-            utilization,
             {("services", name, "resources", "limits", "memory"): None},
+            utilization,
         )
 
 

@@ -16,7 +16,6 @@ from netsim.analysis.capacity.bottlenecks.delays import (
     split_latency_s,
     sum_unqueued_s,
 )
-from netsim.analysis.capacity.bottlenecks.timeouts import PLACEHOLDER_UTILIZATION_FOR_RANKING
 from netsim.analysis.capacity.bottlenecks.transfers import iter_slow_bulk_transfers
 from netsim.analysis.capacity.host_network import plan_host_network
 from netsim.analysis.experiment.improvement import MIN_REMOVED_FRACTION
@@ -118,5 +117,4 @@ def _build_candidate(
         relief = load_changed_values(scenario, format_overrides(values))
         text = message("bottleneck.virtual_network", workload=workload, share=share)
     if relief:
-        rank = PLACEHOLDER_UTILIZATION_FOR_RANKING
-        yield BottleneckCandidate(code, workload, text, rank, relief, calls=[("load", workload)])
+        yield BottleneckCandidate(code, workload, text, relief, calls=[("load", workload)])

@@ -31,8 +31,6 @@ from netsim.scenario.time_scales import (
     estimate_response_ps,
 )
 
-# These candidates have no utilization. This value ranks them behind saturated resources.
-PLACEHOLDER_UTILIZATION_FOR_RANKING = 0.5
 MAX_SUSPECTED_TIMEOUTS = 2
 
 
@@ -92,7 +90,6 @@ def find_late_response_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlen
             "ipvs_timeout",
             services[0],
             message("bottleneck.ipvs_timeout", services=services),
-            PLACEHOLDER_UTILIZATION_FOR_RANKING,
             {("services", name, "sysctls", "tcp_keepalive_time"): idle_s for name in services},
             services=services,
         )
@@ -119,7 +116,6 @@ def find_retry_storm_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
             "retry_storm",
             clients[0],
             message("bottleneck.retry_storm", clients=clients),
-            PLACEHOLDER_UTILIZATION_FOR_RANKING,
             dict.fromkeys(paths, RetrySpec(max=0)),
         )
 
@@ -137,14 +133,7 @@ def _build_timeout_bottleneck_candidate(
     relief: dict[PathTuple, Any] = {
         (*path, "timeout"): timeout_ps * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK**2
     }
-    return BottleneckCandidate(
-        "timeout",
-        client,
-        description,
-        PLACEHOLDER_UTILIZATION_FOR_RANKING,
-        relief,
-        calls=[path],
-    )
+    return BottleneckCandidate("timeout", client, description, relief, calls=[path])
 
 
 def find_dns_query_loss_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
@@ -153,10 +142,9 @@ def find_dns_query_loss_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
     A lost query delays its call by seconds.
     """
     has_race = any(node.profile.kernel["insert_race"] for node in trial.model.nodes.values())
+    column = COLUMN_BY_LATENCY_COMPONENT["dns.retry"]
     has_retries = any(
-        workload.components_ps[
-            workload.used_buckets, COLUMN_BY_LATENCY_COMPONENT["dns.retry"]
-        ].any()
+        workload.components_ps[workload.used_buckets, column].any()
         for record in trial.records
         for workload in record.workloads.values()
     )
@@ -174,7 +162,6 @@ def find_dns_query_loss_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
             "dns",
             services[0],
             description,
-            PLACEHOLDER_UTILIZATION_FOR_RANKING,
             dict.fromkeys(paths, True),
             calls=[path[:-2] for path in paths],
         )
@@ -202,6 +189,4 @@ def find_mtu_mismatch_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlene
             node=packet.node.name,
             max_bytes=packet.node.effective_mtu_bytes,
         )
-        yield BottleneckCandidate(
-            "mtu", workload, description, PLACEHOLDER_UTILIZATION_FOR_RANKING, relief
-        )
+        yield BottleneckCandidate("mtu", workload, description, relief)

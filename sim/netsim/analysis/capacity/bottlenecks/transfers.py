@@ -23,7 +23,6 @@ from netsim.analysis.capacity.bottlenecks.delays import (
     list_causes_of_delay,
     list_largest_delays,
 )
-from netsim.analysis.capacity.bottlenecks.timeouts import PLACEHOLDER_UTILIZATION_FOR_RANKING
 from netsim.core.cause import Cause, CauseCode, has_trait
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_NS, PS_PER_S
@@ -131,7 +130,6 @@ def _explain(
             ceiling.code,
             owner,
             ceiling.description,
-            PLACEHOLDER_UTILIZATION_FOR_RANKING,
             ceiling.relief,
             demand=miss_factor,
             calls=[path],

@@ -47,8 +47,8 @@ def find_worker_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
             "workers",
             name,
             message("bottleneck.workers", service=name, workers=workers, process_setting=setting),
-            utilization,
             {path: min(MAX_WORKERS_PER_TASK, plenty)},
+            utilization,
             size=workers,
         )
 
@@ -74,8 +74,8 @@ def find_thread_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCand
             "threads",
             name,
             message("bottleneck.threads", service=name, threads=threads),
-            utilization,
             plenty,
+            utilization,
             size=threads,
         )
 
@@ -89,7 +89,7 @@ def find_listen_backlog_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
             continue
         text = message("bottleneck.backlog", service=name)
         relief: dict[PathTuple, int] = {("services", name, "work", "backlog"): MAX_LISTEN_BACKLOG}
-        yield BottleneckCandidate("backlog", name, text, 1.0, relief)
+        yield BottleneckCandidate("backlog", name, text, relief, 1.0)
 
 
 def get_process_setting(scenario: Scenario, name: str) -> str | None:
