@@ -32,7 +32,7 @@ def calculate_open_load_rps(model: Model) -> float:
     """Return the peak load, or 0 if it is not a request rate on a fixed set of tasks."""
     scenario = model.scenario
     is_open = all(load.rate for load in scenario.load.values())
-    if not is_open or any(spec.autoscale for spec in scenario.services.values()):
+    if not is_open or scenario.is_autoscaled:
         return 0.0
     rates = compute_demand(model).rps_by_workload
     return sum(rates[name] for name in list_counted_workloads(scenario))

@@ -72,9 +72,8 @@ def rank_limits(runner: Runner, found: MaxLoad) -> tuple[ResourceLimit, ...]:
 
     Autoscaled services have the replicas that they run at the max load.
     """
-    is_autoscaled = any(spec.autoscale for spec in found.peaks[0].system.services.values())
     passing = found.bracket.passing_bound
-    load = passing if is_autoscaled and passing else 1.0
+    load = passing if found.peaks[0].system.is_autoscaled and passing else 1.0
     limits = (
         x
         for peak in select_held_peaks(found.peaks)

@@ -21,10 +21,10 @@ from netsim.analysis.experiment.rates import (
     has_only_users_without_think_time,
     measure_rps,
 )
+from netsim.analysis.result_base import get_hostnames
 from netsim.core.cause import Cause
 from netsim.core.criteria import BUSY_UTILIZATION
 from netsim.core.messages import Message, message
-from netsim.network.model.entities import Model
 from netsim.results.cost import compute_monthly_cost
 from netsim.results.impact.causes import measure_causes
 from netsim.results.impact.health_checks import (
@@ -63,7 +63,7 @@ def summarize_verdict(verdict: Sequence[Evidence]) -> Summary:
         monthly_cost=compute_monthly_cost(trial.model),
         not_modeled=scenario.not_modeled,
         unmodeled_options=list_unmodeled_options(scenario),
-        hostnames=_list_hostnames(trial.model),
+        hostnames={name: host for name, host in get_hostnames(scenario).items() if host != name},
         **describe_load(scenario, verdict),
     )
     summary = add_causes(summary, _explain_unhealthy_services(original))
@@ -126,11 +126,6 @@ def _choose_main_workload(scenario: Scenario, verdict: Sequence[Evidence]) -> st
     if not any(rates.values()):
         return None
     return max(rates, key=rates.__getitem__)
-
-
-def _list_hostnames(model: Model) -> dict[str, str]:
-    nodes = model.nodes.items()
-    return {name: node.hostname for name, node in nodes if node.hostname and node.hostname != name}
 
 
 def _explain_unhealthy_services(original: Evidence) -> list[Cause]:

@@ -61,7 +61,7 @@ def compute_load_bound(evidence: Evidence) -> LoadBound:
     model = trial.model
     candidates = trial.bottleneck_candidates
     highest = math.inf
-    if any(spec.autoscale for spec in peak.system.services.values()):
+    if peak.system.is_autoscaled:
         # The bound is that of the most replicas, which also have other tables.
         try:
             scaled_out, highest = _scale_out(peak)

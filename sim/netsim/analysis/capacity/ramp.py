@@ -60,7 +60,7 @@ def can_ramp(scenario: Scenario) -> bool:
     """Return whether a swarm follows a rising rate at once, and steps can show its thresholds."""
     return (
         all(load.rate for load in scenario.workloads.values())
-        and not any(spec.autoscale for spec in scenario.services.values())
+        and not scenario.is_autoscaled
         and not work_kinds.can_defer_load(scenario)
         and all(
             # A maximum grows with the run, so a short step cannot show it.

@@ -220,13 +220,10 @@ def _find_saturated_hardware(
         if at_failure.utilization >= SATURATED_UTILIZATION or (is_busiest and is_busiest_full):
             parts.append(at_failure)
     # Background threads and bulk transfers fill hardware without limiting the requests.
-    if not parts or not any(_is_unmet_capacity(check) for check in failure.checks):
+    lacks_capacity = any(x.kind == "capacity" and x.status != "pass" for x in failure.checks)
+    if not (parts and lacks_capacity):
         return None
     return RootCause(BottleneckCandidate.join(parts))
-
-
-def _is_unmet_capacity(check: ThresholdResult) -> bool:
-    return check.kind == "capacity" and check.status != "pass"
 
 
 def find_first_miss(search: MaxLoad) -> tuple[Evidence | None, ThresholdResult | None]:

@@ -159,9 +159,8 @@ def explain_syn_retransmissions(trial: TrialMeasurements) -> Iterator[Slowdown]:
 
 def _explain_imbalance(trial: TrialMeasurements) -> Iterator[Slowdown]:
     scenario = trial.scenario
-    is_autoscaled = any(spec.autoscale for spec in scenario.services.values())
     # Tasks that stop or start during a run also get unequal shares.
-    if is_autoscaled or scenario.faults or any(step.scale for step in scenario.operations):
+    if scenario.is_autoscaled or scenario.faults or any(step.scale for step in scenario.operations):
         return
     endpoints = trial.records[0].endpoints
     for service in sorted(endpoints, key=lambda name: -endpoints[name].sum_over_tasks("cpu_ps")):

@@ -36,11 +36,7 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.judging import reject
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import LOAD, Stopping, StoppingRule
-from netsim.analysis.plan.result import (
-    PlanPoint,
-    PlanStatus,
-    PlanSummary,
-)
+from netsim.analysis.plan.result import PlanPoint, PlanStatus, PlanSummary
 from netsim.analysis.plan.variants import resize_group
 from netsim.analysis.result_base import get_hostnames
 from netsim.core.cause import Cause
@@ -64,6 +60,8 @@ DEFAULT_TOLERANCE = 0.02
 #: If updates fail requests at the max load, loads down to this many times less are tried, and the
 #: limit is found within this fraction. Each load needs several runs of every update.
 UPDATE_LOAD_RANGE, UPDATE_TOLERANCE = 16, 0.1
+
+_OnLoad = Callable[[float, Sequence[Evidence]], None]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -130,16 +128,19 @@ class CapacityPlanner:
                 return factor
             return round(factor * current, 9)
 
+        def record(factor: float, found: Sequence[Evidence]) -> None:
+            self._record(scale(factor), found)
+
         summary = PlanSummary(unit="/s" if scenario.load[name].rate else "users", current=current)
         search = None
         tolerance = self.options.tolerance
         is_that_of_run = len(scenario.load) == 1 and not (tolerance or self.goal.has_events)
         with suppress(Interrupted):
             if is_that_of_run:
-                search = self._search_as_run(base, scale)
+                search = self._search_as_run(base, record)
             else:
                 alone = replace(base, workload=name)
-                search = self.search_loads(alone, self.rule, tolerance or DEFAULT_TOLERANCE, scale)
+                search = self.search_loads(alone, self.rule, tolerance or DEFAULT_TOLERANCE, record)
         if search is None:
             passed = (x.at or 0 for x in self.evaluated_points if x.runs > 1 and x.status == "pass")
             return summary.model_copy(update={"low": max(passed, default=None)})
@@ -191,29 +192,20 @@ class CapacityPlanner:
         low = edge.passing_bound
         return found.model_copy(update={"value": low, "low": low, "high": edge.failing_bound})
 
-    def _search_as_run(
-        self, base: Experiment, scale: Callable[[float], float | None]
-    ) -> MaxLoad | None:
-        """Take the first steps of `netsim run`, and record each load as `scale(factor)`."""
-
-        def record(factor: float, found: Sequence[Evidence]) -> None:
-            self._record(scale(factor), found)
-
+    def _search_as_run(self, base: Experiment, on_load: _OnLoad) -> MaxLoad | None:
+        """Take the first steps of `netsim run`."""
         rule = self.runner.choose_rule(base, None, Stopping())
         verdict = list(self.runner.iter_verdict(base, rule))
         search = prepare_search(self.runner, verdict[0].experiment, verdict[0])
         if search is None:
             return None
-        return confirm_low_end(self.runner, replace(search, on_load=record).run(verdict), verdict)
+        return confirm_low_end(self.runner, replace(search, on_load=on_load).run(verdict), verdict)
 
     def search_loads(
-        self,
-        base: Experiment,
-        rule: StoppingRule,
-        tolerance: float,
-        scale: Callable[[float], float | None] = float,
+        self, base: Experiment, rule: StoppingRule, tolerance: float, on_load: _OnLoad | None = None
     ) -> MaxLoad | None:
-        """Search for the max load with the tolerated crashes, and record each `scale(factor)`."""
+        """Search for the max load with the tolerated crashes. By default, record each factor."""
+        on_load = on_load or self._record
         survived: list[Experiment] = []
 
         def iter_untested_crashes(peak: Experiment, rule: StoppingRule) -> Iterator[Evidence]:
@@ -231,9 +223,6 @@ class CapacityPlanner:
                     survived.append(evidence.experiment)
                 yield evidence
 
-        def record(factor: float, found: Sequence[Evidence]) -> None:
-            self._record(scale(factor), found)
-
         duration_ps = base.scenario.duration if base.workload else 0
         peaks = []
         for peak in self.runner.list_peaks(base):
@@ -241,7 +230,7 @@ class CapacityPlanner:
                 return None
             peaks.append(replace(peak, length=peak.length.cover(duration_ps)))
         search = LoadSearch(
-            self.runner, peaks, rule, tolerance, events=iter_untested_crashes, on_load=record
+            self.runner, peaks, rule, tolerance, events=iter_untested_crashes, on_load=on_load
         )
         return search.run()
 
@@ -296,7 +285,9 @@ class CapacityPlanner:
         """Verify the scenario with `at` nodes in a group, and record the outcome."""
         variant, original_names = resize_group(base.system, group, round(at))
         if isinstance(variant, Message):
-            return self._record(at, [reject(base, variant)])
+            found = [reject(base, variant)]
+            self._record(at, found)
+            return found
         for text in variant.thresholds:
             try:
                 parse_scenario_threshold(variant, text)
@@ -306,7 +297,8 @@ class CapacityPlanner:
                     "worker-*"
                 ) from None
         found = verify(self.runner, base.with_system(variant), self.rule, self.goal)
-        return self._record(at, found, original_names)
+        self._record(at, found, original_names)
+        return found
 
     def check_node_failure_tolerance(self, base: Experiment) -> PlanSummary:
         """Check whether the scenario still meets its thresholds when some of its nodes are down.
@@ -367,14 +359,13 @@ class CapacityPlanner:
 
     def _record(
         self, at: float | None, found: Sequence[Evidence], original_names: Mapping[str, str] = {}
-    ) -> list[Evidence]:
-        """Record the worst evidence at a load or node count, and return all of it."""
+    ) -> None:
+        """Record the worst evidence at a load or node count."""
         point = _build_point(at, found, original_names)
         others = [each for each in self.evaluated_points if each.at != at]
         self.evaluated_points = [*others, point]
         if self.options.on_point is not None:
             self.options.on_point(point)
-        return list(found)
 
 
 def _build_point(

@@ -77,7 +77,7 @@ def _judge_demand(metrics: RunMetrics) -> Iterator[ThresholdResult]:
     """Apply the utilization law to the initial tasks, and to those that the last event leaves."""
     model = metrics.model
     scenario = model.scenario
-    may_grow = any(spec.autoscale for spec in scenario.services.values()) or any(
+    may_grow = scenario.is_autoscaled or any(
         operation.at < MIN_CALM_PERIOD_PS for operation in scenario.operations
     )
     limiting = [] if may_grow else _find_limiting(model, scenario.undisturbed_ps, {})

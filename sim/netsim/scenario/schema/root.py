@@ -491,6 +491,11 @@ class Scenario(SchemaModel):
         return self.has_planned_events or fails or self._can_run_out_of_memory
 
     @property
+    def is_autoscaled(self) -> bool:
+        """Whether any service has an autoscaler."""
+        return any(spec.autoscale for spec in self.services.values())
+
+    @property
     def has_planned_events(self) -> bool:
         """Whether the scenario has faults, operations, autoscaling or tasks that exit."""
         return self.has_events or self._has_jobs_or_autoscaling

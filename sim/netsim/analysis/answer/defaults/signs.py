@@ -16,7 +16,7 @@ from netsim.results.schema.causes import ExplainedEvent
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.schema.workloads import WorkloadMetrics
 from netsim.scenario.assumptions import Guess, GuessKind
-from netsim.scenario.call_graph import iter_endpoint_calls, list_callers_of
+from netsim.scenario.call_graph import list_callers_of
 from netsim.scenario.guesses import list_guesses
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.work import CallSpec
@@ -111,15 +111,13 @@ def find_pools_to_crashed_tasks(
     model: Model, disruptions: Sequence[Disruption]
 ) -> Iterator[UnwrittenKey]:
     """Yield the assumed pools whose connections to a crashed task each tie up a worker for good."""
-    scenario = model.scenario
     crashed = {name for each in disruptions for name in each.crashed}
-    for path, caller, call in iter_endpoint_calls(scenario):
-        policy = call.connection
+    for call in model.graph.calls:
+        policy = call.spec.connection
         is_assumed = policy.is_pool_assumed and "min_size" not in policy.model_fields_set
-        waits_forever = call.wait and not call.timeout and not policy.is_channel
-        callees = model.graph.edge_by_path[path].callees
-        if is_assumed and waits_forever and not crashed.isdisjoint(callees):
-            yield UnwrittenKey((*path, "connection", "min_size"), caller)
+        waits_forever = call.spec.wait and not call.spec.timeout and not policy.is_channel
+        if is_assumed and waits_forever and not crashed.isdisjoint(call.callees):
+            yield UnwrittenKey((*call.path, "connection", "min_size"), call.source)
 
 
 def find_hot_spot_callers(model: Model) -> Iterator[UnwrittenKey]:

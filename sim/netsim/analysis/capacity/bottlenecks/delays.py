@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from netsim.analysis.capacity.bottlenecks.base import BottleneckCandidate, TrialMeasurements
@@ -145,10 +145,8 @@ def find_delay_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandi
     """Yield the settings that can be behind the largest delay of each workload."""
     for delay in list_largest_delays(trial):
         for code in list_causes_of_delay(delay.component):
-            if code in _FINDERS:
+            if code in _FINDERS and (code not in _USUAL_DELAYS or delay.misses_at_any_load):
                 yield from _FINDERS[code](trial, delay)
-            elif code in _FINDERS_OF_USUAL_DELAYS and delay.misses_at_any_load:
-                yield from _FINDERS_OF_USUAL_DELAYS[code](trial, delay)
 
 
 def _find_wan(trial: TrialMeasurements, delay: Delay) -> Iterator[BottleneckCandidate]:
@@ -264,17 +262,15 @@ def _find_service_time(trial: TrialMeasurements, delay: Delay) -> Iterator[Bottl
         yield BottleneckCandidate("service_time", name, text, {path: ZERO_DURATION})
 
 
-_Finder = Callable[[TrialMeasurements, Delay], Iterator[BottleneckCandidate]]
-_FINDERS: dict[str, _Finder] = {
+_FINDERS = {
     "wan_latency": _find_wan,
     "slow_start": _find_slow_start,
     "external": _find_external,
     "dns": _find_resolver,
-}
-#: These are most of any healthy latency. If only a queue takes that over its threshold, the limit
-#: is the resource with the queue.
-_FINDERS_OF_USUAL_DELAYS: dict[str, _Finder] = {
     "round_trips": _find_chain,
     "client_rtt": _find_client_rtt,
     "service_time": _find_service_time,
 }
+#: These are most of any healthy latency. If only a queue takes that over its threshold, the limit
+#: is the resource with the queue.
+_USUAL_DELAYS = ("round_trips", "client_rtt", "service_time")
