@@ -101,7 +101,7 @@ single_replica: {remedies: [start_first, one_at_a_time, spread, first_replica, s
 task_stopped: {remedies: [detect_close, serve_after_sigterm, graceful_shutdown, one_at_a_time, faster_balancer_check,
   proxy_retries, call_retries, retries]}
 grace_period: {remedies: [grace_period]}
-undetected_node: {traits: [holds_workers], remedies: [faster_active_check, active_check, proxy_retries, usual_polling,
+undetected_node: {traits: [holds_workers], remedies: [faster_active_check, proxy_retries, active_check, usual_polling,
   balancer_check, faster_balancer_check, faster_vrrp, balancer_algorithm, entry_nodes, call_retries, retries],
   reason: no_change.undetected}
 stale_backends: {remedies: [proxy_vip, serve_after_sigterm, resolve_again, any_address, poll_faster,

@@ -512,3 +512,10 @@ def test_jobs_are_acknowledged_late_by_the_library_or_else_by_the_queue() -> Non
 
     assert library["jobs.software_options.acks_late"] is True
     assert queue == {"queues.mail.ack": "late", "queues.mail.redeliver": {"after": "30s"}}
+
+
+def test_pinned_service_gets_no_further_node() -> None:
+    pinned = "placement: {constraints: [node.hostname == app-1]}"
+
+    assert propose("nodes", faults=CRASH)
+    assert not propose("nodes", pinned, faults=CRASH)

@@ -402,6 +402,12 @@ def list_labels_of_grown_group(
     return labels
 
 
+def is_pinned(scenario: Scenario, name: str) -> bool:
+    """Return whether a service may run only on the node with one hostname."""
+    constraints = scenario.services[name].placement.constraints if name in scenario.services else ()
+    return any(each.startswith("node.hostname ==") for each in constraints)
+
+
 def propose_more_nodes(
     scenario: Scenario, service: str, added: int = 1
 ) -> Iterator[ScenarioChange]:
@@ -411,7 +417,7 @@ def propose_more_nodes(
         nodes = build_model(scenario, audit=True).nodes.values()
         eligible = {node.group for node in nodes if can_host(node, spec)}
         groups = [name for name in groups if name in eligible]
-    if not groups:
+    if not groups or is_pinned(scenario, service):
         return
     group = groups[0]
     count = scenario.nodes[group].count + added

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from statistics import fmean
 from typing import Any
 
@@ -59,14 +58,10 @@ def measure_performance(
 
 def find_event(evidence: Evidence, event_index: int) -> FailoverMetrics | None:
     """Return the metrics of an event by its position in time, or None if it did not happen."""
-    events = _list_events(evidence)
-    return events[event_index] if event_index < len(events) else None
-
-
-def _list_events(evidence: Evidence) -> Sequence[FailoverMetrics]:
     if runs := evidence.case_runs:
-        return [summarize_event(evidence.records, 0, [each.impact for each in runs])]
-    return evidence.metrics.failovers if evidence.metrics else ()
+        return summarize_event(evidence.records, 0, [each.impact for each in runs])
+    events = evidence.metrics.failovers if evidence.metrics else ()
+    return events[event_index] if event_index < len(events) else None
 
 
 def find_common_period_s(before: Evidence, after: Evidence) -> float | None:

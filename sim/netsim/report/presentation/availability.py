@@ -48,7 +48,7 @@ def _describe(result: ResultData, name: str, found: Availability) -> Availabilit
     threshold = find_absolute_threshold_for_metric(result, f"{name}.availability")
     budget = 1 - threshold.limit if threshold else 0.0
     downtime = format_seconds(total * S_PER_MONTH)
-    if found.value is None and not total:
+    if found.value is None and format_share(found.high) == format_share(1.0):
         value = downtime = "unknown"
     elif found.value is None:
         value = f"at most {format_share(found.high)}"

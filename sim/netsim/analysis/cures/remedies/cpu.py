@@ -13,6 +13,7 @@ from netsim.analysis.cures.change import (
     can_scale,
     change_node_count,
     change_replicas,
+    is_pinned,
     keep_managers_odd,
     list_scaled_counts,
     propose_cpu_limits,
@@ -106,10 +107,8 @@ def propose_scaling_out(cause: Diagnosis) -> Iterator[ScenarioChange]:
     node = cause.node
     name = cause.service
     service = scenario.services.get(name)
-    if not (node and service):
+    if not (node and service) or is_pinned(scenario, name):
         return
-    if any("node.hostname" in each and "==" in each for each in service.placement.constraints):
-        return  # Further replicas would run on the same node.
     if list_scaled_counts(scenario, name):
         yield from propose_more_replicas(cause)
         return

@@ -103,13 +103,9 @@ def propose_more_processes(cause: Diagnosis) -> Iterator[ScenarioChange]:
 def propose_higher_memory_limit(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose a memory limit for the measured peak, or twice the memory if tasks were killed."""
     service = cause.scenario.services.get(cause.service)
-    if not service:
-        return
-    old_bytes = service.resources.limits.memory
-    if not old_bytes:
-        return
-    new_bytes = max(1.25, cause.scale) * max(old_bytes, service.memory.base)
-    yield change_memory_limit(cause.service, old_bytes, math.ceil(new_bytes))
+    if service and (old_bytes := service.resources.limits.memory):
+        new_bytes = max(1.25, cause.scale) * max(old_bytes, service.memory.base)
+        yield change_memory_limit(cause.service, old_bytes, math.ceil(new_bytes))
 
 
 def propose_unlimited_restarts(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
