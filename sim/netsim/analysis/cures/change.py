@@ -16,7 +16,7 @@ from netsim.analysis.capacity.bottlenecks.workers import (
     scale_processes,
 )
 from netsim.analysis.cures.catalog import COSTS, ChangeKind, load_change_catalog
-from netsim.analysis.experiment.new_values import format_overrides, load_changed_values
+from netsim.analysis.experiment.new_values import KeyPathT, format_overrides, load_changed_values
 from netsim.core.messages import Message, message
 from netsim.core.units import parse_memory
 from netsim.network.build import build_model
@@ -217,7 +217,7 @@ class ScenarioChange(NamedTuple):
 
 
 def propose_settings(
-    scenario: Scenario, values: Mapping[PathTuple, Any], step: Message
+    scenario: Scenario, values: Mapping[KeyPathT, Any], step: Message
 ) -> Iterator[ScenarioChange]:
     """Yield the change that writes values in scenario notation, if it is valid and has an effect.
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, TypeVar
 
 from netsim.network.drivers.validation import NetworkDriverValidator
 from netsim.scenario.loader import override_input, parse_input
@@ -11,8 +11,10 @@ from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.writing import format_flow_yaml, iter_changed_values
 
+KeyPathT = TypeVar("KeyPathT", bound=PathTuple)
 
-def format_overrides(values: Mapping[PathTuple, Any]) -> dict[str, str]:
+
+def format_overrides(values: Mapping[KeyPathT, Any]) -> dict[str, str]:
     """Return the keys and values as `--set` takes them."""
     return {format_key_path(path): format_flow_yaml(value) for path, value in values.items()}
 

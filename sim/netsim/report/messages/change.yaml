@@ -106,7 +106,7 @@ resolve_again: >-
   and a variable in proxy_pass)
 proxy_vip: let {{ proxy }} call the VIP of {{ service }} (the label lbswarm)
 assume: assume that a guess is wrong
-start_interval: check the health of {{ service }} every {{ period_s | duration }} while it starts{% if start_period_s %}, with a start_period of {{ start_period_s | duration }}{% endif %}
+start_interval: check the health of {{ service }} every second while it starts{% if start_period_s %}, with a start_period of {{ start_period_s | duration }}{% endif %}
 check_interval: >-
   check the health of {{ service }} every {{ period_s | duration }}
   {%- if start_period_s %}, with a start_period of {{ start_period_s | duration }} so that a slow start does not count as unhealthy{% endif %}

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from netsim.analysis.capacity.bottlenecks.base import get_proposed
 from netsim.analysis.cures.change import ScenarioChange, propose_settings
 from netsim.analysis.cures.remedies.updates import choose_start_period_s
-from netsim.core.messages import Message, message
+from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.replace import iter_values_along_key_path
@@ -37,12 +37,15 @@ def _propose_check(
     check = scenario.services[service].enabled_healthcheck
     needed_s = choose_start_period_s(scenario, service)
     start_s = needed_s if check and check.start_period < needed_s * PS_PER_S else None
-    values: dict[PathTuple, str] = {(*path, key): f"{period_s}s"}
+    values = {(*path, key): f"{period_s}s"}
     if start_s:
         values[*path, "start_period"] = f"{start_s}s"
-    code = "change.check_interval" if key == "interval" else "change.start_interval"
-    params = {"service": service, "period_s": period_s, "start_period_s": start_s}
-    return propose_settings(scenario, values, Message(code=code, params=params))
+    step = message("change.start_interval", service=service, start_period_s=start_s)
+    if key == "interval":
+        step = message(
+            "change.check_interval", service=service, period_s=period_s, start_period_s=start_s
+        )
+    return propose_settings(scenario, values, step)
 
 
 def propose_shorter_time(scenario: Scenario, path: PathTuple) -> Iterator[ScenarioChange]:
@@ -62,6 +65,6 @@ def propose_faster_heartbeat(scenario: Scenario, _: str) -> Iterator[ScenarioCha
     is_longer = scenario.swarm.dispatcher_heartbeat > period_s * PS_PER_S
     # A short outage of the network would then be enough to move a data store.
     if is_longer and scenario.faults and not can_leave_data_behind(scenario):
-        values: dict[PathTuple, str] = {("swarm", "dispatcher_heartbeat"): f"{period_s}s"}
+        values = {("swarm", "dispatcher_heartbeat"): f"{period_s}s"}
         step = message("change.heartbeat", period_s=period_s)
         yield from propose_settings(scenario, values, step)
