@@ -13,10 +13,14 @@ from netsim.core.jit.checked.build import BoundsCheckedMemory, BoundsCheckingRun
 from netsim.core.jit.checked.runtime import Violation
 from netsim.core.jit.compiled import LazilyCompiledFunction, accesses_free_rows, call_at
 from netsim.core.jit.records import (
+    Int8,
+    Int32,
     Row,
     Table,
+    init_row,
     int64_view_at,
     make_root_struct_accessor,
+    make_row_accessor,
     mark_row_allocated,
     mark_row_freed,
     view_as_int64_array,
@@ -85,6 +89,27 @@ def test_valid_row_and_unused_address_of_invalid_row_are_allowed() -> None:
     memory = Memory()
     assert [memory.call(write_row, row_id) for row_id in (3, -1)] == [3, -1]
     assert memory.cells[-1] == 7
+
+
+class Narrow(Row):
+    flag: Int8
+    count: Int32
+
+
+narrow_at = make_row_accessor(Narrow, Root.WIDTH)
+
+
+def write_narrow_fields(root: Root, flag: int, count: int) -> int:
+    row = narrow_at(root, 0)
+    init_row(row, flag=flag)  # Planted
+    row.count += count  # Planted
+    return row.flag + row.count
+
+
+def test_narrow_fields_keep_their_sign_and_report_a_value_that_does_not_fit() -> None:
+    assert Memory().call(write_narrow_fields, -128, -1 << 31) == -128 - (1 << 31)
+    assert Memory().fail(write_narrow_fields, 128, 0)[0] == Violation.INTEGER_OVERFLOW
+    assert Memory().fail(write_narrow_fields, 0, 1 << 31)[0] == Violation.INTEGER_OVERFLOW
 
 
 def use_item(root: Root, allocations: int, frees: int) -> int:

@@ -318,7 +318,7 @@ def test_init_row_sets_given_fields_and_clears_the_others(function: Any) -> None
     mailbox = Mailbox.one()
     mailbox.letters.tail = 9
     function(mailbox, 7)
-    assert np.frombuffer(mailbox, np.int64).tolist() == [7, -1, 0, 1]
+    assert np.frombuffer(mailbox, Mailbox.DTYPE).tolist() == [(7, (-1, 0), 1)]
 
 
 @entry_point

@@ -108,7 +108,7 @@ def test_idle_connection_holds_no_stream_and_no_congestion_state(tmp_path: Path)
     plane.advance(SECOND_PS * 995 // 1000)
     run = plane.memory.run
     assert run.connections.rows - run.connections.left == 20
-    assert 8 * run.connections.width <= 576
+    assert 8 * run.connections.width <= 384
     for table in (run.tcp_streams, run.congestion_states, run.transfers):
         assert table.left == table.rows
 

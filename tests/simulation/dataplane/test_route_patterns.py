@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from itertools import product
 from random import Random
+from typing import Any
 
 import pytest
 
@@ -12,8 +13,8 @@ from netsim.core.errors import EngineError
 from netsim.network.build import build_model
 from netsim.network.linux.conntrack.layout import SERVER_NAMESPACE_INDEX, namespace_at
 from netsim.network.stage import PacketStage, StageExecutionContext
-from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.driver.memory import DataPlaneMemory
+from netsim.simulation.dataplane.handlers.devices.skb import get_hop
 from netsim.simulation.dataplane.setup.connection_routes import SANDBOX_NETNS, ConnectionRoutes
 from netsim.simulation.dataplane.setup.packed_routes import (
     pack_hop,
@@ -25,8 +26,6 @@ from netsim.simulation.dataplane.tables import RouteIdsByPacketKind
 from tests.helpers import REPO_ROOT
 from tools.examples import EXAMPLE_FILES
 
-# The rest of a row is padding.
-STATIC_HOP_FIELD_COUNT = tables.HopRow.PLACES["is_split"] + 1
 #: Of a scenario with more routes, a random sample of about this size is compared.
 MAX_COMPARED_ROUTES = 2000
 MIXED_NODES = """
@@ -75,25 +74,18 @@ def build_expected_rows(
     return rows
 
 
+def read_fields(row: Any) -> tuple[int, ...]:
+    return tuple(getattr(row, name) for name in row.ROW.FIELDS)
+
+
 def read_route_rows(memory: DataPlaneMemory, connection_routes_id: int) -> list[tuple[int, ...]]:
     """Return the route and hop rows of a route set in the data plane's memory."""
     run = memory.run
     rows = []
     for name in RouteIdsByPacketKind.PLACES:
-        route_offset = (
-            run.routes.first
-            + getattr(memory.run.connection_routes_table[connection_routes_id], name)
-            * tables.RouteRow.WIDTH
-        )
-        hop_count = int(memory.cells[route_offset])
-        rows.append(
-            tuple(memory.cells[route_offset : route_offset + tables.RouteRow.WIDTH].tolist())
-        )
-        for hop in memory.cells[route_offset + tables.RouteRow.WIDTH :][:hop_count].tolist():
-            hop_offset = run.hops.first + hop * tables.HopRow.WIDTH
-            rows.append(
-                tuple(memory.cells[hop_offset : hop_offset + STATIC_HOP_FIELD_COUNT].tolist())
-            )
+        route = run.routes[getattr(run.connection_routes_table[connection_routes_id], name)]
+        hops = [get_hop(run, route, index) for index in range(route.hop_count)]
+        rows += [read_fields(row) for row in (route, *hops)]
     return rows
 
 

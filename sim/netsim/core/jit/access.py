@@ -48,13 +48,14 @@ class AccessEmitter(ValueEmitter):
         if not isinstance(value.kind, jit_types.RecordType) or name not in value.kind.row.FIELDS:
             raise CompileError(f"{value.kind.name} has no field {name}")
         offset, field_type = value.kind.row.FIELDS[name]
+        offset_bytes, size_bytes = value.kind.row.SPANS.get(name, (8 * offset, 0))
         text = (
-            self.emit(f"getelementptr inbounds i64, ptr {value.text}, i64 {offset}")
-            if offset
+            self.emit(f"getelementptr inbounds i8, ptr {value.text}, i64 {offset_bytes}")
+            if offset_bytes
             else value.text
         )
         if field_type is None:
-            return IrValue(jit_types.get_pointer_type("i64"), text)
+            return IrValue(jit_types.get_pointer_type(f"i{8 * size_bytes}"), text)
         # All tables share their base class here, so a function that takes one is compiled once.
         return IrValue(
             jit_types.get_record_type(

@@ -1,8 +1,9 @@
 """Structs and tables in one array of 64-bit integers, shared by Python and compiled code.
 
-Each integer of the array is a *cell*. A `Row` is a struct of cells, declared like a dataclass.
-Python accesses it through a ctypes view and compiled code through a pointer, with the same syntax.
-Rows move only when the array is reallocated, which happens between events.
+Each integer of the array is a *cell*. A `Row` is a struct, declared like a dataclass. A field takes
+a cell, unless it is declared as `Int8`, `Int32` or `Id32`. Python accesses a row through a ctypes
+view and compiled code through a pointer, with the same syntax. Rows move only when the array is
+reallocated, which happens between events.
 """
 
 # mypy: disable-error-code="no-untyped-call"
@@ -14,7 +15,18 @@ import sys
 from collections.abc import Callable, Iterable
 from functools import cache, lru_cache
 from operator import itemgetter
-from typing import TYPE_CHECKING, Any, ClassVar, Generic, Self, TypeVar, cast
+from typing import (
+    TYPE_CHECKING,
+    Annotated,
+    Any,
+    ClassVar,
+    Generic,
+    NamedTuple,
+    Self,
+    TypeVar,
+    cast,
+    get_args,
+)
 
 import numpy as np
 
@@ -28,6 +40,7 @@ INT64_WORDS_PER_CACHE_LINE = 8
 #: Caches the views of one row class or element type by address, because creating one is slow.
 _cache_views = lru_cache(maxsize=1 << 10)
 _INT64_POINTER_TYPE = jit_types.get_pointer_type("i64")
+_INT32_POINTER_TYPE = jit_types.get_pointer_type("i32")
 #: The ID of no record, as in an empty list or a failed lookup. It is valid for every type of ID.
 NULL_ROW_INDEX: Any = -1
 #: Anything that starts at the beginning of a memory: its array, its root record or its address.
@@ -38,6 +51,16 @@ IntView = Any
 _RowT = TypeVar("_RowT", bound="Row")
 IdT = TypeVar("IdT", bound=int)
 _ItemT = TypeVar("_ItemT")
+
+#: Types of narrow fields, each with its size in bytes. Their values are ordinary integers once they
+#: are read. `Int8` is for a flag or an enumeration, `Id32[ServerId]` for the ID of a table's row,
+#: and `Int32` for a number with a known bound, such as a count of rows or an offset.
+Int8 = Annotated[int, 1]
+Int32 = Annotated[int, 4]
+Id32 = Annotated[IdT, 4]
+MAX_INT32 = (1 << 31) - 1
+_CELL_BYTES = 8
+_CTYPE_BY_SIZE_BYTES: dict[int, Any] = {1: ctypes.c_int8, 4: ctypes.c_int32, 8: ctypes.c_int64}
 
 
 class DistinctInt(int):
@@ -62,11 +85,23 @@ class DistinctInt(int):
             """Return the sum."""
 
 
-class Row:
-    """Base class of C-like structs of 64-bit integers that Python and compiled code share.
+class Span(NamedTuple):
+    """The bytes that a field occupies in its row."""
 
-    A subclass declares its fields as annotations, and they follow those of its base class. Sizes
-    and offsets are counted in cells. A cell is one 64-bit integer.
+    offset_bytes: int
+    size_bytes: int
+
+    @property
+    def end_bytes(self) -> int:
+        """The offset of the first byte after the field."""
+        return self.offset_bytes + self.size_bytes
+
+
+class Row:
+    """Base class of C-like structs of integers that Python and compiled code share.
+
+    A subclass declares its fields as annotations, and they follow those of its base class. Each is
+    aligned to its size, and a narrow field fills the first gap that it fits into.
 
     A subclass accepts two class arguments. `line=False` turns off the padding of the struct to
     whole CPU cache lines. `behind=N` reserves N unnamed cells after the last field, so that this
@@ -74,14 +109,16 @@ class Row:
 
     Attributes:
         WIDTH: The size of the struct in cells.
-        PLACES: The offset in cells of each integer field. Nested fields have dotted names.
-        FIELDS: The offset in cells of each direct field, and its class if it is a nested struct.
+        SPANS: The bytes of each integer field, as declared. Nested fields have dotted names.
+        PLACES: The offset in cells of those integer fields that take a whole cell.
+        FIELDS: The cell at which each direct field starts, and its class if it is a nested struct.
         DTYPE: The equivalent NumPy structured type.
         VIEW: The equivalent ctypes structure.
         ITEM_TYPE: For `Table[Id, X]`, the X. For other structs, None.
     """
 
     WIDTH: ClassVar[int]
+    SPANS: ClassVar[dict[str, Span]]
     PLACES: ClassVar[dict[str, int]]
     FIELDS: ClassVar[dict[str, tuple[int, type[Row] | None]]]
     DTYPE: ClassVar[Any]
@@ -95,35 +132,23 @@ class Row:
             if issubclass(owner, Row) and owner is not Row
             for name, annotation in owner.__annotations__.items()
         }
-        used_cells = 0
-        cls.PLACES = {}
-        cls.FIELDS = {}
-        for name, nested in field_types.items():
-            cls.FIELDS[name] = used_cells, nested
-            if nested is None:
-                cls.PLACES[name] = used_cells
-            else:
-                cls.PLACES |= {
-                    f"{name}.{key}": used_cells + view_at for key, view_at in nested.PLACES.items()
-                }
-            used_cells += 1 if nested is None else nested.WIDTH
-        cls.WIDTH = used_cells + behind
+        spans = _place_fields({name: size for name, (_, size) in field_types.items()})
+        cls.FIELDS = {
+            name: (spans[name].offset_bytes // _CELL_BYTES, nested)
+            for name, (nested, _) in field_types.items()
+        }
+        cls.SPANS = _flatten_spans(cls, spans)
+        cls.PLACES = {
+            path: span.offset_bytes // _CELL_BYTES
+            for path, span in cls.SPANS.items()
+            if span.size_bytes == _CELL_BYTES
+        }
+        used_bytes = max((span.end_bytes for span in spans.values()), default=0)
+        cls.WIDTH = -(-used_bytes // _CELL_BYTES) + behind
         if line:
             cls.WIDTH += -cls.WIDTH % INT64_WORDS_PER_CACHE_LINE
-        cls.DTYPE = np.dtype(
-            {
-                "names": list(field_types),
-                "formats": [nested.DTYPE if nested else "i8" for nested in field_types.values()],
-                "offsets": [8 * offset for offset, _ in cls.FIELDS.values()],
-                "itemsize": 8 * cls.WIDTH,
-            }
-        )
-        view_fields: list[tuple[str, Any]] = [
-            (name, nested.VIEW if nested else ctypes.c_int64)
-            for name, nested in field_types.items()
-        ]
-        view_fields.append(("_rest", ctypes.c_int64 * (cls.WIDTH - used_cells)))
-        cls.VIEW = type(cls.__name__, (ctypes.Structure,), {"_fields_": view_fields, "ROW": cls})
+        cls.DTYPE = _make_dtype(cls, spans)
+        cls.VIEW = _make_view_class(cls, spans)
         for name, (offset, table) in list_table_fields(cls).items():
             setattr(cls.VIEW, name, _TableFieldDescriptor(name, offset, table))
 
@@ -141,6 +166,69 @@ class Row:
         return np.zeros(shape, np.dtype((np.record, cls.DTYPE), metadata={"row": cls}))
 
 
+def _place_fields(sizes_bytes: dict[str, int]) -> dict[str, Span]:
+    """Put each field at the first aligned offset that is still free."""
+    spans = {}
+    is_used = bytearray(sum(max(size, _CELL_BYTES) for size in sizes_bytes.values()))
+    for name, size in sizes_bytes.items():
+        gap = bytes(size)
+        offset = is_used.index(gap)
+        while offset % min(size, _CELL_BYTES):
+            offset = is_used.index(gap, offset + 1)
+        is_used[offset : offset + size] = b"\1" * size
+        spans[name] = Span(offset, size)
+    return spans
+
+
+def _flatten_spans(row_class: type[Row], spans: dict[str, Span]) -> dict[str, Span]:
+    """Replace the span of each nested struct with those of its integers."""
+    flat = {}
+    for name, (_, nested) in row_class.FIELDS.items():
+        if nested is None:
+            flat[name] = spans[name]
+            continue
+        for path, (offset_bytes, size_bytes) in nested.SPANS.items():
+            flat[f"{name}.{path}"] = Span(spans[name].offset_bytes + offset_bytes, size_bytes)
+    return flat
+
+
+def _make_dtype(row_class: type[Row], spans: dict[str, Span]) -> Any:
+    formats = [
+        nested.DTYPE if nested else f"i{spans[name].size_bytes}"
+        for name, (_, nested) in row_class.FIELDS.items()
+    ]
+    return np.dtype(
+        {
+            "names": list(spans),
+            "formats": formats,
+            "offsets": [span.offset_bytes for span in spans.values()],
+            "itemsize": _CELL_BYTES * row_class.WIDTH,
+        }
+    )
+
+
+def _make_view_class(row_class: type[Row], spans: dict[str, Span]) -> type[ctypes.Structure]:
+    """Create the ctypes structure. In the order of their offsets, C aligns the fields alike."""
+    fields: list[tuple[str, Any]] = []
+    end_bytes = 0
+    for name, span in sorted(spans.items(), key=itemgetter(1)):
+        nested = row_class.FIELDS[name][1]
+        fields.append((name, nested.VIEW if nested else _CTYPE_BY_SIZE_BYTES[span.size_bytes]))
+        end_bytes = span.end_bytes
+    # Even if it is empty, this array aligns the struct to a cell, and rounds its size up to one.
+    spare_cells = (_CELL_BYTES * row_class.WIDTH - end_bytes) // _CELL_BYTES
+    fields.append(("_rest", ctypes.c_int64 * spare_cells))
+    return type(row_class.__name__, (ctypes.Structure,), {"_fields_": fields, "ROW": row_class})
+
+
+def count_cache_lines(row_class: type[Row], last_path: str) -> int:
+    """Return how many cache lines hold a row's fields, from the first one up to `last_path`."""
+    paths = list(row_class.SPANS)
+    leading = paths[: paths.index(last_path) + 1]
+    end_bytes = max(row_class.SPANS[path].end_bytes for path in leading)
+    return -(-end_bytes // (_CELL_BYTES * INT64_WORDS_PER_CACHE_LINE))
+
+
 def list_table_fields(row_class: type[Row]) -> dict[str, tuple[int, Any]]:
     """Return the fields of a struct class that are tables, by name, each with offset and class.
 
@@ -153,10 +241,10 @@ def list_table_fields(row_class: type[Row]) -> dict[str, tuple[int, Any]]:
     }
 
 
-def _resolve_field_type(owner: type, name: str, annotation: Any) -> type[Row] | None:
-    """Return the `Row` subclass that the type annotation of a struct field refers to.
+def _resolve_field_type(owner: type, name: str, annotation: Any) -> tuple[type[Row] | None, int]:
+    """Return the `Row` subclass that the annotation of a field refers to, and its size in bytes.
 
-    Return None for an integer field. `owner` is the class that declares the field.
+    The class is None for an integer field. `owner` is the class that declares the field.
 
     Raises:
         CompileError: The field is neither an integer nor a struct.
@@ -166,12 +254,15 @@ def _resolve_field_type(owner: type, name: str, annotation: Any) -> type[Row] | 
         if isinstance(annotation, str) and annotation != "int"
         else annotation
     )
+    size_bytes = _CELL_BYTES
+    if hasattr(field_type, "__metadata__"):
+        field_type, size_bytes = get_args(field_type)
     if field_type in ("int", Any, IdT):
-        return None
+        return None, size_bytes
     if isinstance(field_type, type) and issubclass(field_type, int):
-        return None
+        return None, size_bytes
     if isinstance(field_type, type) and issubclass(field_type, Row):
-        return field_type
+        return field_type, _CELL_BYTES * field_type.WIDTH
     type_name = getattr(field_type, "__name__", field_type)
     raise CompileError(
         f"{_locate_field(owner, name)}: the field {owner.__name__}.{name} has the type "
@@ -191,7 +282,14 @@ def _locate_field(owner: type, name: str) -> str:
 
 
 class LinkedQueueHeadAndTail(Row, line=False):
-    """The IDs of the first and last record of a linked list. `head` is -1 if the list is empty."""
+    """The IDs of the first and last row of a linked list. `head` is -1 if the list is empty."""
+
+    head: Id32[Any]
+    tail: Id32[Any]
+
+
+class WideLinkedQueue(Row, line=False):
+    """Like `LinkedQueueHeadAndTail`, for records that are identified by their offset in memory."""
 
     head: Any
     tail: Any
@@ -391,6 +489,11 @@ def view_as_int64_array(memory: Any) -> Any:
     return int64_view_at(get_address(memory))
 
 
+def view_as_int32_array(memory: Any) -> Any:
+    """Return the memory of a struct or an array as a sequence of int32, without bounds checks."""
+    return int32_view_at(get_address(memory))
+
+
 def view_ints_at(memory: Any, offset: int) -> Any:
     """Return a view of the int64 values from index `offset` on in a struct's or array's memory.
 
@@ -400,11 +503,11 @@ def view_ints_at(memory: Any, offset: int) -> Any:
 
 
 def view_memory_after_struct(row: Any) -> Any:
-    """Return a view of the 64-bit integers that are stored directly after a struct in memory.
+    """Return a view of the 32-bit integers that are stored directly after a struct in memory.
 
     The view has no end and no bounds checks.
     """
-    return int64_view_at(ctypes.addressof(row) + ctypes.sizeof(row))
+    return int32_view_at(ctypes.addressof(row) + ctypes.sizeof(row))
 
 
 def init_row(row: Any, **fields: int) -> None:
@@ -413,9 +516,21 @@ def init_row(row: Any, **fields: int) -> None:
     A value for a `LinkedQueueHeadAndTail` field becomes the head of that queue.
     """
     ctypes.memset(ctypes.addressof(row), 0, ctypes.sizeof(row))
-    cells = view_as_int64_array(row)
     for name, value in fields.items():
-        cells[row.ROW.FIELDS[name][0]] = int(value)
+        set_field(row, name if name in row.ROW.SPANS else f"{name}.head", int(value))
+
+
+def set_field(row: Any, path: str, value: int) -> None:
+    """Set the field of a struct that has this key in `SPANS`. Compiled code cannot call this.
+
+    Raises:
+        OverflowError: The value does not fit. An assignment to the field would wrap it around.
+    """
+    offset_bytes, size_bytes = row.ROW.SPANS[path]
+    field = _CTYPE_BY_SIZE_BYTES[size_bytes].from_buffer(row, offset_bytes)
+    field.value = value
+    if field.value != value:
+        raise OverflowError(f"{value} does not fit into {row.ROW.__name__}.{path}")
 
 
 def mark_row_allocated(table: Table[IdT, Any], row_id: IdT) -> None:
@@ -440,6 +555,11 @@ def _emit_view_as_int64_array(body: ExpressionEmitter, args: list[IrValue]) -> I
     return IrValue(_INT64_POINTER_TYPE, _emit_base_pointer(body, args[0]))
 
 
+@register_intrinsic(view_as_int32_array)
+def _emit_view_as_int32_array(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
+    return IrValue(_INT32_POINTER_TYPE, _emit_base_pointer(body, args[0]))
+
+
 @register_intrinsic(view_ints_at)
 def _emit_view_int64s_at_offset(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     offset = body.to_int(args[1]).text
@@ -457,10 +577,10 @@ def _get_row_class(value: IrValue) -> type[Row]:
 
 
 @register_intrinsic(view_memory_after_struct)
-def _emit_view_int64s_after_row(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
+def _emit_view_int32s_after_row(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
     width = _get_row_class(args[0]).WIDTH
     return IrValue(
-        _INT64_POINTER_TYPE,
+        _INT32_POINTER_TYPE,
         body.emit(f"getelementptr inbounds i64, ptr {args[0].text}, i64 {width}"),
     )
 
@@ -468,11 +588,14 @@ def _emit_view_int64s_after_row(body: ExpressionEmitter, args: list[IrValue]) ->
 @register_intrinsic(init_row)
 def _emit_init_row(body: ExpressionEmitter, args: list[IrValue], **fields: IrValue) -> IrValue:
     row_class = _get_row_class(args[0])
-    if len(fields) < len(row_class.PLACES):
+    if len(fields) < len(row_class.SPANS):
         body.declare("llvm.memset.p0.i64", "void", "ptr", "i8", "i64", "i1")
         size = 8 * row_class.WIDTH
         row = body.emit_pointer_for_load_or_store(args[0].text)
         body.lines.append(f"call void @llvm.memset.p0.i64(ptr {row}, i8 0, i64 {size}, i1 false)")
     for name, value in fields.items():
-        body.store(body.emit_field_pointer(args[0], name)._replace(kind=_INT64_POINTER_TYPE), value)
+        pointer = body.emit_field_pointer(args[0], name)
+        if isinstance(pointer.kind, jit_types.RecordType):
+            pointer = body.emit_field_pointer(pointer, "head")
+        body.store(pointer, value)
     return IrValue(jit_types.VOID, "")

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from netsim.core.jit.records import (
     NULL_ROW_INDEX,
-    LinkedQueueHeadAndTail,
     MemoryBlockReference,
     Row,
+    WideLinkedQueue,
     make_row_accessor,
 )
 
@@ -22,7 +22,7 @@ list_node_at = make_row_accessor(ListNode)
 
 
 def insert_after(
-    tables: MemoryBlockReference, queue: LinkedQueueHeadAndTail, before_id: int, row_id: int
+    tables: MemoryBlockReference, queue: WideLinkedQueue, before_id: int, row_id: int
 ) -> None:
     """Insert the record `row_id` into a linked list, after the record `before_id`.
 
@@ -43,9 +43,7 @@ def insert_after(
         queue.tail = row_id
 
 
-def remove_from_list(
-    tables: MemoryBlockReference, queue: LinkedQueueHeadAndTail, row_id: int
-) -> None:
+def remove_from_list(tables: MemoryBlockReference, queue: WideLinkedQueue, row_id: int) -> None:
     """Remove a record from its list. Its own links are left unchanged."""
     row = list_node_at(tables, row_id)
     if row.prev != NULL_ROW_INDEX:

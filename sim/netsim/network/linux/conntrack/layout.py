@@ -8,8 +8,8 @@ comment says otherwise.
 from __future__ import annotations
 
 from netsim.core.jit.records import (
-    LinkedQueueHeadAndTail,
     Row,
+    WideLinkedQueue,
     make_root_struct_accessor,
     make_row_accessor,
 )
@@ -60,7 +60,7 @@ class FlowExpiryQueue(Row, line=False):
     """
 
     timeout_ps: int
-    flows: LinkedQueueHeadAndTail
+    flows: WideLinkedQueue
 
 
 class RecordWithDueTime(ListNode, line=False):
@@ -184,8 +184,8 @@ class IpvsBalancer(Row, line=False):
     timeout_ps: int  # How long a client keeps its destination. 0 without persistence.
     persistence_netmask: int  # The bits of the client address that persistence uses.
     node_id: int
-    changes: LinkedQueueHeadAndTail  # Sorted by due time.
-    templates: LinkedQueueHeadAndTail  # Sorted by due time.
+    changes: WideLinkedQueue  # Sorted by due time.
+    templates: WideLinkedQueue  # Sorted by due time.
 
 
 conntrack_state_at = make_root_struct_accessor(ConntrackState)

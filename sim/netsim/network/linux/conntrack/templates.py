@@ -7,7 +7,7 @@ extension, a new connection also extends it by only one minute.
 
 from __future__ import annotations
 
-from netsim.core.jit.records import NULL_ROW_INDEX, LinkedQueueHeadAndTail, init_row
+from netsim.core.jit.records import NULL_ROW_INDEX, WideLinkedQueue, init_row
 from netsim.network.linux.conntrack.free_rows import free_record
 from netsim.network.linux.conntrack.keys import (
     find_persistence_template,
@@ -31,7 +31,7 @@ TEMPLATE_LIFETIME_EXTENSION_PS = 60_000_000_000_000
 
 
 def insert_by_due_time(
-    tables: ConntrackState, queue: LinkedQueueHeadAndTail, row_id: int, due_ps: int
+    tables: ConntrackState, queue: WideLinkedQueue, row_id: int, due_ps: int
 ) -> None:
     """Insert a record into a list that is sorted by due time."""
     get_record_with_due_time(tables, row_id).due_ps = due_ps
@@ -67,9 +67,7 @@ def expire_persistence_templates(tables: ConntrackState, balancer_id: int, now_p
             insert_by_due_time(tables, templates, template_id, due_ps)
 
 
-def drop_all_persistence_templates(
-    tables: ConntrackState, templates: LinkedQueueHeadAndTail
-) -> None:
+def drop_all_persistence_templates(tables: ConntrackState, templates: WideLinkedQueue) -> None:
     """Remove all IPVS persistence templates (remembered client-to-backend mappings) in a list."""
     while templates.head != NULL_ROW_INDEX:
         template_id = templates.head

@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from netsim.core.jit.records import (
     IntView,
-    LinkedQueueHeadAndTail,
     MemoryBlockReference,
     Row,
+    WideLinkedQueue,
     make_row_accessor,
     view_ints_at,
 )
@@ -23,7 +23,7 @@ class VirtualService(Row, line=False):
 
     flags: int  # A combination of the SCHEDULER_FLAG_* constants.
     # The newest first (list_add_rcu in net/netfilter/ipvs/ip_vs_ctl.c).
-    destinations: LinkedQueueHeadAndTail
+    destinations: WideLinkedQueue
     num_dests: int
     last_dest_id: int  # The destination that rr or wrr chose last, or -1 for the list head.
     sched_data: int  # The offset of the scheduler's private integers.

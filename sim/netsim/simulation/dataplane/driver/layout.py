@@ -21,10 +21,11 @@ from netsim.core.jit.checked.build import BoundsCheckedMemory, BoundsCheckingRun
 from netsim.core.jit.interpreted import Interpreter
 from netsim.core.jit.records import (
     INT64_WORDS_PER_CACHE_LINE,
+    MAX_INT32,
     NULL_ROW_INDEX,
     Row,
     list_table_fields,
-    view_as_int64_array,
+    set_field,
     view_table_rows_as_numpy,
 )
 from netsim.results.records.histogram import BUCKET_COUNT
@@ -35,18 +36,18 @@ from netsim.simulation.dataplane.handlers.dispatch import UNITS
 from netsim.simulation.dataplane.setup.builder import TableBuilder
 from netsim.simulation.dataplane.setup.row_buffer import (
     RowBuffer,
-    get_field_offsets,
+    get_field_paths,
 )
 from netsim.simulation.dataplane.setup.run_settings import write_run_settings
 from netsim.simulation.dataplane.setup.topology import Topology
 
-#: The tables whose rows are reused, and the offset of the field that links their free rows.
+#: The tables whose rows are reused, and the offset in bytes of the 32 bits that link free rows.
 FREE_LIST_LINK_OFFSET_BY_TABLE = {
     **dict.fromkeys(("skbs", "attempts", "requests", "transfers", "connections"), 0),
     **dict.fromkeys(("pool_slots", "subchannels", "threads", "workers", "limit_buckets"), 0),
     **dict.fromkeys(("tcp_streams", "congestion_states", "datagrams", "flow_queues"), 0),
-    "queue_entries": tables.QueueEntry.PLACES["next_id"],
-    "events": tables.QueuedEvent.PLACES["next_id"],
+    "queue_entries": tables.QueueEntry.SPANS["next_id"].offset_bytes,
+    "events": tables.QueuedEvent.SPANS["next_id"].offset_bytes,
 }
 #: Each table of rarely used fields, and the table whose row IDs it shares.
 PARENT_TABLE_BY_SIDE_TABLE = {
@@ -59,7 +60,7 @@ FINISHED_REQUEST_BUFFER_ROWS = 4096
 #: The initial capacity of each route table in cells, at least.
 MIN_ROUTE_TABLE_CAPACITY_INTS = 1 << 16
 #: The capacity per node of those that grow with the nodes, or with the pairs of nodes in use.
-ROUTE_TABLE_INTS_PER_NODE = {"routes": 3 << 12, "hops": 1 << 11, "connection_routes_table": 1 << 11}
+ROUTE_TABLE_INTS_PER_NODE = {"routes": 3 << 11, "hops": 3 << 9, "connection_routes_table": 1 << 11}
 #: The initial number of route cache entries: the minimum, and the amount per node.
 MIN_ROUTE_CACHE_ENTRIES = 1 << 12
 ROUTE_CACHE_ENTRIES_PER_NODE = 1 << 8
@@ -108,7 +109,7 @@ def _align_end(first: int, capacity: int, used: int) -> int:
 def _read_cells(rows: TableRowsOrInts, first_id: int) -> Int64Array:
     """Return the cells of the rows from `first_id` on, as one flat array."""
     if isinstance(rows, RowBuffer):
-        return rows.view_from(first_id)
+        return rows.pack_from(first_id)
     return np.array(rows[first_id:], np.int64).ravel()
 
 
@@ -300,6 +301,7 @@ class TableLayout:
             if size == used_cells.get(name) and name not in self.route_tables:
                 continue
             table = getattr(self.run, name)
+            assert counts[name] <= MAX_INT32, f"the IDs of the {name} do not fit into 32 bits"
             table.rows = counts[name]
             table.width = width
             if name in contents and size > old_cells:  # The builder has added rows.
@@ -376,12 +378,12 @@ class TableLayout:
         if self._is_large:
             trim_heap()
 
-    def _extend_free_list(self, name: str, link_offset: int, first: int) -> None:
+    def _extend_free_list(self, name: str, link_offset_bytes: int, first: int) -> None:
         """Make the newly added rows of a table available for allocation.
 
         Args:
             name: The table.
-            link_offset: The position within a row of the field that points to the next free row.
+            link_offset_bytes: The position within a row of the ID of the next free row.
             first: The ID of the first new row.
         """
         table = getattr(self.run, name)
@@ -389,7 +391,8 @@ class TableLayout:
         if count > first:
             following = np.arange(first + 1, count + 1)
             following[-1] = table.free if first else NULL_ROW_INDEX
-            view_table_rows_as_numpy(self.cells, table, first, count)[:, link_offset] = following
+            rows = view_table_rows_as_numpy(self.cells, table, first, count).view(np.int32)
+            rows[:, link_offset_bytes // rows.itemsize] = following
             table.free = first
             table.left += count - first
 
@@ -419,7 +422,7 @@ class TableLayout:
         for table, row, fields in builder.pending_updates:
             view = getattr(self.run, table)[row]
             for name, value in fields.items():
-                view_as_int64_array(view)[get_field_offsets(view.ROW)[name]] = value
+                set_field(view, get_field_paths(view.ROW)[name], value)
         builder.pending_updates.clear()
         for rows in (builder.clients, builder.resources, builder.links, builder.cores):
             rows.skip_to(len(rows))  # These are large, and the builder does not read them again.
@@ -443,7 +446,7 @@ class TableLayout:
             count = getattr(self.run, name).free
             if count > len(table):
                 table.skip_to(count)
-                self.used_cells[name] = count * table.width
+                self.used_cells[name] = count * INTS_PER_ROW_BY_TABLE[name]
 
     def _copy_new_routes(self) -> None:
         """Copy routes newly built in Python into the route tables, growing them if needed."""
@@ -455,10 +458,10 @@ class TableLayout:
                 return
             if new_count > 0:
                 new = view_table_rows_as_numpy(self.cells, rows, rows.free, len(table))
-                new.ravel()[:] = table.view_from(rows.free)
+                new.ravel()[:] = table.pack_from(rows.free)
                 rows.free += new_count
                 rows.left -= new_count
-                self.used_cells[name] = rows.free * table.width
+                self.used_cells[name] = rows.free * rows.width
 
     def _grow_route_tables(self) -> bool:
         """Enlarge the arrays that store packet routes if they are nearly full, and say if so."""

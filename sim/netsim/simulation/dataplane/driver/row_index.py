@@ -19,7 +19,7 @@ class RowIndex:
     """
 
     def __init__(self, column: Int64Array) -> None:
-        self.values = column.copy()
+        self.values = column.astype(np.int64)  # Or each search would convert a narrow column.
         self.scan_count = 0
         self._order: Int64Array | None = None
 

@@ -6,6 +6,7 @@ They take the same steps through DNS, the load balancers, ports, NAT and conntra
 from netsim.core.arrays import Int64Array
 from netsim.core.jit.compiled import entry_point, hot
 from netsim.core.jit.records import (
+    MAX_INT32,
     NULL_ROW_INDEX,
     Row,
     init_row,
@@ -249,8 +250,8 @@ def age_socket(
 ) -> None:
     """Open a socket's window as slow start does: to twice its use, or until the path is full."""
     socket.last_sent_ps = socket.last_received_ps = conn.last_used_ps
-    socket.cwnd = max(socket.cwnd, min(2 * message_packets, socket.srtt_ps // packet_ps))
-    if conn.options.congestion_algorithm == ALGORITHM_BBR:
+    socket.cwnd = max(socket.cwnd, min(2 * message_packets, socket.srtt_ps // packet_ps, MAX_INT32))
+    if conn.congestion_algorithm == ALGORITHM_BBR:
         restore_congestion_state(
             run, conn, socket, (conn.flow_hash & PORT_HASH_MASK) + socket.is_interactive
         )

@@ -26,6 +26,7 @@ from netsim.results.records.network import (
 )
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.driver.memory import DataPlaneMemory
+from netsim.simulation.dataplane.tables.routes import HOP_IDS_PER_ROUTE_ROW
 
 MAX_USERS_PER_LINK = 5
 _DIRECTIONS = ("request", "response")
@@ -140,7 +141,8 @@ def _follow_routes(memory: DataPlaneMemory) -> Iterator[Int64Array]:
     """Walk along all used routes at once, and yield the fields of `_Crossings` at each step."""
     hops = _view_used_rows(memory, "hops", tables.HopRow)
     routes = _view_connection_routes(memory)
-    cells = _view_used_rows(memory, "routes", tables.RouteRow).view(np.int64)
+    route_rows = _view_used_rows(memory, "routes", tables.RouteRow)
+    hop_ids = route_rows.view(np.int32)
     overlay_by_stage = _find_overlay_after_stages(memory)
     for direction, name in enumerate(_DIRECTIONS):
         rows = np.flatnonzero(routes[f"{name}_packet_count"])
@@ -148,11 +150,11 @@ def _follow_routes(memory: DataPlaneMemory) -> Iterator[Int64Array]:
             routes[f"{name}_{field}"][rows]
             for field in ("packet_count", "payload_bytes", "route_id")
         )
-        starts = route_ids * tables.RouteRow.WIDTH
-        counts = cells[starts + tables.RouteRow.PLACES["hop_count"]]
+        starts = (route_ids + 1) * HOP_IDS_PER_ROUTE_ROW
+        counts = route_rows["hop_count"][route_ids]
         overlays, senders = np.full((2, len(rows)), -1)
         for step in range(-1, counts.max(initial=0)):  # The sender's hop is stored last.
-            ids = cells[starts + tables.RouteRow.WIDTH + step % (counts + 1)]
+            ids = hop_ids[starts + step % (counts + 1)]
             contexts = hops["context"][ids]
             places = hops["link_or_node_id"][ids]
             is_cpu = np.isin(contexts, CPU_CONTEXTS)
@@ -230,7 +232,7 @@ def _sum_device_traffic(memory: DataPlaneMemory) -> dict[tuple[str, str, str], D
         packets = same["passed_packet_count"]
         payload_bytes = same["passed_payload_bytes"]
         first = int(same["first_stage_id"][0])
-        stages = all_stages[first : first + same["stage_count"][0]]
+        stages = all_stages[first : first + int(same["stage_count"][0])]
         for key in memory.builder.route_tables.device_counters[first]:
             component = _CRYPTO_STAGES.get((key.device, key.direction), -1)
             cost = stages[stages["component"] == component][:1]

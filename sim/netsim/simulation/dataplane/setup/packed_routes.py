@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from netsim.core.jit.records import MAX_INT32
 from netsim.network.stage import StageExecutionContext
 from netsim.simulation.dataplane.setup.route import PackedStages, PacketRoute, RouteHop
 
@@ -50,11 +51,11 @@ def pack_hop(hop: RouteHop) -> PackedHop:
             int(hop.has_contention_cost),
             hop.rps_mode,
             hop.cost_per_extra_skb_ps if hop.context == StageExecutionContext.SOFTIRQ else 0,
-            hop.stages[0].traffic_kind,
             0,
             0,
             hop.fragment_count,
             int(hop.stages[0].is_split),
+            hop.stages[0].traffic_kind,
         ),
     )
 
@@ -65,5 +66,5 @@ def pack_route_ends(route: PacketRoute) -> RouteEnds:
         route.mss_bytes,
         *route.packed_send_and_receive_stages,
         route.bulk_flow_packets_per_batch,
-        route.tsq_limit_bytes,
+        min(route.tsq_limit_bytes, MAX_INT32),  # As in the kernel, where it is an `int`.
     )

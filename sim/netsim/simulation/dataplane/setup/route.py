@@ -10,6 +10,7 @@ from typing import NamedTuple
 import numpy as np
 
 from netsim.core.errors import EngineError
+from netsim.core.jit.records import MAX_INT32
 from netsim.network.linux.flow_hash import select_hash, select_parallel_link
 from netsim.network.node import OUTSIDE_ENDPOINT
 from netsim.network.stage import DeviceCounterKey, PacketPath, PacketStage, StageExecutionContext
@@ -19,7 +20,7 @@ from netsim.simulation.dataplane.tables import StageRow
 FS_PER_PS = 1000
 #: Compiled code keeps one bit for each of the consecutive stages that run on one core.
 MAX_CONSECUTIVE_STAGES = 62
-UNLIMITED_BYTES = 1 << 62
+UNLIMITED_BYTES = MAX_INT32
 #: Stands for the sending thread on routes that have none, such as those of external clients.
 EXTERNAL_SENDER_PLACEHOLDER_STAGE = PacketStage(
     "wire", OUTSIDE_ENDPOINT, StageExecutionContext.DELAY, None

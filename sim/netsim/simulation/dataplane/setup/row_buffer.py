@@ -13,12 +13,12 @@ from netsim.core.arrays import Int64Array
 from netsim.core.jit.records import IdT, Row
 from netsim.simulation.dataplane.tables import UNSET
 
-#: The cells of one row.
+#: The values of one row, in the order of its fields.
 Int64RowValues: TypeAlias = "array[int]"
 
 
 def pack_int64_row(values: Iterable[int]) -> Int64RowValues:
-    """Pack integers into an array of 64-bit values, the storage format of a table row.
+    """Pack integers into an array of 64-bit values, as a `RowBuffer` stores a row.
 
     A `bytes` object is taken as the memory of those values.
     """
@@ -31,34 +31,53 @@ def encode_none_as_unset(limit: int | None) -> int:
 
 
 @cache
-def get_field_offsets(row_class: Any) -> dict[str, int]:
-    """Return the offset of each field by its own name, without that of the part that it is in.
+def get_field_paths(row_class: Any) -> dict[str, str]:
+    """Return the path of each field by its own name, without that of the part that it is in.
 
     The name of a linked queue stands for its head.
     """
-    paths = [path for path in row_class.PLACES if not path.endswith(".tail")]
-    offsets = {path.removesuffix(".head").split(".")[-1]: row_class.PLACES[path] for path in paths}
-    assert len(offsets) == len(paths), "the parts of a row must not share a field name"
-    return offsets
+    paths = [path for path in row_class.SPANS if not path.endswith(".tail")]
+    by_name = {path.removesuffix(".head").split(".")[-1]: path for path in paths}
+    assert len(by_name) == len(paths), "the parts of a row must not share a field name"
+    return by_name
+
+
+@cache
+def _get_field_columns(row_class: Any) -> dict[str, int]:
+    """Return the position of each field among the values of a row, by its own name."""
+    columns = {path: column for column, path in enumerate(row_class.SPANS)}
+    return {name: columns[path] for name, path in get_field_paths(row_class).items()}
+
+
+@cache
+def _group_fields_by_size(row_class: Any) -> list[tuple[int, Int64Array, Int64Array]]:
+    """Return each size in bytes, the columns of the fields with it, and their offsets in sizes."""
+    offsets, sizes = np.array(list(row_class.SPANS.values())).T
+    return [
+        (size, np.flatnonzero(sizes == size), offsets[sizes == size] // size)
+        for size in set(sizes.tolist())
+    ]
 
 
 class RowBuffer(Generic[IdT]):
     """An array of table rows, built by field name, for compiled code to use later.
 
     `row_class` defines the fields. A value given for a linked-queue field sets the head of that
-    queue.
+    queue. Here, each field takes a whole cell. `pack_from` converts the rows for their table.
     """
 
     def __init__(self, row_class: type[Row]) -> None:
-        self.width = row_class.WIDTH
+        self._row_class = row_class
+        self._is_narrow = len(row_class.PLACES) < len(row_class.SPANS)
+        self._width = len(row_class.SPANS) if self._is_narrow else row_class.WIDTH
         self._cells = pack_int64_row(())
         self._first_id = 0
-        self._empty = pack_int64_row(bytes(8 * self.width))
-        self._offsets = get_field_offsets(row_class)  # type: ignore[arg-type]
+        self._empty = pack_int64_row(bytes(8 * self._width))
+        self._offsets = _get_field_columns(row_class)  # type: ignore[arg-type]
 
     def __len__(self) -> int:
         """Return the number of rows in the table, which is the next ID."""
-        return self._first_id + len(self._cells) // self.width
+        return self._first_id + len(self._cells) // self._width
 
     def add(self, template: Int64RowValues | None = None, /, **values: int) -> IdT:
         """Append a row with the given field values, and return its ID.
@@ -72,7 +91,7 @@ class RowBuffer(Generic[IdT]):
         """Append integers, padded with zeros to whole rows, and return the first row's ID."""
         row_id = len(self)
         self._cells.extend(cells)
-        self._cells += self._empty[: -len(self._cells) % self.width]
+        self._cells += self._empty[: -len(self._cells) % self._width]
         return cast(IdT, row_id)
 
     def extend(
@@ -89,9 +108,9 @@ class RowBuffer(Generic[IdT]):
         """Set fields of existing rows. Each keyword gives a field's value in each of the rows."""
         if not columns:
             return
-        starts = (np.array(row_ids, np.int64) - self._first_id) * self.width
+        starts = (np.array(row_ids, np.int64) - self._first_id) * self._width
         places = np.add.outer([self._offsets[name] for name in columns], starts)
-        self.view_from(self._first_id)[places] = list(columns.values())
+        self._view_from(self._first_id)[places] = list(columns.values())
 
     def make_template(
         self, template: Int64RowValues | None = None, /, **values: int
@@ -116,20 +135,39 @@ class RowBuffer(Generic[IdT]):
     def copy_row(self, row_id: int) -> Int64RowValues:
         """Return an existing row as a template."""
         start = self._locate(row_id)
-        return self._cells[start : start + self.width]
+        return self._cells[start : start + self._width]
 
-    def view_from(self, row_id: int) -> Int64Array:
-        """Return the cells from a row to the end. No row can be added while the view exists."""
-        return np.frombuffer(self._cells, np.int64)[self._locate(row_id) :]
+    def pack_from(self, row_id: int) -> Int64Array:
+        """Return a table's cells from a row to the end. No row can be added while they exist.
+
+        Raises:
+            OverflowError: A value does not fit into its field.
+        """
+        if not self._is_narrow:
+            return self._view_from(row_id)
+        rows = self._view_from(row_id).reshape(-1, self._width)
+        packed = np.zeros((len(rows), self._row_class.WIDTH), np.int64)
+        for size_bytes, columns, places in _group_fields_by_size(self._row_class):
+            values = rows[:, columns]
+            narrowed = values.astype(f"i{size_bytes}", copy=False)
+            is_changed = (narrowed != values).any(axis=0)
+            if is_changed.any():
+                path = list(self._row_class.SPANS)[columns[is_changed][0]]
+                raise OverflowError(f"a value does not fit into {self._row_class.__name__}.{path}")
+            packed.view(narrowed.dtype)[:, places] = narrowed
+        return packed.ravel()
 
     def skip_to(self, row_id: int) -> None:
         """Forget all rows, which the run has by now, and continue at this ID."""
         del self._cells[:]
         self._first_id = row_id
 
+    def _view_from(self, row_id: int) -> Int64Array:
+        return np.frombuffer(self._cells, np.int64)[self._locate(row_id) :]
+
     def _locate(self, row_id: int) -> int:
         assert row_id >= self._first_id, "the row was skipped"
-        return (row_id - self._first_id) * self.width
+        return (row_id - self._first_id) * self._width
 
 
 class IntLists:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import LinkedQueueHeadAndTail, Row
+from netsim.core.jit.records import Id32, Int8, Int32, LinkedQueueHeadAndTail, Row
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
     BackendId,
@@ -49,17 +49,17 @@ class ClientCall(Row, line=False):
 
     request_bytes: int  # The mean, like the next field.
     response_bytes: int
-    request_size_distribution: int  # Or `FIXED_SIZE` or `FORWARDED_SIZE`, like the next field.
-    response_size_distribution: int
-    is_parallel_call: int  # Whether it runs at the same time as adjacent parallel calls.
+    request_size_distribution: Int32  # Or `FIXED_SIZE` or `FORWARDED_SIZE`, like the next field.
+    response_size_distribution: Int32
+    is_parallel_call: Int8  # Whether it runs at the same time as adjacent parallel calls.
     calls_per_request: int  # How often the call is made for each request.
-    url_route_index: int  # The target's route to request, or the first to draw from.
-    url_route_count: int  # The number of routes to draw from. 0: no draw.
-    url_route_weights_offset: int  # Cumulative, in units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
-    call_condition_list_offset: int  # For each `CallCondition`, its draw index and probability.
-    call_condition_count: int
-    is_optional_call: int
-    is_async: int  # Whether the caller continues without waiting for the response.
+    url_route_index: Int32  # The target's route to request, or the first to draw from.
+    url_route_count: Int32  # The number of routes to draw from. 0: no draw.
+    url_route_weights_offset: Int32  # Cumulative, in units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.
+    call_condition_list_offset: Int32  # For each `CallCondition`, its draw index and probability.
+    call_condition_count: Int32
+    is_optional_call: Int8
+    is_async: Int8  # Whether the caller continues without waiting for the response.
 
 
 #: Fibonacci hashing (Knuth, TAOCP 6.4) spreads the slots without keep-alive evenly, but not
@@ -70,25 +70,25 @@ SLOT_HASH_FACTOR, SLOT_HASH_RANGE = 40_503, 65_536
 class ClientPool(Row, line=False):
     """The limits of a client's connection pool, its free slots and the attempts that wait."""
 
-    connection_pool_mode: int  # 0 opens a connection for each request.
+    connection_pool_mode: Int8  # 0 opens a connection for each request.
     max_connections: int
     max_requests_per_connection: int  # Or `UNSET`.
-    new_share: int  # Of the slots, in units of 1 / `SLOT_HASH_RANGE`.
+    new_share: Int32  # Of the slots, in units of 1 / `SLOT_HASH_RANGE`.
     idle_timeout_ps: Ps  # Or `UNSET`.
-    connection_pool_size: int
-    first_idle_pool_slot_id: SlotId
-    last_idle_pool_slot_id: SlotId
-    holder_id: RequestId  # One in the ring of the requests that hold a slot.
-    last_backend_id: ClientId  # If it has a pool for each backend: the one used last.
+    connection_pool_size: Int32
+    first_idle_pool_slot_id: Id32[SlotId]
+    last_idle_pool_slot_id: Id32[SlotId]
+    holder_id: Id32[RequestId]  # One in the ring of the requests that hold a slot.
+    last_backend_id: Id32[ClientId]  # If it has a pool for each backend: the one used last.
     waiting_attempts: LinkedQueueHeadAndTail  # Entries: attempt ID, deadline.
     # How long a task's pooled connections were in use in the measured period.
     pooled_connections_busy_ps: Ps
     # For a pool that opens connections on demand. Its free list has only slots with a connection.
-    idle_connection_count: int
+    idle_connection_count: Int32
     max_idle_connections: int
-    first_empty_slot_id: SlotId  # The top of the stack of free slots without a connection.
+    first_empty_slot_id: Id32[SlotId]  # The top of the stack of free slots without a connection.
     min_connections: int
-    pool_order: int  # A `POOL_ORDER_*` constant.
+    pool_order: Int8  # A `POOL_ORDER_*` constant.
 
 
 class ClientPoolTimer(Row, line=False):
@@ -102,30 +102,30 @@ class ClientRetry(Row, line=False):
     """When a client gives up on an attempt, and when it tries again."""
 
     timeout_ps: Ps  # Or `UNSET`.
-    timeout_queue_id: TimeoutQueueId
+    timeout_queue_id: Id32[TimeoutQueueId]
     max_retries: int
     backoff_ps: Ps  # Before the first retry.
     max_backoff_ps: Ps  # Of its retries.
-    has_fixed_retry_interval: int  # Otherwise, the backoff doubles with each retry.
-    retry_jitter_parameter_offset: int
+    has_fixed_retry_interval: Int8  # Otherwise, the backoff doubles with each retry.
+    retry_jitter_parameter_offset: Int32
 
 
 class ClientResolver(Row, line=False):
     """How a client finds the address of its target, and the answer that it has cached."""
 
-    dns_mode: int
-    dns_cost_id: DnsCostId
+    dns_mode: Int8
+    dns_cost_id: Id32[DnsCostId]
     dns_cache_ps: Ps  # How long it keeps a DNS answer: 0 to `NEVER`.
     dns_valid_until_ps: Ps
-    resolved_backend_index: int
-    reach_id: ReachId  # Where its new connections go.
-    next_reach_id: ReachId  # Becomes `reach_id` after the next DNS lookup.
-    per_backend_client_ids_offset: int  # With API discovery: one client row for each task.
+    resolved_backend_index: Int32
+    reach_id: Id32[ReachId]  # Where its new connections go.
+    next_reach_id: Id32[ReachId]  # Becomes `reach_id` after the next DNS lookup.
+    per_backend_client_ids_offset: Int32  # With API discovery: one client row for each task.
     discovery_list_id: int  # With API discovery: the tasks that it knows.
     # If several services share the target's name: a `ReachId` for each of them.
-    same_dns_name_reaches_offset: int
-    same_dns_name_service_count: int
-    queries_per_lookup: int
+    same_dns_name_reaches_offset: Int32
+    same_dns_name_service_count: Int32
+    queries_per_lookup: Int8
     next_address_ps: Ps  # 0 if it uses one address, or `NEVER` if each gets the whole timeout.
 
 
@@ -156,39 +156,41 @@ class ClientSocket(Row, line=False):
 class ClientDelivery(Row, line=False):
     """The state of a client with which a broker delivers a queue's messages to one consumer."""
 
-    message_queue_id: QueueId  # The queue whose messages this client delivers.
-    consumer_server_id: ServerId
+    message_queue_id: Id32[QueueId]  # The queue whose messages this client delivers.
+    consumer_server_id: Id32[ServerId]
     free_consumer_workers: int  # As the broker counts them.
     free_prefetch_slots: int
     prefetched_messages: LinkedQueueHeadAndTail  # Entries: publish time, number, delivery time.
-    is_consumer_presumed_alive: int  # The consumer has died, but the broker has not noticed yet.
+    is_consumer_presumed_alive: Int8  # The consumer has died, but the broker has not noticed yet.
     consumer_connects_at_ps: Ps
 
 
 class ClientProxy(Row, line=False):
     """The limits of a call, and the backends among which it chooses."""
 
-    rate_limit_id: LimitId
-    concurrency_limit_id: LimitId
-    waiting_count: int  # Calls that have not passed these limits yet.
-    backend_id: BackendId  # The state of its address, if it has only one and a check needs it.
+    rate_limit_id: Id32[LimitId]
+    concurrency_limit_id: Id32[LimitId]
+    waiting_count: Int32  # Calls that have not passed these limits yet.
+    backend_id: Id32[
+        BackendId
+    ]  # The state of its address, if it has only one and a check needs it.
     turn: int  # The position of its round robin, or the index of its last random draw.
-    member_ids_offset: int  # If it balances over several services: one client row for each.
-    member_count: int
+    member_ids_offset: Int32  # If it balances over several services: one client row for each.
+    member_count: Int32
 
 
 class ClientMembers(Row, line=False):
     """How a client uses the members of a replica set. All fields are 0 for any other client."""
 
     confirmations: int  # The members that each of its requests needs.
-    fails_while_unavailable: int  # Otherwise a request waits for those members.
-    is_sharded: int  # Whether its backends are shards, so that a retry needs the same one.
-    is_tied: int  # Whether it is the call of a proxy in TCP mode.
-    hosts_offset: int  # Its list of hosts: a `ReachId` for each.
-    host_count: int
+    fails_while_unavailable: Int8  # Otherwise a request waits for those members.
+    is_sharded: Int8  # Whether its backends are shards, so that a retry needs the same one.
+    is_tied: Int8  # Whether it is the call of a proxy in TCP mode.
+    hosts_offset: Int32  # Its list of hosts: a `ReachId` for each.
+    host_count: Int32
     first_host_index: int  # Where its next connection starts in that list.
-    host_order: int  # A `HOST_ORDER_*` constant.
-    asks_hosts: int  # Whether the hosts are Sentinels, which only name the primary.
+    host_order: Int8  # A `HOST_ORDER_*` constant.
+    asks_hosts: Int8  # Whether the hosts are Sentinels, which only name the primary.
 
 
 class ClientRow(Row):
@@ -198,20 +200,21 @@ class ClientRow(Row):
     service that it can connect to.
     """
 
-    node_id: NodeId
-    server_id: ServerId  # The task that the client belongs to.
-    pool_client_id: ClientId  # The client whose connections it uses: itself, or an earlier call.
-    uses_tls: int
-    process_epoch: int  # See `has_exited`.
-    backend_policy_id: BackendPolicyId
-    is_cpu_time_modeled: int  # False for external clients, whose CPU time is not modeled.
-    connection_manager_id: ConnectionManagerId
+    node_id: Id32[NodeId]
+    server_id: Id32[ServerId]  # The task that the client belongs to.
+    pool_client_id: Id32[
+        ClientId
+    ]  # The client whose connections it uses: itself, or an earlier call.
+    uses_tls: Int8
+    process_epoch: Int32  # See `has_exited`.
+    backend_policy_id: Id32[BackendPolicyId]
+    is_cpu_time_modeled: Int8  # False for external clients, whose CPU time is not modeled.
+    connection_manager_id: Id32[ConnectionManagerId]
     # Whether it is the client of sessions or a call of a proxy, whose connections a session keeps.
-    opens_or_proxies_sessions: int
-    has_limits: int
-    selects_backend: (
-        int  # Whether `handlers.application.clients.backend_choice` decides where an attempt goes.
-    )
+    opens_or_proxies_sessions: Int8
+    has_limits: Int8
+    # Whether `handlers.application.clients.backend_choice` decides where an attempt goes.
+    selects_backend: Int8
     # Its requests, including those of the warm-up.
     started_count: int
     ended_count: int
@@ -219,8 +222,8 @@ class ClientRow(Row):
     call: ClientCall
     pool: ClientPool
     retry: ClientRetry
+    # A request on an open connection reads only the parts above, up to `retry.max_retries`.
     resolver: ClientResolver
-    # A request on an open connection reads only the parts above.
     socket: ClientSocket
     delivery: ClientDelivery
     proxy: ClientProxy
@@ -274,6 +277,6 @@ class ConnectionPoolSlot(Row, line=False):
 
     number: int  # Counted from 1 within the client.
     taken_at_ps: Ps
-    connection_id: ConnectionId
-    thread_id: ThreadId
-    next_free_id: SlotId
+    connection_id: Id32[ConnectionId]
+    thread_id: Id32[ThreadId]
+    next_free_id: Id32[SlotId]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import LinkedQueueHeadAndTail, Row
+from netsim.core.jit.records import Id32, Int8, Int32, LinkedQueueHeadAndTail, Row
 from netsim.simulation.dataplane.tables.ids import (
     CongestionId,
     ConnectionId,
@@ -18,16 +18,16 @@ from netsim.simulation.dataplane.tables.ids import (
 class TcpSocket(Row, line=False):
     """What one end of a connection remembers even while it is idle."""
 
-    stream_id: StreamId  # The stream that it sends, or `NULL_ROW_INDEX` while that is idle.
-    congestion_id: CongestionId  # Or `NULL_ROW_INDEX`, if the next three fields say it all.
-    cwnd: int
+    stream_id: Id32[StreamId]  # The stream that it sends, or `NULL_ROW_INDEX` while that is idle.
+    congestion_id: Id32[CongestionId]  # Or `NULL_ROW_INDEX`, if the next three fields say it all.
+    cwnd: Int32
     srtt_ps: Ps
     last_sent_ps: Ps
     last_received_ps: Ps
     ack_due_ps: Ps  # When its delayed ACK is sent, or `NEVER`.
-    ack_pending_bytes: int  # Received since its last ACK.
-    quick_ack_count: int  # The ACKs that it still sends at once, unless it is interactive.
-    is_interactive: int  # Whether it expects to send data that can carry the ACK ("pingpong").
+    ack_pending_bytes: Int32  # Received since its last ACK.
+    quick_ack_count: Int32  # The ACKs that it still sends at once, unless it is interactive.
+    is_interactive: Int8  # Whether it expects to send data that can carry the ACK ("pingpong").
 
 
 class TcpTransfer(Row):
@@ -49,17 +49,17 @@ class TcpStream(Row):
     Offsets count the bytes since the stream was last idle.
     """
 
-    connection_id: ConnectionId
-    is_server_to_client: int
-    congestion_id: CongestionId
-    route_id: RouteId
-    mss_bytes: int
+    connection_id: Id32[ConnectionId]
+    is_server_to_client: Int8
+    congestion_id: Id32[CongestionId]
+    route_id: Id32[RouteId]
+    mss_bytes: Int32
     entity_key: int
     key_count: int
-    reference_count: int
+    reference_count: Int32
     transfers: LinkedQueueHeadAndTail  # The messages that the receiver does not have yet.
-    unsent_transfer_id: TransferId  # The first of them with bytes beyond `sent_offset`.
-    writing_transfer_id: TransferId  # The one whose thread is preparing an skb.
+    unsent_transfer_id: Id32[TransferId]  # The first of them with bytes beyond `sent_offset`.
+    writing_transfer_id: Id32[TransferId]  # The one whose thread is preparing an skb.
     written_offset: int
     sent_offset: int
     received_offset: int  # The receiver has all bytes before it.
@@ -75,20 +75,20 @@ class TcpStream(Row):
     lost_ack_sent_ps: Ps  # When the newest of the lost ACKs was sent.
     last_probe_ps: Ps  # The last tail loss probe or timeout since the last ACK.
     repairing_probe_ps: Ps  # The last probe that repeated a lost packet.
-    consecutive_rto_count: int  # Timeouts since the last ACK.
+    consecutive_rto_count: Int32  # Timeouts since the last ACK.
     uncharged_ack_count: int  # See `tcp_receive.charge_ack_batch`.
     prepaid_ack_count: int
     ack_delay_ps: Ps  # 0: not known yet.
-    is_bulk: int
-    reader_thread_id: ThreadId  # For a bulk flow.
+    is_bulk: Int8
+    reader_thread_id: Id32[ThreadId]  # For a bulk flow.
     unread_skbs: LinkedQueueHeadAndTail  # Entries: size and GRO skb count, segment ID, send time.
-    tsq_limit_bytes: int  # 0: TCP small queues does not apply.
+    tsq_limit_bytes: Int32  # 0: TCP small queues does not apply.
     tsq_pending_skb_departures: LinkedQueueHeadAndTail  # Entries: departure time, bytes.
     tsq_queued_bytes: int  # In the queues of the sender's own host.
-    is_blocked_by_tsq: int  # Throttled until an skb reaches the NIC's queue.
-    is_paused: int  # Whether a resume event is scheduled.
-    has_ack_timer: int
+    is_blocked_by_tsq: Int8  # Throttled until an skb reaches the NIC's queue.
+    is_paused: Int8  # Whether a resume event is scheduled.
+    has_ack_timer: Int8
     timer_at_ps: Ps  # A retransmission timer that fires at another time is stale.
     user_timeout_at_ps: Ps  # When `TCP_USER_TIMEOUT` expires. Valid after the first timeout.
-    current_gso_skb_bytes_left: int  # The rest of the skb that the writer has already paid for.
-    is_orphan: int  # Whether the client has closed its socket, and the kernel goes on sending.
+    current_gso_skb_bytes_left: Int32  # The rest of the skb that the writer has already paid for.
+    is_orphan: Int8  # Whether the client has closed its socket, and the kernel goes on sending.

@@ -14,6 +14,7 @@ from netsim.core.jit.records import (
     init_row,
     view_as_int64_array,
     view_ints_at,
+    view_memory_after_struct,
 )
 from netsim.network.linux.conntrack.free_rows import allocate_record
 from netsim.network.linux.conntrack.keys import hash_pair
@@ -64,7 +65,7 @@ from netsim.simulation.dataplane.tables.ids import (
     RouteId,
     ServerId,
 )
-from netsim.simulation.dataplane.tables.routes import FIRST_EXTERNAL_TARGET
+from netsim.simulation.dataplane.tables.routes import FIRST_EXTERNAL_TARGET, HOP_IDS_PER_ROUTE_ROW
 
 #: Where a template's hop is. `HOP_ON_NODE_LINK_FIRST_CODE + i` is the node's link field i, counted
 #: from `nic_link_id`.
@@ -252,11 +253,13 @@ def instantiate_route(
     `entry_node_id` is the ingress node, if there is one. Return the ID of the copy.
     """
     hop_count = run.routes[route_id].hop_count + 1  # Including the sender's hop.
-    new_route_id = append_rows(run.routes, 1 + (hop_count + RouteRow.WIDTH - 1) // RouteRow.WIDTH)
-    old = view_as_int64_array(run.routes[route_id])
-    new = view_as_int64_array(run.routes[new_route_id])
-    copy_ints(new, old, RouteRow.WIDTH)
-    for index in range(RouteRow.WIDTH, RouteRow.WIDTH + hop_count):
+    new_route_id = append_rows(run.routes, 2 + (hop_count - 1) // HOP_IDS_PER_ROUTE_ROW)
+    route = run.routes[route_id]
+    new_route = run.routes[new_route_id]
+    copy_ints(view_as_int64_array(new_route), view_as_int64_array(route), RouteRow.WIDTH)
+    old = view_memory_after_struct(route)
+    new = view_memory_after_struct(new_route)
+    for index in range(hop_count):
         new[index] = instantiate_template_hop(
             run, old[index], source_node_id, entry_node_id, target_node_id
         )

@@ -325,7 +325,7 @@ def forward_skb(run: RunState, skb_id: SkbId, first_packet_at_ps: Ps) -> None:
             if run.units.prefetch:  # Most such events are due too soon for a walk to find them.
                 prefetch_hop_queue(run, hop, skb.flow_hash)
                 prefetch(get_hop(run, route, skb.next_hop_index + 1), 1)
-                prefetch(get_hop(run, route, min(skb.next_hop_index + 2, route.hop_count)), 2)
+                prefetch(get_hop(run, route, min(skb.next_hop_index + 2, route.hop_count)), 1)
             key = derive_key(skb.entity_key, RandomKeyPurpose.HOP, skb.next_hop_index)
             if context == StageExecutionContext.LINK:
                 schedule_event(

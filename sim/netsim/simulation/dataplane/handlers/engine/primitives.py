@@ -15,6 +15,7 @@ from netsim.core.jit.records import (
     int32_view_at,
     mark_row_allocated,
     mark_row_freed,
+    view_as_int32_array,
     view_as_int64_array,
 )
 from netsim.network.linux.congestion import steps
@@ -48,16 +49,16 @@ def allocate_row(run: RunState, table: Table[IdT, Any]) -> IdT:
     """Take an unused row of a table, such as for a new request, and return the row's ID."""
     row_id = table.free
     mark_row_allocated(table, row_id)
-    table.free = view_as_int64_array(run)[table.first + row_id * table.width]
+    table.free = view_as_int32_array(run)[2 * (table.first + row_id * table.width)]
     table.left -= 1
     run.spare_rows -= 1
     return row_id
 
 
 def free_row(run: RunState, table: Table[IdT, Any], row_id: IdT) -> None:
-    """Return a row to its table's free list. This overwrites the row's first field."""
+    """Return a row to its table's free list. The link overwrites the row's first 32 bits."""
     mark_row_freed(table, row_id)
-    view_as_int64_array(run)[table.first + row_id * table.width] = table.free
+    view_as_int32_array(run)[2 * (table.first + row_id * table.width)] = table.free
     table.free = row_id
     table.left += 1
 

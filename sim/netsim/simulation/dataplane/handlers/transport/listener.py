@@ -155,14 +155,15 @@ def hold_connection(run: RunState, conn_id: ConnectionId) -> None:
     """
     conn = run.connections[conn_id]
     if run.task_limits.rows > 0 and not conn.is_closed and not conn.is_shared:
-        run.idle_entries[conn_id].is_held = 1
+        conn.is_held = 1
 
 
 def release_held_connection(run: RunState, conn_id: ConnectionId) -> None:
     """End `hold_connection`, because the server is done with the request."""
-    if run.task_limits.rows > 0 and run.idle_entries[conn_id].is_held:
-        run.idle_entries[conn_id].is_held = 0
-        if run.connections[conn_id].is_closed:
+    conn = run.connections[conn_id]
+    if run.task_limits.rows > 0 and conn.is_held:
+        conn.is_held = 0
+        if conn.is_closed:
             remove_connection_from_server_counts(run, conn_id)
 
 
@@ -180,7 +181,7 @@ def remove_connection_from_server_counts(run: RunState, conn_id: ConnectionId) -
             server.connection_and_dns_limits_id != NULL_ROW_INDEX
             and conn.server_process_epoch == server.process_epoch
             and run.idle_entries[conn_id].state != IdleState.RECLAIMED
-            and not run.idle_entries[conn_id].is_held
+            and not conn.is_held
         ):
             if run.idle_entries[conn_id].state == IdleState.IDLE:
                 idle_connections.unmark_idle(run, conn_id)

@@ -136,7 +136,6 @@ def open_socket(
     init_socket(conn.server_socket)
     if run.task_limits.rows > 0:
         run.idle_entries[conn_id].state = IdleState.BUSY
-        run.idle_entries[conn_id].is_held = 0
     return conn_id, RequestOutcome.COMPLETED, Reason.NONE
 
 

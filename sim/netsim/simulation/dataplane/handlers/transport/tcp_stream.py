@@ -127,7 +127,7 @@ def restore_congestion_state(
     socket.congestion_id = allocate_row(run, run.congestion_states)
     window = run.congestion_states[socket.congestion_id]
     init_row(window)
-    steps.init_congestion_state(window, conn.options.congestion_algorithm, socket.cwnd, key)
+    steps.init_congestion_state(window, conn.congestion_algorithm, socket.cwnd, key)
     steps.set_handshake_rtt(window, conn.handshake_rtt_ps)
     window.srtt_ps = max(1, socket.srtt_ps)
     window.last_sent_ps = socket.last_sent_ps

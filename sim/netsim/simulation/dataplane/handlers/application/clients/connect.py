@@ -224,7 +224,7 @@ def create_client_socket(
     conn = run.connections[conn_id]
     slot.connection_id = attempt.connection_id = conn_id
     conn.reference_count += 1  # The attempt and its pool slot each hold one.
-    conn.options.congestion_algorithm = settings.congestion_algorithm
+    conn.congestion_algorithm = settings.congestion_algorithm
     conn.options.user_timeout_ps = settings.user_timeout_ps
     if settings.connect_timeout_ps >= 0:
         conn.options.connect_deadline_ps = run.now_ps + settings.connect_timeout_ps

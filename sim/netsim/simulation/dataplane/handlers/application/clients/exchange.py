@@ -53,7 +53,7 @@ def send_request(run: RunState, attempt_id: AttemptId) -> None:
         run.transfers[transfer_id].writer_thread_id = thread_id
         return
     conn_id = run.attempts[attempt_id].connection_id
-    prefetch(run.connections[conn_id].client_socket, 3)  # Needed after the write.
+    prefetch(run.connections[conn_id].client_socket, 2)  # Needed after the write.
     route_id = get_connection_routes(run, conn_id).request_route_id
     cost_ps = compute_and_record_message_cpu_ps(
         run,

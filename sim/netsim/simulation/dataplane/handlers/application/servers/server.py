@@ -351,7 +351,7 @@ def send_response(run: RunState, attempt_id: AttemptId) -> None:
         thread_id = run.workers[attempt.worker_id].thread_id
         block_server_write(run, run.connections[conn_id], run.transfers[transfer_id], thread_id)
         return
-    prefetch(run.connections[conn_id].client_socket, 3)  # Needed after the write.
+    prefetch(run.connections[conn_id].client_socket, 2)  # Needed after the write.
     route_id = get_connection_routes(run, conn_id).response_route_id
     cost_ps = compute_and_record_message_cpu_ps(
         run,
