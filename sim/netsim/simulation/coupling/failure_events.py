@@ -53,6 +53,7 @@ class EventFinder:
         self._node_names = swarm.underlay.names
         records = swarm.failovers.records[:event_count]
         self._indexes = {record: index for index, record in enumerate(records)}
+        self._hit_nodes = {record: self._list_hit_nodes(record) for record in records}
         self._names = swarm.channel.task_names
         self._stop_events: dict[StoredTask, _Event] = {}
         self._missing: dict[tuple[str, int], list[_Event]] = {}
@@ -120,7 +121,7 @@ class EventFinder:
             return (
                 # A request that was already sent can run into an event.
                 record.at_ps <= time_ps + PS_PER_S,
-                not self._list_hit_nodes(record).isdisjoint(nodes),
+                not self._hit_nodes[record].isdisjoint(nodes),
                 ended_ps is None or time_ps < ended_ps + PS_PER_S,
                 record.at_ps <= time_ps,
                 -abs(record.at_ps - time_ps),

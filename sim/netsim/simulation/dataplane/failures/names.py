@@ -20,7 +20,7 @@ from netsim.simulation.dataplane.setup.builder import TableBuilder
 from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.setup.server import SimulatedServer
 from netsim.simulation.dataplane.tables import HopRow, RunState
-from netsim.simulation.dataplane.tables.ids import ConnectionRoutesId, StageId
+from netsim.simulation.dataplane.tables.ids import ConnectionRoutesId, RouteId, StageId
 
 
 class Call(NamedTuple):
@@ -54,6 +54,9 @@ class RowNames:
         self._builder = builder
         self.topology = builder.topology
         self._tasks: dict[int, str] = {}
+        # A route never changes, and many failures share it.
+        self._entry_nodes: dict[RouteId, str | None] = {}
+        self._devices: dict[RouteId, tuple[str, ...]] = {}
 
     @cached_property
     def nodes(self) -> dict[int, str]:
@@ -96,9 +99,7 @@ class RowNames:
             routes = run.connection_routes_table[ConnectionRoutesId(routes_id)]
             server = servers.get(self.get_task_name(routes.server_id))
             if client.node not in self.topology.model.nodes:
-                hops = _iter_hops(run, routes_id)
-                first = next((h for h in hops if h.context == StageExecutionContext.SOFTIRQ), None)
-                entry_node = None if first is None else self.nodes[first.link_or_node_id]
+                entry_node = self._find_entry_node(run, routes.request_route_id)
         backend = server or servers.get(next(iter(client.get_backends(network).names), ""))
         callee = backend.task.endpoint if backend else client.target.name
         if routes_id != NULL_ROW_INDEX and routes.external_host_id != NULL_ROW_INDEX:
@@ -108,20 +109,32 @@ class RowNames:
         caller = servers[client.source].task.endpoint if is_call else workload
         return Call(client, caller, callee, server, entry_node)
 
+    def _find_entry_node(self, run: RunState, route_id: RouteId) -> str | None:
+        if route_id not in self._entry_nodes:
+            hops = _iter_hops(run, route_id)
+            first = next((h for h in hops if h.context == StageExecutionContext.SOFTIRQ), None)
+            self._entry_nodes[route_id] = (
+                None if first is None else self.nodes[first.link_or_node_id]
+            )
+        return self._entry_nodes[route_id]
+
     def list_devices(self, run: RunState, routes_id: int) -> tuple[str, ...]:
         """Return the kernel stages and links that a request passes on the given routes."""
         if routes_id == NULL_ROW_INDEX:
             return ()
+        route_id = run.connection_routes_table[ConnectionRoutesId(routes_id)].request_route_id
+        if route_id not in self._devices:
+            self._devices[route_id] = self._name_devices(run, route_id)
+        return self._devices[route_id]
 
+    def _name_devices(self, run: RunState, route_id: RouteId) -> tuple[str, ...]:
         def name_stages(first: StageId, count: int) -> list[str]:
             stages = (run.stages[each] for each in StageId.range(first, first + count))
             return [LATENCY_COMPONENTS[stage.component] for stage in stages]
 
-        route = run.routes[
-            run.connection_routes_table[ConnectionRoutesId(routes_id)].request_route_id
-        ]
+        route = run.routes[route_id]
         names = name_stages(route.first_send_stage_id, route.send_stage_count)
-        for hop in _iter_hops(run, routes_id):
+        for hop in _iter_hops(run, route_id):
             if hop.context == StageExecutionContext.LINK:
                 names.append(self.links[hop.link_or_node_id])
             elif hop.context == StageExecutionContext.SOFTIRQ:
@@ -129,6 +142,6 @@ class RowNames:
         return tuple(name for name, _ in groupby(names))
 
 
-def _iter_hops(run: RunState, routes_id: int) -> Iterator[HopRow]:
-    route = run.routes[run.connection_routes_table[ConnectionRoutesId(routes_id)].request_route_id]
+def _iter_hops(run: RunState, route_id: RouteId) -> Iterator[HopRow]:
+    route = run.routes[route_id]
     return (get_hop(run, route, index) for index in range(route.hop_count))
