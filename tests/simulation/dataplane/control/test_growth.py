@@ -21,6 +21,7 @@ from netsim.simulation.dataplane.driver import memory
 from netsim.simulation.dataplane.driver.row_index import SCANS_BEFORE_SORTING, RowIndex
 from netsim.simulation.dataplane.failures import log, names
 from netsim.simulation.dataplane.failures.history import TaskHistory
+from netsim.simulation.dataplane.setup import topology
 from netsim.simulation.run import SimulationRun, simulate
 
 SCENARIO = """
@@ -155,3 +156,20 @@ def test_the_networks_of_a_service_are_found_without_looking_at_the_others() -> 
         networks_of_service(model, "chat")
 
     assert [call.args[1] for call in lookups.call_args_list] == ["chat"]
+
+
+def test_the_deliveries_to_a_consumer_are_found_without_looking_at_most_others() -> None:
+    settings = {
+        "queues": {"jobs": {"at": "chat"}},
+        "services.chat.replicas": 1,
+        "services.idle": {"replicas": 64, "consume": "jobs"},
+    }
+    scenario = loads(SCENARIO, overrides=settings)
+    swarm = topology.Topology(scenario, build_model(scenario), 1, 0)
+
+    with patch.object(topology, "_get_consumer", wraps=topology._get_consumer) as lookups:
+        found = [each.target.name for each in swarm.iter_deliveries_of("idle.7")]
+
+    assert found == ["idle.7"]
+    assert lookups.call_count <= 8  # A binary search among 64, and its check.
+    assert len(list(swarm.iter_deliveries_of("chat.1"))) == 64

@@ -9,9 +9,8 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sized
+from collections.abc import Iterable, Sized
 from dataclasses import dataclass, field
-from itertools import chain
 from typing import Any
 
 from netsim.core.jit.records import NULL_ROW_INDEX
@@ -85,7 +84,7 @@ class Redelivery:
         failure. A new consumer may find expired messages and return them to their queue.
         """
         self._started_at_ps[task] = self._memory.run.now_ps
-        for client in self._iter_broker_to_consumer_clients():
+        for client in self._topology.iter_deliveries_of(task):
             if client.source == task and client.target.name in self._connects_at_ps:
                 at_ps = self._connects_at_ps[client.target.name]
                 self._memory.run.clients[
@@ -97,7 +96,7 @@ class Redelivery:
     def on_task_stopping(self, task: str) -> None:
         """Return the prefetched messages of a consumer that shuts down gracefully."""
         self._stopping.add(task)
-        for client in self._iter_broker_to_consumer_clients():
+        for client in self._topology.iter_deliveries_of(task):
             if client.target.name == task:
                 self._requeue_messages(client, self._pop_prefetched_messages(client))
         self.redeliver_due_messages()
@@ -109,7 +108,7 @@ class Redelivery:
         the other side does not notice the exit at once.
         """
         handled_queues = set[str | None]()
-        for client in self._iter_broker_to_consumer_clients():
+        for client in self._topology.iter_deliveries_of(task):
             if client.source == task:
                 self._handle_broker_exit(client, is_silent=is_silent)
             elif client.target.name == task and self._is_listening(client.source):
@@ -174,10 +173,6 @@ class Redelivery:
         return [
             each for each in self._interruptions if each.lost or each.redelivered or each.is_broker
         ]
-
-    def _iter_broker_to_consumer_clients(self) -> Iterator[SimulatedClient]:
-        """Return every connection pool over which a broker delivers messages to a consumer."""
-        return chain.from_iterable(self._topology.deliveries.values())
 
     def _get_id(self, client: SimulatedClient) -> ClientId:
         return self._memory.builder.client_ids[client]

@@ -13,6 +13,7 @@ from netsim.simulation.dataplane.control.proxies import start_proxies
 from netsim.simulation.dataplane.control.state import DataPlaneState
 from netsim.simulation.dataplane.driver.memory import DataPlaneMemory
 from netsim.simulation.dataplane.setup.backend_sets import BackendSet
+from netsim.simulation.dataplane.setup.topology import find_delivery
 
 
 @register_handler(CommandKind.TASK_CREATED)
@@ -55,7 +56,9 @@ def _adjust_next_consumer_index(memory: DataPlaneMemory, task: str) -> None:
     one in line, the queue's index into that list must move up by one.
     """
     for key, clients in memory.topology.deliveries.items():
+        index = find_delivery(clients, task)
+        if index is None:
+            continue
         queue = memory.run.message_queues[memory.builder.queue_ids[key]]
-        queue.next_consumer_index += any(
-            client.target.name == task for client in clients[: queue.next_consumer_index]
-        )
+        if index < queue.next_consumer_index:
+            queue.next_consumer_index += 1
