@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from pathlib import Path
+from unittest.mock import patch
 
 import numpy as np
 import pytest
 
 from netsim.network.build import build_model
+from netsim.simulation.controlplane.agents.memory import OomKiller
 from netsim.simulation.run import SimulationRun
 from tests.helpers import load_scenario_text
 from tests.run_summary import list_differences, summarize_run
@@ -85,6 +87,34 @@ def test_running_ahead_of_health_checks_misses_no_unhealthy_task(retries, tmp_pa
     assert not list_differences(*results)
     assert any(task.unhealthy_count for task in run.record.endpoints["web"].tasks.values())
     assert len(pauses[1]) < len(pauses[0]) / 2
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("work", "is_killed"),
+    [
+        ("work: {io_wait: 300ms, workers: 5}", False),
+        ("work: {io_wait: 300ms, workers: 6}", True),
+        ("work: {workers: 5, blocking: true}, calls: [{to: db}]", False),
+        ("work: {workers: 5, blocking: false}, calls: [{to: db}]", True),
+    ],
+)
+def test_running_ahead_ends_only_for_a_memory_limit_within_reach(work, is_killed, tmp_path):
+    """The sixth request in progress exceeds the limit."""
+    memory = "memory: {base: 10MB, per_request: 10MB}, resources: {limits: {memory: 65MB}}"
+    database = "  db: {networks: [shop], work: {io_wait: 300ms, workers: 100}}\nload:"
+    source = QUIET_YAML.replace("work: {cpu: 2ms}", f"{memory}, {work}") + CRASH_YAML
+    source = source.replace("load:", database).replace("30s", "15s")
+    results = []
+    pauses = []
+    for may_lag in (False, True):
+        pauses.append([])
+        run = build_run(source, tmp_path, may_lag=may_lag, progress=pauses[-1].append)
+        with patch.object(OomKiller, "_kill", autospec=True, side_effect=OomKiller._kill) as kills:
+            results.append(finish(run))
+        assert kills.called == is_killed
+    assert not list_differences(*results)
+    assert (len(pauses[1]) < len(pauses[0]) / 2) != is_killed
 
 
 @pytest.mark.slow

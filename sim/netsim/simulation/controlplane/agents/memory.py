@@ -135,7 +135,7 @@ class OomKiller(SwarmComponent):
         growing = [process for process in running if process.spec.memory.per_request]
         if plane is None or not growing or self.env.now_ps >= self.scenario.duration:
             return
-        plane.advance(self.env.now_ps)  # It may lag until it has an alarm.
+        plane.advance(self.env.now_ps)  # It may lag unless it has an alarm that can go off.
         usage_bytes = {process: process.spec.memory.base for process in running}
         for process in growing:
             count = plane.count_active_requests(process.name)

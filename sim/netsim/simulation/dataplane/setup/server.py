@@ -47,6 +47,14 @@ class SimulatedServer:
         self.backend_clients: dict[SimulatedClient, list[SimulatedClient | None]] = {}
         self.exited_at_ps = -NEVER_PS
 
+    def may_have_active_requests(self, count: int) -> bool:
+        """Return whether it can have started that many requests without having answered them.
+
+        Each of them holds a worker, except during the calls of a task that does not block.
+        """
+        releases_workers = bool(self.call_clients) and not self.work.blocking
+        return releases_workers or count <= self.work.workers
+
     def check_restart_delay(self, now_ps: int) -> None:
         """Raise `ValueError` if the task is being restarted less than 100 ms after it exited.
 
