@@ -67,7 +67,7 @@ class RowBuffer(Generic[IdT]):
     """
 
     def __init__(self, row_class: type[Row]) -> None:
-        self._row_class = row_class
+        self._row_class: Any = row_class
         self._is_narrow = len(row_class.PLACES) < len(row_class.SPANS)
         self._width = len(row_class.SPANS) if self._is_narrow else row_class.WIDTH
         self._cells = pack_int64_row(())

@@ -171,9 +171,8 @@ class ClientProxy(Row, line=False):
     rate_limit_id: Id32[LimitId]
     concurrency_limit_id: Id32[LimitId]
     waiting_count: Int32  # Calls that have not passed these limits yet.
-    backend_id: Id32[
-        BackendId
-    ]  # The state of its address, if it has only one and a check needs it.
+    # The state of its address, if it has only one and a check needs it.
+    backend_id: Id32[BackendId]
     turn: int  # The position of its round robin, or the index of its last random draw.
     member_ids_offset: Int32  # If it balances over several services: one client row for each.
     member_count: Int32
@@ -202,9 +201,8 @@ class ClientRow(Row):
 
     node_id: Id32[NodeId]
     server_id: Id32[ServerId]  # The task that the client belongs to.
-    pool_client_id: Id32[
-        ClientId
-    ]  # The client whose connections it uses: itself, or an earlier call.
+    # The client whose connections it uses: itself, or an earlier call.
+    pool_client_id: Id32[ClientId]
     uses_tls: Int8
     process_epoch: Int32  # See `has_exited`.
     backend_policy_id: Id32[BackendPolicyId]
