@@ -516,8 +516,9 @@ def init_row(row: Any, **fields: int) -> None:
     A value for a `LinkedQueueHeadAndTail` field becomes the head of that queue.
     """
     ctypes.memset(ctypes.addressof(row), 0, ctypes.sizeof(row))
+    spans = row.ROW.SPANS
     for name, value in fields.items():
-        set_field(row, name if name in row.ROW.SPANS else f"{name}.head", int(value))
+        set_field(row, name if name in spans else f"{name}.head", int(value))
 
 
 def set_field(row: Any, path: str, value: int) -> None:
@@ -526,10 +527,12 @@ def set_field(row: Any, path: str, value: int) -> None:
     Raises:
         OverflowError: The value does not fit. An assignment to the field would wrap it around.
     """
-    offset_bytes, size_bytes = row.ROW.SPANS[path]
-    field = _CTYPE_BY_SIZE_BYTES[size_bytes].from_buffer(row, offset_bytes)
-    field.value = value
-    if field.value != value:
+    part, name = row, path
+    while "." in name:
+        part_name, name = name.split(".", 1)
+        part = getattr(part, part_name)
+    setattr(part, name, value)
+    if getattr(part, name) != value:
         raise OverflowError(f"{value} does not fit into {row.ROW.__name__}.{path}")
 
 
