@@ -352,7 +352,8 @@ def find_cause_of_failure(runner: Runner, before: Evidence) -> RootCause | None:
         after = _relieve(runner, before, candidate)
         if after.runs:
             tested.append((after, candidate))
-        if after.point_status == "pass" and after.margin >= MIN_MARGIN_FOR_CLEAR_PASS:
+        is_enough = after.margin >= MIN_MARGIN_FOR_CLEAR_PASS or runner.is_over_budget()
+        if after.point_status == "pass" and is_enough:
             break
         # More CPUs could help even more, but they would only make up for this cost.
         if candidate.is_packet_cost and after.runs and is_reduced(-before.margin, -after.margin):

@@ -299,7 +299,8 @@ def _iter_expected_ends(
         # A ramp's short steps overstate the busiest of many links, and longer runs say that it
         # saturates later. If the upper end passes, the lower one needs no runs.
         yield guess * half_width
-        yield guess / half_width
+        if not tester.stop():  # Otherwise a wide step is more likely to pass.
+            yield guess / half_width
         return
     if saturation < guess and space.is_close(saturation, guess):
         # The ramp is one run, which may have had none of the hot spots that the others have.

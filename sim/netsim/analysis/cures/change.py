@@ -94,11 +94,8 @@ class ScenarioChange(NamedTuple):
     @property
     def title(self) -> Message:
         """A single message that tells the user every step of this change."""
-        return (
-            message("change.all", steps=self.instructions)
-            if self.instructions[1:]
-            else self.instructions[0]
-        )
+        steps = tuple(dict.fromkeys(self.instructions))  # A caller can have several equal calls.
+        return message("change.all", steps=steps) if steps[1:] else steps[0]
 
     @property
     def kinds(self) -> list[ChangeKind]:

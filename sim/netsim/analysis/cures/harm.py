@@ -221,6 +221,8 @@ class EventImpact(Assessment):
             lasting = lasting if can_move(scenario, lasting.where) else None  # It never could.
         if lasting and lasting.code == self.cause.code and not is_overload(lasting):
             return [cause for cause in causes if cause.code == lasting.code]
+        if self._is_costly_and_endless:
+            return [cause for cause in causes if cause.code == self.cause.code] or causes
         of_same_harm = [x for x in causes if is_about_requests(x) == is_about_requests(self.cause)]
         return of_same_harm or causes
 
@@ -242,6 +244,15 @@ class EventImpact(Assessment):
             yield from self._warning_fixes
         for code, where in dict.fromkeys(iter_event_causes(causes)):
             yield from propose_changes(Diagnosis(scenario, code, where))
+
+    @property
+    def _is_costly_and_endless(self) -> bool:
+        """Whether a service is lost for good, so that no long run should go to its other causes."""
+        effort = self.runner.effort
+        is_endless = self.series is not None and self.series.prediction.is_ongoing
+        if not is_endless or effort.is_thorough:
+            return False
+        return self.runner.measure_work_s(self.evidence, 1) > effort.cheap_step_s
 
     @cached_property
     def _warning_fixes(self) -> list[ScenarioChange]:

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 from netsim.analysis.capacity.bottlenecks.base import get_proposed
-from netsim.analysis.cures.change import ScenarioChange
+from netsim.analysis.cures.change import ScenarioChange, propose_settings
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.call_graph import get_call_graph, iter_endpoint_calls, list_callers_of
@@ -90,7 +90,8 @@ def propose_faster_polling(scenario: Scenario, where: str) -> Iterator[ScenarioC
         step = message("change.poll_faster", caller=caller)
         uses_dns = identify_endpoint(scenario, caller).facts.get("polls_dns")
         note = message("change.dns_refresh") if uses_dns else message("change.traefik_refresh")
-        yield _change_discovery(targets, 1, step, note)
+        for change in _propose_discovery(scenario, targets, 1, step):
+            yield change._replace(notes=(note,))
 
 
 def propose_resolving_again(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
@@ -101,24 +102,15 @@ def propose_resolving_again(scenario: Scenario, service: str) -> Iterator[Scenar
         for path, x in callers
         if getattr(x, "discovery", None) == DISCOVERY_ONLY_AT_STARTUP
     }
-    if once:
-        step = message(
-            "change.resolve_again", service=service, interval_s=get_proposed("dns_validity_s")
-        )
-        yield _change_discovery(once, get_proposed("dns_validity_s"), step, None)
+    interval_s = get_proposed("dns_validity_s")
+    step = message("change.resolve_again", service=service, interval_s=interval_s)
+    return _propose_discovery(scenario, once, interval_s, step)
 
 
-def _change_discovery(
-    targets: dict[PathTuple, Destination], interval_s: int, step: Message, note: Message | None
-) -> ScenarioChange:
-    paths = [(*path, "discovery") for path in targets]
-    change = ScenarioChange.from_keys_and_value(
-        paths, interval_s * PS_PER_S, step, f"{interval_s}s", note
-    )
+def _propose_discovery(
+    scenario: Scenario, targets: dict[PathTuple, Destination], interval_s: int, step: Message
+) -> Iterator[ScenarioChange]:
     # A call that comes from a preset can only be overridden together with its target.
-    overrides = {
-        format_key_path((*path, "to")): str(to)
-        for path, to in targets.items()
-        if isinstance(to, Target)
-    }
-    return change._replace(cli_overrides={**overrides, **change.cli_overrides})
+    values = {(*path, "to"): str(to) for path, to in targets.items() if isinstance(to, Target)}
+    values |= {(*path, "discovery"): f"{interval_s}s" for path in targets}
+    return propose_settings(scenario, values, step)

@@ -50,14 +50,10 @@ def propose_more_managers(scenario: Scenario, where: str) -> Iterator[ScenarioCh
 def propose_more_replicas_per_node(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose a higher `max_replicas_per_node`, so that a node can take over from another."""
     service = scenario.services.get(where)
-    if not service:
-        return
-    old = service.placement.max_replicas_per_node
-    if not old:
-        return
-    path = ("services", where, "placement", "max_replicas_per_node")
-    step = message("change.replicas_per_node", service=where, old=old, new=2 * old)
-    yield ScenarioChange.from_keys_and_value([path], 2 * old, step)
+    if service and (old := service.placement.max_replicas_per_node):
+        path = ("services", where, "placement", "max_replicas_per_node")
+        step = message("change.replicas_per_node", service=where, old=old, new=2 * old)
+        yield ScenarioChange.from_keys_and_value([path], 2 * old, step)
 
 
 def propose_lower_cpu_reservation(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
