@@ -169,10 +169,12 @@ class StoppingRule(NamedTuple):
         return min(self.max_runs, SPARE_RUNS_FACTOR * needed) if needed <= self.max_runs else done
 
     def is_decided_early(self, evidence: Evidence) -> bool:
-        """Return whether every check is decided, with figures that meet `early_precision`."""
+        """Return whether no further run can decide a check, and figures meet `early_precision`."""
         worst = measure_precision(evidence, only_busiest=True)
         is_precise = worst is not None and worst[1] <= (self.early_precision or 0)
-        return is_precise and all(each.status != "inconclusive" for each in evidence.checks)
+        reasons = (each.reason for each in evidence.checks if each.status == "inconclusive")
+        # A percentile needs its requests in every single run.
+        return is_precise and all(x and x.code == "estimate.few_requests" for x in reasons)
 
     def describe_precision(self, evidence: Evidence) -> PrecisionReport | None:
         """Return how narrow the intervals became, or None if no precision ended the experiment."""
