@@ -114,6 +114,16 @@ def test_damaged_swarm_hides_no_event_with_far_more_failures(
     assert ("worker-7" in text) == is_named
 
 
+@pytest.mark.parametrize("is_ongoing", [False, True])
+def test_lost_data_hides_no_lasting_outage(*, is_ongoing: bool) -> None:
+    rows = [
+        make_matrix_row("manager-1", 5, 160, lost_data=["db"]),
+        make_matrix_row("worker-7", 30, 41_000, is_ongoing=is_ongoing),
+    ]
+
+    assert ("worker-7" in describe_worst_case(make_result({"failure_matrix": rows}))) == is_ongoing
+
+
 def test_crowded_node_is_named_after_the_service_that_it_takes_down() -> None:
     services = ["accounts", "billing", "catalog", "rabbit", "search"]
     screening = {"requests_at_risk": 1, "at_risk_for_s": 1, "utilization": 0.1}

@@ -18,6 +18,8 @@ from netsim.results.result import ResultData
 from netsim.results.schema.availability import Availability
 
 S_PER_MONTH = 30 * 86_400
+#: Shown in place of a bound that says nothing.
+UNKNOWN_AVAILABILITY = "unknown"
 _PLURAL_BY_KIND = {
     "node": "node crashes",
     "zone": "lost zones",
@@ -49,7 +51,7 @@ def _describe(result: ResultData, name: str, found: Availability) -> Availabilit
     budget = 1 - threshold.limit if threshold else 0.0
     downtime = format_seconds(total * S_PER_MONTH)
     if found.value is None and format_share(found.high) == format_share(1.0):
-        value = downtime = "unknown"
+        value = downtime = UNKNOWN_AVAILABILITY
     elif found.value is None:
         value = f"at most {format_share(found.high)}"
         downtime = f"over {downtime}"
@@ -77,13 +79,13 @@ def list_availability_notes(result: ResultData) -> Iterator[str]:
     """Yield a sentence on each thing that the availability leaves out or assumes."""
     if not (found := list(result.summary.availability.values())):
         return
-    if kinds := found[0].kinds_without_rate:
-        names = join_with_conjunction(map(_PLURAL_BY_KIND.get, kinds))
-        yield to_sentence(f"{names} have no rate, and are left out")
     missing = dict.fromkeys(label_class(case) for each in found for case in each.missing)
     if missing:
         names = join_with_conjunction([f'"{label}"' for label in missing], limit=3)
         yield f"Not simulated in full, so there is only a bound: {names}. Use --failure-matrix."
+    if kinds := found[0].kinds_without_rate:
+        names = join_with_conjunction(map(_PLURAL_BY_KIND.get, kinds))
+        yield to_sentence(f"{names} have no rate, and are left out")
     caveats = (each.caveat for each in found if each.caveat)
     for caveat in dict.fromkeys(x for x in caveats if x.code != "matrix.no_figure"):
         yield f"This is uncertain: {render(caveat)}."

@@ -11,6 +11,7 @@ from netsim.core.formatting import (
     format_count,
     join_with_conjunction,
 )
+from netsim.core.time_units import PS_PER_S
 from netsim.network.model.names import parse_task_name
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
@@ -47,6 +48,7 @@ from netsim.report.presentation.view import (
     Tone,
 )
 from netsim.results.impact.outcome import is_missed
+from netsim.results.impact.recovery import MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
 from netsim.results.result import ResultData
 from netsim.results.schema.failure_matrix import (
     LEADER_TARGET,
@@ -152,10 +154,11 @@ def find_far_more_harmful(rows: Sequence[FailureImpact]) -> FailureImpact | None
 
     A damaged swarm ranks first, but must not hide an event that users notice far more.
     """
-    if not rows or rows[0].is_ongoing or rows[0].lost_data:
+    if not rows or rows[0].is_ongoing:
         return None
     worst = rows[0]
-    own = (x for x in rows if x.kind != "external")
+    # Next to lost data, only an outage that does not end matters as much.
+    own = (x for x in rows if x.kind != "external" and (x.is_ongoing or not worst.lost_data))
     most = max(own, key=lambda x: x.harm_to_clients, default=worst)
     is_far_more = (most.failed.value or 0) > MIN_FAR_WORSE_RATIO * (worst.failed.value or 1)
     return most if is_far_more else None
@@ -186,7 +189,16 @@ def _describe_harm(result: ResultData, row: FailureImpact) -> str:
         is_unfinished = row.result in (Outcome.STUCK, Outcome.ROLLED_BACK)
         subject = "update" if is_unfinished or outcome == _HOT_SPOT_TEXT else "swarm"
         effects.append(f"the {subject} {outcome.removeprefix('update ')}")
-    return f"{condition}, {' and '.join(effects)}" if effects else ""
+    doubt = "; that is one run, and dead connections can last in others" * _may_hang(row)
+    return f"{condition}, {' and '.join(effects)}{doubt}" if effects else ""
+
+
+def _may_hang(row: FailureImpact) -> bool:
+    """Return whether one run shows clients that nothing but chance frees from a dead connection."""
+    held_s = row.screening.at_risk_for_s if row.screening else 0.0
+    is_held = held_s * PS_PER_S >= MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
+    has_failed = any(cause.code == "dead_connection" for cause in row.causes)
+    return is_held and has_failed and len(row.failed.samples) == 1
 
 
 def describe_lost_data(row: FailureImpact) -> str:
