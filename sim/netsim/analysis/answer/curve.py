@@ -71,6 +71,7 @@ def _list_plain_points(found: MaxLoad, workload: str) -> list[CurvePoint]:
         metrics = evidence.workloads.get(workload)
         if metrics and evidence.metrics:
             same = (x.value for x in evidence.checks if limiting and x.text == limiting.text)
+            has_failed = evidence.point_status == "fail" or factor == found.bracket.failing_bound
             points.append(
                 CurvePoint(
                     factor=factor,
@@ -81,7 +82,7 @@ def _list_plain_points(found: MaxLoad, workload: str) -> list[CurvePoint]:
                     p95_s=metrics.latency_s["p95"].value,
                     p99_s=metrics.latency_s["p99"].value,
                     error_rate=metrics.error_rate.value,
-                    status="fail" if evidence.point_status == "fail" else evidence.status,
+                    status="fail" if has_failed else evidence.status,
                     check_value=next(same, None),
                     utilization=evidence.metrics.bottleneck.utilization.value,
                 )

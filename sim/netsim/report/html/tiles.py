@@ -134,12 +134,8 @@ def list_run_tiles(
         each = view.availability[0]
         check = find_absolute_threshold_for_metric(result, f"{each.workload}.availability")
         label = f"Availability ({each.workload})" if len(view.availability) > 1 else "Availability"
-        yield StatTile(
-            label,
-            each.value,
-            f"{each.downtime} of downtime per month",
-            check.status if check else "",
-        )
+        detail = f"{each.downtime} of downtime per month" if each.is_known else "rows lack a run"
+        yield StatTile(label, each.value, detail, check.status if check else "")
     if result.price:
         cost = format_monthly_cost(*result.price)
         nodes = format_count(len(result.node_metrics), "node")

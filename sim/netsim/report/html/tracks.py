@@ -252,7 +252,7 @@ def list_strips(series: EventSeries, time: Axis) -> list[Strip]:
                 periods.append((lefts[0], round(rights[-1] - lefts[0], 1), opacity))
         length = "to the end" if errors.is_ongoing else f"for {format_seconds(errors.outage_s)}"
         peak = format_percent(_get_peak(errors.error_rate), 2)
-        text = f"{round_to_two_digits(errors.failed):,.0f} failed {length}, up to {peak}"
+        text = f"{round_to_two_digits(errors.failed):,.0f} failed; over 1% {length}, up to {peak}"
         strips.append(Strip(name, text, periods))
     return strips
 

@@ -18,8 +18,6 @@ from netsim.results.result import ResultData
 from netsim.results.schema.availability import Availability
 
 S_PER_MONTH = 30 * 86_400
-#: Shown in place of a bound that says nothing.
-UNKNOWN_AVAILABILITY = "unknown"
 _PLURAL_BY_KIND = {
     "node": "node crashes",
     "zone": "lost zones",
@@ -50,8 +48,9 @@ def _describe(result: ResultData, name: str, found: Availability) -> Availabilit
     threshold = find_absolute_threshold_for_metric(result, f"{name}.availability")
     budget = 1 - threshold.limit if threshold else 0.0
     downtime = format_seconds(total * S_PER_MONTH)
-    if found.value is None and format_share(found.high) == format_share(1.0):
-        value = downtime = UNKNOWN_AVAILABILITY
+    is_known = found.value is not None or format_share(found.high) != format_share(1.0)
+    if not is_known:
+        value = downtime = "unknown"
     elif found.value is None:
         value = f"at most {format_share(found.high)}"
         downtime = f"over {downtime}"
@@ -72,6 +71,7 @@ def _describe(result: ResultData, name: str, found: Availability) -> Availabilit
             for label, frequency, share in sorted(parts, key=lambda each: -each[2])
             if share
         ],
+        is_known,
     )
 
 

@@ -38,7 +38,7 @@ def describe_sizing(result: ResultData) -> SizingView | None:
         return None
     groups = sorted(sizing.groups.items(), key=lambda item: item[1].needed - item[1].count)
     spare = [name for name, each in groups if each.needed < each.count]
-    note = "Each count is for the current load, and assumes that the other groups stay."
+    note = "Each count is for the current load."
     if sizing.accepted:
         names = join_with_conjunction(sizing.accepted, limit=6)
         note += f" The loss of {names} is accepted, because no number of nodes prevents it."
@@ -69,8 +69,9 @@ def _write_headline(result: ResultData, sizing: Sizing, spare: list[str]) -> str
         for x in result.setup.nodes
         if x.group in spare
     )
-    saving = f", which cost {format_monthly_cost(*price)} per month" if price else ""
-    return f"{join_with_conjunction(parts, limit=5)} could go{saving}."
+    saving = f", which would save {format_monthly_cost(*price)} per month" if price else ""
+    caveat = " Each count assumes that the other groups stay." if spare[1:] else ""
+    return f"{join_with_conjunction(parts, limit=5)} could go{saving}.{caveat}"
 
 
 def _describe_group(name: str, group: GroupSizing) -> SizingRow:

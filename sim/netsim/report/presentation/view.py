@@ -172,6 +172,7 @@ class AvailabilityView(NamedTuple):
     """The availability of a workload, and what uses up its error budget.
 
     Without a threshold, the budget is the downtime that there is. `budget` says which applies.
+    It is not known if so many rows lack a run that its bound says nothing.
     """
 
     workload: str
@@ -180,6 +181,7 @@ class AvailabilityView(NamedTuple):
     range: str
     budget: str
     rows: list[BudgetRow]
+    is_known: bool = True
 
 
 class SizingRow(NamedTuple):

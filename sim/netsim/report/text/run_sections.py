@@ -13,7 +13,6 @@ from netsim.core.formatting import (
 from netsim.core.grouping import group_by_key
 from netsim.core.harm_levels import HarmLevel
 from netsim.report.messages import render
-from netsim.report.presentation.availability import UNKNOWN_AVAILABILITY
 from netsim.report.presentation.causes import describe_failures_without_event
 from netsim.report.presentation.events import format_event
 from netsim.report.presentation.failure_matrix import find_far_more_harmful
@@ -386,7 +385,7 @@ def _build_availability_section(view: RunView, *, verbose: bool) -> TextSection:
     rows = [
         (x.workload, x.value, x.downtime, x.rows[0].label if x.rows else "-")
         for x in view.availability
-        if verbose or x.value != UNKNOWN_AVAILABILITY
+        if verbose or x.is_known
     ]
     blocks = list_table(("Workload", "Availability", "Downtime per month", "Largest part"), rows)
     if verbose:

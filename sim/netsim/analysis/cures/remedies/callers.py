@@ -105,8 +105,10 @@ def propose_call_timeouts(scenario: Scenario, where: str) -> Iterator[ScenarioCh
     if scenario.faults:  # After a fault, users without a timeout can wait forever.
         names = [name for name, load in scenario.load.items() if load.users and not load.timeout]
         groups.append([("load", name, "timeout") for name in names])
-    timeout_s = get_proposed("call_timeout_s")
     for group in groups:
+        usual_ps = max((estimate_response_ps(scenario, path[:-1]) for path in group), default=0)
+        needed_s = math.ceil(TIMEOUT_INCREASE_FACTORS[0] * usual_ps / PS_PER_S)
+        timeout_s = max(get_proposed("call_timeout_s"), needed_s)
         step = message("change.call_timeouts", callers=_list_owners(group), timeout_s=timeout_s)
         yield from propose_settings(scenario, dict.fromkeys(group, f"{timeout_s}s"), step)
 
