@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from netsim.core.data_files import load_data_table
 from netsim.core.time_units import PS_PER_S
-from netsim.network.model.entities import Model
+from netsim.network.model.entities import Model, cached_per_model
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.run import SimulationRun
 
@@ -31,6 +31,7 @@ WORK_ITEMS = (
     "task_notification",
     "connected_task",
     "session",
+    "task_pool",
     "past_connection",
     "failed_request",
     "timer",
@@ -57,6 +58,7 @@ class RunSize(NamedTuple):
         started_tasks: The tasks that start during the run.
         has_data_plane: Whether there is any load, for which tables and routes are set up.
         sessions: The connections that clients open in the warm-up, and keep.
+        task_pools: The pools that a proxy or a broker keeps for each single task that it serves.
         past_connections: Those that fill the tables before it. Only a finished run knows them.
         failed_requests: The requests that fail. Each one gets its cause.
         timers: The events of SimPy processes. Only a finished run knows them.
@@ -72,6 +74,7 @@ class RunSize(NamedTuple):
     started_tasks: float = 0.0
     has_data_plane: bool = True
     sessions: int = 0
+    task_pools: int = 0
     past_connections: int = 0
     failed_requests: int = 0
     timers: int = 0
@@ -82,11 +85,13 @@ class RunSize(NamedTuple):
         """Return the size of a run of a model in which nothing happens."""
         scenario = model.scenario
         sessions = sum(load.sessions or 0 for load in scenario.sessions.values())
-        return cls(len(model.nodes), len(model.tasks), len(scenario.endpoints), sessions=sessions)
+        size = cls(len(model.nodes), len(model.tasks), len(scenario.endpoints))
+        return size._replace(sessions=sessions, task_pools=_count_task_pools(model))
 
     def with_steady_load(self, events: float) -> RunSize:
         """Return the size of a run of the same swarm with these events, and without a fault."""
-        return RunSize(self.nodes, self.tasks, self.services, events, sessions=self.sessions)
+        size = RunSize(self.nodes, self.tasks, self.services, events)
+        return size._replace(sessions=self.sessions, task_pools=self.task_pools)
 
     def count_items(self) -> dict[str, float]:
         """Return the number of each item that has a unit cost `ITEM_s`."""
@@ -106,6 +111,7 @@ class RunSize(NamedTuple):
             counts["cache_miss_event"] = self.events * self._estimate_cache_miss_rate()
             counts["connected_task"] = self.started_tasks
             counts["session"] = self.sessions
+            counts["task_pool"] = self.task_pools
             counts["past_connection"] = self.past_connections
             counts["failed_request"] = self.failed_requests
         return counts
@@ -124,7 +130,8 @@ class RunSize(NamedTuple):
     @property
     def calculation_work_s(self) -> float:
         """The work of building a variant of the swarm and calculating its demand, without a run."""
-        return self._replace(sessions=0).setup_work_s * load_unit_costs()["calculation_per_setup"]
+        setup = self._replace(sessions=0, task_pools=0)
+        return setup.setup_work_s * load_unit_costs()["calculation_per_setup"]
 
     @property
     def event_work_s(self) -> float:
@@ -147,6 +154,15 @@ class RunSize(NamedTuple):
         cached = costs["max_cached_tasks"]
         uncached = costs["min_uncached_tasks"]
         return min(1.0, math.log(max(1.0, self.tasks / cached)) / math.log(uncached / cached))
+
+
+@cached_per_model
+def _count_task_pools(model: Model) -> int:
+    scenario = model.scenario
+    pairs = [(x.source, name) for x in model.graph.calls if x.spec.discovery for name in x.callees]
+    consumers = ((name, spec.consume) for name, spec in scenario.services.items() if spec.consume)
+    pairs += ((scenario.queues[queue].at or "", name) for name, queue in consumers)
+    return sum(len(model.tasks_of(one)) * len(model.tasks_of(other)) for one, other in pairs)
 
 
 def measure_run(model: Model, record: RunRecord) -> RunSize:
