@@ -58,8 +58,9 @@ MIN_FRACTION_OF_GUESS = 1 / 32
 TOLERANCE = 0.12
 #: A search that would exceed its budget gets this multiple of its tolerance.
 OVER_BUDGET_TOLERANCE_FACTOR = 2
-#: However heavy a swarm is, single runs look for a failure up to this multiple of its load.
-MAX_COSTLY_LOAD = 8
+#: However heavy a swarm is, single runs look for a failure up to this multiple of its load, and
+#: up to a calculated bound that is within the second factor of a load that has passed.
+MAX_COSTLY_LOAD, MAX_FACTOR_TO_BOUND = 8, 4
 #: A load that has been tested stands in for one within this fraction of the tolerance.
 MAX_REUSE_TOLERANCES = 0.25
 
@@ -112,10 +113,10 @@ class LoadSearch:
             ramp = _run_ramp(tester, space, guess)
             guess = find_crossing(ramp, self.tolerance) or tester.probe(space, guess, rule)
         guess = space.clamp(guess)
-        bracket = limit_to_saturation(tester, _find_bracket(tester, space, guess, rule))
-        is_open = not (bracket.failing_bound or tester.bound.exhausted)
-        if bracket.passing_bound and is_open and rule.runs > 1:
-            bracket = _probe_for_failure(tester, bracket, bracket.passing_bound)
+        bracket = _find_bracket(tester, space, guess, rule)
+        if bracket.passing_bound and not bracket.failing_bound:
+            bracket = _find_upper_end(tester, bracket, bracket.passing_bound)
+        bracket = limit_to_saturation(tester, bracket)
 
         if rule.runs > 1:
             estimate = estimate_max_load(tester, bracket, guess, tolerance)
@@ -273,12 +274,21 @@ def _find_bracket(
     return bracket
 
 
-def _probe_for_failure(tester: LoadTester, bracket: SearchResult, load: float) -> SearchResult:
-    """Return a bracket with an upper end, if single runs at costly loads find one."""
-    while (load := 2 * load) <= MAX_COSTLY_LOAD * tester.first_load:
-        if tester.test(PROBE, load).status == "fail":
-            crossing = load / math.sqrt(2)
-            return bracket._replace(end_reason="wide", failing_bound=load, crossing=crossing)
+def _find_upper_end(tester: LoadTester, bracket: SearchResult, passing: float) -> SearchResult:
+    """Return a bracket with an upper end, if the calculated bound or a single run gives one."""
+    evidence = tester.evidence
+    load = max(x for x in evidence if x == passing or evidence[x].point_status != "fail")
+    known = min([tester.bound.factor, *(x for x in evidence if x > load)])
+    is_near = known <= MAX_FACTOR_TO_BOUND * passing
+    highest = known if is_near else MAX_COSTLY_LOAD * tester.first_load
+    if tester.bound.exhausted and not is_near:
+        return bracket
+    while (failing := min(2 * load, known)) <= highest:
+        if tester.test(PROBE, failing).status == "fail":
+            middle = math.sqrt(load * failing) if evidence[failing].runs else None
+            crossing = bracket.crossing or middle
+            return bracket._replace(end_reason="wide", failing_bound=failing, crossing=crossing)
+        load = failing
     return bracket
 
 

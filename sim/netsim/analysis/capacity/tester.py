@@ -31,8 +31,6 @@ from netsim.core.messages import Message, message
 MAX_RUN_STRETCH = 4
 #: The verdict's own runs count for the search if they have this part of the length that it wants.
 MIN_RELIABLE_LENGTH_FRACTION = 0.5
-#: If no load has failed, a calculated bound within this factor is worth a run just below it.
-MAX_FACTOR_TO_BOUND = 4
 
 
 @dataclass
@@ -84,6 +82,8 @@ class LoadTester:
     def test(self, rule: StoppingRule, load: float) -> SearchPointVerdict:
         """Return the verdict on a load. Earlier evidence is reused if it is enough for `rule`."""
         peaks = [self._size(peak, load) for peak in self.peaks]
+        if self.stop():  # An undecided load gets no further runs.
+            rule = rule.within(0, 1)
         is_new = load not in self.evidence
         if load >= self.bound.factor:
             if is_new:
@@ -117,14 +117,7 @@ class LoadTester:
         self, space: SearchSpace, start: Iterable[float], rule: StoppingRule
     ) -> SearchResult:
         """Return the loads between which the verdict changes, testing those of `start` first."""
-        test = partial(self.test, rule)
-        found = find_pass_fail_boundary(test, space, start, self.stop)
-        passing = found.passing_bound or self.first_load
-        if found.failing_bound or self.bound.factor > MAX_FACTOR_TO_BOUND * passing:
-            return found
-        # The calculated bound fails without a run.
-        ends = [passing, self.bound.factor]
-        return find_pass_fail_boundary(test, space._replace(hardest=ends[1]), ends, lambda: True)
+        return find_pass_fail_boundary(partial(self.test, rule), space, start, self.stop)
 
     def probe(self, space: SearchSpace, guess: float, rule: StoppingRule) -> float:
         """Return where single runs begin to fail."""
