@@ -84,7 +84,7 @@ def find_same_row(rows: Sequence[FailureImpact], old: FailureImpact) -> FailureI
     """Return the worst row that stands for an event, among rows that are sorted by their harm."""
 
     def is_same(row: FailureImpact) -> bool:
-        if old.kind == "node":
+        if old.kind == "node" and not old.has_leader:
             down = old.screening.services_down if old.screening else ()
             return set(down or old.services) <= set(row.services)
         return old.target in (row.target, *row.equivalent) or bool(old.unlucky)
