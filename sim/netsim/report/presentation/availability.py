@@ -82,7 +82,7 @@ def list_availability_notes(result: ResultData) -> Iterator[str]:
     missing = dict.fromkeys(label_class(case) for each in found for case in each.missing)
     if missing:
         names = join_with_conjunction([f'"{label}"' for label in missing], limit=3)
-        yield f"Not simulated in full, so there is only a bound: {names}. Use --failure-matrix."
+        yield f"A figure needs full runs of {names}. Use --failure-matrix."
     if kinds := found[0].kinds_without_rate:
         names = join_with_conjunction(map(_PLURAL_BY_KIND.get, kinds))
         yield to_sentence(f"{names} have no rate, and are left out")

@@ -171,7 +171,9 @@ def _list_all_sections(result: ResultData, view: RunView, *, verbose: bool) -> l
     if view.unknowns and result.summary.load_rps:
         rank = Rank.SUPPORTING if view.matrix.rows else Rank.MAIN
         sections.append(build_ceilings_section(view.unknowns, rank))
-    rank = Rank.SUPPORTING if view.unknowns or view.risks else Rank.MAIN
+    # On a full screen, what fails and its cure matter more than what was assumed.
+    has_failures = any(row.impact.failed.value for row in view.matrix.rows)
+    rank = Rank.SUPPORTING if view.unknowns or view.risks or has_failures else Rank.MAIN
     sections.append(
         TextSection("Defaults", "assumed, and they may matter", [*view.default_notes], rank)
     )
@@ -397,9 +399,9 @@ def _build_availability_section(view: RunView, *, verbose: bool) -> TextSection:
                 f"Share of {each.budget}",
             )
             blocks += list_table(header, [(*x[:3], format_percent(x.share, 2)) for x in each.rows])
-    return TextSection(
-        "Availability", "overlapping failures are left out", [*blocks, *view.availability_notes]
-    )
+    blocks += view.availability_notes
+    rank = Rank.MAIN if rows else Rank.SUPPORTING
+    return TextSection("Availability", "overlapping failures are left out", blocks, rank)
 
 
 def _list_recovery_milestones(result: ResultData) -> Iterator[SectionContentBlock]:
