@@ -17,6 +17,7 @@ from netsim.report.presentation.causes import has_negligible_errors
 from netsim.report.presentation.failure_matrix import describe_worst_case
 from netsim.report.presentation.view import Detail
 from netsim.report.text.check import render_check
+from netsim.results.schema.outcome import Outcome
 from netsim.scenario.findings import make_finding
 from tests.report.text.sample_results import (
     estimate,
@@ -122,6 +123,14 @@ def test_lost_data_hides_no_lasting_outage(*, is_ongoing: bool) -> None:
     ]
 
     assert ("worker-7" in describe_worst_case(make_result({"failure_matrix": rows}))) == is_ongoing
+
+
+def test_overload_that_is_only_calculated_follows_lasting_harm_that_was_seen() -> None:
+    row = make_matrix_row("worker-1", 30, 900, outcome="degraded")
+    seen = row.model_copy(update={"result": Outcome.UNFINISHED, "outcome": "recovered"})
+    guess = row.model_copy(update={"result": Outcome.MAY_BE_OVERLOADED, "method": "screened"})
+
+    assert seen.severity > guess.severity
 
 
 def test_crowded_node_is_named_after_the_service_that_it_takes_down() -> None:

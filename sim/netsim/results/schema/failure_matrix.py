@@ -266,6 +266,8 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
         # If requests fail only for a while, their number matters more than the state of the swarm.
         is_brief = self.harm is HarmLevel.BRIEF_OUTAGE
         state = 0 if is_brief else -MATRIX_OUTCOMES_WORST_FIRST.index(self.outcome)
+        if self.method == "screened" and self.result is Outcome.MAY_BE_OVERLOADED:
+            state = -len(MATRIX_OUTCOMES_WORST_FIRST)  # Any lasting harm that was seen is worse.
         # Errors that never end grow with the length of the run, so their rate is compared.
         period_s = (self.observed_s or 1) if self.is_ongoing else 1
         failed = (self.failed.value or 0.0) / period_s
