@@ -126,9 +126,10 @@ def test_lost_data_hides_no_lasting_outage(*, is_ongoing: bool) -> None:
 
 
 def test_overload_that_is_only_calculated_follows_lasting_harm_that_was_seen() -> None:
-    row = make_matrix_row("worker-1", 30, 900, outcome="degraded")
-    seen = row.model_copy(update={"result": Outcome.UNFINISHED, "outcome": "recovered"})
-    guess = row.model_copy(update={"result": Outcome.MAY_BE_OVERLOADED, "method": "screened"})
+    (row,) = make_result({"failure_matrix": [make_matrix_row("a", 30, 900)]}).summary.failure_matrix
+    seen = row.model_copy(update={"result": Outcome.UNFINISHED})
+    overload = {"result": Outcome.MAY_BE_OVERLOADED, "outcome": "degraded", "method": "screened"}
+    guess = row.model_copy(update=overload)
 
     assert seen.severity > guess.severity
 
