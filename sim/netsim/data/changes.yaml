@@ -177,7 +177,7 @@ changes:
   change.max_age:
     scope: clients
     requires: [connection.max_kept_connections]
-    unless: [discovery, to.is_replica_set]
+    unless: [discovery, to.replica_set]
     at_most: {connection.max_age: 5s}  # Chosen: moves a connection before the queue of its task is long.
     side_effects: [change.connections_stay]
     manual: application
@@ -256,7 +256,7 @@ changes:
   change.detect_close: {scope: calls, unless: [client], set: {connection.detect_close: idle}, manual: application}
   change.close_on_timeout:
     {scope: calls, requires: [timeout, connection.on_timeout], unless: [client], set: {connection.on_timeout: close}, manual: application}
-  change.follow_primary: {scope: calls, requires: [to.is_replica_set], unless: [client], set: {connection.on_promotion: close}, manual: application}
+  change.follow_primary: {scope: calls, requires: [to.replica_set], unless: [client], set: {connection.on_promotion: close}, manual: application}
   change.shorter_backoff:
     {scope: clients, at_most: {connection.reconnect.backoff: 100ms, connection.reconnect.max_backoff: 1s}, manual: application}
   change.hold_per_request: {scope: calls, set: {limit.hold: request}, manual: application}
