@@ -62,9 +62,9 @@ def test_remedy_for_the_restart_is_what_was_deployed() -> None:
     old, new = (netsim.load(DATA_DIR / name / "scenario.yaml") for name in ("shop", "shop-fixed"))
     (call,) = new.services["app"].calls
 
-    values = next(propose_retries_until_restarted(old, "db")).values_by_key_path
+    change = next(propose_retries_until_restarted(old, "db"))
 
-    assert {path[-1]: value for path, value in values.items()} == {
-        "retries": call.retries,
-        "connect_timeout": call.connect_timeout,
-    }
+    (changed,) = change.apply_to(old).services["app"].calls
+    assert len(change.cli_overrides) == 2
+    assert changed.retries.model_dump() == call.retries.model_dump()
+    assert changed.connect_timeout == call.connect_timeout

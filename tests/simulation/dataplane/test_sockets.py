@@ -36,7 +36,7 @@ external: {peer: {rtt: 20ms}}
 """
 RTT_S = 0.02
 #: No table has such a row, so any use of it as an ID would fail.
-OWNER = 1 << 40
+OWNER = 1 << 30
 
 
 def at(time_s: float) -> Any:
