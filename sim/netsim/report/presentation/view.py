@@ -172,7 +172,7 @@ class AvailabilityView(NamedTuple):
     """The availability of a workload, and what uses up its error budget.
 
     Without a threshold, the budget is the downtime that there is. `budget` says which applies.
-    It is not known if so many rows lack a run that its bound says nothing.
+    `is_known` is false if too few rows have a run for a bound below 100%.
     """
 
     workload: str
