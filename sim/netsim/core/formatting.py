@@ -10,6 +10,8 @@ from collections.abc import Callable, Iterable, Sequence
 
 #: Shown in place of a value that is not known.
 MISSING_VALUE_TEXT = "-"
+#: More than six nines are usually the rounding error of a full resource.
+MAX_SHARE_WITH_NINES = 0.999999
 
 _MIN_SECONDS_SHOWN_AS_MINUTES = 1800
 _DURATION_UNITS = ((1.0, "s"), (1e-3, "ms"), (1e-6, "µs"), (1e-9, "ns"))
@@ -79,8 +81,7 @@ def format_percent(fraction: float | None, digits: int = 3) -> str:
 
 def format_share(fraction: float | None) -> str:
     """Format a fraction as a percentage that keeps its nines: 0.999512 becomes `99.951%`."""
-    # More than six nines are the rounding error of a full resource, and no availability.
-    if fraction is None or not 0.99 < fraction <= 0.999999:
+    if fraction is None or not 0.99 < fraction <= MAX_SHARE_WITH_NINES:
         return format_percent(fraction)
     return f"{100 * fraction:.{1 - math.floor(math.log10(1 - fraction))}g}%"
 

@@ -169,6 +169,31 @@ def test_recommendation_gives_assumed_jobs_as_a_bound(*, is_assumed: bool, expec
     assert [(x.before, x.after) for x in view.recommendations[0].effects] == [(expected, "0")]
 
 
+@pytest.mark.parametrize(("outcome", "has_note"), [("not_recovered", True), ("recovered", False)])
+def test_recommendation_has_a_note_if_the_outage_lasts(outcome: str, *, has_note: bool) -> None:
+    change = {
+        "goal": "failure_matrix",
+        "title": message("change.cores", group="worker", old=2, new=4),
+        "set": {"nodes.worker.cores": "4"},
+        "before": {"outcome": "not_recovered", "failed_requests": 900},
+        "after": {"outcome": outcome, "failed_requests": 90},
+    }
+
+    view = build_run_view(samples.make_near_capacity(recommendations=[change]))
+
+    assert bool(view.recommendations[0].note) == has_note
+
+
+@pytest.mark.parametrize(("error_rate", "shown"), [(0, "100%"), (1e-7, "over 99.9999%")])
+def test_availability_is_100_percent_only_without_downtime(error_rate: float, shown: str) -> None:
+    figures = dict.fromkeys(("value", "low", "high"), 1 - error_rate)
+    users = figures | {"usual_error_rate": error_rate, "events": (), "kinds_without_rate": ()}
+
+    view = build_run_view(samples.make_near_capacity(availability={"users": users}))
+
+    assert view.availability[0].value == shown
+
+
 def test_github_command_escapes_separators() -> None:
     line = format_github_command("error", "5%\nmore", "a, b: c", "x.yaml", 3)
 

@@ -30,6 +30,7 @@ from netsim.scenario.schema.services import ServiceSpec
 
 #: The search covers loads up to this multiple of the current load.
 MAX_LOAD_FACTOR = 1024.0
+#: The multiple for a scenario that is not valid at the highest load.
 HIGH_LOAD_FACTOR = 32.0
 
 

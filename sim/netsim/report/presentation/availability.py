@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from netsim.core.formatting import (
+    MAX_SHARE_WITH_NINES,
     format_number,
     format_share,
     join_with_conjunction,
@@ -56,6 +57,8 @@ def _describe(result: ResultData, name: str, found: Availability) -> Availabilit
         downtime = f"over {downtime}"
     elif found.caveat:
         value = f"~{format_share(found.value)}"
+    elif MAX_SHARE_WITH_NINES < found.value < 1:
+        value = f"over {format_share(MAX_SHARE_WITH_NINES)}"
     else:
         value = format_share(found.value)
     return AvailabilityView(

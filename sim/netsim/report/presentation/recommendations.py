@@ -147,6 +147,8 @@ def describe_recommendation(
 ) -> RecommendationView:
     """Describe a recommended change and its simulated effects, for display in a report."""
     notes = [render(note) for note in recommendation.notes]
+    if recommendation.before.outcome == recommendation.after.outcome == "not_recovered":
+        notes.append("Even with this change, the swarm does not recover.")
     before_jobs = recommendation.before.jobs
     after_jobs = recommendation.after.jobs
     if before_jobs and not before_jobs.redelivered and after_jobs and after_jobs.redelivered:
