@@ -72,7 +72,6 @@ def make_chain(middle: Keys, call: Keys | None = None) -> Keys:
     }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("middle", "call", "busy_ms"),
     [
@@ -164,7 +163,6 @@ def test_abandoned_request_keeps_its_place_in_the_connection_limit(
     assert count_outcomes(run({"web": web}), RequestOutcome.REFUSED) == refused
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("backlog", "queue"), [(5, 0), (1, 4)])
 def test_program_queue_adds_to_the_backlog(backlog: int, queue: int) -> None:
     """One request runs, and the kernel takes one more than its backlog."""

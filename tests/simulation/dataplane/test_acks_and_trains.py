@@ -49,7 +49,6 @@ def list_latencies_ps(record: RunRecord) -> list[int]:
     return list(log.finish_ps - log.start_ps)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "fault",
     [

@@ -269,7 +269,6 @@ def test_least_connections_passes_over_an_ejected_backend_although_it_is_idle() 
     assert Counter(list_endings(record)) == {("refused", 0): 1, 1000: 5}
 
 
-@pytest.mark.slow
 def test_passed_probe_resets_the_count_of_failed_ones() -> None:
     """Each outage lasts for two intervals."""
     call = "{to: api, active_check: {interval: 100ms, failures: 3}}"

@@ -54,7 +54,6 @@ def test_all_nodes_fill_the_same_tasks_which_differ_between_runs(
     assert first != second
 
 
-@pytest.mark.slow
 def test_new_connections_reach_all_tasks_equally(tmp_path: Path) -> None:
     record = simulate_with_log(load_scenario_text(MESH, tmp_path, {"load.users.connection": "new"}))
     assert {record.resources[f"web.{slot}/workers"].served for slot in range(1, 25)} == {4}
@@ -83,7 +82,6 @@ def test_nftables_fills_tasks_like_balls_in_bins(tmp_path: Path) -> None:
     assert len({*map(len, used)}) > 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "is_reset"),
     [({}, True), (NFTABLES, False), ({"services.web.work.keepalive_timeout": "5s"}, False)],
@@ -130,7 +128,6 @@ def test_request_connects_if_the_server_has_closed_all_connections(
     assert usage.opened / usage.requests == pytest.approx(math.exp(-10 * 0.2), abs=0.03)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("client", "server", "is_warned"),
     [

@@ -54,7 +54,6 @@ def test_each_small_write_costs_the_sender_the_same_cpu_time() -> None:
 
 
 @pytest.mark.parametrize(("to", "delivered"), [("api", 2), ("outside", 3)])
-@pytest.mark.slow
 def test_only_delivered_datagrams_count_as_goodput(to: str, delivered: int) -> None:
     keys = f"to: {to}, datagram: 700B, rate: {format_rate([100, 200, 300])}"
 

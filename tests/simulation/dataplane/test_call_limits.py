@@ -117,7 +117,6 @@ def test_limit_per_source_sees_the_address_after_snat(keys: Keys, allowed_rps: i
     assert 60 * compute_demand(build_model(scenario)).max_load_factor == pytest.approx(allowed_rps)
 
 
-@pytest.mark.sample(every=3)
 @pytest.mark.parametrize(
     ("entry_nodes", "proxy", "measured"),
     [(["node-1"], {}, 62), (["node-1", "node-2"], {}, 124), (["node-1", "node-2"], HOST_PORT, 180)],
@@ -162,7 +161,6 @@ def test_queue_is_a_backlog_and_does_not_use_up_the_timeout() -> None:
     assert waiting[-1] - waiting[0] == pytest.approx(20 * (6 - 4), abs=2)
 
 
-@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(("hold", "served"), [("connection", 2), ("request", 3)])
 def test_connection_keeps_its_place_between_requests(hold: str, served: int) -> None:
     call = {"limit": {"concurrency": 2, "hold": hold}}
@@ -437,7 +435,6 @@ def test_abandoned_call_leaves_the_queue_of_a_limit() -> None:
     assert (list_endings(record), count_by_task(record)) == ([500, 700], [2])
 
 
-@pytest.mark.slow
 def test_calls_to_two_services_have_a_limit_each() -> None:
     call = "{to: %s, parallel: true, limit: {concurrency: 1}}"
     calls = f"{call % 'api'}, {call % 'db'}"

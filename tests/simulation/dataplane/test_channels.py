@@ -56,7 +56,6 @@ def get_first_failure_s(record: RunRecord) -> float:
     return float(log.finish_ps[log.outcome > 0].min()) / SECOND_PS - 2.01
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("to", "balance", "expected"),
     [
@@ -112,7 +111,6 @@ def test_timeout_frees_a_client_from_a_dead_connection_only_if_it_closes_it(
     assert count_outcomes(record.workloads["calls"].log)["timeout"] == pytest.approx(failed, abs=1)
 
 
-@pytest.mark.sample("{pool: 1}-0s-924.6", "{pool: 1, user_timeout: 3s}-0s-3.4", "new-0s-131")
 @pytest.mark.parametrize(
     ("connection", "wait", "expected_s"),
     [

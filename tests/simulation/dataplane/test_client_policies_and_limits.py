@@ -79,7 +79,6 @@ def test_retries_on_same_backend_fail_after_all_backoffs(tmp_path: Path) -> None
     assert latencies_s == pytest.approx(3.02, abs=0.03)
 
 
-@pytest.mark.slow
 def test_connect_timeout_ends_attempt_to_unreachable_backend(tmp_path: Path) -> None:
     log, failed = run_with_backend_failure(
         "tasks.app, connect_timeout: 3s, connection: new", tmp_path, CommandKind.SANDBOX_REMOVED
@@ -115,7 +114,6 @@ def test_glibc_selects_address_with_longest_common_prefix(tmp_path: Path) -> Non
     assert {name for name, count in nearest.items() if count} == best
 
 
-@pytest.mark.slow
 def test_connections_above_server_limit_are_refused(tmp_path: Path) -> None:
     text = SCENARIO.replace("CALL", "app, connection: new").replace(
         "{io_wait: 300ms}", "{io_wait: 1s, connections: 2}"
@@ -127,7 +125,6 @@ def test_connections_above_server_limit_are_refused(tmp_path: Path) -> None:
     assert set(log.outcome) == {0, REQUEST_OUTCOMES.index("refused")}
 
 
-@pytest.mark.slow
 def test_udp_flow_that_predates_service_never_reaches_it(tmp_path: Path) -> None:
     text = """
 netsim: 1

@@ -114,7 +114,6 @@ def test_forgotten_connection_fails(overrides: dict, outcome: int, share: float)
     assert limits["gateway-idle"].status == "risk"
 
 
-@pytest.mark.sample(every=4)
 @pytest.mark.parametrize(
     "overrides",
     [
@@ -201,7 +200,6 @@ def test_limit_beyond_the_nodes_is_the_bottleneck_and_has_a_fix(
     assert any(key in path for path in summary.recommendations[0].set)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("flows", "encrypted", "limits"), [(1, False, 1), (3, False, 3), (3, True, 1)]
 )

@@ -68,7 +68,6 @@ def test_new_connection_adds_handshake_and_fin_packets(tmp_path: Path) -> None:
     assert to_client == pytest.approx(REQUEST_COUNT + 1, abs=1)
 
 
-@pytest.mark.slow
 def test_new_connection_costs_cpu_time_at_both_ends(tmp_path: Path) -> None:
     """The extra CPU time covers one socket and five packets that are sent or received."""
     socket_s = load_profile("stock").cost("tcp.socket").fixed_ps / 1e12
@@ -79,14 +78,12 @@ def test_new_connection_costs_cpu_time_at_both_ends(tmp_path: Path) -> None:
         assert socket_s + 5e-6 < extra_s < socket_s + 25e-6
 
 
-@pytest.mark.slow
 def test_zero_cost_profile_sends_no_fin_packets(tmp_path: Path) -> None:
     to_server, to_client = count_packets(run_scenario(tmp_path, "new", "zero.yaml"))
     assert to_server == pytest.approx(2 * REQUEST_COUNT, abs=2)
     assert to_client == pytest.approx(2 * REQUEST_COUNT, abs=2)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("encrypted", "queue_count"), [("true", 1), ("false", 4)])
 def test_encrypted_traffic_between_two_nodes_uses_one_rx_queue(
     encrypted: str, queue_count: int, tmp_path: Path

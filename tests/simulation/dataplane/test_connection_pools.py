@@ -225,7 +225,6 @@ def test_wait_for_a_pool_counts_toward_the_timeout_unless_it_begins_at_the_send(
 
 
 @pytest.mark.parametrize(("retry_on", "ending"), [("any", 500), ("no-response", ("timeout", 150))])
-@pytest.mark.slow
 def test_pool_timeout_is_retried_only_with_retry_on_any(retry_on: str, ending: Ending) -> None:
     retries = f"{{max: 1, retry_on: {retry_on}}}"
     call = f"{{to: api, retries: {retries}, connection: {{pool: 1, pool_timeout: 150ms}}}}"

@@ -94,13 +94,11 @@ def test_vip_uses_round_robin_and_tasks_name_is_random(tmp_path: Path) -> None:
     assert chisquare(counts["tasks.rr"]).pvalue > 1e-6
 
 
-@pytest.mark.slow
 def test_cached_answer_sends_all_connections_to_one_task(tmp_path: Path) -> None:
     counts = count_served_by_task(run_scenario(tmp_path, more=", dns: {cache: true}"))
     assert sorted(counts) == [0, 0, 0, 0, 1999]
 
 
-@pytest.mark.slow
 def test_cached_answer_expires_after_ttl(tmp_path: Path) -> None:
     """With one request per minute, every eleventh request sends a query.
 
@@ -206,7 +204,6 @@ def test_name_without_tasks_fails_after_upstream_round_trip(tmp_path: Path) -> N
     assert latencies_ps.tolist() == [20_000_000_000 + 110_000_000 + 28_000_000]
 
 
-@pytest.mark.sample(every=3)
 @pytest.mark.parametrize(("engine", "delay_s"), [("20.10", 10), ("28.5", 0), ("29.7", 0)])
 def test_unknown_name_on_internal_network_fails_after_version_specific_delay(
     tmp_path: Path, engine: str, delay_s: int
@@ -228,7 +225,6 @@ def test_unknown_name_on_internal_network_fails_after_version_specific_delay(
     assert set((log.finish_ps - log.start_ps)[is_finished] // SECOND_PS) == {delay_s}
 
 
-@pytest.mark.slow
 def test_external_name_adds_one_round_trip(tmp_path: Path) -> None:
     log = (
         run_scenario(tmp_path, target="outside", rate=20, profile="zero.yaml").workloads["asks"].log

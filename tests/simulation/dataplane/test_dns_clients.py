@@ -73,7 +73,6 @@ def test_silent_address_delays_a_third_of_the_requests(image: str, delay_s: floa
     assert latencies_s[latencies_s > 0.1] == pytest.approx(delay_s, abs=0.05)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("image", "faults"), [("node:18", REFUSES), ("golang:1.26", SILENT)])
 def test_client_that_does_not_move_on_in_time_fails(image: str, faults: str) -> None:
     assert simulate(image, faults)[0] == pytest.approx(1 / 3, abs=0.07)

@@ -106,7 +106,6 @@ def test_jobs_shorter_than_a_slice_run_in_arrival_order() -> None:
     assert core.run_until(100) == [("a", 2.0), ("b", 4.0), ("c", 6.0)]
 
 
-@pytest.mark.slow
 def test_long_jobs_alternate_after_each_slice() -> None:
     core = SingleCoreHarness()
     core.add_job("a", 0, 7.0)
@@ -115,7 +114,6 @@ def test_long_jobs_alternate_after_each_slice() -> None:
     assert core.run_until(100) == [("b", 10.0), ("a", 11.0)]
 
 
-@pytest.mark.slow
 def test_consecutive_pieces_of_work_share_one_turn() -> None:
     core = SingleCoreHarness()
     core.add_job("a", 0, 1.0, 0.5, 0.5)
@@ -123,7 +121,6 @@ def test_consecutive_pieces_of_work_share_one_turn() -> None:
     assert core.run_until(100) == [("a", 2.0), ("b", 3.0)]
 
 
-@pytest.mark.slow
 def test_turn_ends_with_its_slice_regardless_of_pieces() -> None:
     core = SingleCoreHarness()
     core.add_job("a", 0, *[0.5] * 10)
@@ -131,7 +128,6 @@ def test_turn_ends_with_its_slice_regardless_of_pieces() -> None:
     assert core.run_until(100) == [("b", 4.0), ("a", 6.0)]
 
 
-@pytest.mark.slow
 def test_waking_thread_with_positive_lag_preempts() -> None:
     """Thread b waits 3 ms and runs 0.5 ms, so it still has positive lag when it wakes again."""
     core = SingleCoreHarness()
@@ -182,7 +178,6 @@ def test_softirq_work_runs_first_and_delays_thread() -> None:
     assert core.run_until(10) == [("a", 2.5)]
 
 
-@pytest.mark.slow
 def test_overloaded_core_is_busy_before_any_job_finishes() -> None:
     """Busy time accrues continuously, even if none of the 100 threads finishes in the period."""
     core = SingleCoreHarness()

@@ -68,7 +68,6 @@ def test_progress_callback_stops_run_that_advances_in_small_steps(tmp_path: Path
     assert plane.now_ps == SECOND_PS // 20 == reported_ps[-1]
 
 
-@pytest.mark.slow
 def test_no_time_slice_starts_after_measured_period(tmp_path: Path) -> None:
     """Closing a slice scans every resource, so it must not be repeated after the last slice."""
     plane = build_plane(SCENARIO, tmp_path)

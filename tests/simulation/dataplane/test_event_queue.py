@@ -24,8 +24,6 @@ from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import NEVER, view_memory_as_run_state
 from tools.minimal_scenario import MINIMAL_SCENARIO
 
-pytestmark = pytest.mark.slow
-
 PUSH, POP, TUNE = range(3)
 STEP_COUNT = 6000
 IntArray = npt.NDArray[np.int64]

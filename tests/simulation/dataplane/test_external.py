@@ -46,7 +46,6 @@ def get_utilization(scenario: Scenario, kind: str) -> float:
     return max((each.utilization for each in resources if each.kind == kind), default=0)
 
 
-@pytest.mark.sample(every=4)
 @pytest.mark.parametrize(
     ("call", "expected_ms"),
     [
@@ -67,7 +66,6 @@ def test_latency_is_the_sum_of_round_trips_and_response_time(call: str, expected
     assert 0 < np.median(log.finish_ps - log.start_ps) * 1000 / SECOND_PS - expected_ms < 3
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("target", ["bank", "outside"])
 def test_packet_loss_of_the_clients_spares_external_services(target: str) -> None:
     scenario = load({"outside.loss": "5%", "load.users.from": "db", "load.users.to": target})

@@ -372,7 +372,6 @@ def test_task_that_exits_during_a_call_is_the_cause_although_another_runs() -> N
     assert list_causes(record) == {("task_stopped", "api")}
 
 
-@pytest.mark.slow
 def test_shortage_after_the_loss_of_a_task_is_an_overload() -> None:
     record = run_script(
         "{to: api, timeout: 250ms, connection: new}",

@@ -70,7 +70,6 @@ WEB_ON_M2 = (
 ONE_REQUEST_PER_S = "rate: {constant: 1/s}, connection: new"
 
 
-@pytest.mark.slow
 def test_task_exit_resets_requests_in_flight_and_refuses_new_ones(tmp_path: Path) -> None:
     plane = build_web_plane(
         tmp_path, web=WEB_100_MS, load="rate: {constant: 20/s}, connection: new", duration="1s"
@@ -96,7 +95,6 @@ def test_task_exit_resets_requests_in_flight_and_refuses_new_ones(tmp_path: Path
     assert {"completed", "reset", "refused"} <= set(list_outcomes(log))
 
 
-@pytest.mark.slow
 def test_idle_connection_is_reopened_after_fin(tmp_path: Path) -> None:
     load = "rate: {constant: 1/s}, connection: {pool: 1}"
     plane = build_web_plane(
@@ -119,7 +117,6 @@ def test_idle_connection_is_reopened_after_fin(tmp_path: Path) -> None:
     assert is_just_after(int(log.finish_ps[2] - log.start_ps[2]), 10 * MS_PS)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("connection", ["{pool: 4}", "new"])
 def test_sigterm_serves_open_connections_and_refuses_new_ones(
     connection: str, tmp_path: Path
@@ -155,7 +152,6 @@ def test_powered_off_node_leaves_requests_unanswered(tmp_path: Path) -> None:
     assert record.resources["web.1/workers"].dropped == 1
 
 
-@pytest.mark.slow
 def test_syn_is_retransmitted_each_second_before_backing_off(tmp_path: Path) -> None:
     load = "rate: {constant: 0.5/s}, connection: new, timeout: 8s"
     plane = build_web_plane(tmp_path, web=WEB_ON_M2, load=load, duration="3s")

@@ -123,7 +123,6 @@ def test_all_engines_agree_while_tasks_are_killed(engine: str) -> None:
     assert (record.timeline, record.endpoints) == (expected.timeline, expected.endpoints)
 
 
-@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(
     ("keys", "work", "own_ms"),
     [

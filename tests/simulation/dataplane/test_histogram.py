@@ -12,7 +12,6 @@ from netsim.results.records.histogram import (
 )
 
 
-@pytest.mark.slow
 @given(st.integers(0, 10**19))
 def test_value_lies_in_bucket_at_most_one_64th_wide(value: int) -> None:
     index = get_bucket_index(value)

@@ -247,7 +247,6 @@ def test_consumer_needs_its_timeout_to_notice_a_silent_broker_without_a_vip(
     ],
     ids=["new consumer", "broker"],
 )
-@pytest.mark.slow
 def test_who_sweeps_for_a_message_that_has_expired_by_1600_ms(
     rule: str, commands: list[DataPlaneCommand], swept_ms: int
 ) -> None:
@@ -274,7 +273,6 @@ def test_wait_for_a_random_sweep_grows_with_the_poll_and_falls_with_the_chance()
     assert waits_ps[1] == pytest.approx(10 * waits_ps[0])
 
 
-@pytest.mark.slow
 def test_broker_counts_from_the_last_heartbeat_before_a_consumer_went_silent() -> None:
     queue = "ack: late, redeliver: {after: 2s, from: disconnect, heartbeat: 600ms}"
 

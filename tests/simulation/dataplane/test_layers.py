@@ -59,14 +59,12 @@ def get_layer(function: object) -> str:
     return function.__module__.removeprefix(f"{handlers.__name__}.").partition(".")[0]
 
 
-@pytest.mark.sample(every=4)
 @pytest.mark.parametrize("layer", LOWER_LAYERS)
 def test_lower_layer_uses_no_row_of_the_application(layer: str) -> None:
     imported = {node.name for node in list_nodes(layer) if isinstance(node, ast.alias)}
     assert not (find_attributes(layer) | imported) & (APPLICATION_FIELDS | APPLICATION_TYPES)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("layer", [*LOWER_LAYERS, "application"])
 def test_layer_names_no_event_of_a_higher_one(layer: str) -> None:
     layers = [*LOWER_LAYERS, "application"]
@@ -74,7 +72,6 @@ def test_layer_names_no_event_of_a_higher_one(layer: str) -> None:
     assert used <= set(layers[: layers.index(layer) + 1])
 
 
-@pytest.mark.slow
 def test_layers_report_upward_only_what_is_listed() -> None:
     found: dict[tuple[str, str], set[str]] = {}
     for layer in LOWER_LAYERS:

@@ -56,7 +56,6 @@ def make_link_rate_command(at_s: float, rate_bps: int | None) -> DataPlaneComman
     )
 
 
-@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(
     ("commands", "expected_s"),
     [

@@ -253,7 +253,6 @@ def test_channel_replaces_its_connection_within_10_percent_of_the_max_age() -> N
     assert 270 <= ages_ms.min() < 300 < 310 < ages_ms.max() <= 340
 
 
-@pytest.mark.slow
 def test_jitter_changes_the_backoff_of_a_channel_in_both_directions() -> None:
     """Each call comes 10 ms after a failed attempt, which is repeated after 100 to 300 ms."""
     reconnect = "{backoff: 200ms, jitter: 0.5, offline_queue: true}"
@@ -309,7 +308,6 @@ def test_round_robin_keeps_one_connection_to_each_address_that_accepts_it() -> N
     assert count_by_task(record, "accepted_connections") == [1, 0, 1]
 
 
-@pytest.mark.slow
 def test_only_a_caller_in_the_swarm_needs_dockerd_for_its_lookups() -> None:
     settings = {"load.users.connection": "{streams: 9}"}
     death = at(0, CommandKind.DAEMON_STATE, "front-1", value=DaemonState.DEAD)
@@ -345,7 +343,6 @@ def test_lookup_that_the_upstream_resolver_drops_is_repeated_once_after_5_s(
     assert list_causes(record) == ({("dns", "bank")} if aaaa == "true" else set())
 
 
-@pytest.mark.slow
 def test_nearest_selection_uses_all_listed_addresses_with_the_longest_common_prefix() -> None:
     call = "{to: tasks.api, connection: new, dns: {address_selection: nearest}}"
     run = create_run(call, "replicas: 12", range(10, 401, 10))

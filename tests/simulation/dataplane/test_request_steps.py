@@ -212,7 +212,6 @@ def test_external_rate_limit_answers_with_an_error_and_without_the_response_time
     assert list_causes(record) == {("rate_limit", "bank")}
 
 
-@pytest.mark.slow
 def test_restarted_container_makes_its_calls_again() -> None:
     settings = {
         "networks.net.attachable": True,

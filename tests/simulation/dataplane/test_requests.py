@@ -199,7 +199,6 @@ def measure_kernel_listen_capacity(backlog: int) -> int:
         return len(select.select([], clients, [], 0)[1])
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(
     sys.platform != "linux", reason="other kernels size the listen queue differently"
 )

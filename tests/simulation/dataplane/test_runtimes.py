@@ -106,7 +106,6 @@ def test_event_loop_writes_a_response_without_queueing_again(tmp_path: Path) -> 
     assert min(min(split.values()) for split in splits if split) >= 0
 
 
-@pytest.mark.slow
 def test_waiting_for_io_does_not_occupy_a_thread(tmp_path: Path) -> None:
     web = "work: {cpu: 10ms, io_wait: 100ms, threads: 1}"
 
@@ -115,7 +114,6 @@ def test_waiting_for_io_does_not_occupy_a_thread(tmp_path: Path) -> None:
     assert len(get_latencies_ms(record)) / 20 == pytest.approx(100, rel=0.02)
 
 
-@pytest.mark.slow
 def test_pool_opens_only_as_many_connections_as_are_used_at_once(tmp_path: Path) -> None:
     record = run(
         tmp_path,

@@ -13,8 +13,6 @@ import pytest
 
 from tests.helpers import load_scenario_text, simulate_with_log
 
-pytestmark = pytest.mark.slow
-
 SCENARIO = """netsim: 1
 duration: 1s
 warmup: 0s

@@ -174,7 +174,6 @@ def test_task_that_starts_to_refuse_resets_its_sessions() -> None:
     assert list_outages(record) == [[1000, 1000, 1250]]
 
 
-@pytest.mark.slow
 def test_session_is_not_affected_by_a_service_that_it_does_not_pass_through() -> None:
     commands = [at(500, CommandKind.CLOSE_SESSIONS, "web"), *degrade("web.1", 1000, refuses=True)]
 

@@ -107,7 +107,6 @@ def established(socket: Socket) -> Socket:
     return socket
 
 
-@pytest.mark.slow
 def test_handshake_takes_one_round_trip(socket: Socket) -> None:
     socket.connect()
     assert socket.advance(5) == [("connected", at(RTT_S))]

@@ -65,7 +65,6 @@ def test_open_connections_survive_zero_weight_and_are_reset_on_backend_removal(
     assert removed.warnings[0].code == "run_warning.ipvs_backend_removed"
 
 
-@pytest.mark.slow
 def test_new_connections_fail_when_all_backends_are_removed(tmp_path: Path) -> None:
     commands = [DataPlaneCommand(CommandKind.BACKEND_REMOVE, f"web.{i}", SECOND_PS) for i in (1, 2)]
     record = run_with_commands(SCENARIO.replace("CONNECTION", "new"), tmp_path, *commands)

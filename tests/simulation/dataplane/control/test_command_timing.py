@@ -37,7 +37,6 @@ def test_every_command_kind_has_a_handler() -> None:
         assert COMMAND_HANDLERS[kind]
 
 
-@pytest.mark.slow
 def test_backend_removal_reaches_each_node_at_its_own_time(tmp_path: Path) -> None:
     """web.1 exits at 1 s but keeps its sandbox, and the entry node m-1 removes it at 2 s.
 
@@ -71,7 +70,6 @@ def test_command_applies_before_request_in_same_picosecond(tmp_path: Path) -> No
     assert log.start_ps[log.outcome != 0].tolist() == [SECOND_PS]
 
 
-@pytest.mark.slow
 def test_command_with_past_time_applies_immediately(tmp_path: Path) -> None:
     plane = build_plane(SCENARIO, tmp_path)
     plane.advance(2 * SECOND_PS + MS_PS)
@@ -83,7 +81,6 @@ def test_command_with_past_time_applies_immediately(tmp_path: Path) -> None:
     assert set(outcomes[8:]) == {"timeout"}
 
 
-@pytest.mark.slow
 def test_command_with_unknown_subject_raises_key_error(tmp_path: Path) -> None:
     plane = build_plane(SCENARIO, tmp_path)
     for kind in (CommandKind.TASK_EXITED, CommandKind.NODE_DOWN, CommandKind.BACKEND_ADD):

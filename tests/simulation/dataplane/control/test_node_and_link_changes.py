@@ -34,7 +34,6 @@ def test_floating_vip_resets_connections_when_it_moves_and_is_silent_without_a_n
     assert list_endings(record) == [0, ("reset", 0), 0, ("timeout", 50)]
 
 
-@pytest.mark.slow
 def test_bond_loses_packets_on_an_unplugged_cable_until_it_uses_the_other() -> None:
     commands = [
         at(150, CommandKind.BOND_CABLE_STATE, "back-1", value=1, link=LinkState(up=False)),

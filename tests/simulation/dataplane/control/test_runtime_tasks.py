@@ -116,14 +116,12 @@ def test_host_port_of_service_without_initial_tasks_is_reached(tmp_path: Path) -
     assert plane.topology.clients[-1].networks == expected.topology.clients[-1].networks
 
 
-@pytest.mark.slow
 def test_created_task_gets_no_requests_until_it_is_listed(tmp_path: Path) -> None:
     plane = build_plane(format_scenario(1), tmp_path)
     plane.apply([DataPlaneCommand(CommandKind.TASK_LISTENING, create_task(plane, "web", 2, "m-2"))])
     assert count_served(run_to_completion(plane), "web", 2)[1] == 0
 
 
-@pytest.mark.sample(every=3)
 @pytest.mark.parametrize("method", ["vip", "dns-round-robin", "least-connections"])
 def test_first_caller_on_a_node_gets_that_nodes_backends(method: str, tmp_path: Path) -> None:
     """Before the caller starts on m-2, that node drops web.1 and misses the addition of web.4."""
@@ -178,7 +176,6 @@ def test_run_does_not_change_the_shared_model(tmp_path: Path) -> None:
         create_task(DataPlane(Topology(scenario, model, 1, 0)), "web", 1, "m-1")
 
 
-@pytest.mark.slow
 def test_container_can_switch_to_a_network_that_the_scenario_did_not_plan(tmp_path: Path) -> None:
     text = """
 netsim: 1

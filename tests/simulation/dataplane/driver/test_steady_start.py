@@ -191,7 +191,6 @@ def list_tasks(count: int) -> list[str]:
     return [f"web.{slot + 1}" for slot in range(count)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("late", [{"load.users.start": "1s"}, {"start": "cold", "warmup": "0s"}])
 def test_load_without_a_past_has_no_connections(late: Settings, tmp_path: Path) -> None:
     assert not any(map(warm_up(tmp_path, late).count_open_connections, list_tasks(6)))
@@ -206,7 +205,6 @@ def test_benchmark_begins_with_free_ports(tmp_path: Path) -> None:
     assert not log.outcome.any()
 
 
-@pytest.mark.slow
 def test_run_warns_if_the_past_is_too_large(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -231,7 +229,6 @@ load: {users: {from: outside, to: "web:80", rate: 3500/s, connection: new}}
     assert users.latency_s["max"].value < 0.5  # A dropped SYN is repeated after a second.
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("scheduler", "is_sampled"), [("rr", True), ("mh", True), ("lc", False)])
 def test_closed_connections_are_sampled_unless_the_scheduler_counts_them(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, scheduler: str, *, is_sampled: bool

@@ -54,7 +54,6 @@ def test_window_has_the_session_outages_that_reach_into_it_on_its_own_clock() ->
     assert sessions.attempts_by_bucket == {1: 1, 8: 1}
 
 
-@pytest.mark.slow
 def test_cpu_counters_add_up_the_finished_and_the_running_work_of_all_cores() -> None:
     """At 700 ms, two requests have used 300 ms each, and two others 200 and 100 ms."""
     plane = create_run("{to: api}", "work: {cpu: 300ms}", [100, 200, 500, 600]).data_plane
