@@ -76,6 +76,7 @@ def test_both_files_get_the_options_of_an_earlier_run(ideal_shop: Path) -> None:
         assert (result.manifest.seed, result.manifest.runs, result.summary.load_rps) == (9, 2, 200)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("only_max_load")
 def test_side_narrows_its_max_load_and_adds_runs(ideal_shop: Path) -> None:
     """The max load is 320 req/s."""

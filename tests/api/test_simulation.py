@@ -506,6 +506,7 @@ load:
 """
 
 
+@pytest.mark.slow
 def test_queue_view_shows_the_backlog_of_an_overloaded_consumer() -> None:
     sim = create(JOB_QUEUE)
     jobs = sim.queues["jobs"]

@@ -155,6 +155,7 @@ def test_requests_that_never_finish_have_a_cause() -> None:
     assert get_shares(result.summary.causes) == {"timeout db": 1}
 
 
+@pytest.mark.slow
 def test_pending_task_refines_the_cause_and_the_sample_shows_the_chain() -> None:
     (event,) = run_chain(CRASH | {f"{CALL}.timeout": "100ms", "duration": "40s"}).failovers
 
@@ -178,6 +179,7 @@ def test_pending_task_that_no_request_needs_is_not_a_cause() -> None:
     assert (event.outcome_cause.code, event.outcome_cause.where) == ("no_suitable_node", "db")
 
 
+@pytest.mark.slow
 def test_errors_from_before_an_event_are_not_its_causes() -> None:
     limited = {
         f"{CALL}.rate_limit": "{rate: 20/s, burst: 2}",
@@ -242,6 +244,7 @@ def test_partition_names_a_side_that_the_call_had_to_cross() -> None:
     assert get_shares(run_chain(overrides).summary.causes) == {"partition back-1": 1}
 
 
+@pytest.mark.slow
 def test_registry_that_came_back_explains_only_the_outage_that_it_prolonged() -> None:
     overrides = {
         f"{DB}.image.shutdown_time": "1s",

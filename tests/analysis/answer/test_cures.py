@@ -78,6 +78,7 @@ def test_placement_is_not_reported_if_it_cannot_be_better(events: dict[str, str]
     assert summarize("no-rebalance", IDLE | events).final_placement is None
 
 
+@pytest.mark.slow
 def test_nodes_that_rejoin_in_turn_each_hold_a_whole_service() -> None:
     """See moby/moby#37810."""
     placement = summarize("rejoin").final_placement
@@ -159,6 +160,7 @@ def test_full_link_of_a_short_transfer_is_named_among_other_load() -> None:
     assert [(each.code, each.where) for each in slowdowns] == [("slowdown.while_active", "copy")]
 
 
+@pytest.mark.slow
 def test_full_conntrack_table_gets_a_larger_one() -> None:
     summary = netsim.run(loads(SOCKETS), effort="quick", runs=1, failure_matrix=False).summary
 

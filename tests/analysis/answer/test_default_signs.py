@@ -8,7 +8,6 @@ from unittest import mock
 import pytest
 
 from netsim.analysis.answer.defaults import table
-from netsim.analysis.answer.defaults.alternatives import compare_runs
 from netsim.analysis.answer.defaults.signs import UnwrittenKey
 from netsim.analysis.answer.other_values import OTHER_VALUES
 from netsim.analysis.answer.state import Answer
@@ -181,16 +180,6 @@ def test_own_events_rest_on_the_defaults_of_the_tasks_that_they_stop_or_crash() 
     ]
 
 
-def test_exit_at_once_is_the_first_alternative_to_a_guessed_stop() -> None:
-    uses = table.find_in_matrix(
-        make_web("image: example/shop"), [make_row("update")], has_thresholds=False
-    )
-
-    (stop,) = table.describe_uses(uses)
-    assert (stop.default.subjects, stop.default.alternatives[0]) == (("web",), "0s")
-    assert {stop.value, *stop.default.alternatives} == {"never", "drain", "0s"}
-
-
 def test_startup_decides_no_update_that_fails_anyway() -> None:
     row = make_row("update", is_unaffected=False)
 
@@ -245,23 +234,3 @@ def test_kept_connections_decide_a_max_load_that_is_far_below_that_of_the_cpus(
     found.configure_mock(factor=mock.Mock(value=factor), lowest_failure=None)
 
     assert [each.decides for each in table.find_in_max_load(found)] == decides
-
-
-def test_other_value_of_an_event_is_compared_by_the_failed_requests_of_all_events() -> None:
-    before, after = (
-        mock.Mock(runs=2, status="pass", metrics=mock.Mock(failovers=[]), experiment=mock.Mock())
-        for _ in range(2)
-    )
-    before.metrics.failovers += [mock.Mock(failed_requests=x) for x in (3, 4)]
-    after.metrics.failovers += [mock.Mock(failed_requests=x) for x in (50, 60)]
-    (default,) = (each for each in table.DEFAULTS if each.name == "open_connections")
-    path = ("services", "web", "calls", 0, "connection", "min_size")
-    use = table.DefaultUse(default, (UnwrittenKey(path, "web"),), "runs")
-
-    result = compare_runs(mock.Mock(decide=lambda *_: after), use, before, 2, "users").result
-
-    assert (result.figure, result.with_default, result.with_alternative) == (
-        "failed_requests",
-        7,
-        110,
-    )

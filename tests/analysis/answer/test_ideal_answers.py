@@ -102,6 +102,7 @@ def test_overload_gets_the_cores_that_bring_it_below_70_percent(ideal_shop: Path
     assert fix.after.rps.low <= 640 <= fix.after.rps.high
 
 
+@pytest.mark.slow
 def test_workers_that_wait_are_the_bottleneck_although_cpus_are_idle(ideal_shop: Path) -> None:
     """By Little's law, eight workers that each hold a request for 100 ms serve 80 req/s."""
     values = {
@@ -136,6 +137,7 @@ def test_limit_below_the_service_time_fails_at_any_load(ideal_shop: Path) -> Non
     assert (summary.load_status, summary.capacity.factor.value) == ("failing", 0)
 
 
+@pytest.mark.slow
 def test_threshold_on_a_node_sets_the_max_load_before_users_notice(ideal_shop: Path) -> None:
     summary = answer(ideal_shop, values={"thresholds": "[nodes.app-*.cpu < 60%]"}).summary
 
@@ -143,6 +145,7 @@ def test_threshold_on_a_node_sets_the_max_load_before_users_notice(ideal_shop: P
     assert (summary.capacity.cause.code, summary.capacity.cause.where) == ("cpu", "app")
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("only_max_load")
 def test_max_load_of_a_profile_refers_to_its_peak(ideal_shop: Path) -> None:
     rate = "{constant: [[0s, 50/s], [1h, 200/s], [2h, 50/s]]}"
@@ -163,6 +166,7 @@ def test_peak_after_the_end_of_the_run_fails_the_verdict(ideal_shop: Path) -> No
     assert [each.kind for each in result.thresholds if each.status == "fail"] == ["peak"]
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("only_max_load", "range_of_guesses")
 def test_ranges_of_the_guesses_give_that_of_the_max_load(ideal_shop: Path) -> None:
     """Two nodes serve 2 * cores / CPU time, whether their tasks have 50 workers or 200."""

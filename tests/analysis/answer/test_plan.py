@@ -78,7 +78,7 @@ def test_verdict_passes_on_what_it_leaves_but_cannot_use_the_share_of_the_max_lo
         assert runner.left_s == pytest.approx(left_s)
 
 
-@pytest.mark.parametrize("order", permutations([Share.MAX_LOAD, Share.FAILURES]))
+@pytest.mark.parametrize("order", list(permutations([Share.MAX_LOAD, Share.FAILURES])))
 def test_run_that_two_parts_need_costs_the_earlier_one_in_any_order(order: list[Share]) -> None:
     runner = Runner(effort=Effort(budget_s=100))
     for share in order:

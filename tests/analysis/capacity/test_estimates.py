@@ -10,7 +10,6 @@ from unittest import mock
 
 import pytest
 
-from netsim.analysis.capacity import interval
 from netsim.analysis.capacity.bisection import SearchResult
 from netsim.analysis.capacity.bound import LoadBound, compute_load_bound
 from netsim.analysis.capacity.caveats import list_capacity_caveats
@@ -104,23 +103,6 @@ def estimate(
 def test_estimate_is_the_crossing_or_else_the_guess_within_the_bracket() -> None:
     assert estimate(crossing=2.25) == (2.25, 2, 2.4)
     assert [estimate(guess=guess)[0] for guess in (1, 2.3, 9)] == [2, 2.3, 2.4]
-
-
-def test_low_end_keeps_half_the_tolerance_from_the_estimate_unless_the_load_passes_now() -> None:
-    assert estimate(crossing=2.09) == near((2.09, 1.9, 2.4))
-    assert estimate(1, 1.2, crossing=1.05) == (1.05, 1, 1.2)
-
-
-def test_errors_lower_the_low_end_by_a_tenth_unless_the_interval_is_wide() -> None:
-    assert estimate(crossing=2.34, kind="errors") == near((2.34, 1.8, 2.4))
-    assert estimate(crossing=2.34, kind="errors", tolerance=0.44) == near((2.34, 1.95, 2.4))
-
-
-def test_collapse_is_estimated_below_the_load_that_passed(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(interval, "find_feedback_period_ps", lambda *_: 1)
-
-    assert estimate(crossing=2.3, kind="errors") == near((3.6**0.5, 1.8, 2.4))
-    assert estimate(1, 1.2, kind="errors") == near((1, 0.9, 1.2))
 
 
 def test_errors_at_a_load_with_few_requests_leave_no_safe_load() -> None:

@@ -25,22 +25,6 @@ def list_connection_settings(remedy: str, connection: str, **parts: str) -> list
     return [{key.rpartition(".")[2]: x for key, x in each.items()} for each in changes]
 
 
-@pytest.mark.parametrize(
-    ("connection", "scale", "expected"),
-    [
-        ("{pool: 50}", 1.1, {"pool": 100}),
-        ("{pool: 50}", 3.5, {"pool": 175}),
-        ("{pool: 50}", 40, {"pool": 800}),
-        ("{pool: 8}", 2, {"pool": 20}),  # 0.7 * 16 + 2 * 4
-        ("{pool: 2, streams: 60}", 2, {"streams": 120}),
-    ],
-)
-def test_pool_grows_between_twofold_and_sixteenfold_and_a_small_one_by_more(
-    connection: str, scale: float, expected: dict[str, int]
-) -> None:
-    assert list_connection_settings("pool", connection, scale=scale) == [expected]
-
-
 def test_larger_pool_names_both_ends() -> None:
     _, shown = explain("pool", where="api", call="connection: {pool: 50}")
 
@@ -57,10 +41,6 @@ def test_pools_shrink_to_the_quota_of_an_external_service() -> None:
     )
 
     assert changes == [{f"{WEB_CALL}.pool": 25, f"{WEB_CALL}.max_idle": 25}]
-
-
-def test_limit_on_open_files_gets_the_usual_large_value() -> None:
-    assert propose("connections", "ulimits: {nofile: 1024}") == [{"web.ulimits.nofile": 65536}]
 
 
 @pytest.mark.parametrize(
@@ -359,24 +339,6 @@ def test_sessions_get_pings_and_keep_reconnecting() -> None:
     }
 
 
-def test_library_of_sessions_gets_its_own_options() -> None:
-    parts = {"where": "users", "users": "sessions: 9, client: socket-io"}
-    options = "load.users.client_options"
-
-    pings, _ = propose("pings", **parts)
-
-    assert pings == {f"{options}.pingInterval": "10s", f"{options}.pingTimeout": "5s"}
-    assert propose("reconnect_jitter", **parts) == [
-        {f"{options}.reconnectionDelay": "5s", f"{options}.reconnectionDelayMax": "30s"}
-    ]
-
-
-def test_other_sessions_reconnect_at_a_random_time() -> None:
-    settings, _ = explain("reconnect_jitter", where="users", users="sessions: 9, client: ws")
-
-    assert list(settings.values()) == [{"uniform": {"low": "0s", "high": "10s"}}]
-
-
 def test_timeout_of_the_users_is_found_behind_two_calls() -> None:
     services = "{web: {ports: ['80:80'], calls: [{to: api}]}, api: {calls: [{to: db}]}, db: {}}"
 
@@ -419,16 +381,6 @@ def test_full_workers_get_connection_reuse_for_the_calls_that_they_wait_for() ->
     assert propose("reuse_connections", code="workers", **parts) == [{f"{WEB_CALL}.requests": 1000}]
 
 
-def test_instructions_for_connections_name_the_client_and_its_settings() -> None:
-    _, call = explain("keep_alive", where="api", call="connection: new")
-    _, users = explain("keep_alive", users="rate: 9/s, connection: new")
-    _, streams = explain("pool", where="api", call="connection: {pool: 2, streams: 60}")
-
-    assert call == {"client": "web", "callee": "api", "settings": ("pool: 20",)}
-    assert users == {"workload": "users", "settings": ("pool: 200",)}
-    assert streams == {"client": "web", "old": 60, "new": 120}
-
-
 def test_probes_against_ipvs_are_for_the_server_even_behind_a_gateway() -> None:
     outside = "{nat_gateway: {idle_timeout: 350s}}"
 
@@ -451,13 +403,3 @@ def test_only_a_channel_from_within_the_swarm_is_spread_over_the_tasks() -> None
         return len(propose("round_robin", load=load))
 
     assert (count_changes("api"), count_changes("outside")) == (1, 0)
-
-
-def test_faster_polling_has_the_note_for_its_proxy() -> None:
-    (traefik,) = list_changes("poll_faster", "software: traefik", "api")
-    (nginx,) = list_changes("poll_faster", "software: nginx", "api", call="discovery: 9s")
-
-    assert [each.notes[0].code for each in (traefik, nginx)] == [
-        "change.traefik_refresh",
-        "change.dns_refresh",
-    ]

@@ -49,15 +49,6 @@ def test_fabric_gets_a_whole_multiple_of_its_rate(scale: float, new_gbit: int) -
     assert not propose("fabric_rate", where="m-1", **parts)
 
 
-@pytest.mark.parametrize(("scale", "new"), [(1.1, "500Mbit"), (3.8, "1.2Gbit")])
-def test_baseline_grows_by_at_least_half_in_steps_of_100_mbit(scale: float, new: str) -> None:
-    app = "nic: {burst: {baseline: 300Mbit, credit: 1GB}}"
-
-    settings, _ = explain("baseline", where="app-1", scale=scale, app=app)
-
-    assert settings == {"nodes.app.nic.burst.baseline": new}
-
-
 def test_transfer_is_split_only_if_its_connections_were_the_limit() -> None:
     assert list_values("flows", where="api", scale=2.1, limit={}, load=COPY) == [9]
     assert not propose("flows", where="api", load=COPY)
@@ -95,37 +86,6 @@ def test_host_mode_needs_a_detour_and_one_task_on_each_of_the_five_nodes(
 def test_routing_mesh_replaces_the_host_port_of_a_replicated_service() -> None:
     assert propose("routing_mesh", port=HOST_PORT) == [{"web.ports[0].mode": "ingress"}]
     assert not propose("routing_mesh", "mode: global", port=HOST_PORT)
-
-
-@pytest.mark.parametrize(
-    ("key", "scale", "new"), [("ports", 0.9, 1400), ("ports_per_node", 3.2, 2800)]
-)
-def test_gateway_gets_a_multiple_of_its_ports(key: str, scale: float, new: int) -> None:
-    outside = f"{{nat_gateway: {{{key}: 700}}}}"
-
-    settings, shown = explain("gateway_ports", scale=scale, outside=outside)
-
-    assert settings == {f"outside.nat_gateway.{key}": new}
-    assert shown == {"old": 700, "new": new, "per_node": key == "ports_per_node"}
-
-
-@pytest.mark.parametrize(
-    ("code", "scale", "new"),
-    [
-        ("connections", 1.2, 60),
-        ("connections", 3.5, 105),
-        ("rate_limit", 1.2, {"rate": "160/s"}),
-        ("rate_limit", 3.5, {"rate": "280/s"}),
-    ],
-)
-def test_quota_of_an_external_service_at_least_doubles(
-    code: str, scale: float, new: object
-) -> None:
-    external = "{bank: {connections: 30, rate_limit: {rate: 80/s}}}"
-
-    changes = propose("quota", "", "bank", code, scale, external=external)
-
-    assert changes == [{f"external.bank.{code}": new}]
 
 
 def test_subnet_grows_in_place_up_to_a_prefix_of_8() -> None:

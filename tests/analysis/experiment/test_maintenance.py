@@ -65,6 +65,7 @@ def drain_three_nodes() -> CaseRun:
     return runner.decide(peak.during(case, part)).case_runs[0]
 
 
+@pytest.mark.slow
 def test_operator_waits_for_the_tasks_to_stop_and_skips_an_empty_node() -> None:
     run = drain_three_nodes()
 

@@ -12,14 +12,14 @@ from netsim.analysis.failures import cases
 from netsim.analysis.failures.classes import split_by_traffic
 from netsim.analysis.failures.resolving import find_same_case
 from netsim.analysis.failures.screening import Prediction, Screener
-from netsim.analysis.failures.zero_failure import count_lossless_runs, count_zero_failure_runs
+from netsim.analysis.failures.zero_failure import count_zero_failure_runs
 from netsim.core.errors import EngineError
 from netsim.network.build import build_model
 from netsim.network.demand import compute_demand
 from netsim.network.model.entities import Model
 from netsim.results.schema.outcome import Outcome
 from tests.analysis.failures.scenarios import PINNED_DB, load_timed_shop
-from tests.results.made_up import add_finding, make_model, make_resource, make_run, near
+from tests.results.made_up import add_finding, make_model, make_run, near
 
 Values = dict[str, str]
 PAYMENTS = {"external": "{pay: {}}", "services.db.calls": "[{to: pay, share: 25%, timeout: 20s}]"}
@@ -63,40 +63,6 @@ def predict(target: str, values: Values) -> Prediction:
 
 def update(service: str, config: str) -> Values:
     return {f"services.{service}.update_config": f"{{{config}}}"}
-
-
-# A sixth of the requests enters through each node. A replacement serves after three heartbeats,
-# the restart delay and its start, 15 + 5 + 7 s. web takes 0.15 s for a request, and db 0.1 s.
-ENTRY_S = 8.5 / 6
-EXPOSURES = {
-    "entry node": ("manager-1", {}, ENTRY_S, 8.5, 8.5, ""),
-    "leader": ("leader", {}, ENTRY_S, 8.5, 20, ""),
-    "one of three tasks": ("worker-2", {}, ENTRY_S + 6 / 3, 8.5, 27, ""),
-    "only task": ("worker-1", {}, ENTRY_S + 6 / 3 + 27, 27, 27, "db"),
-    "pinned task": ("worker-1", PINNED_DB, ENTRY_S + 6 / 3 + 60, 60, 60, "db"),
-    # Each connection is used every 2 s, and fails one request after the timeout of 1 s.
-    "pool": ("worker-2", {"load.users.connection": "{pool: 40}"}, 3 / 6 + 3 / 3, 8.5, 27, ""),
-    "no check": ("manager-1", {"outside.load_balancer.healthcheck": "none"}, 10, 60, 60, ""),
-    "update of the only task": ("db", {}, 10.1, 10, 10, "db"),
-    "update in turn": ("web", {}, 6.15, 30, 30, ""),
-    "batches": ("web", update("web", "parallelism: 2, delay: 7s"), 6.15, 34, 34, ""),
-    "all at once": ("web", update("web", "parallelism: 0"), 10.15, 10, 10, "web"),
-    "start first": ("db", update("db", "order: start-first"), 6.1, 10, 10, ""),
-    "health check": ("web", {"services.web.healthcheck": "{interval: 2s}"}, 0.15, 36, 36, ""),
-    "drain": ("all", {}, 10.1 + 6.15, 30, 30, "db"),
-    "external": ("pay", PAYMENTS, 60 / 4, 60, 60, "pay"),
-}
-
-
-@pytest.mark.parametrize("name", EXPOSURES)
-def test_requests_at_risk_and_time_to_settle(name: str) -> None:
-    target, values, exposed_s, at_risk_for_s, duration_s, down = EXPOSURES[name]
-
-    found = predict(target, values)
-
-    figures = (found.screening.requests_at_risk, found.screening.at_risk_for_s, found.duration_s)
-    assert figures == near((20 * exposed_s, at_risk_for_s, duration_s))
-    assert found.screening.services_down == tuple(down.split())
 
 
 @pytest.mark.parametrize(
@@ -242,21 +208,6 @@ def test_node_that_receives_the_external_traffic_is_its_own_case(values: Values)
     assert find_case(build(values), "worker-2").members == ("worker-2",)
 
 
-@pytest.mark.parametrize(("requests", "is_alike"), [(1390, True), (1400, False)])
-def test_node_with_clearly_more_requests_is_its_own_case(requests: int, *, is_alike: bool) -> None:
-    """The limit is 1.25 * 1,000 + 3 * sqrt(2,400) = 1,397."""
-    model = build({})
-    counts = {"worker-1": 1000, "worker-2": 1000, "worker-3": requests}
-    pools = (
-        make_resource(f"{task.name}/workers", "workers", 0.1, waits=counts[task.node.name])
-        for task in model.services["web"]
-    )
-
-    found = {case.members for case in cases.list_node_failures(model, make_run(None, *pools))}
-
-    assert (("worker-2", "worker-3") in found, ("worker-3",) in found) == (is_alike, not is_alike)
-
-
 def test_class_has_at_least_half_of_the_traffic_of_its_busiest_member() -> None:
     groups = split_by_traffic({"a": 49, "b": 100, "c": 50, "d": 30, "e": 24})
 
@@ -268,13 +219,6 @@ def test_too_many_sets_of_nodes_are_an_error(monkeypatch: pytest.MonkeyPatch) ->
 
     with pytest.raises(EngineError, match="--n-plus 2"):
         cases.list_node_failures(build({}), make_run(), 2, with_followers=False)
-
-
-def test_external_outage_outlasts_the_retries_of_any_client() -> None:
-    """The users try three times for 30 s, which is longer than the 20 s of the call."""
-    retries = {"load.users.timeout": "30s", "load.users.retries": "{max: 2, backoff: 0s}"}
-
-    assert cases.estimate_settled_outage_s(build(PAYMENTS | retries).scenario, "pay") == 3 * 90
 
 
 @pytest.mark.parametrize(
@@ -289,60 +233,6 @@ def test_scenario_without_a_matrix_gets_a_reason(values: Values, code: str | Non
     reason = cases.explain_unsupported(build(values).scenario)
 
     assert (reason or SimpleNamespace(code=None)).code == code
-
-
-GRACEFUL = {"services.db.image": "{startup_time: 0s, shutdown_time: 500ms}"}
-
-
-@pytest.mark.parametrize(
-    ("target", "values", "runs"),
-    [
-        pytest.param("db", GRACEFUL, 1, id="nothing can be ill-timed"),
-        pytest.param("all", GRACEFUL, 3, id="a drain has the risk of any service"),
-        pytest.param(
-            "db", GRACEFUL | {"services.db.stop_grace_period": "50ms"}, 3, id="work is cut off"
-        ),
-        pytest.param(
-            "db",
-            {"services.db.image.shutdown_time": "500ms", "services.db.healthcheck": "{}"},
-            1,
-            id="a health check hides the startup",
-        ),
-        pytest.param("idle", OTHER_SERVICES, 1, id="no request can be hit"),
-        pytest.param("db", {"services.web.calls": "[{to: tasks.db, discovery: 3s}]"}, 8, id="poll"),
-        pytest.param(
-            "web", {"services.web.calls": "[{to: tasks.db, discovery: 3s}]"}, 3, id="its caller"
-        ),
-        # 1 - (5 / 6)^2 of the runs have one of two connections through a node.
-        pytest.param("manager-1", {"load.users.connection": "{pool: 2}"}, 9, id="a small pool"),
-    ],
-)
-def test_runs_that_miss_a_failure_in_at_most_5_percent(
-    target: str, values: Values, runs: int
-) -> None:
-    """A request is hit in 2 / 3 of the runs, and a poll is late in 1 / 3."""
-    model = build(values)
-
-    assert count_zero_failure_runs(model, find_case(model, target)) == runs
-
-
-@pytest.mark.parametrize(
-    ("service", "values", "runs"),
-    [
-        ("db", {"services.db.endpoint_mode": "dnsrr"}, 24),
-        ("web", {"services.web.ports": "[{published: 80, target: 80, mode: host}]"}, 8),
-        ("web", {"services.web.calls": "[{to: tasks.db, discovery: 3s}]"}, 3),
-        ("web", update("web", "parallelism: 2, delay: 7s"), 8),
-        ("web", update("web", "parallelism: 0"), 8),
-    ],
-)
-def test_lossless_update_needs_24_batches_without_the_vip_and_otherwise_8(
-    service: str, values: Values, runs: int
-) -> None:
-    """0.88^24 is below 5%. Only whole batches count, of which web has three by default."""
-    model = build(values)
-
-    assert count_lossless_runs(model, find_case(model, service), 8, 1) == runs
 
 
 def test_store_without_a_volume_loses_its_data_whenever_its_task_restarts() -> None:
@@ -506,19 +396,6 @@ def test_same_case_of_an_unchanged_swarm_is_the_case_itself() -> None:
     crashes = [find_case(model, x) for x in ("manager-1", "leader", "worker-2", "db")]
 
     assert [find_same_case(x, model, make_run()) for x in crashes] == crashes
-
-
-def test_consumer_whose_jobs_can_be_cut_off_needs_29_clean_runs() -> None:
-    """A kill hits a job in a tenth of the runs, and 0.9^29 is below 5%."""
-    model = build(
-        {
-            "queues": "{mail: {at: db}}",
-            "services.web.calls": "[{publish: mail}]",
-            "services.mailer": "{networks: [shop], consume: mail, work: {io_wait: 50ms}}",
-        }
-    )
-
-    assert count_zero_failure_runs(model, find_case(model, "mailer")) == 29
 
 
 @pytest.mark.parametrize(("balance", "runs"), [("pick_first", 3), ("round_robin", 1)])

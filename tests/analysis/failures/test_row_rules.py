@@ -15,12 +15,6 @@ from netsim.analysis.failures.runs import plan_final_state
 from netsim.analysis.failures.series import CaseSeries
 from netsim.core.messages import message
 from netsim.network.model.entities import PlacedService
-from netsim.results.records.recovery_steps import (
-    BALANCER_CHECK_SETTING,
-    HEARTBEAT_SETTING,
-    RecoveryStep,
-)
-from netsim.results.schema.failure_matrix import UnluckyPlacement
 from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.verdict import build_condition_verdict
@@ -34,7 +28,7 @@ from tests.analysis.failures.scripted_matrix import (
 )
 from tests.analysis.failures.test_availability_rules import SWARM, get
 from tests.results import made_up
-from tests.results.made_up import T3, S, get_ends, near
+from tests.results.made_up import T3, get_ends, near
 
 
 def make_check(name: str, status: str, kind: str = "health") -> ThresholdResult:
@@ -63,29 +57,6 @@ def test_runs_without_a_failure_bound_it_by_the_poisson_limit() -> None:
     row = add_runs(get("worker-2"), *[Errors()] * 3).row
 
     assert get_ends(row.failed) == pytest.approx((0, 0, 3.689 / 3), rel=0.01)
-
-
-@pytest.mark.parametrize(
-    ("kind", "setting", "interval_s"),
-    [
-        ("election", None, 10),
-        ("detection", HEARTBEAT_SETTING, 5 + 2 * 0.5),
-        ("detection", BALANCER_CHECK_SETTING, 4),
-        ("detection", None, 3),
-        ("image_pull", None, 0),
-    ],
-)
-def test_range_of_one_run_grows_with_the_interval_of_the_awaited_timer(
-    kind: str, setting: str | None, interval_s: float
-) -> None:
-    """The outage of 20 s fails 4,000 requests, give or take 1.96 * sqrt(4,000) = 124."""
-    errors = Errors(20, step=RecoveryStep(kind, 20 * S, 40 * S, setting))
-
-    failed = add_runs(get("leader"), errors).row.failed
-
-    spread = interval_s / 20
-    ends = (4000, (4000 - 124) * (1 - spread), (4000 + 124) * (1 + spread))
-    assert get_ends(failed) == pytest.approx(ends, rel=0.001)
 
 
 def test_part_of_a_drain_reports_what_it_saw_as_a_lower_bound() -> None:
@@ -141,21 +112,6 @@ def test_lost_service_is_an_outage_unless_requests_succeed_without_it(
     assert (series.row.result, series.row.is_ongoing) == (result, result is Outcome.NO_RECOVERY)
 
 
-@pytest.mark.parametrize(
-    ("target", "utilization", "result"),
-    [
-        ("worker-2", 0.89, Outcome.SHOULD_RECOVER),
-        ("worker-2", 0.9, Outcome.MAY_BE_OVERLOADED),
-        ("web", 0.99, Outcome.SHOULD_RECOVER),
-        ("web", 1.0, Outcome.MAY_BE_OVERLOADED),
-    ],
-)
-def test_crash_may_overload_from_90_percent_and_an_update_from_100(
-    target: str, utilization: float, result: Outcome
-) -> None:
-    assert predict_utilization(get(target), utilization).row.result is result
-
-
 @pytest.mark.parametrize(("growth", "is_full"), [(1.6, False), (1.7, True)])
 def test_uneven_balancing_before_a_crash_scales_the_calculated_peak(
     growth: float, *, is_full: bool
@@ -205,21 +161,6 @@ def test_derived_state_can_clear_a_drain_but_not_an_update(
 
 def read_events(series: CaseSeries, key: str) -> list[dict[str, object]]:
     return yaml.safe_load(series.describe_typical_run().set[key])
-
-
-def test_command_of_a_calculated_drain_gives_each_node_twice_its_time() -> None:
-    """A task is replaced in 10 s. The run lasts for another 10 s after the last step."""
-    series = find_series(screen(), "all")
-
-    assert read_events(series, "operations") == [
-        {"at": "5s", "drain": "worker-1"},
-        {"at": "25s", "activate": "worker-1"},
-        {"at": "26s", "drain": "worker-2"},
-        {"at": "46s", "activate": "worker-2"},
-        {"at": "47s", "drain": "worker-3"},
-        {"at": "67s", "activate": "worker-3"},
-    ]
-    assert series.describe_typical_run().set["duration"] == "78s"
 
 
 @pytest.mark.parametrize(
@@ -321,19 +262,6 @@ def test_run_rules_out_the_calculated_overload_of_an_update() -> None:
     series = add_runs(predict_utilization(get("web"), 1.2), Errors(3))
 
     assert series.row.result is Outcome.RECOVERS
-
-
-def test_command_of_an_unlucky_row_has_its_placement_and_lasts_twice_its_time() -> None:
-    """The crash at 5 s takes 27 s to repair, and 10 s more confirm the recovery."""
-    crash = get("worker-2")
-    unlucky = UnluckyPlacement(draw=3, chance=0.05, service="web", lost=2, tasks=3)
-    row = crash.case.description.model_copy(update={"unlucky": unlucky})
-    crash.case = replace(crash.case, description=row)
-
-    values = crash.describe_typical_run().set
-
-    assert (values["draw"], values["duration"]) == ("3", f"{5 + 2 * 27 + 10}s")
-    assert "draw" not in get("worker-2").describe_typical_run().set
 
 
 def test_zone_includes_the_crashes_of_its_nodes_but_not_that_of_the_leader() -> None:

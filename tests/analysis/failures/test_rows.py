@@ -13,6 +13,7 @@ from netsim.results.impact.outcome import Circumstances
 from tests.analysis.failures.test_steady_state import observe
 
 
+@pytest.mark.slow
 def test_row_counts_the_lost_calls_that_no_request_waits_for() -> None:
     call = "[{to: db, wait: false, timeout: 500ms, connection: new}]"
     small = {"nodes.manager.count": 1, "nodes.worker.count": 1, "services.web.replicas": 1}

@@ -64,6 +64,7 @@ def weigh(series: CaseSeries) -> BudgetUse:
     return event
 
 
+@pytest.mark.slow
 def test_pinned_service_is_down_until_its_node_has_booted_and_it_has_started() -> None:
     series = simulate_crash("worker-1")
 

@@ -115,6 +115,7 @@ def plan_for_one_type(file: Path, **options: Any) -> netsim.Plan:
     return netsim.plan(file, cheapest="app", catalog=catalog, search=search, **options)
 
 
+@pytest.mark.slow
 def test_cheapest_machines_come_with_the_changes_that_no_machine_replaces(ideal_shop: Path) -> None:
     """Two workers serve 160 req/s, but next month's load with its margin is 180 req/s."""
     plan = plan_for_one_type(ideal_shop, growth=(0.5, "month"), months=1)
@@ -124,6 +125,7 @@ def test_cheapest_machines_come_with_the_changes_that_no_machine_replaces(ideal_
     assert (len(plan.changes), "workers" in plan.diff) == (1, True)
 
 
+@pytest.mark.slow
 def test_cheapest_is_impossible_below_the_service_time(ideal_shop: Path) -> None:
     plan = plan_for_one_type(ideal_shop, thresholds=["p99 < 5ms"], margin=0)
 
@@ -131,6 +133,7 @@ def test_cheapest_is_impossible_below_the_service_time(ideal_shop: Path) -> None
     assert "analysis.one_group" in list_notes(plan)
 
 
+@pytest.mark.slow
 def test_forecast_buys_cores_in_the_last_month_that_passes(ideal_shop: Path) -> None:
     """Two CPUs serve 1.6 times the load, which 15% a month reach in month 3.4."""
     plan = netsim.plan(
@@ -160,6 +163,7 @@ def test_forecast_of_a_swarm_that_fails_today_starts_with_a_purchase(ideal_shop:
     assert [(step.month, step.last_month) for step in plan.forecast.steps] == [(0, 1)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("load", "status"), [pytest.param(0.15, "pass", marks=pytest.mark.slow), (0.2, "fail")]
 )

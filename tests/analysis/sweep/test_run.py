@@ -426,6 +426,7 @@ def test_sweep_that_ends_at_its_first_failure_is_saved_and_loaded(
     ]
 
 
+@pytest.mark.slow
 def test_sensitivity_is_that_of_the_p99_over_the_range(
     write_sweep: WriteSweep, settings: list[PointSettings]
 ) -> None:

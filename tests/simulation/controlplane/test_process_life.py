@@ -55,6 +55,7 @@ def test_startup_shares_the_node_under_its_limit(
     assert event.replaced_s.value == pytest.approx(expected_s + 2, abs=2)
 
 
+@pytest.mark.slow
 def test_health_check_kills_jvms_that_start_together(tmp_path: Path) -> None:
     text = SCALE_UP_YAML.replace("startup_cpu", "startup_time")
 

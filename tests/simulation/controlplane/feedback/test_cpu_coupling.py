@@ -91,6 +91,7 @@ def test_more_load_never_finishes_job_earlier(tmp_path: Path) -> None:
     assert durations_s[-1] > 4 * durations_s[0]
 
 
+@pytest.mark.slow
 def test_sequential_jobs_are_each_slowed_by_load(tmp_path: Path) -> None:
     """Four jobs of 4 s of CPU time take 3.3 s each on the remaining 1.2 cores."""
     source = (

@@ -60,6 +60,7 @@ def run_until_first_heartbeat(cluster: SwarmCluster, node: int) -> int:
     return cluster.env.now_ps
 
 
+@pytest.mark.slow
 def test_heartbeat_is_delayed_by_each_queue_on_its_path() -> None:
     """The queues are at worker-1's NIC and at the manager's switch port."""
     scenario = scenario_yaml("", managers=1, workers=2)

@@ -78,6 +78,7 @@ def test_requests_fail_from_the_loss_of_the_primary_until_the_promotion(
     assert len(list_failure_times_s(record)) == pytest.approx(10 * promoted_s, abs=1)
 
 
+@pytest.mark.slow
 def test_external_clients_follow_the_primary_to_its_published_port() -> None:
     record = run(
         {
