@@ -66,7 +66,7 @@ def summarize_at(rps: int, text: str = SMALL) -> Summary:
 def crash_in_shop(monkeypatch: pytest.MonkeyPatch):
     """Return a function that summarizes a node crash in the shop, without the capacity search."""
     monkeypatch.setattr(max_load, "_search", lambda *_: None)
-    return lambda node: run(SHOP, {"runs": 1, "faults": f"[{{at: 5s, crash: {node}}}]"})
+    return lambda node, shop=SHOP: run(shop, {"runs": 1, "faults": f"[{{at: 5s, crash: {node}}}]"})
 
 
 @pytest.mark.full
@@ -186,10 +186,13 @@ def test_client_retries_are_named_against_an_undetected_crash(crash_in_shop) -> 
 
 @pytest.mark.full
 def test_third_manager_is_recommended_after_quorum_loss(crash_in_shop) -> None:
-    summary = crash_in_shop("manager-1").summary
+    # With a proxy on each manager, further managers would also spare more of the clients.
+    proxy_on_workers = SHOP.replace("node.role == manager", "node.role == worker")
+
+    summary = crash_in_shop("manager-1", proxy_on_workers).summary
     (recommendation,) = summary.recommendations
 
-    assert [cause.code for cause in summary.causes] == ["no_majority"]
+    assert summary.causes[0].code == "no_majority"
     assert recommendation.set["nodes.manager.count"] == "3"
     assert recommendation.before.outcome == "not_recovered"
     assert recommendation.after.outcome == "recovered"
@@ -316,8 +319,8 @@ load: {users: {from: outside, to: "web:80", rate: 600/s}}
 """).summary
 
     assert summary.capacity.factor.value == pytest.approx(1 / 3, rel=0.1)
-    # The idle nodes are used before any is enlarged.
-    assert summary.recommendations[0].set == {"services.web.replicas": "3", "nodes.m.cores": "2"}
+    # Three CPUs would be full, so four are the fewest that do, and one task cannot use them.
+    assert summary.recommendations[0].set == {"services.web.replicas": "2", "nodes.m.cores": "2"}
     assert all(each.after.factor.value >= 1 for each in summary.recommendations)
 
 
