@@ -101,9 +101,9 @@ single_replica: {remedies: [start_first, one_at_a_time, spread, first_replica, s
 task_stopped: {remedies: [detect_close, serve_after_sigterm, graceful_shutdown, one_at_a_time, faster_balancer_check,
   proxy_retries, call_retries, retries]}
 grace_period: {remedies: [grace_period]}
-undetected_node: {traits: [holds_workers], remedies: [faster_active_check, proxy_retries, active_check, usual_polling,
-  balancer_check, faster_balancer_check, faster_vrrp, balancer_algorithm, entry_nodes, call_retries, retries],
-  reason: no_change.undetected}
+undetected_node: {traits: [holds_workers], remedies: [usual_heartbeat, faster_active_check, proxy_retries, active_check,
+  usual_polling, balancer_check, faster_balancer_check, faster_vrrp, balancer_algorithm, entry_nodes, call_retries,
+  retries], reason: no_change.undetected}
 stale_backends: {remedies: [proxy_vip, serve_after_sigterm, resolve_again, any_address, poll_faster,
   faster_active_check, active_check, proxy_retries]}
 dead_connection: {traits: [holds_workers], remedies: [close_on_timeout, client_options, call_timeouts, follow_primary,

@@ -44,8 +44,9 @@ def _is_wanted(row: RowProblem, tried: Sequence[RowProblem], max_outages: int) -
         return False
     outages = [other for other in tried if other.is_outage]
     # The worst update comes in addition, because updates happen far more often than crashes.
-    is_first_update = row.is_update and not any(other.is_update for other in outages)
-    has_room = len(outages) < max_outages or is_first_update
+    has_update = any(other.is_update for other in outages)
+    is_first_update = row.is_update and not has_update
+    has_room = len(outages) - has_update < max_outages or is_first_update
     return not row.is_outage or (has_room and not row.is_minor(is_first_update=is_first_update))
 
 
