@@ -193,6 +193,7 @@ def test_every_node_zone_and_service_has_a_row_in_a_large_matrix() -> None:
         "zone=a",
         "zone=b",  # Its capacity is in doubt.
         "app-1",
+        "ledger",  # The worst update.
         "all",
     }
     for shown in describe_failure_matrix(result).rows:
