@@ -110,9 +110,11 @@ def test_nothing_could_go_while_a_threshold_fails() -> None:
 
 
 @pytest.mark.full
-@pytest.mark.parametrize(("count", "status"), [(9, "pass"), (8, "fail")])
-def test_threshold_on_zones_agrees_with_the_reservations(count: int, status: str) -> None:
-    settings = {"web": RESERVED, "labels": ZONES, "threshold": "redundancy.zones >= 1"}
+@pytest.mark.parametrize(("count", "result"), [(9, "recovers"), (8, "fewer_replicas")])
+def test_simulated_loss_of_a_zone_agrees_with_the_reservations(count: int, result: str) -> None:
+    settings = {"web": RESERVED, "labels": ZONES}
     scenario = loads(SCENARIO % (DEFAULTS | settings), overrides={"nodes.worker.count": count})
 
-    assert netsim.run(scenario, effort="verdict").thresholds[0].status == status
+    row = netsim.run(scenario, effort="quick").summary.failure_matrix[0]
+
+    assert (row.kind, row.method, row.result) == ("zone", "simulated", result)
