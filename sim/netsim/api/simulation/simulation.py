@@ -305,6 +305,8 @@ class Simulation(FaultAndOperationMethods):
         origin = f"Simulation.{next(iter(entry))}()"
         entry = {"at": format_exact_duration(at_ps), **entry}
         self.scenario = add_event(self.scenario, key, entry, origin, NetworkDriverValidator)
+        if (plane := self._run.data_plane) is not None:
+            plane.accounting.follow_event(at_ps)
         if key == "faults":
             self._run.fault_injector.start(self.scenario.faults[-1])
         else:

@@ -61,13 +61,22 @@ class Accounting:
         if last_ps and (scenario.queues or any(not call.wait for call in calls)):
             step_ps = math.ceil(end_ps / PS_PER_S / MAX_TIMING_READINGS) * PS_PER_S
             times_ps.update(range(0, end_ps, step_ps))
-        for at_ps in sorted({event.at for event in events if event.at > 0})[:MAX_EVENTS_READ]:
-            until_ps = min(end_ps, at_ps + READINGS_AFTER_EVENT * PS_PER_S)
-            times_ps.update(range(at_ps, until_ps, PS_PER_S))
         self.due_ps = sorted((at_ps for at_ps in times_ps if at_ps >= 0), reverse=True)
+        self._event_times_ps = set[int]()
+        for at_ps in sorted(event.at for event in events):
+            self.follow_event(at_ps)
         self.depth_by_queue: Counter[str] = Counter()
         #: By time: for clients, servers and queues, the totals of `Account` with a column per row.
         self._readings: dict[int, tuple[npt.NDArray[Any], ...]] = {}
+
+    def follow_event(self, at_ps: int) -> None:
+        """Plan a reading each second from a fault or operation on, if it is among the first."""
+        if at_ps <= 0 or len(self._event_times_ps) == MAX_EVENTS_READ:
+            return
+        self._event_times_ps.add(at_ps)
+        end_ps = self._memory.topology.scenario.duration
+        until_ps = min(end_ps, at_ps + READINGS_AFTER_EVENT * PS_PER_S)
+        self.due_ps = sorted({*self.due_ps, *range(at_ps, until_ps, PS_PER_S)}, reverse=True)
 
     def read_counters(self) -> None:
         """Record the current totals."""
