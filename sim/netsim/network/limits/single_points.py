@@ -130,7 +130,10 @@ def check_replica_set_copies(model: Model) -> Iterator[Limit]:
         for tasks in filter(None, model.list_shards(name)):
             ((node, count),) = Counter(task.node.name for task in tasks).most_common(1)
             remaining = len(tasks) - count
-            if remaining >= required or _find_lost_election(model, name):
+            # With no member to spare, the placement makes no difference, so it may be a guess.
+            has_no_spare = len(tasks) <= required
+            stands_alone = has_no_spare and model.scenario.are_nodes_assumed
+            if remaining >= required or (not stands_alone and _find_lost_election(model, name)):
                 continue
             detail = message(
                 "limit.too_few_copies",
@@ -140,8 +143,7 @@ def check_replica_set_copies(model: Model) -> Iterator[Limit]:
                 required=required,
             )
             fix = message("limit.fix_too_few_copies", required=required)
-            # With no member to spare, the placement makes no difference.
-            code = "single-point.copies" if len(tasks) <= required else "single-point.replica-set"
+            code = "single-point.copies" if has_no_spare else "single-point.replica-set"
             yield make_limit(code, name, 1, None, ("replica_sets", name), detail, fix)
             break
 
