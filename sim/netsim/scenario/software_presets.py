@@ -318,7 +318,7 @@ def _apply_to_call(
         or (key == "dns" and (call.to.replica_set or any(map(scenario.is_external, callees))))
     }
     given = CallSpec.expand_short_form(scenario.get_input_at(path))
-    if given.get("active_check") and has_many_addresses:
+    if isinstance(given.get("active_check"), Mapping) and has_many_addresses:
         entry = identify_endpoint(scenario, caller).facts.get("calls.active_check", {})
         values["active_check"] = entry.get("if_given", {}) | (values.get("active_check") or {})
     if entries.get("discovery") == "once" and not has_many_addresses and "discovery" not in given:
