@@ -186,3 +186,14 @@ def test_pool_races_with_its_server_only_if_it_keeps_idle_connections_longer() -
     (race,) = (each.detail.params for each in find_idle_races(scenario))
 
     assert (race["callee"], race["caller_s"], race["server_s"]) == ("hasty", 9, 5)
+
+
+@pytest.mark.parametrize(
+    ("options", "retry_on"),
+    [("{}", "connection-error"), ("{socketTimeout: 2s}", "no-response")],
+)
+def test_ioredis_sends_a_command_again_only_after_reconnecting(options: str, retry_on: str) -> None:
+    """The call's own timeout leaves the connection open, and socketTimeout closes it."""
+    scenario = load_with({"load.calls.client": "ioredis", "load.calls.client_options": options})
+
+    assert scenario.load["calls"].retries.retry_on == retry_on

@@ -32,7 +32,9 @@ settings:
   retries:
     formula: >-
       {'max': 20 if enableOfflineQueue else 0,
-      'retry_on': 'connection-error' if commandTimeout else 'no-response'}
-    source: "documented: autoResendUnfulfilledCommands and maxRetriesPerRequest"
+      'retry_on': 'no-response' if socketTimeout and not commandTimeout else 'connection-error'}
+    source: >-
+      documented: autoResendUnfulfilledCommands and maxRetriesPerRequest. A command is sent again
+      only after a reconnection, and of the timeouts only socketTimeout causes one
 fixes:
   dead_connection: {socketTimeout: 2s, connectTimeout: 2s}
