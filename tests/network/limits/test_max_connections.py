@@ -6,6 +6,8 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
+from netsim.network.build import build_model
+from netsim.network.limits.max_connections import find_connection_cap
 from tests.network.limits.helpers import find_limit, find_limits, usage
 
 SCENARIO = """nodes: {{m: {{role: manager, count: 3}}}}
@@ -33,6 +35,22 @@ def test_pools_of_all_calling_tasks_add_up(replicas: int, db: str, expected: tup
 
     assert usage(limit) == expected
     assert limit.detail.params["assumed_pool"] is None
+
+
+def test_pool_below_the_idle_size_of_its_library_sets_the_count() -> None:
+    pool = ", client: sqlalchemy, connection: {pool: 2}"
+
+    limit = find_limit(SCENARIO.format(replicas=8, pool=pool, db="image: postgres"), "connections")
+
+    assert limit.used == 2 * (8 + 2)
+
+
+@pytest.mark.parametrize(("image", "cap"), [("postgres:16", 2000), ("myapp", 1020)])
+def test_open_files_cap_only_the_connections_of_one_process(image: str, cap: int) -> None:
+    db = f"image: '{image}', ulimits: {{nofile: 1024}}, work: {{connections: 2000}}"
+    model = build_model(loads("netsim: 1\n" + SCENARIO.format(replicas=1, pool="", db=db)))
+
+    assert find_connection_cap(model, model.tasks_of("db")[0]).connections == cap
 
 
 def test_call_without_a_pool_size_is_assumed_to_keep_ten_connections() -> None:

@@ -5,6 +5,7 @@ default_port: 5432
 flag_variables: [POSTGRESQL_EXTRA_FLAGS]
 images: [postgres, postgresql, postgis, timescale, timescaledb, timescaledb-ha, pgvector]
 measured_on: postgresql 15 on Debian 12
+process_per_connection: true
 image.shutdown_time:
   value: 100ms
   source: >-

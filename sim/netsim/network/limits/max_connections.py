@@ -13,7 +13,7 @@ from netsim.network.limits.connections import (
     estimate_connection_usage,
     estimate_session_connections,
 )
-from netsim.network.limits.open_files import check_open_files, open_file_limit
+from netsim.network.limits.open_files import check_open_files, forks_per_connection, open_file_limit
 from netsim.network.limits.pools import estimate_held_connections
 from netsim.network.model.entities import Model, Task, cached_per_model
 from netsim.scenario.problems import PathTuple
@@ -126,7 +126,7 @@ def _check_pools(model: Model, server: str, maximum: int, pools: list[CallerPool
     for name, own in group_by_key((each.caller, each) for each in pools).items():
         policies = ((each.call.connection, each.share) for each in own)
         sizes = [
-            math.ceil(share * (x.max_idle or x.size))
+            math.ceil(share * min(x.size, x.max_idle or x.size))
             for x, share in policies
             if not x.is_pool_assumed
         ]
@@ -204,7 +204,9 @@ def find_connection_cap(model: Model, task: Task) -> ConnectionCap | None:
 
 
 def _find_open_file_limit(model: Model, task: Task) -> int:
-    """Return a task's limit on open files, or 0 if it depends on an unknown Docker version."""
+    """Return a task's limit on open files, or 0 if it is unknown or limits no connections."""
+    if forks_per_connection(model, task.endpoint):
+        return 0
     engine = model.scenario.nodes[task.node.group].engine or model.scenario.swarm.engine
     return task.spec.ulimits.nofile or (
         open_file_limit(model, task.endpoint, [engine]) if engine else 0

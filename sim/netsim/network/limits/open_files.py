@@ -49,6 +49,14 @@ def open_connections_per_task(model: Model, *, are_pools_full: bool = False) -> 
     return counts
 
 
+def forks_per_connection(model: Model, endpoint: str) -> bool:
+    """Return whether each connection gets a process, which has its own limit on open files."""
+    is_known = endpoint in model.scenario.endpoints
+    return (
+        is_known and "process_per_connection" in identify_endpoint(model.scenario, endpoint).facts
+    )
+
+
 def open_file_limit(model: Model, endpoint: str, engine_versions: Iterable[str]) -> int:
     """Return the number of files that a process of a service or container can open.
 
@@ -80,7 +88,8 @@ def check_open_files(model: Model) -> Iterator[Limit]:
     for endpoint, used in open_connections_per_task(model).items():
         groups = {task.node.group for task in model.tasks_of(endpoint)}
         maximum = open_file_limit(model, endpoint, set(map(model.scenario.release, groups)))
-        if used > NEAR_LIMIT_USAGE_FRACTION * maximum > 0:
+        is_near = used > NEAR_LIMIT_USAGE_FRACTION * maximum > 0
+        if is_near and not forks_per_connection(model, endpoint):
             yield make_limit(
                 "open-files",
                 endpoint,
