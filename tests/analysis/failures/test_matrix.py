@@ -317,3 +317,24 @@ def test_report_names_clients_that_are_lost_with_their_node() -> None:
     result = netsim.run(scenario, runs=2, effort="quick")
 
     assert list_senders_on_lost_nodes(result) == ["client"]
+
+
+@pytest.mark.slow
+def test_proxy_that_several_workloads_share_is_no_sender() -> None:
+    scenario = loads("""
+        netsim: 1
+        duration: 2s
+        runs: 1
+        nodes: {manager: {role: manager}}
+        services:
+          proxy: {ports: ["80:80"], routes: {/a: {calls: [{to: a}]}, /b: {calls: [{to: b}]}}}
+          a: {}
+          b: {}
+        load:
+          first: {from: outside, to: "proxy:80/a", rate: 5/s, timeout: 1s}
+          second: {from: outside, to: "proxy:80/b", rate: 5/s, timeout: 1s}""")
+
+    result = netsim.run(scenario, effort="quick")
+
+    assert "proxy" in result.summary.failure_matrix[0].services
+    assert list_senders_on_lost_nodes(result) == []

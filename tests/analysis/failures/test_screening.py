@@ -152,6 +152,22 @@ def test_calls_to_a_replica_set_are_at_risk_until_its_promotion() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("optional", "outages"), [("false", {"app-2"}), ("true", set())])
+def test_loss_of_a_needed_primary_is_an_outage(optional: str, outages: set[str]) -> None:
+    member = (
+        "\n  db{0}: {{networks: [shop], placement: {{constraints: [node.hostname == app-{0}]}}}}"
+    )
+    text = ZONES.replace("services:", "services:" + member.format(2) + member.format(3))
+    text += "replica_sets: {db: {members: [db2, db3], voters: [], failover: 30s}}"
+    call = f"[{{to: db, timeout: 1s, optional: {optional}}}]"
+    model = build_model(loads(text, overrides={"services.web.calls": call}))
+    screener = Screener(model, compute_demand(model))
+
+    found = {x.description.target: screener.predict(x) for x in list_cases(model, NO_RUN)}
+
+    assert {x for x in ("app-2", "app-3") if "outage" in found[x].screening.doubts} == outages
+
+
 def test_client_without_a_timeout_is_a_doubt() -> None:
     assert predict()["manager-1"].screening.doubts == ()
     assert predict({"load.users.timeout": None})["manager-1"].screening.doubts == ("clients",)

@@ -195,6 +195,8 @@ class Screener:
         is_fragile = loss.entry_share > 0 and self.traffic.has_fragile_entry
         peak = max(during, after)
         screening = self._describe(exposure, peak, down, loss.tasks, is_fragile=is_fragile)
+        if not down and not self._primary_nodes.isdisjoint(case.nodes):
+            screening = screening.model_copy(update={"doubts": ("outage", *screening.doubts)})
 
         if is_ongoing:
             cause = cause or _explain_nothing_left(case, gone)
@@ -413,6 +415,14 @@ class Screener:
             if spec.restart_policy.condition == "none"
             or MAX_STARTUP_SLOWDOWN * estimate_startup_ps(spec) > get_startup_limit_ps(spec)
         }
+
+    @cached_property
+    def _primary_nodes(self) -> set[str]:
+        """The nodes with a primary that requests need, and that takes time to fail over."""
+        sets = self._scenario.replica_sets.items()
+        names = (name for name, spec in sets if spec.failover and spec.mode != "multi-primary")
+        primaries = (task for name in names for task in self.model.list_initial_primaries(name))
+        return {task.node.name for task in primaries if task.endpoint in self._required}
 
     def _is_on_one_node(self, name: str) -> bool:
         return len({task.node.name for task in self.model.services[name]}) == 1

@@ -448,6 +448,8 @@ def _describe_screening(row: FailureImpact) -> str:
     if found.services_down and not row.is_ongoing and row.kind != "external":
         names = join_with_conjunction(found.services_down, limit=MAX_NODES_NAMED)
         clauses.append(f"{names} will have no running task for a while")
+    if "outage" in found.doubts and not found.services_down:
+        clauses.append("a replica set will have no primary until its failover")
     if "utilization" in found.doubts and not (row.cause and row.cause.code == "overload"):
         name = render(resource_label(found.busiest_resource or "busiest resource"))
         clauses.append(f"the {name} will be about {found.utilization:.0%} utilized")
@@ -555,8 +557,6 @@ def _describe_reproduction(result: ResultData, row: FailureImpact) -> Reproducti
 def list_senders_on_lost_nodes(result: ResultData) -> list[str]:
     """Return the services and containers that send requests from a node whose loss is simulated."""
     lost = {name for row in result.summary.failure_matrix for name in row.services}
-    # The first path of a workload starts at its clients. The others are the calls that follow.
-    first_paths = {path.workload: path for path in reversed(result.paths)}
-    workloads = first_paths.keys() & result.summary.load_workloads
-    senders = (parse_task_name(first_paths[name].source).endpoint for name in workloads)
+    loads = (each for each in result.setup.loads if each.name in result.summary.load_workloads)
+    senders = (parse_task_name(each.source).endpoint for each in loads)
     return sorted(lost.intersection(senders))

@@ -90,10 +90,10 @@ class Screening(ResultModel):
     utilization: RoundedFloat
     """Its highest expected utilization during or after the event, with even balancing."""
     doubts: tuple[ScreeningDoubt, ...]
-    """Why only a simulation can judge the case. `outage`: a service is down. `utilization`: it is
-    above 70%. `clients`: they have no timeout, keep addresses or connections, or depend on queues,
-    sessions or elections. `replacement`: a new task may lack an address, start too slowly for its
-    health check, or not be created."""
+    """Why only a simulation can judge the case. `outage`: a service or a primary is down.
+    `utilization`: it is above 70%. `clients`: they have no timeout, keep addresses or connections,
+    or depend on queues, sessions or elections. `replacement`: a new task may lack an address, start
+    too slowly for its health check, or not be created."""
 
 
 class Imbalance(ResultModel):
@@ -275,7 +275,7 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
         # Whether callers outlast an external service is not calculated.
         if self.method == "screened" and self.screening and self.kind != "external":
             tiebreak = self.screening.requests_at_risk
-            is_certain = is_brief and self.screening.services_down
+            is_certain = is_brief and "outage" in self.screening.doubts
             failed = self.screening.requests_at_risk if is_certain else 0.0
         return (
             -self.harm.rank,
