@@ -34,7 +34,9 @@ def build_run(source: str, folder: Path, **options) -> SimulationRun:
 
 
 def finish(run: SimulationRun):
-    return summarize_run(run.run())
+    summary = summarize_run(run.run())
+    del summary[".timers"], summary[".commands"]  # They only measure the work.
+    return summary
 
 
 @pytest.mark.full
