@@ -154,6 +154,8 @@ def _add_store(
     client = entry.get("client", {f"{variable}_ADDRESS": f"{hosts[0]}:{entry['port']}"})
     addresses = {key: render(rng, text, host=hosts[0], hosts=hosts) for key, text in client.items()}
     if is_broker:
+        # Further tasks would be separate brokers, which `netsim check` rightly reports as an error.
+        services[hosts[0]].keys["deploy"]["replicas"] = 1
         return {"BROKER_URL": next(iter(addresses.values()))}
     return addresses
 
