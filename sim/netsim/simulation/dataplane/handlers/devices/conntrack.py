@@ -203,15 +203,19 @@ def has_flow_expired(run: RunState, conn: ConnectionRow, silent_ps: Ps) -> bool:
 
 
 def close_flow(run: RunState, conn: ConnectionRow, closed_by: int) -> None:
-    """Let a flow's entries and ports expire. `closed_by` is a `CLOSED_*` constant."""
+    """Let a flow's entries and ports expire. `closed_by` is a `CLOSED_*` constant.
+
+    Conntrack owns the record from now on and can free it at any time, so the connection forgets it.
+    """
     tables = conntrack_state_at(run.conntrack_tables_address)
     steps.end_connection(tables, conn.flow_id, run.now_ps, closed_by)
+    conn.flow_id = NULL_ROW_INDEX
 
 
 def track_server_reset(run: RunState, conn_id: ConnectionId) -> None:
     """Update conntrack and IPVS for an RST from the server."""
     flow_id = run.connections[conn_id].flow_id
-    if flow_id >= 0 and not run.connections[conn_id].is_closed:
+    if flow_id >= 0:
         reset_connection(conntrack_state_at(run.conntrack_tables_address), flow_id, run.now_ps)
 
 

@@ -366,8 +366,7 @@ def maybe_reset_on_late_duplicate_packet(run: RunState, skb_id: SkbId, node_id: 
     stream = run.tcp_streams[skb.owner_id]
     conn = run.connections[stream.connection_id]
     if (
-        conn.is_closed
-        or conn.flow_id < 0
+        conn.flow_id < 0
         or tracked_flow_at(
             conntrack_state_at(run.conntrack_tables_address), conn.flow_id
         ).nat_port_pool_id

@@ -16,7 +16,7 @@ from netsim.simulation.dataplane.tables.failures import Reason
 
 def get_flow_id(run: RunState, conn: ConnectionRow) -> int:
     """Return the gateway's record of an open connection, or 0 if it has none."""
-    if not run.outside.has_nat_gateway or conn.is_closed or conn.flow_id < 0:
+    if not run.outside.has_nat_gateway or conn.flow_id < 0:
         return 0
     tables = layout.conntrack_state_at(run.conntrack_tables_address)
     return layout.tracked_flow_at(tables, conn.flow_id).gateway_flow_id
