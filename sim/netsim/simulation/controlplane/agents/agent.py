@@ -123,7 +123,17 @@ class Agents(SwarmComponent):
             task.is_published_as_backend = False
             self._remove_sandbox(task)
             self._interrupt_container_controller(container)
+            self._end_if_started(task)
         self.containers[node].clear()
+
+    def _end_if_started(self, task: StoredTask) -> None:
+        """Keep the task of a lost container from starting again, even if it was not yet Running.
+
+        The agent starts only a container that is still in the state "created" (Moby
+        daemon/cluster/executor/container/controller.go, Start).
+        """
+        if task in self.channel.task_names:
+            self.final_states.setdefault(task, TaskState.FAILED)
 
     def shut_down_containers(self, node: int) -> list[simpy.Process]:
         """Stop all containers of a node in parallel, as dockerd does when it exits gracefully.
@@ -148,6 +158,7 @@ class Agents(SwarmComponent):
             yield from self._clean_up_after_exit(container)
         self.containers[container.node].pop(task, None)
         self._remove_sandbox(task)
+        self._end_if_started(task)
 
     def on_daemon_stop(self, node: int) -> None:
         """Stop managing the containers of a node whose dockerd was killed. They keep running."""
