@@ -10,6 +10,8 @@ from typer.core import TyperCommand, TyperGroup
 
 from netsim.cli.ci import CiOutputs
 from netsim.cli.errors import ExitCode, UsageError, report_error
+from netsim.core.crash import earlier_crashes
+from netsim.core.errors import CrashError
 
 
 class NetsimGroup(TyperGroup):
@@ -73,6 +75,9 @@ class NetsimCommand(TyperCommand):
         outputs = CiOutputs(str(self.name), ctx.params)
         outputs.remove_earlier_verdicts()
         try:
+            # A sweep starts over in worker processes, so that a crash costs only its point.
+            if len(earlier_crashes) > (1 if self.name == "sweep" else 0):
+                raise CrashError(earlier_crashes[-1])  # noqa: TRY301
             return super().invoke(ctx)
         except (typer.Exit, typer.Abort, BrokenPipeError):
             raise

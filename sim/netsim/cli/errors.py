@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import os
+import sys
 import traceback
 from collections.abc import Mapping, Sequence
 from enum import IntEnum
@@ -12,6 +13,7 @@ from typing import TYPE_CHECKING
 import typer
 
 from netsim.core.errors import (
+    CrashError,
     InputFileError,
     InternalError,
     Interrupted,
@@ -21,12 +23,14 @@ from netsim.core.errors import (
     summarize_error,
 )
 from netsim.core.formatting import format_count
+from netsim.core.portability import quote_arguments
 
 if TYPE_CHECKING:
     from netsim.core.missing_parts import MissingPart
     from netsim.scenario.findings import Finding
 
 PASSING_VERDICTS = ("PASS", "DONE", "ESTIMATE")
+_COMMANDS_WITH_ENGINE = ("run", "sweep", "plan", "compare", "verify")
 # These come from a full, broken or read-only disk, so they are not bugs.
 _DISK_FAILURE_ERRNOS = (errno.ENOSPC, errno.EDQUOT, errno.EIO, errno.EROFS)
 
@@ -134,16 +138,29 @@ def _print_internal_errors(error: BaseException, *, debug: bool) -> None:
         for part in error.parts:
             print_stderr(f"internal error in {name_missing_part(part)}: {part.error}")
         tracebacks = [part.traceback for part in error.parts]
+        has_crashed = any(part.error.startswith(CrashError.__name__) for part in error.parts)
     else:
+        has_crashed = isinstance(error, CrashError)
         print_stderr(f"internal error: {summarize_error(error)}")
         tracebacks = ["".join(traceback.format_exception(error)).rstrip()]
-    if debug or os.environ.get("NETSIM_DEBUG", "0") not in ("", "0"):
+    if has_crashed:
+        print_stderr("This is a bug in netsim. Include the output of this command in a bug report:")
+        print_stderr(f"  {_format_checked_command(sys.argv[1:])}")
+    elif debug or os.environ.get("NETSIM_DEBUG", "0") not in ("", "0"):
         print_stderr("\n".join(tracebacks))
     else:
         print_stderr(
             "This is a bug in netsim. Run the command again with NETSIM_DEBUG=1 and include the "
             "output in a bug report."
         )
+
+
+def _format_checked_command(arguments: Sequence[str]) -> str:
+    """Return a command line with the checked engine, or else a plain run with it."""
+    if not any(name in arguments for name in _COMMANDS_WITH_ENGINE):
+        arguments = ["run", "SCENARIO"]
+    # Of an option that is given twice, the last one counts.
+    return quote_arguments("netsim", *arguments, "--engine", "checked")
 
 
 def describe_write_error(target: object, error: OSError) -> str:

@@ -30,6 +30,7 @@ from netsim.cli.sweep import run_sweep
 from netsim.cli.trace import trace_request
 from netsim.cli.verify import verify_scenario
 from netsim.cli.warmup import compile_engine
+from netsim.core.crash import catch_crashes
 from netsim.core.portability import IS_WINDOWS
 from netsim.core.process_pool import GC_THRESHOLDS
 from netsim.core.watchdog import start_watchdog
@@ -133,6 +134,7 @@ def main(argv: list[str] | None = None) -> int:
     """
     if argv is None:
         start_watchdog()
+        catch_crashes()
         gc.set_threshold(*GC_THRESHOLDS)
         # OpenBLAS threads otherwise spin for a long time after NumPy is imported.
         os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "16")

@@ -12,4 +12,5 @@
 - `paging` moves large objects out of memory while they are not needed.
 - `portability` has what differs on Windows, such as the quoting of suggested commands.
 - `watchdog` ends a process that is stuck in machine code, and `ticker` runs such periodic work.
+- `crash` lets a command report that its machine code has crashed.
 """

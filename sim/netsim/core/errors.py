@@ -48,6 +48,14 @@ class StalledSimulationError(InternalError):
         return f"the simulation makes no progress: its clock stays at {self.args[0] / PS_PER_S} s"
 
 
+class CrashError(InternalError):
+    """Compiled code has ended its process with the given signal, such as `SIGSEGV`."""
+
+    def __str__(self) -> str:
+        """Say what happened and how to locate it."""
+        return f"the simulation has crashed with {self.args[0]}; --engine checked locates the fault"
+
+
 class RunawayError(InternalError):
     """A run has taken far more time or memory than its work explains, and was stopped."""
 

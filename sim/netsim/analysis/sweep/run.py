@@ -22,8 +22,8 @@ from netsim.analysis.sweep.sensitivity import (
     sample_unit_cube,
 )
 from netsim.analysis.sweep.spec import PointSettings, SweepSpec, apply_point, read_sweep_file
-from netsim.analysis.sweep.worker import simulate_point
-from netsim.core.errors import EngineError, WorkerDiedError
+from netsim.analysis.sweep.worker import reject_failed_point, simulate_point
+from netsim.core.errors import CrashError, EngineError, WorkerDiedError
 from netsim.core.interrupt import catch_first_ctrl_c
 from netsim.core.messages import message
 from netsim.results.schema.thresholds import Status
@@ -142,7 +142,7 @@ class _SweepLoop:
             )
 
             def calculate(scenario: Scenario) -> float:
-                with suppress(WorkerDiedError):  # Its simulation reports that.
+                with suppress(WorkerDiedError, CrashError):  # Its simulation reports that.
                     return call(calculate_utilization, scenario) or 0.0
                 return 0.0
 
@@ -155,6 +155,8 @@ class _SweepLoop:
                     point = call(simulate_point, point, scenario, settings, in_worker) or point
                 except WorkerDiedError:
                     point = point.reject("error", message("analysis.worker_died"))
+                except CrashError as error:
+                    point = reject_failed_point(point, error)
                 self.finish(point)
 
             schedule = self._build_schedule(partial(executor.map, calculate))

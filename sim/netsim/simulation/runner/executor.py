@@ -11,14 +11,14 @@ import time
 from collections import deque
 from collections.abc import Callable, Collection, Iterable
 from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, Future, wait
-from contextlib import suppress
 from contextvars import ContextVar, copy_context
 from functools import partial
 from typing import Any, Self, TypeVar
 
 from greenlet import getcurrent, greenlet
 
-from netsim.core.errors import WorkerDiedError
+from netsim.core.crash import CRASH_SIGNAL_NAMES, earlier_crashes
+from netsim.core.errors import CrashError, WorkerDiedError
 from netsim.core.process_pool import ProcessPool
 from netsim.simulation.runner.cluster import Cluster
 
@@ -47,6 +47,14 @@ def pause(futures: Collection[Future[Any]]) -> None:
         current.parent.switch(futures)
     else:
         wait(futures, POLL_INTERVAL_S, FIRST_COMPLETED)
+
+
+def _raise_if_crashed(error: BrokenExecutor) -> None:
+    """Raise `CrashError` unless the worker was killed from outside. loky names the signal."""
+    exit_codes = str(error).partition("exit codes")[2]
+    for name in CRASH_SIGNAL_NAMES:
+        if name in exit_codes:
+            raise CrashError(name) from None
 
 
 class Executor:
@@ -133,7 +141,8 @@ class Executor:
         """Call a function on a worker, and wait for it.
 
         Args:
-            function: The function. With one job, it is called in this process.
+            function: The function. With one job, it is called in this process, unless the command
+                has crashed before.
             *args: Its arguments.
             stop: Returns True to give up. It is called regularly.
             here: Does the same in this process. It is used while a worker would save no time.
@@ -143,13 +152,14 @@ class Executor:
 
         Raises:
             WorkerDiedError: The call has killed several workers.
+            CrashError: It has crashed a local worker.
             EngineError: The Dask cluster cannot be used.
         """
         if stop():
             return None
         if self._cluster:
             return self._cluster.call(function, *args, stop=stop)
-        if self.jobs == 1:
+        if self.jobs == 1 and not earlier_crashes:
             return here() if here else function(*args)
         is_alone = not isinstance(getcurrent(), _Coroutine)
         is_small = self.call_time_s < MIN_WORKER_CALL_S and self._local_s < MAX_LOCAL_S
@@ -159,8 +169,10 @@ class Executor:
             self._local_s += time.process_time() - started_s
             return value
         for _ in range(MAX_WORKER_DEATHS_PER_CALL):
-            with suppress(BrokenExecutor):
+            try:
                 return self._call_worker(partial(function, *args), stop)
+            except BrokenExecutor as error:
+                _raise_if_crashed(error)
         raise WorkerDiedError
 
     def _wait_for_turn(self, stop: Callable[[], bool]) -> bool:
