@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Generator, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from heapq import heapify, heappop, heappush
 
 import simpy
@@ -37,6 +37,7 @@ class PicosecondEnvironment(simpy.Environment):
         processed_events: The number of events so far.
         find_hidden_event_ps: Receives the time of the next scheduled event. Returns an earlier one,
             if a process with a clock of its own may schedule an event for then.
+        enter_context: Returns the context in which `run` runs the processes.
     """
 
     def __init__(self, initial_time_ps: int = 0) -> None:
@@ -45,6 +46,7 @@ class PicosecondEnvironment(simpy.Environment):
         self.ended_at_ps: int | None = None
         self.processed_events = 0
         self.find_hidden_event_ps: Callable[[int], int] = lambda next_event_ps: next_event_ps
+        self.enter_context: Callable[[], AbstractContextManager[None]] = nullcontext
         self._events_at_this_instant = 0
         #: Keeps canceled processes alive, so that garbage collection runs no `finally` block.
         self._canceled: list[object] = []
@@ -209,15 +211,19 @@ class PicosecondEnvironment(simpy.Environment):
     def run(self, until: float | simpy.Event | None = None) -> object:
         """Run until a time in seconds or until an event, as `simpy.Environment.run` does."""
         if until is None or isinstance(until, simpy.Event):
-            return super().run(until)
+            return self._run_until_event(until)
         if until <= self.now:
             raise ValueError(f"until ({until}) must be greater than the current simulation time")
         if until == math.inf:
-            return super().run()
+            return self._run_until_event(None)
         self.run_until_ps(self.now_ps + self._convert_delay_to_ps(float(until) - self.now))
         return None
 
     def run_until_ps(self, until_ps: int) -> None:
         """Process all events before the time `until_ps`, and move the clock there."""
         if until_ps > self.now_ps:
-            super().run(self.timeout_ps(until_ps - self.now_ps, URGENT))
+            self._run_until_event(self.timeout_ps(until_ps - self.now_ps, URGENT))
+
+    def _run_until_event(self, event: simpy.Event | None) -> object:
+        with self.enter_context():
+            return super().run(event)

@@ -9,9 +9,19 @@ from typing import Any
 import numpy as np
 import pytest
 
-from netsim.core.jit.checked.build import BoundsCheckedMemory, BoundsCheckingRunner, CheckError
+from netsim.core.jit.checked.build import (
+    BoundsCheckedMemory,
+    BoundsCheckingRunner,
+    CheckError,
+    checking_entry_points,
+)
 from netsim.core.jit.checked.runtime import Violation
-from netsim.core.jit.compiled import LazilyCompiledFunction, accesses_free_rows, call_at
+from netsim.core.jit.compiled import (
+    LazilyCompiledFunction,
+    accesses_free_rows,
+    call_at,
+    entry_point,
+)
 from netsim.core.jit.records import (
     Int8,
     Int32,
@@ -21,6 +31,8 @@ from netsim.core.jit.records import (
     int64_view_at,
     make_root_struct_accessor,
     make_row_accessor,
+    mark_cells_allocated,
+    mark_cells_freed,
     mark_row_allocated,
     mark_row_freed,
     view_as_int64_array,
@@ -227,3 +239,118 @@ def test_error_lists_the_callers_and_can_be_sent_between_processes() -> None:
     assert functions == ["write_row", "write_row_lazily", "call_by_address"]
     assert "others[9]" in str(error)
     assert f"{__file__}:{error.stack[0].line}" in str(error)
+
+
+def test_function_whose_address_is_in_an_array_gets_checks_too() -> None:
+    with pytest.raises(CheckError, match=r"others\[9\]"):
+        Memory().call(call_by_address, write_row_lazily.address)
+
+
+def keep_id(root: Root) -> None:
+    root.others[0].key = mark_row_allocated(root.items, 2)
+
+
+def reuse_row(root: Root) -> None:
+    mark_row_freed(root.items, 2)
+    root.others[1].key = mark_row_allocated(root.items, 2)
+
+
+def pass_on(row_id: int, choice: int) -> tuple[int, int]:
+    return 0, row_id if choice else 1
+
+
+def copy_id(root: Root, source: int, target: int) -> None:
+    _, row_id = pass_on(root.others[source].key, 1)
+    root.others[target].key = row_id
+
+
+def use_id(root: Root, holder: int) -> int:
+    return root.items[root.others[holder].key].value  # Planted
+
+
+def free_by_id(root: Root, holder: int) -> None:
+    mark_row_freed(root.items, root.others[holder].key)  # Planted
+
+
+def test_id_of_a_row_that_is_in_use_again_is_reported_also_after_it_was_copied() -> None:
+    memory = Memory()
+    memory.call(keep_id)
+    assert memory.call(use_id, 0) == 0
+    memory.call(reuse_row)
+    memory.call(copy_id, 0, 2)
+    memory.call(copy_id, 1, 3)
+
+    assert [memory.root.others[holder].key for holder in range(4)] == [2] * 4
+    assert [memory.call(use_id, holder) for holder in (1, 3)] == [0, 0]
+    for function, holder in ((use_id, 0), (use_id, 2), (free_by_id, 0)):
+        assert memory.fail(function, holder) == (Violation.STALE_ID, "items", 2)
+
+
+def test_stale_id_is_still_known_after_its_table_has_moved() -> None:
+    memory = Memory()
+    memory.root.others.rows = 2
+    memory.call(keep_id)
+    memory.call(reuse_row)
+    first = memory.root.others.first
+    memory.cells[first + 4 : first + 8] = memory.cells[first : first + 4]
+    memory.root.others.first += 4
+
+    assert memory.fail(use_id, 0) == (Violation.STALE_ID, "items", 2)
+
+
+def use_row_across_its_reuse(root: Root) -> int:
+    item = root.items[mark_row_allocated(root.items, 2)]
+    reuse_row(root)
+    return item.value  # Planted
+
+
+def test_reference_from_before_the_reuse_is_reported() -> None:
+    assert Memory().fail(use_row_across_its_reuse) == (Violation.STALE_ID, "items", 2)
+
+
+@accesses_free_rows
+def scan_through_kept_id(root: Root) -> int:
+    return root.items[root.others[0].key].value  # Planted
+
+
+def test_scan_may_not_follow_a_kept_id_to_a_free_row() -> None:
+    memory = Memory()
+    memory.call(keep_id)
+    memory.call(free_by_id, 0)
+    assert memory.fail(scan_through_kept_id) == (Violation.USE_AFTER_FREE, "items", 2)
+
+
+item_at = make_row_accessor(Item)
+
+
+def use_record(records: Any, frees: int, allocations: int) -> int:
+    record_id = mark_cells_allocated(records, 4, Item.WIDTH)
+    for _ in range(frees):
+        mark_cells_freed(records, 4, Item.WIDTH)
+    for _ in range(allocations):
+        mark_cells_allocated(records, 4, Item.WIDTH)
+    return item_at(records, record_id).value
+
+
+@pytest.mark.parametrize(
+    ("allocations", "violation"), [(0, Violation.USE_AFTER_FREE), (1, Violation.STALE_ID)]
+)
+def test_record_whose_id_is_its_offset_is_followed(allocations: int, violation: Violation) -> None:
+    records = np.arange(8)
+    memory = BoundsCheckedMemory({"records": records}, pooled_arrays=["records"])
+    assert BoundsCheckingRunner().call(memory, use_record, records, 0, 0) == 5
+    with pytest.raises(CheckError) as raised:
+        BoundsCheckingRunner().call(memory, use_record, records, 1, allocations)
+    assert (raised.value.violation, raised.value.name) == (violation, "records")
+
+
+@entry_point
+def read_unchecked(numbers: Any, index: int) -> int:
+    return numbers[index]
+
+
+def test_plain_call_of_an_entry_point_is_checked_only_on_request() -> None:
+    numbers = np.arange(8)[:4]
+    with checking_entry_points(), pytest.raises(CheckError, match=r"numbers\[5\]"):
+        read_unchecked(numbers, 5)
+    assert read_unchecked(numbers, 5) == 5

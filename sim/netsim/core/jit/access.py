@@ -100,6 +100,13 @@ class AccessEmitter(ValueEmitter):
         """Emit the address that is `index` elements of the LLVM type `item` after a pointer."""
         return self.emit(f"getelementptr {item}, ptr {pointer}, i64 {index}")
 
+    def copy_stamp(self, source: str, target: str) -> str:
+        """Return the register `target`, which is derived from `source`, as a pointer from its ID.
+
+        The checked build overrides this, to tell later whether the ID was stale.
+        """
+        return target
+
     def emit_pointer_for_load_or_store(self, pointer: str) -> str:
         """Return the pointer operand to use for a load or store, which here is `pointer` itself.
 
@@ -181,7 +188,7 @@ class AccessEmitter(ValueEmitter):
         pointer to the table's row. For a `Table[int]`, it is the integer itself.
         """
         address = self.emit_row_address(root, header_offset, table, self.to_int(row_index))
-        result = IrValue(table.ITEM_JIT_TYPE, address)
+        result = IrValue(table.ITEM_JIT_TYPE, self.copy_stamp(row_index.text, address))
         return self.load(result) if table.ITEM_TYPE is int else result
 
     def emit_row_address(self, root: IrValue, header_offset: int, table: Any, row: IrValue) -> str:
@@ -246,14 +253,20 @@ class AccessEmitter(ValueEmitter):
     def emit_slice(self, value: IrValue, first: str, last: str) -> IrValue:
         """Emit the slice `value[first:last]`. Unlike in Python, the bounds are not clipped."""
         kind = value.kind
+        pointer = value
         if isinstance(kind, jit_types.ArrayType) and kind.dimensions == 1:
-            value = IrValue(
+            pointer = IrValue(
                 jit_types.get_pointer_type(kind.item), self.emit_extract_struct_member(value, 0)
             )
         elif not isinstance(kind, jit_types.PointerType):
             raise CompileError(f"{kind.name} cannot be sliced")
         result = jit_types.get_array_type(kind.item, 1)
-        address = self.emit_pointer_offset(value.text, kind.item, first)
+        address = self.emit_slice_start(value, pointer, first)
         text = self.emit(f"insertvalue {result.llvm} poison, ptr {address}, 0")
         size = self.emit(f"sub i64 {last}, {first}")
         return IrValue(result, self.emit(f"insertvalue {result.llvm} {text}, i64 {size}, 1"))
+
+    def emit_slice_start(self, value: IrValue, pointer: IrValue, first: str) -> str:
+        """Emit the address of the element `first` of `value`, whose elements start at `pointer`."""
+        assert isinstance(pointer.kind, jit_types.PointerType)
+        return self.emit_pointer_offset(pointer.text, pointer.kind.item, first)

@@ -10,6 +10,7 @@ import ctypes
 import inspect
 import threading
 from collections.abc import Callable
+from contextvars import ContextVar
 from functools import update_wrapper
 from typing import Any, NamedTuple, TypeVar, cast
 
@@ -40,6 +41,9 @@ _FunctionT = TypeVar("_FunctionT", bound=Callable[..., Any])
 
 #: The directory of the code cache, or None if there is no private, writable one.
 CODE_CACHE_DIR = get_or_create_cache_dir("code")
+
+#: If set, it gets the function and the arguments whenever Python passes memory to an entry point.
+call_interceptor: ContextVar[Callable[..., Any] | None] = ContextVar("interceptor", default=None)
 
 #: The JIT type of an argument, by its Python class. Named tuple classes are added on first use.
 _JIT_TYPE_BY_PYTHON_CLASS: dict[type, JitType] = {
@@ -119,6 +123,9 @@ class CompiledFunction:
             bound = inspect.signature(self.__wrapped__).bind(*args, **kwargs)
             bound.apply_defaults()
             args = tuple(bound.arguments.values())
+        interceptor = call_interceptor.get()
+        if interceptor is not None and self._takes_memory_without_checks(args):
+            return interceptor(self, *args)
         result = self._latest(*args)
         if result is not TYPE_MISMATCH_SENTINEL:
             return result
@@ -132,6 +139,10 @@ class CompiledFunction:
                 self._specializations[signature] = make_builtin_function(load_or_compile(job), args)
             self._latest = function = self._specializations[signature]
         return function(*args)  # Another thread may already have replaced `_latest`.
+
+    def _takes_memory_without_checks(self, args: tuple[Any, ...]) -> bool:
+        takes_only_numbers = all(isinstance(item, int | float | np.number) for item in args)
+        return self.emitter_class is FunctionEmitter and not takes_only_numbers
 
 
 def emit_wrapper_for_native_callers(
@@ -333,9 +344,22 @@ def wraps_at_64_bits(function: _FunctionT) -> _FunctionT:
 def accesses_free_rows(function: _FunctionT) -> _FunctionT:
     """Mark a function that deliberately reads freed table records, such as a full table scan.
 
-    Runtime checks then report no use after free in this function, but still do in its callees.
+    Runtime checks then allow that in this function, but not in its callees, and not through an ID
+    that was kept in a row.
     """
     function.accesses_free_rows = True  # type: ignore[attr-defined]
+    return function
+
+
+def follows_stale_ids(function: _FunctionT) -> _FunctionT:
+    """Mark a function on which no result depends, so that it may read any row, as to prefetch."""
+    function.follows_stale_ids = True  # type: ignore[attr-defined]
+    return function
+
+
+def reads_foreign_memory(function: _FunctionT) -> _FunctionT:
+    """Mark a function that reads an array by its address, whose size runtime checks cannot know."""
+    function.reads_foreign_memory = True  # type: ignore[attr-defined]
     return function
 
 

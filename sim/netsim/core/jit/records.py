@@ -475,7 +475,7 @@ def make_row_accessor(
         memory = _emit_base_pointer(body, args[0])
         index = body.emit(f"mul i64 {body.to_int(args[1]).text}, {width}")
         cells = body.emit_pointer_offset(memory, "i64", body.emit(f"add i64 {index}, {first}"))
-        return IrValue(record_type, cells)
+        return IrValue(record_type, body.copy_stamp(args[1].text, cells))
 
     def get_row(memory: Any, index: int) -> Any:
         return view_at(get_address(memory) + 8 * (first + width * int(index)))
@@ -536,11 +536,12 @@ def set_field(row: Any, path: str, value: int) -> None:
         raise OverflowError(f"{value} does not fit into {row.ROW.__name__}.{path}")
 
 
-def mark_row_allocated(table: Table[IdT, Any], row_id: IdT) -> None:
-    """Declare that a table's record is now in use, so that runtime checks allow access to it.
+def mark_row_allocated(table: Table[IdT, Any], row_id: IdT) -> IdT:
+    """Declare that a table's row is now in use, and return the ID through which to use it.
 
-    This does nothing unless the code is compiled with runtime checks.
+    It is the same number. With runtime checks, all earlier copies of it are stale from now on.
     """
+    return row_id
 
 
 def mark_row_freed(table: Table[IdT, Any], row_id: IdT) -> None:
@@ -550,7 +551,17 @@ def mark_row_freed(table: Table[IdT, Any], row_id: IdT) -> None:
     """
 
 
-register_intrinsic(mark_row_allocated, mark_row_freed)(lambda *_: IrValue(jit_types.VOID, ""))
+def mark_cells_allocated(memory: MemoryBlockReference, offset: int, count: int) -> int:
+    """Like `mark_row_allocated`, for a record of `count` cells whose ID is its offset."""
+    return offset
+
+
+def mark_cells_freed(memory: MemoryBlockReference, offset: int, count: int) -> None:
+    """Like `mark_row_freed`, for a record of `count` cells whose ID is its offset."""
+
+
+register_intrinsic(mark_row_allocated, mark_cells_allocated)(lambda _, args: args[1])
+register_intrinsic(mark_row_freed, mark_cells_freed)(lambda *_: IrValue(jit_types.VOID, ""))
 
 
 @register_intrinsic(view_as_int64_array)

@@ -291,7 +291,10 @@ class FunctionEmitter(BranchEmitter):
             self.unify_variable_type("return", VOID)
             self.terminate_block("ret void")
             return
-        value = self.emit_expression(node.value)
+        self.emit_return(self.emit_expression(node.value))
+
+    def emit_return(self, value: IrValue) -> None:
+        """Emit the return of a value from the function."""
         kind = self.unify_variable_type("return", value.kind)
         self.terminate_block(f"ret {kind.llvm} {self.to_operand(self.widen(value, kind))}")
 

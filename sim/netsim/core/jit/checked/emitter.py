@@ -1,4 +1,4 @@
-"""Translates a function like `FunctionEmitter`, and adds calls of the checks in `runtime`."""
+"""Translates a function like `StampEmitter`, and adds calls of the checks in `runtime`."""
 
 from __future__ import annotations
 
@@ -13,20 +13,26 @@ import numpy as np
 from netsim.core.jit import types as jit_types
 from netsim.core.jit.checked import runtime
 from netsim.core.jit.checked.runtime import Frame, Violation
+from netsim.core.jit.checked.stamps import CALLER_FRAME, FRAME, StampEmitter
 from netsim.core.jit.compiled import call_at
-from netsim.core.jit.records import Table, list_table_fields, mark_row_allocated, mark_row_freed
-from netsim.core.jit.statements import EmitterClass, FunctionEmitter
+from netsim.core.jit.records import (
+    Table,
+    list_table_fields,
+    mark_cells_allocated,
+    mark_cells_freed,
+    mark_row_allocated,
+    mark_row_freed,
+    view_as_int64_array,
+)
 from netsim.core.jit.types import FLOAT, INT, UINT, VOID, IrValue, JitType, make_constant
 from netsim.core.jit.values import MAX_EXACT_FLOAT_INTEGER
 
-#: The type of the hidden last argument of every checked function.
-CALLER_FRAME_TYPE = jit_types.get_record_type(runtime.RuntimeCheckState)
-_FRAME = IrValue(jit_types.get_record_type(Frame), "%.frame")
 _OVERFLOW_INTRINSIC_BY_OPERATOR = {ast.Add: "sadd", ast.Sub: "ssub", ast.Mult: "smul"}
 _BYTES_BY_LLVM_TYPE = {"i1": 1, "i8": 1, "i32": 4, "i64": 8, "double": 8}
+_MARKING_FUNCTIONS = (mark_row_allocated, mark_row_freed, mark_cells_allocated, mark_cells_freed)
 
 
-class BoundsCheckingEmitter(FunctionEmitter):
+class BoundsCheckingEmitter(StampEmitter):
     """Translates one Python function to LLVM IR, adding bounds, overflow and use-after-free checks.
 
     Attributes:
@@ -47,15 +53,14 @@ class BoundsCheckingEmitter(FunctionEmitter):
 
     def emit_body(self, node: ast.FunctionDef, arg_types: Sequence[JitType]) -> None:
         """Emit a function's body, with a traceback frame and an exit for failed runtime checks."""
-        self.allocas.append(f"{_FRAME.text} = alloca [{Frame.WIDTH} x i64]")
-        caller = IrValue(CALLER_FRAME_TYPE, "%.caller")
-        checker = self.emit_field_pointer(caller, "checker_address").text
+        self.allocas.append(f"{FRAME.text} = alloca [{Frame.WIDTH} x i64]")
+        checker = self.emit_field_pointer(CALLER_FRAME, "checker_address").text
         for field, value in {
             "function_name_address": self.emit_string(f"{self.function.__module__} {node.name}"),
-            "caller_address": self.to_address(caller.text),
+            "caller_address": self.to_address(CALLER_FRAME.text),
             "checker_address": IrValue(INT, self.emit(f"load i64, ptr {checker}")),
         }.items():
-            pointer = self.emit_field_pointer(_FRAME, field)
+            pointer = self.emit_field_pointer(FRAME, field)
             self.lines.append(f"store i64 {value.text}, ptr {pointer.text}")
         super().emit_body(node, arg_types)
         result = self.variable_types.get("return", VOID)
@@ -82,19 +87,6 @@ class BoundsCheckingEmitter(FunctionEmitter):
         return self.emit_string(
             ast.unparse(node.value if isinstance(node, ast.Subscript) else node)
         )
-
-    def to_address(self, pointer: str) -> IrValue:
-        """Emit the IR that converts a pointer to a 64-bit integer address."""
-        return IrValue(INT, self.emit(f"ptrtoint ptr {pointer} to i64"))
-
-    def emit_runtime_check_call(self, function: Any, *args: IrValue | int) -> IrValue:
-        """Emit a call to one of the checking functions in the `runtime` module.
-
-        The current traceback frame is passed first, followed by `args` as integers.
-        """
-        self.lines.append(f"store i64 {self.line}, ptr {_FRAME.text}")
-        values = [self.to_int(make_constant(x) if isinstance(x, int) else x) for x in args]
-        return super().emit_function_call(function, [_FRAME, *values], FunctionEmitter)
 
     def emit_pointer_check_call(self, function: Any, pointer: str, *args: IrValue | int) -> str:
         """Emit a call to a runtime checking function that takes a pointer and returns one."""
@@ -135,8 +127,13 @@ class BoundsCheckingEmitter(FunctionEmitter):
         if pointer in self.root_fields:
             address = self.emit(f"and i64 {self.to_address(pointer).text}, {runtime.ADDRESS_MASK}")
             return self.emit(f"inttoptr i64 {address} to ptr")
-        allows_free_rows = hasattr(self.function, "accesses_free_rows")
-        return self.emit_pointer_check_call(runtime.check_access, pointer, allows_free_rows)
+        allowed = runtime.ALLOWS_NO_OTHER_ROWS
+        if hasattr(self.function, "follows_stale_ids"):
+            allowed = runtime.ALLOWS_ALL_ROWS
+        elif hasattr(self.function, "accesses_free_rows"):
+            allowed = runtime.ALLOWS_SCAN_OF_FREE_ROWS
+        stamp = self.get_stamp(pointer)
+        return self.emit_pointer_check_call(runtime.check_access, pointer, stamp, allowed)
 
     def emit_pointer_offset(self, pointer: str, item: str, index: str) -> str:
         """Emit the address that is `index` elements of the LLVM type `item` after `pointer`.
@@ -144,8 +141,11 @@ class BoundsCheckingEmitter(FunctionEmitter):
         The upper bits of the result identify the array, so that later accesses can be
         bounds-checked.
         """
+        if hasattr(self.function, "reads_foreign_memory"):
+            return super().emit_pointer_offset(pointer, item, index)
         step = IrValue(INT, index), _BYTES_BY_LLVM_TYPE[item], self.describe_expression()
-        return self.emit_pointer_check_call(runtime.offset_pointer, pointer, *step)
+        result = self.emit_pointer_check_call(runtime.offset_pointer, pointer, *step)
+        return self.copy_stamp(pointer, result)
 
     def emit_row_address(self, root: IrValue, header_offset: int, table: Any, row: IrValue) -> str:
         """Emit the address of record number `row` in a table, and return its register.
@@ -181,6 +181,12 @@ class BoundsCheckingEmitter(FunctionEmitter):
             size = self.emit_extract_struct_member(value, 1)
         self.emit_error_if(f"icmp ugt i64 {last}, {size}", Violation.INVALID_SLICE)
         return super().emit_slice(value, first, last)
+
+    def emit_slice_start(self, value: IrValue, pointer: IrValue, first: str) -> str:
+        """Emit the address of a slice. One of an array is within bounds, and needs no tag."""
+        if isinstance(value.kind, jit_types.ArrayType):
+            return super().emit_pointer_offset(pointer.text, value.kind.item, first)
+        return super().emit_slice_start(value, pointer, first)
 
     def store(self, pointer: IrValue, value: IrValue) -> None:
         """Emit a store through a pointer, with an overflow check for 8-bit and 32-bit elements."""
@@ -226,34 +232,51 @@ class BoundsCheckingEmitter(FunctionEmitter):
             self.emit_return_if_check_failed()
         super().emit_loop_body(node, continue_label, end_label)
 
-    def emit_function_call(
-        self, callee: Any, args: list[IrValue], emitter_class: EmitterClass
-    ) -> IrValue:
-        """Emit a call to another compiled function, passing the caller's frame for tracebacks."""
-        self.lines.append(f"store i64 {self.line}, ptr {_FRAME.text}")
-        caller = IrValue(CALLER_FRAME_TYPE, _FRAME.text)
-        return super().emit_function_call(callee, [*args, caller], emitter_class)
-
     def emit_intrinsic(self, function: Any, args: list[IrValue], /, **keywords: IrValue) -> IrValue:
         """Emit a call to a function that the compiler implements itself, with runtime checks.
 
         The checks catch double frees, calls of a null address, and floats too large for an integer.
         """
-        if function in (mark_row_allocated, mark_row_freed):
-            header = self.to_address(args[0].text)
-            return self.emit_runtime_check_call(
-                runtime.mark_row_free_or_in_use, header, args[1], function is mark_row_freed
-            )
-        if function is call_at:  # Code without checks ignores the extra argument.
-            memory = self.emit_pointer_for_load_or_store(args[1].text)
-            self.emit_error_if(f"icmp eq i64 {args[0].text}, 0", Violation.DANGLING_POINTER)
-            self.emit_return_if_check_failed()
-            args = [args[0], args[1]._replace(text=memory), *args[2:], self.to_address(_FRAME.text)]
-        elif function in (int, np.int64) and args[0].kind == FLOAT:
+        if function in _MARKING_FUNCTIONS:
+            return self.emit_marking(args, is_free=function in (mark_row_freed, mark_cells_freed))
+        if function is call_at:
+            return self.emit_call_by_address(*args)
+        if function in (int, np.int64) and args[0].kind == FLOAT:
             is_large = self.emit_abs_comparison("oge", args[0], 1 << 63)
             is_nan = self.emit(f"fcmp uno double {args[0].text}, 0.0")
             self.emit_error_if(f"or i1 {is_large}, {is_nan}", Violation.INTEGER_OVERFLOW)
         return super().emit_intrinsic(function, args, **keywords)
+
+    def emit_marking(self, args: list[IrValue], *, is_free: bool) -> IrValue:
+        """Emit a call of one of the `_MARKING_FUNCTIONS`, and return the ID with its new stamp."""
+        place, row_id, *counts = args
+        if counts:
+            cells = super().emit_intrinsic(view_as_int64_array, [place])
+            pointer = self.to_address(self.emit_pointer_offset(cells.text, "i64", row_id.text))
+        else:
+            header = self.to_address(place.text)
+            pointer = self.emit_runtime_check_call(
+                runtime.get_row_pointer_by_header, header, row_id
+            )
+        count = counts[0] if counts else 1
+        old_stamp = self.get_stamp(row_id.text)
+        stamp = self.emit_runtime_check_call(runtime.mark_rows, pointer, count, old_stamp, is_free)
+        new_id = self.emit(f"add i64 {row_id.text}, 0")
+        self.stamps[new_id] = [lambda: stamp.text]
+        return IrValue(INT, new_id)
+
+    def emit_call_by_address(self, address: IrValue, memory: IrValue, *numbers: IrValue) -> IrValue:
+        """Emit a `call_at`. Code without checks ignores the frame, and returns no stamp."""
+        memory = memory._replace(text=self.emit_pointer_for_load_or_store(memory.text))
+        self.emit_error_if(f"icmp eq i64 {address.text}, 0", Violation.DANGLING_POINTER)
+        self.emit_return_if_check_failed()
+        address = self.emit_runtime_check_call(runtime.find_checked_unit, address)
+        self.send_stamps(FRAME, "argument_stamps", [memory, *numbers])
+        self.send_stamps(FRAME, "result_stamps", [make_constant(0)])
+        frame = self.to_address(FRAME.text)
+        result = super().emit_intrinsic(call_at, [address, memory, *numbers, frame])
+        self.receive_stamps(FRAME, "result_stamps", [result])
+        return result
 
     # Arithmetic
 

@@ -18,7 +18,6 @@ from netsim.core.jit.compiled import always_inline
 from netsim.core.jit.records import (
     Row,
     Table,
-    int32_view_at,
     int64_view_at,
     make_root_struct_accessor,
     make_row_accessor,
@@ -32,6 +31,13 @@ POINTER_TAG_COUNT = 1 << 11
 #: Larger indices are clipped, so that they cannot change the tag. They are invalid either way.
 MAX_INDEX = 1 << 36
 MAX_TRACEBACK_FRAMES = 64
+#: The most scalars among the arguments or the results of a call. See `stamps`.
+MAX_PASSED_STAMPS = 32
+#: The birth of a row that is on a free list. That of a row whose allocation was not seen is 0.
+FREE = -1
+#: Which rows an access may touch besides those that its ID stands for.
+ALLOWS_NO_OTHER_ROWS, ALLOWS_SCAN_OF_FREE_ROWS, ALLOWS_ALL_ROWS = range(3)
+_LOW_32_BITS = (1 << 32) - 1
 
 
 class Violation(IntEnum):
@@ -49,6 +55,13 @@ class Violation(IntEnum):
     MATH_DOMAIN_ERROR = 10
     LOSS_OF_PRECISION = 11
     INVALID_SLICE = 12
+    STALE_ID = 13
+
+
+class PassedStamps(Row, line=False, behind=MAX_PASSED_STAMPS - 1):
+    """The stamps of the arguments or the results of a call."""
+
+    first: int
 
 
 class Frame(Row, line=False):
@@ -61,6 +74,8 @@ class Frame(Row, line=False):
     function_name_address: int
     caller_address: int
     checker_address: int  # The address of the shared `RuntimeCheckState`.
+    argument_stamps: PassedStamps  # Of the call that it is making, like the next field.
+    result_stamps: PassedStamps
 
 
 class RuntimeCheckState(Frame):
@@ -72,6 +87,10 @@ class RuntimeCheckState(Frame):
     root_address: int  # The row that holds the table headers.
     extents_address: int
     array_count: int
+    stamped_array_count: int  # The first arrays keep the stamps of their integers.
+    allocation_count: int  # The clock of the stamps. It starts at 1, because 0 is no stamp.
+    units_address: int  # Pairs of the addresses of a function without and with checks.
+    unit_count: int
     scratch_address: int
     traceback_address: int  # Pairs of a line and the address of a function name, innermost first.
     frame_count: int
@@ -88,7 +107,10 @@ class MemoryExtent(Row, line=False):
     size_bytes: int
     row_bytes: int
     name_address: int
-    free_flags_address: int  # One int32 for each cell, or 0 if the rows are never freed.
+    # For each row, the `allocation_count` when it was allocated, or `FREE`. 0: none is freed.
+    births_address: int
+    # For each 4 bytes, the stamp and the low 32 bits of the integer that was last stored there.
+    stamps_address: int
 
 
 frame_at = make_root_struct_accessor(Frame)
@@ -141,12 +163,11 @@ def _clip(index: int) -> int:
     return max(-MAX_INDEX, min(index, MAX_INDEX))
 
 
-def check_access(frame: Frame, pointer: int, allows_free_rows: int) -> int:
-    """Check that a pointer is in bounds and not in a freed record, and return the address to use.
+def check_access(frame: Frame, pointer: int, stamp: int, allowed: int) -> int:
+    """Check that a pointer is in bounds and in the row that it meant. Return the address to use.
 
-    The pointer's upper bits identify its table or array. If `allows_free_rows` is nonzero, access
-    to a freed record is not an error. After any failed check, the result points to a scratch
-    buffer, so that memory is not damaged.
+    The pointer's upper bits identify its table or array. `allowed` is an `ALLOWS_*` constant. After
+    any failed check, the result points to a scratch buffer, so that memory is not damaged.
     """
     checker = checker_at(frame.checker_address)
     tag = _get_pointer_tag(pointer)
@@ -154,12 +175,54 @@ def check_access(frame: Frame, pointer: int, allows_free_rows: int) -> int:
     if tag:
         extent = extent_at(checker.extents_address, tag)
         offset_bytes = address - extent.start_address
-        flags = extent.free_flags_address
         if not 0 <= offset_bytes < extent.size_bytes:
             _report_table_row_violation(frame, Violation.OUT_OF_BOUNDS, extent, offset_bytes)
-        elif flags and not allows_free_rows and int32_view_at(flags)[offset_bytes >> 3]:
-            _report_table_row_violation(frame, Violation.USE_AFTER_FREE, extent, offset_bytes)
+        elif extent.births_address and allowed != ALLOWS_ALL_ROWS:
+            birth = int64_view_at(extent.births_address)[offset_bytes // extent.row_bytes]
+            if birth == FREE and (stamp or allowed == ALLOWS_NO_OTHER_ROWS):
+                _report_table_row_violation(frame, Violation.USE_AFTER_FREE, extent, offset_bytes)
+            elif 0 < stamp < birth:
+                _report_table_row_violation(frame, Violation.STALE_ID, extent, offset_bytes)
     return checker.scratch_address if checker.violation else address
+
+
+@always_inline
+def _find_stamp_address(checker: RuntimeCheckState, pointer: int) -> int:
+    """Return where the stamp of the integer at a pointer is kept, or 0 if it has none."""
+    address = pointer - (_get_pointer_tag(pointer) << POINTER_TAG_SHIFT_BITS)
+    for tag in range(1, checker.stamped_array_count + 1):
+        extent = extent_at(checker.extents_address, tag)
+        offset_bytes = address - extent.start_address
+        if 0 <= offset_bytes < extent.size_bytes:
+            return extent.stamps_address + 2 * offset_bytes
+    return 0
+
+
+def read_stamp(frame: Frame, pointer: int, value: int) -> int:
+    """Return the stamp of a value that was loaded, or 0 if checked code has not stored it."""
+    address = _find_stamp_address(checker_at(frame.checker_address), pointer)
+    if address == 0:
+        return 0
+    entry = int64_view_at(address)[0]
+    return 0 if (entry ^ value) & _LOW_32_BITS else (entry >> 32) & _LOW_32_BITS
+
+
+def write_stamp(frame: Frame, pointer: int, value: int, stamp: int) -> None:
+    """Keep the stamp of a value that was stored. A value without one is known from now on."""
+    checker = checker_at(frame.checker_address)
+    address = _find_stamp_address(checker, pointer)
+    if address:
+        int64_view_at(address)[0] = (stamp or checker.allocation_count) << 32 | value & _LOW_32_BITS
+
+
+def find_checked_unit(frame: Frame, address: int) -> int:
+    """Return the address of a function's version with checks, or else the same address."""
+    checker = checker_at(frame.checker_address)
+    units = int64_view_at(checker.units_address)
+    for index in range(checker.unit_count):
+        if units[2 * index] == address:
+            return int(units[2 * index + 1])
+    return address
 
 
 def offset_pointer(frame: Frame, pointer: int, index: int, item_bytes: int, name: int) -> int:
@@ -203,32 +266,40 @@ def get_tagged_row_pointer(frame: Frame, root: int, header_offset: int, row: int
     )
 
 
-def mark_row_free_or_in_use(frame: Frame, header: int, row: int, is_free: int) -> None:
-    """Mark a table's record as allocated or freed, and report an error if it already was.
+def get_row_pointer_by_header(frame: Frame, header: int, row: int) -> int:
+    """Like `get_tagged_row_pointer`, given the address of the table's header."""
+    checker = checker_at(frame.checker_address)
+    header_offset = (check_access(frame, header, 0, ALLOWS_ALL_ROWS) - checker.root_address) >> 3
+    if checker.violation:
+        return checker.scratch_address
+    name = extent_at(checker.extents_address, FIRST_TABLE_POINTER_TAG + header_offset).name_address
+    return get_tagged_row_pointer(frame, checker.root_address, header_offset, row, name)
 
-    `header` is the address of the table's header.
+
+def mark_rows(frame: Frame, pointer: int, count: int, stamp: int, is_free: int) -> int:
+    """Mark `count` rows from a pointer on as allocated or freed, and return their new stamp.
+
+    It is an error if they already were, or if they are freed through a stale ID.
     """
     checker = checker_at(frame.checker_address)
-    header_offset = (check_access(frame, header, 0) - checker.root_address) >> 3
-    if checker.violation:
-        return
-    extent = extent_at(checker.extents_address, FIRST_TABLE_POINTER_TAG + header_offset)
-    check_access(
-        frame,
-        get_tagged_row_pointer(
-            frame, checker.root_address, header_offset, row, extent.name_address
-        ),
-        1,
-    )
-    if checker.violation or not extent.free_flags_address:
-        return
-    flags = int32_view_at(extent.free_flags_address)
-    width = extent.row_bytes >> 3
-    if flags[row * width] == is_free:
-        kind = Violation.DOUBLE_FREE if is_free else Violation.ROW_ALREADY_IN_USE
-        _report_table_row_violation(frame, kind, extent, row * extent.row_bytes)
-    for cell in range(row * width, (row + 1) * width):
-        flags[cell] = is_free
+    address = check_access(frame, pointer, 0, ALLOWS_ALL_ROWS)
+    extent = extent_at(checker.extents_address, _get_pointer_tag(pointer))
+    if checker.violation or not extent.births_address:
+        return 0
+    offset_bytes = address - extent.start_address
+    first = offset_bytes // extent.row_bytes
+    births = int64_view_at(extent.births_address)
+    if not is_free:
+        checker.allocation_count += 1
+        if births[first] > 0:
+            _report_table_row_violation(frame, Violation.ROW_ALREADY_IN_USE, extent, offset_bytes)
+    elif births[first] == FREE:
+        _report_table_row_violation(frame, Violation.DOUBLE_FREE, extent, offset_bytes)
+    elif 0 < stamp < births[first]:
+        _report_table_row_violation(frame, Violation.STALE_ID, extent, offset_bytes)
+    for row in range(first, first + count):
+        births[row] = FREE if is_free else checker.allocation_count
+    return checker.allocation_count
 
 
 def check_index(frame: Frame, index: int, size: int, name: int) -> int:

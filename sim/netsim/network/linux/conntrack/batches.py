@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from netsim.core.arrays import Int64Array
-from netsim.core.jit.compiled import entry_point, hot
+from netsim.core.jit.compiled import entry_point, hot, reads_foreign_memory
 from netsim.core.jit.records import NULL_ROW_INDEX, view_ints_at
 from netsim.core.time_units import NEVER_PS
 from netsim.network.linux.conntrack import boot, destinations, layout, steps
@@ -100,7 +100,6 @@ def change_on_nodes(
     """
     tables = layout.conntrack_state_at(table)
     for index in range(first, len(addresses)):
-        balancers = view_ints_at(addresses[index], 0)
         offset = STEP_CELLS * index
         number, kind, weight = changes[offset], changes[offset + 1], changes[offset + 2]
         start, end = changes[offset + 3], changes[offset + 4]
@@ -108,12 +107,19 @@ def change_on_nodes(
         if tables.free_record_count < needed:
             return index
         for i in range(start, end):
-            if balancers[nodes[i]] and _lacks_backend_slot(tables, balancers[nodes[i]], number):
+            balancer_id = _read_balancer_id(addresses[index], nodes[i])
+            if balancer_id and _lacks_backend_slot(tables, balancer_id, number):
                 return index
         for i in range(start, end):
-            if balancers[nodes[i]]:
-                destinations.change_destination(tables, balancers[nodes[i]], number, kind, weight)
+            balancer_id = _read_balancer_id(addresses[index], nodes[i])
+            if balancer_id:
+                destinations.change_destination(tables, balancer_id, number, kind, weight)
     return len(addresses)
+
+
+@reads_foreign_memory
+def _read_balancer_id(address: int, node: int) -> int:
+    return int(view_ints_at(address, 0)[node])
 
 
 @entry_point

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from netsim.core.jit.compiled import accesses_free_rows
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.network.linux.conntrack.layout import (
     MAX_NAMESPACES_PER_FLOW,
@@ -42,6 +43,7 @@ def clear_node_flows_with_timers(tables: ConntrackState, node_id: int, now_ps: i
             flow_id = after_id
 
 
+@accesses_free_rows
 def clear_node_flows_without_timers(
     tables: ConntrackState, first: int, rows: int, node_id: int
 ) -> None:

@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
-from netsim.network.linux.conntrack.layout import ConntrackState, get_record_with_due_time
+from netsim.core.jit.records import mark_cells_allocated, mark_cells_freed
+from netsim.network.linux.conntrack.layout import (
+    ConntrackState,
+    TrackedFlow,
+    get_record_with_due_time,
+)
 
 
 def allocate_record(tables: ConntrackState) -> int:
     """Take an unused conntrack record from the non-empty free list, and return its ID."""
-    row_id = tables.first_free_record_id
+    row_id = mark_cells_allocated(tables, tables.first_free_record_id, TrackedFlow.WIDTH)
     tables.first_free_record_id = get_record_with_due_time(tables, row_id).next
     tables.free_record_count -= 1
     return row_id
@@ -18,3 +23,4 @@ def free_record(tables: ConntrackState, row_id: int) -> None:
     get_record_with_due_time(tables, row_id).next = tables.first_free_record_id
     tables.first_free_record_id = row_id
     tables.free_record_count += 1
+    mark_cells_freed(tables, row_id, TrackedFlow.WIDTH)

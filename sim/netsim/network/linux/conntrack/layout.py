@@ -123,13 +123,17 @@ class DestinationChange(RecordWithDueTime, line=False):
 
 
 class ConntrackNamespace(Row, line=False):
-    """The conntrack counters of one network namespace."""
+    """The conntrack counters of one network namespace.
+
+    It can share memory with flow records. Its `node_id` lies where a flow stores its state, and is
+    larger than any state, so a scan for flows never mistakes it for one.
+    """
 
     count: int
     max_entries: int  # nf_conntrack_max
     has_ipvs: int  # 1 if IPVS runs in this namespace.
-    unassured_entry_count: int  # The entries that are not assured, which a full table can evict.
     node_id: int
+    unassured_entry_count: int  # The entries that are not assured, which a full table can evict.
     #: 1 if NAT can evict a connection in TIME_WAIT to reuse its port.
     can_reuse_time_wait_nat_ports: int
     masquerade_port_count: int  # The size of the port range for outbound connections. 0: all.

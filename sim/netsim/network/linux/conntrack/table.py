@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import NamedTuple
+import operator
+from collections.abc import Callable, Sequence
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -87,6 +88,9 @@ class FlowTable:
 
     `memory` grows only at its end, so the IDs that the methods return stay valid. Any call can
     replace it with a larger array.
+
+    Attributes:
+        run_compiled: Calls a compiled function with its arguments. The checked build replaces it.
     """
 
     def __init__(self, clients: int, gateway_idle_ps: int = 0, gateway_reuse_ps: int = 0) -> None:
@@ -95,6 +99,7 @@ class FlowTable:
         self._used = (
             layout.ConntrackState.WIDTH + layout.TIMED_STATE_COUNT * layout.FlowExpiryQueue.WIDTH
         )
+        self.run_compiled: Callable[..., Any] = operator.call
         self._chunks: list[int] = []
         self._sets: dict[tuple[int, ...], int] = {}
         self.record_count = 0
@@ -347,7 +352,9 @@ class FlowTable:
         rows["number"] = np.arange(len(listed))
         rows["addr"] = listed[:, 0]
         rows["next"] = -1
-        start_virtual_service(self.memory, virtual_service_id, dest_ids, listed[numbers, 1])
+        self.run_compiled(
+            start_virtual_service, self.memory, virtual_service_id, dest_ids, listed[numbers, 1]
+        )
         return balancer_id
 
     def _store_order(self, order: Sequence[int] | Int64Array) -> int:
@@ -359,7 +366,7 @@ class FlowTable:
     def skip_destinations(self, balancer_id: int, count: int) -> None:
         """Move a balancer's round robin on, as `count` connections would have done."""
         self.reserve_records(count)
-        advance_scheduler(self.memory, balancer_id, count)
+        self.run_compiled(advance_scheduler, self.memory, balancer_id, count)
 
     def read_newest_balancer(self, balancer_id: int) -> Int64Array:
         """Return the records that `add_balancer` has just created, for `copy_balancer`."""
@@ -465,7 +472,7 @@ class FlowTable:
         old = self.tables.hash_table_offset
         if MIN_SLOTS_PER_RECORD * self.record_count > size:
             self._allocate_hash_table(2 * size)
-            rehash_slots(self.memory, self.memory[old : old + size])
+            self.run_compiled(rehash_slots, self.memory, self.memory[old : old + size])
             self._add_free_flow_records(size // layout.TrackedFlow.WIDTH, old)
 
     def reserve_records(self, rows: int) -> None:
@@ -479,7 +486,9 @@ class FlowTable:
         Only balancers that allocate their backend records on first use have such an array.
         """
         while (
-            balancer_id := find_balancer_lacking_backend_slot(self.memory, balancers, number)
+            balancer_id := self.run_compiled(
+                find_balancer_lacking_backend_slot, self.memory, balancers, number
+            )
         ) >= 0:
             service_id = layout.balancer_at(self.memory, balancer_id).virtual_service_id
             old = virtual_service_at(self.memory, service_id)
@@ -506,7 +515,9 @@ class FlowTable:
         records = destinations.RECORDS_RESERVED_PER_BACKEND_CHANGE * len(changes)
         self.reserve_records(records * len(balancers))
         self._grow_backend_state_arrays(balancers, max(changes)[0])
-        change_destinations(self.memory, balancers, np.array(changes, np.int64).ravel())
+        self.run_compiled(
+            change_destinations, self.memory, balancers, np.array(changes, np.int64).ravel()
+        )
 
     def change_backends_on_nodes(
         self, balancers: Sequence[Int64Array], steps: Sequence[int], nodes: Int64Array
@@ -522,12 +533,14 @@ class FlowTable:
         addresses = np.array(list(map(get_address, balancers)), np.int64)
         changes = np.array(steps, np.int64)
         nodes = np.ascontiguousarray(nodes, np.int64)
-        index = change_on_nodes(self.memory, addresses, changes, nodes, 0)
+        index = self.run_compiled(change_on_nodes, self.memory, addresses, changes, nodes, 0)
         while index < len(balancers):
             number, kind, weight, start, end = steps[STEP_CELLS * index : STEP_CELLS * (index + 1)]
             ids = balancers[index][nodes[start:end]]
             self.change_backends(ids[ids != 0], [(number, kind, weight)])  # It adds the memory.
-            index = change_on_nodes(self.memory, addresses, changes, nodes, index + 1)
+            index = self.run_compiled(
+                change_on_nodes, self.memory, addresses, changes, nodes, index + 1
+            )
 
     def schedule_backend_change(
         self,
@@ -552,10 +565,17 @@ class FlowTable:
             8 + (1 + destinations.RECORDS_RESERVED_PER_BACKEND_CHANGE) * len(lists)
         )
         self._grow_backend_state_arrays(lists, number)
-        schedule_destination_changes(self.memory, lists, dues, number, kind, weight)
+        self.run_compiled(
+            schedule_destination_changes, self.memory, lists, dues, number, kind, weight
+        )
 
     def remove_entries_of_node(self, node: int, balancers: Sequence[int], now_ps: int) -> None:
         """Remove all conntrack entries, IPVS entries and sticky sessions of a rebooted node."""
-        clear_node_connections(
-            self.memory, np.array(self._chunks), np.array(balancers, np.int64), node, now_ps
+        self.run_compiled(
+            clear_node_connections,
+            self.memory,
+            np.array(self._chunks),
+            np.array(balancers, np.int64),
+            node,
+            now_ps,
         )

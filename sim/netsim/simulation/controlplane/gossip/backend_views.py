@@ -14,7 +14,7 @@ from typing import NamedTuple
 import numpy as np
 
 from netsim.core.arrays import Int64Array
-from netsim.core.jit.compiled import entry_point
+from netsim.core.jit.compiled import entry_point, reads_foreign_memory
 from netsim.core.jit.records import view_ints_at
 from netsim.simulation.controlplane.gossip.attachments import NetworkAttachments
 from netsim.simulation.controlplane.gossip.memberlist import Memberlist
@@ -80,6 +80,7 @@ def create_backend_table(
 
 
 @entry_point
+@reads_foreign_memory
 def apply_entries_to_node_views(table, members, task_ids, nodes, is_reported, start):
     """Apply the latest entry of task `task_ids[i]` on node `nodes[i]`, for each i from `start`.
 
@@ -110,6 +111,7 @@ def apply_entries_to_node_views(table, members, task_ids, nodes, is_reported, st
 
 
 @entry_point
+@reads_foreign_memory
 def remove_backends_from_node_views(table, task_ids, nodes):
     """Remove the given tasks from the load balancers of the given nodes."""
     for index in range(len(task_ids)):

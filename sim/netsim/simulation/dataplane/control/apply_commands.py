@@ -228,6 +228,7 @@ def _boot_node(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     plane.link_conditions.down_nodes.discard(node)
     state = memory.topology.flow_tables
     memory.call(handlers.break_connections_through_node, state.node_ids[node])
+    memory.call(handlers.refuse_connections_to_host_ports, memory.builder.node_ids[node])
     state.clear_node_connection_entries(node, plane.now_ps)
     get_node_row(memory, node).is_down = 0
     for client in memory.builder.workload_sources.clients_by_node.get(node, ()):

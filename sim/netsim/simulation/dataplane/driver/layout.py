@@ -171,6 +171,8 @@ class TableLayout:
         for unit in units:
             self.load_unit(unit)
         self.copy_builder_changes_to_tables()
+        if isinstance(interpreter, BoundsCheckingRunner):
+            topology.flow_tables.table.run_compiled = self._call_with_checks
 
     @property
     def _spare_rows(self) -> int:
@@ -180,23 +182,26 @@ class TableLayout:
     def call(self, handler: Any, *args: Any) -> Any:
         """Call an event handler with the simulation state and `args`, and return its result."""
         if isinstance(self.interpreter, BoundsCheckingRunner):
-            return self.interpreter.call(
-                self._list_arrays_for_bounds_checks(), handler, self.run, *args
-            )
+            return self._call_with_checks(handler, self.run, *args)
         return (handler if self.interpreter is None else self.interpreter(handler))(self.run, *args)
 
-    def _list_arrays_for_bounds_checks(self) -> BoundsCheckedMemory:
-        """List the arrays that event handlers may access, for the debug mode that checks this."""
+    def _call_with_checks(self, function: Any, *args: Any) -> Any:
+        """Call a compiled function in the checked build, with the arrays that it may access."""
+        assert isinstance(self.interpreter, BoundsCheckingRunner)
         arrays = {
             "cells": self.cells,
             "flow_tables": self.topology.flow_tables.table.memory,
             "histograms": self.histograms,
             "floats": self.floats,
         }
-        # The event loop reads an event after it has left the queue, so events are not tracked.
-        return BoundsCheckedMemory(
-            arrays, self.run, FREE_LIST_LINK_OFFSET_BY_TABLE.keys() - {"events"}
+        memory = BoundsCheckedMemory(
+            arrays,
+            self.run,
+            FREE_LIST_LINK_OFFSET_BY_TABLE,
+            PARENT_TABLE_BY_SIDE_TABLE,
+            pooled_arrays=["flow_tables"],
         )
+        return self.interpreter.call(memory, function, *args)
 
     def load_unit(self, name: str) -> None:
         """Make the handlers of a unit, such as "udp", available. They are compiled if needed."""

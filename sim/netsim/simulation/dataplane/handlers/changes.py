@@ -550,6 +550,24 @@ def break_connections_through_node(run: RunState, conntrack_node_id: int) -> Non
 
 
 @entry_point
+@accesses_free_rows
+def refuse_connections_to_host_ports(run: RunState, node_id: NodeId) -> None:
+    """Let a node that has booted answer the old connections to its host-mode ports with an RST.
+
+    Unlike the address of a task, that of the node is back. A client that only waits sends nothing.
+    """
+    for conn_id in ConnectionId.range(run.connections.rows):
+        conn = run.connections[conn_id]
+        if conn.reference_count <= 0 or conn.is_udp or conn.server_id == NULL_ROW_INDEX:
+            continue
+        is_own = run.servers[conn.server_id].node_id == node_id
+        may_send = conn.is_shared or conn.app.server_request_phase == ServerRequestPhase.IDLE
+        if is_own and may_send and run.reaches[conn.reach_id].uses_host_port:
+            conn.server_socket_state = ServerSocketState.RESET
+
+
+@entry_point
+@accesses_free_rows
 def power_off_node(run: RunState, node_id: NodeId) -> None:
     """Mark a node as down, and drop the packets that it is processing or has received.
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from netsim.core.jit.compiled import always_inline, call_at, entry_point, hot, releases_gil
-from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.core.jit.records import NULL_ROW_INDEX, mark_row_freed
 from netsim.network.linux.conntrack.layout import conntrack_state_at
 from netsim.simulation.dataplane.events.queue import (
     peek_next_event,
@@ -94,6 +94,7 @@ def run_events_until(
             subject_id = event.subject_id
             first_operand = event.first_operand
             second_operand = event.second_operand
+            mark_row_freed(run.events, event_id)
             prefetch_if_due(run)
         trace_operation(run, op, subject_id, first_operand)
         if op >> UNIT_SHIFT:

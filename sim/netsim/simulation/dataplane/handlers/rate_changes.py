@@ -153,6 +153,7 @@ def is_first_link_of_stream(run: RunState, stream_id: StreamId, link_id: LinkId)
     )
 
 
+@accesses_free_rows
 def reschedule_skbs_after_speed_change(
     run: RunState, node_id: NodeId, link_id: LinkId, time_factor: float
 ) -> None:

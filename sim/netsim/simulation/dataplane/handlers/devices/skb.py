@@ -83,8 +83,7 @@ def create_skb(
     to, which is not freed while the skb is in flight. `key` seeds its random draws, and
     `transmission_id` tells retransmissions apart. With `tracks_latency`, it gets a breakdown.
     """
-    skb_id = run.skbs.free
-    mark_row_allocated(run.skbs, skb_id)
+    skb_id = mark_row_allocated(run.skbs, run.skbs.free)
     skb = run.skbs[skb_id]
     run.skbs.free = SkbId(skb.route_id)
     run.skbs.left -= 1

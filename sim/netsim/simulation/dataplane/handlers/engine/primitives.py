@@ -47,8 +47,7 @@ _ResultT = TypeVar("_ResultT")
 
 def allocate_row(run: RunState, table: Table[IdT, Any]) -> IdT:
     """Take an unused row of a table, such as for a new request, and return the row's ID."""
-    row_id = table.free
-    mark_row_allocated(table, row_id)
+    row_id = mark_row_allocated(table, table.free)
     table.free = view_as_int32_array(run)[2 * (table.first + row_id * table.width)]
     table.left -= 1
     run.spare_rows -= 1
@@ -229,8 +228,7 @@ def append_queue_entry(
     Their meaning depends on the queue. A link's queue, for example, holds the departure time, bytes
     and packet count of each packet buffer.
     """
-    entry_id = run.queue_entries.free
-    mark_row_allocated(run.queue_entries, entry_id)
+    entry_id = mark_row_allocated(run.queue_entries, run.queue_entries.free)
     entry = run.queue_entries[entry_id]
     run.queue_entries.free = entry.next_id
     run.queue_entries.left -= 1
