@@ -74,6 +74,21 @@ def test_each_miss_is_saved_and_the_exit_code_follows_the_limit(
     assert command.main(["--summarize", str(tmp_path)]) == exit_code
 
 
+def test_recording_keeps_a_sample_of_each_claims_misses(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    monkeypatch.setattr(command, "ROOT", tmp_path)
+    reports = [CANARY_REPORT, *list_reports("queues", 3, 5), *list_reports("verdict", 0, 1)]
+    run_made_up(monkeypatch, tmp_path, reports)
+    kept = tmp_path / command.OPEN_MISSES
+    assert not kept.exists()
+
+    command.main(["--summarize", str(tmp_path), "--write-docs"])
+
+    misses = [Miss.read(file) for file in sorted(kept.iterdir())]
+    assert [(x.claim, x.seed) for x in misses] == [("queues", 3), ("queues", 4), ("verdict", 0)]
+
+
 def test_campaign_fails_if_the_planted_failure_gets_no_file(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:

@@ -22,7 +22,7 @@ from tools.consistency.campaign import Schedule, call_with_limit, run_campaign
 from tools.consistency.canary import CANARY
 from tools.consistency.checking import SeedReport
 from tools.consistency.claims import CLAIMS, DEFAULT_CPU_LIMIT_S, Observation
-from tools.consistency.misses import Miss, is_cheap_to_shrink, shrink_miss
+from tools.consistency.misses import Miss, is_cheap_to_shrink, keep_sample, shrink_miss
 from tools.consistency.summary import format_summary, summarize, write_tables
 from tools.tables import ROOT
 
@@ -30,6 +30,7 @@ DEFAULT_MINUTES = 10
 #: Tests and debugging use lower seeds.
 NEW_SEEDS = range(10**7, 10**9)
 REPORTS_FILE = "reports.jsonl"
+OPEN_MISSES = "tests/data/misses/open"
 
 
 def _parse_arguments(argv: Sequence[str] | None) -> argparse.Namespace:
@@ -42,7 +43,7 @@ def _parse_arguments(argv: Sequence[str] | None) -> argparse.Namespace:
     add("--processes", type=int, default=1, help="default: 1")
     add("--time-limit", type=float, help="CPU seconds for each seed (default: the claim's own)")
     add("--out", type=Path, default=Path("out/consistency"), help="default: %(default)s")
-    add("--write-docs", action="store_true", help="write the figures into the documentation")
+    add("--write-docs", action="store_true", help="record the figures, and a sample of the misses")
     instead = parser.add_mutually_exclusive_group().add_argument
     instead("--summarize", type=Path, metavar="DIR", help="read the --out of an earlier campaign")
     instead("--replay", nargs="+", type=Path, metavar="FILE", help="check miss files again")
@@ -136,6 +137,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         return 1
     if options.write_docs:
         write_tables(reports, measured, ROOT / "docs")
+        for file in keep_sample(reports, folder / "misses", ROOT / OPEN_MISSES):
+            print(f"Kept {file.relative_to(ROOT)}")
     return 0 if all(each.is_met for each in summarize(reports)) else 1
 
 

@@ -40,6 +40,7 @@ from tools.consistency import (  # noqa: F401 (importing a module registers its 
     sizing,
     stability,
     stacks,
+    storm,
     verdicts,
 )
 from tools.consistency.case import Case

@@ -19,6 +19,7 @@ from netsim.scenario.schema.root import Scenario
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
 from netsim.simulation.dataplane.driver.memory import DataPlaneMemory
+from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.handlers.engine.opcodes import ServerSocketState
 from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.sessions import STOP_ON_DISCONNECT
@@ -40,8 +41,11 @@ def find_leaks(scenario: Scenario | Mapping[str, Any], engine: str = "fast") -> 
     simulation = SimulationRun(build_model(scenario), scenario.seed, 0, engine=engine)
     simulation.run()
     plane = simulation.data_plane
-    if plane is None:
-        return []
+    return [] if plane is None else drain_and_list_leaks(plane)
+
+
+def drain_and_list_leaks(plane: DataPlane) -> list[str]:
+    """Like `find_leaks`, for the data plane of a run that has ended. It cannot be used again."""
     # The workloads have ended, and the swarm stays as the run has left it.
     for check in _list_rows(plane.memory.run.health_checks):
         check.interval_ps = sum(DRAIN_STEPS_S) * PS_PER_S

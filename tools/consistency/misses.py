@@ -8,13 +8,17 @@ from __future__ import annotations
 
 import itertools
 import re
+import shutil
 import textwrap
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import yaml
 
+from netsim.core.grouping import group_by_key
+from tools.consistency.canary import CANARY
 from tools.consistency.case import SCENARIO, Case
 from tools.consistency.checking import SeedReport, check_claim
 from tools.consistency.claims import CLAIMS
@@ -24,6 +28,8 @@ from tools.fuzz.shrinking import TIME_LIMIT_S, shrink_input
 #: Shrinking is worth its time if it can try this many smaller scenarios.
 MIN_SHRINKING_STEPS = 10
 MAX_WHY_LENGTH = 300
+#: The tests replay every miss that is kept, so a campaign keeps only this many for each figure.
+KEPT_MISSES_PER_FIGURE = 2
 
 
 class _HeaderDumper(yaml.SafeDumper):
@@ -101,6 +107,23 @@ class Miss:
     def replay(self, folder: Path) -> SeedReport:
         """Check the claim again in this process. Its files go into `folder`."""
         return check_claim(self.claim, Case(self.seed, folder, saved=self.inputs))
+
+
+def keep_sample(reports: Iterable[SeedReport], source: Path, target: Path) -> list[Path]:
+    """Copy the cheapest misses of each claim and figure to another folder. Return the new files."""
+    missed = group_by_key(
+        ((report.claim, each.figure), Miss.of_report(report).name)
+        for report in sorted(reports, key=lambda report: report.cpu_s)
+        for each in report.misses
+        if report.claim != CANARY
+    )
+    sample = set()
+    for names in missed.values():
+        sample.update(list(dict.fromkeys(names))[:KEPT_MISSES_PER_FIGURE])
+    target.mkdir(parents=True, exist_ok=True)
+    # A file that is already there may have been given its reason.
+    new = [name for name in sorted(sample) if not (target / name).exists()]
+    return [Path(shutil.copy(source / name, target)) for name in new]
 
 
 def is_cheap_to_shrink(report: SeedReport) -> bool:

@@ -28,13 +28,18 @@ def generate_scenario(seed: int) -> Keys:
 
     The main workload is named `users`, and sends to the service `web`.
     """
-    return {"netsim": 1, "name": f"generated-{seed}", **_Generator(seed).draw_scenario()}
+    return {"netsim": 1, "name": f"generated-{seed}", **Generator(seed).draw_scenario()}
 
 
 def generate_impatient_scenario(seed: int) -> Keys:
     """Return a generated scenario in which clients give up early, and calls wait in every place."""
     scenario = generate_scenario(seed)
-    draws = _Generator(-seed - 1)
+    make_impatient(scenario, Generator(-seed - 1))
+    return scenario
+
+
+def make_impatient(scenario: Keys, draws: Generator) -> None:
+    """Let the clients of a scenario give up early, and its calls wait in every place."""
     users = scenario["load"]["users"]
     users["timeout"] = draws.pick("5ms", "30ms", "150ms", "1s")
     has_sessions = any("sessions" in load for load in scenario["load"].values())
@@ -47,10 +52,9 @@ def generate_impatient_scenario(seed: int) -> Keys:
                 call |= draws.draw_waiting_places(call)
             if has_sessions and isinstance(call.get("connection"), dict):
                 call["connection"].pop("timeout_from", None)  # A proxy could not pass them on.
-    return scenario
 
 
-class _Generator:
+class Generator:
     """Draws the parts of one scenario."""
 
     def __init__(self, seed: int) -> None:
@@ -64,9 +68,11 @@ class _Generator:
         self.scenario: Keys = {"duration": f"{self.duration_s}s", "services": self.services}
 
     def pick(self, *choices: Any) -> Any:
+        """Return one of the choices."""
         return self.rng.choice(choices)
 
     def chance(self, probability: float) -> bool:
+        """Return True with the given probability."""
         return self.rng.random() < probability
 
     def some(self, probability: float, **keys: Any) -> Keys:
@@ -74,6 +80,7 @@ class _Generator:
         return {key: value for key, value in keys.items() if self.chance(probability)}
 
     def draw_scenario(self) -> Keys:
+        """Draw a swarm, its load and its events."""
         self.add_cluster()
         self.add_call_chain()
         if self.chance(0.25):
@@ -93,6 +100,7 @@ class _Generator:
         return self.scenario
 
     def add_cluster(self) -> None:
+        """Add the nodes, the network between them, and the way in."""
         self.scenario["nodes"] = {
             "manager": {"role": "manager", "count": self.manager_count, "cores": 2},
             "worker": {"count": self.worker_count, "cores": self.pick(1, 2, 4)}
@@ -105,6 +113,7 @@ class _Generator:
         self.scenario["outside"] |= self.some(0.05, loss="1%")
 
     def draw_duration(self, mean_s: float) -> Any:
+        """Draw a distribution with this mean."""
         mean_us = max(1, round(mean_s * 1e6))
         return self.pick(
             f"{mean_us}us",
@@ -114,6 +123,7 @@ class _Generator:
         )
 
     def draw_service(self, presets: tuple[str, ...], *, is_bottleneck: bool = False) -> Keys:
+        """Draw a service, which may be one of the programs in `presets`."""
         replicas = self.pick(1, 2, 2, 3)
         workers = self.pick(1, 2, 8)
         busy_s = self.utilization * replicas / self.rps
@@ -144,6 +154,7 @@ class _Generator:
         )
 
     def draw_connection(self) -> Any:
+        """Draw how a client keeps its connections."""
         keepalive = {"interval": "5s", "timeout": "2s", "tcp": self.chance(0.5)}
         common = self.some(0.15, tls=True, idle="1s", requests=20, max_age="8s")
         common |= self.some(0.15, keepalive=keepalive, user_timeout="3s")
@@ -155,6 +166,7 @@ class _Generator:
         return self.pick("new", pool | common, pool | common, channel | common)
 
     def draw_client(self) -> Keys:
+        """Draw the keys that workloads and calls share."""
         retries = {"max": self.pick(1, 3)} | self.some(
             0.4, backoff="100ms", jitter=0.5, retry_on=self.pick("no-response", "no-connection")
         )
@@ -166,6 +178,7 @@ class _Generator:
         }
 
     def draw_call(self, target: str) -> Keys:
+        """Draw a call of a service or a replica set."""
         call = {"to": target, **self.draw_client(), **self.some(0.12, share="50%", count=2)}
         if self.chance(0.25):
             call.pop("connection", None)
@@ -188,12 +201,14 @@ class _Generator:
         return keys
 
     def add_call(self, callers: list[str], call: Keys) -> None:
+        """Give one of the callers a call."""
         caller = self.services[self.pick(*callers)]
         if caller.get("software") in PROXIES:  # A proxy has its own way to connect.
             call = {key: call[key] for key in ("to", "publish", "timeout") if key in call}
         caller.setdefault("calls", []).append(call)
 
     def add_call_chain(self) -> None:
+        """Add `web`, and up to two services behind it."""
         presets = {"web": PROXIES + SERVERS, "api": SERVERS, "db": ("postgres", "redis")}
         names = list(presets)[: self.pick(1, 2, 2, 3, 3)]
         bottleneck = self.pick(*names)
@@ -206,6 +221,7 @@ class _Generator:
         self.services[bottleneck] |= self.some(0.04, autoscale=autoscale)
 
     def add_queue(self) -> None:
+        """Add a queue with its broker and its consumer."""
         queue = {"at": "broker", **self.some(0.3, ack=self.pick("early", "late"), prefetch=2)}
         if self.chance(0.4):
             queue |= {"size": 20, "overflow": self.pick("reject", "block", "drop")}
@@ -218,6 +234,7 @@ class _Generator:
             self.add_call(["consumer"], self.draw_call("db"))
 
     def add_replica_set(self) -> None:
+        """Add a store with three members."""
         members = ["store-1", "store-2", "store-3"]
         for name in members:
             self.services[name] = {"networks": ["app"], "work": {"cpu": "500us"}}
@@ -226,6 +243,7 @@ class _Generator:
         self.add_call(["api" if "api" in self.services else "web"], self.draw_call("store"))
 
     def add_routes_and_port(self) -> None:
+        """Publish the port of `web`."""
         web = self.services["web"]
         balancer = self.scenario["outside"].get("load_balancer", {})
         mode = "host" if self.chance(0.15) and "vrrp" not in balancer else "ingress"
@@ -236,6 +254,7 @@ class _Generator:
         web |= self.some(0.2, routes={"/static": static, "/page": {}})
 
     def add_load(self) -> None:
+        """Add the users, and sometimes sessions or a second workload."""
         rate = f"{self.rps}/s"
         think_s = self.pick(1, 5)
         ramp = [["0s", f"{self.rps / 4}/s"], [f"{self.duration_s // 2}s", rate]]
@@ -255,9 +274,11 @@ class _Generator:
         load |= self.some(0.12, browsers=external | sessions)
 
     def pick_node(self) -> str:
+        """Return the name of a node."""
         return str(self.pick("manager-1", "worker-1", "worker-1", "worker-2"))
 
     def draw_fault(self, at_s: int) -> Keys:
+        """Draw a fault that starts at this time."""
         node = self.pick_node()
         service = self.pick(*self.services)
         others = [name for name in ("manager-1", "worker-1", "worker-2") if name != node]
