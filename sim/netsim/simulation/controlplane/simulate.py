@@ -114,7 +114,7 @@ def collect_backend_removal_times(swarm: SwarmCluster) -> list[dict[str, float]]
         {
             swarm.underlay.names[node]: (at_ps - record.at_ps) / PS_PER_S
             for node, at_ps in sorted(
-                record.backend_removed_at_ps_by_node.items(), key=lambda item: item[1]
+                record.backend_removed_at_ps_by_node.items(), key=lambda item: item[::-1]
             )
         }
         for record in swarm.failovers.records

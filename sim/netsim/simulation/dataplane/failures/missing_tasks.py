@@ -170,7 +170,7 @@ def _explain_outdated_caller(failure: Failure) -> NamedFailure | None:
     phase = failure.row.connection_phase
     (client, caller, service, server, _) = failure.call
     is_removed = server is None or life.removed_ps <= failure.time_ps
-    if client.is_udp and server and failure.row.reason == Reason.NO_BACKEND:
+    if client.is_udp and server and _is_flow_stale(failure):
         text = message("impact.stale_flow", caller=caller, service=service)
         return failure.blame(CauseCode.STALE_BACKENDS, service, text)
     if phase == ConnectionPhase.ESTABLISHED:
@@ -210,6 +210,16 @@ def _explain_outdated_caller(failure: Failure) -> NamedFailure | None:
             CauseCode.RECONNECT_BACKOFF, service, text, Mechanism.RECONNECT_BACKOFF
         )
     return None
+
+
+def _is_flow_stale(failure: Failure) -> bool:
+    """Return whether an entry has kept a datagram from the backends. nftables expires none."""
+    if failure.row.reason == Reason.NO_BACKEND:
+        return True
+    is_plain_nat = failure.topology.scenario.swarm.firewall_backend == "nftables"
+    is_removed = failure.life.removed_ps <= failure.time_ps
+    is_gone = failure.row.reason in _MISSING_TASK_REASONS
+    return is_plain_nat and is_removed and is_gone and not _chooses_tasks(failure.call.client)
 
 
 def _explain_lost_task(failure: Failure) -> NamedFailure:
