@@ -179,6 +179,7 @@ def _make_workload(
     for part, time_ps in parts_ps.items():
         np.add.at(components[:, COLUMN_BY_LATENCY_COMPONENT[part]], rows, completed * time_ps)
     total = int(completed.sum())
+    used = np.flatnonzero(histogram.any(axis=0))
     return WorkloadRecord(
         name,
         slice_ps,
@@ -186,8 +187,9 @@ def _make_workload(
         outcomes,
         np.column_stack((completed, failed, 1000 * completed)),
         np.column_stack((*np.divmod(completed * latency_ps, S), latency_ps)),
-        histogram,
-        components,
+        used,
+        histogram[:, used],
+        components[used],
         np.column_stack((completed + failed, failed)),
         np.zeros((SLICES, 3), np.int64),
         total,

@@ -118,7 +118,9 @@ def make_requests(*parts: Sent, duration_s: int = 100, **fields: Any) -> Workloa
         components[row, COLUMN_BY_LATENCY_COMPONENT[part.stage]] += total * latency_ps
     latency[:, 0], latency[:, 1] = np.divmod(latency[:, 1], S)
     completed, _, size_bytes = ended.sum(axis=0).tolist()
-    arrays = (outcomes, ended, latency, histogram, components, buckets[:, :2], buckets[:, 2:])
+    used = np.flatnonzero(histogram.any(axis=0))
+    latencies = used, histogram[:, used], components[used]
+    arrays = (outcomes, ended, latency, *latencies, buckets[:, :2], buckets[:, 2:])
     fields = {"unserved_ages_ps": np.concatenate(ages_ps)} | fields
     fields["latency_us_by_outage_bucket"] = latency_us
     return WorkloadRecord("users", S, BUCKET_PS, *arrays, completed, size_bytes, **fields)

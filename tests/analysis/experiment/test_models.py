@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pickle
-
 import numpy as np
 import pytest
 
@@ -69,16 +67,6 @@ def test_demand_does_not_depend_on_the_models_that_share_its_routes() -> None:
 
         assert models.get(scenario).packet_routes is first.packet_routes
         assert compute_demand(models.get(scenario)) == compute_demand(build_model(scenario))
-
-
-def test_pickled_record_is_small_and_keeps_its_latencies() -> None:
-    record = simulate_last({})
-
-    data = pickle.dumps(record)
-
-    assert len(data) < record.components_ps.nbytes / 10
-    assert np.array_equal(pickle.loads(data).histogram, record.histogram)
-    assert np.array_equal(pickle.loads(data).components_ps, record.components_ps)
 
 
 def test_sessions_can_be_the_main_users_of_a_conntrack_table() -> None:

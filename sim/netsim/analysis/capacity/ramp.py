@@ -115,7 +115,10 @@ def _measure(record: WorkloadRecord, since_ps: int, until_ps: int) -> StepFigure
     latency_s = {}
     if completed := int(counts.sum()):
         latency_s = {
-            name: get_bucket_midpoint(find_quantile_bucket(counts, quantile)) / PS_PER_S
+            name: get_bucket_midpoint(
+                int(record.used_buckets[find_quantile_bucket(counts, quantile)])
+            )
+            / PS_PER_S
             for name, quantile in LATENCY_QUANTILES.items()
         }
         latency_s["mean"] = ps_to_seconds(compute_mean_latency_ps(record, first, end)) or 0.0

@@ -121,9 +121,8 @@ class Reach:
         columns = [COLUMN_BY_LATENCY_COMPONENT[name] for name in names]
         longest_ps = 0.0
         for each in self._record.workloads.values():
-            buckets = each.used_buckets
-            totals_ps = each.components_ps[buckets][:, columns].sum(axis=1)
-            longest_ps = max([longest_ps, *(totals_ps / each.counts_by_bucket[buckets])])
+            totals_ps = each.components_ps[:, columns].sum(axis=1)
+            longest_ps = max([longest_ps, *(totals_ps / each.used_counts)])
         return NEAR_FACTOR * longest_ps
 
 

@@ -98,7 +98,7 @@ class WorkloadView:
     def latency(self) -> LatencyHistogram:
         """A snapshot of the latencies of the requests that have succeeded so far."""
         self._memory.flush_finished_requests()
-        by_time_slice = self._memory.topology.request_stats.histogram[self._id]
+        by_time_slice = self._memory.topology.request_stats.histogram[self._id].T
         return LatencyHistogram(by_time_slice.sum(axis=0, dtype=np.int64))
 
     def _count_by_outcome(self) -> list[int]:

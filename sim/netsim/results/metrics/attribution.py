@@ -24,15 +24,14 @@ def compute_latency_breakdown_s(record: WorkloadRecord, quantile: float) -> dict
     latency_ps = compute_latency_quantile_ps(record, quantile)
     if latency_ps is None:
         return None
-    counts = record.counts_by_bucket.copy()
-    counts[-1] += len(record.unserved_ages_ps)  # That bucket has no breakdown.
-    components_ps = record.components_ps[find_quantile_bucket(counts, quantile)]
+    counts = np.append(record.used_counts, len(record.unserved_ages_ps))
+    row = find_quantile_bucket(counts, quantile)
+    # The requests that never finished have no breakdown.
+    components_ps = record.components_ps[row].tolist() if row < len(record.used_buckets) else []
     total_ps = math.fsum(components_ps)
     if total_ps <= 0:
         return {"other": latency_ps / PS_PER_S}
     scale = latency_ps / total_ps / PS_PER_S
-    split_s = {
-        LATENCY_COMPONENTS[column]: float(components_ps[column]) * scale
-        for column in np.flatnonzero(components_ps)
-    }
+    pairs = zip(LATENCY_COMPONENTS, components_ps, strict=True)
+    split_s = {name: time_ps * scale for name, time_ps in pairs if time_ps}
     return dict(sorted(split_s.items()))

@@ -152,7 +152,7 @@ def _list_latencies_s(
     first = round(grid.edges_ps[0]) // slice_ps
     counts = np.zeros((len(grid.edges_ps) - 1, len(buckets)), np.int64)
     for record in records:
-        rows = record.histogram[first : first + len(counts), buckets]
+        rows = record.read_histogram(buckets)[first : first + len(counts)]
         counts[: len(rows)] += rows
     return [compute_quantile_s(row, buckets, LATENCY_QUANTILES[percentile]) for row in counts]
 

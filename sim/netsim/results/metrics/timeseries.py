@@ -47,7 +47,7 @@ def _compute_timeseries_rows(
     started = np.sum([run.outcome_counts_by_start_slice.sum(axis=1) for run in runs], axis=0)
     ended = np.sum([run.request_totals_by_end_slice for run in runs], axis=0)
     buckets = np.flatnonzero(np.any([run.counts_by_bucket for run in runs], axis=0))
-    histograms = np.sum([run.histogram[:, buckets] for run in runs], axis=0)
+    histograms = np.sum([run.read_histogram(buckets) for run in runs], axis=0)
     for index, histogram in enumerate(histograms):
         start_ps = index * slice_ps
         observed_s = min(slice_ps, records[0].duration_ps - start_ps) / PS_PER_S * len(runs)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
+from itertools import chain
 
 import numpy as np
 import numpy.typing as npt
@@ -28,7 +29,7 @@ def find_quantile_bucket(counts: npt.NDArray[np.integer], quantile: float) -> in
 
 def count_timed_requests(record: WorkloadRecord) -> int:
     """Return the number of measured requests that succeeded or never finished."""
-    return int(record.counts_by_bucket.sum()) + len(record.unserved_ages_ps)
+    return record.completed_count + len(record.unserved_ages_ps)
 
 
 def compute_mean_latency_ps(
@@ -68,18 +69,23 @@ def compute_pooled_quantile_ps(runs: Sequence[WorkloadRecord], quantile: float) 
     count = sum(map(count_timed_requests, runs))
     if not count:
         return None
-    counts = np.sum([run.counts_by_bucket for run in runs], axis=0)
+    buckets, counts = runs[0].used_buckets, runs[0].used_counts
+    if len(runs) > 1:
+        counts = sum(run.counts_by_bucket for run in runs)
+        buckets = np.flatnonzero(counts)
+        counts = counts[buckets]
     rank = get_quantile_index(quantile, count)
-    bucket = int(counts.cumsum().searchsorted(rank + 1))
-    if bucket == len(counts) or quantile >= 1:
+    row = int(counts.cumsum().searchsorted(rank + 1))
+    if row == len(counts) or quantile >= 1:
         ages_ps = np.concatenate([run.unserved_ages_ps for run in runs])
         longest_ps = max(
             int(run.latency_sum_and_max_by_start_slice[:, LatencyColumn.MAX_PS].max())
             for run in runs
         )
         return max(longest_ps, int(np.sort(ages_ps)[rank - count]) if len(ages_ps) else 0)
-    total_ps = math.fsum(each for run in runs for each in run.components_ps[bucket])
-    return total_ps / int(counts[bucket]) if total_ps > 0 else get_bucket_midpoint(bucket)
+    bucket = int(buckets[row])
+    total_ps = math.fsum(chain.from_iterable(run.read_components_ps(bucket) for run in runs))
+    return total_ps / int(counts[row]) if total_ps > 0 else get_bucket_midpoint(bucket)
 
 
 def measure_max_latency_ps(record: WorkloadRecord, until_ps: int) -> int:

@@ -128,6 +128,7 @@ JIT_TYPE_BY_PARAMETER_NAME: dict[str, jit_types.JitType] = {
         ("outcomes", "finished", "latency", "outage"), jit_types.get_array_type("i64", 3)
     ),
     "histogram": jit_types.get_array_type("i32", 3),
+    "is_used": jit_types.get_array_type("i8", 2),
     "breakdowns": jit_types.get_array_type("double", 3),
 }
 

@@ -60,7 +60,7 @@ def find_client_pool_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottlenec
             sums = workload.latency_sum_and_max_by_start_slice[:, LatencyColumn.SUM]
             latency_s, remainder_ps = sums.sum(axis=0).tolist()
             column = COLUMN_BY_LATENCY_COMPONENT["queue:connection"]
-            queued_ps = float(workload.components_ps[workload.used_buckets, column].sum())
+            queued_ps = float(workload.components_ps[:, column].copy().sum())
             in_use_ps += latency_s * PS_PER_S + remainder_ps - queued_ps
             # A failed request used a connection, or waited for one, until its timeout.
             failed = workload.outcome_counts_by_start_slice[:, OutcomeColumn.FAILED]

@@ -144,7 +144,7 @@ def find_dns_query_loss_bottlenecks(trial: TrialMeasurements) -> Iterator[Bottle
     has_race = any(node.profile.kernel["insert_race"] for node in trial.model.nodes.values())
     column = COLUMN_BY_LATENCY_COMPONENT["dns.retry"]
     has_retries = any(
-        workload.components_ps[workload.used_buckets, column].any()
+        workload.components_ps[:, column].any()
         for record in trial.records
         for workload in record.workloads.values()
     )

@@ -123,11 +123,13 @@ class RequestAggregator:
         self.outcomes = np.zeros((count, slices, len(REQUEST_OUTCOMES) + 1), np.int64)
         self.finished = np.zeros((count, slices, 3), np.int64)
         self.latency = np.zeros((count, slices, 3), np.int64)
-        self.histogram = allocate_sparse_zeros((count, slices, BUCKET_COUNT), np.int32)
+        # With the slices innermost, the used buckets of a workload lie on a few pages.
+        self.histogram = allocate_sparse_zeros((count, BUCKET_COUNT, slices), np.int32)
+        self.is_used = np.zeros((count, BUCKET_COUNT), np.int8)
         self.breakdowns = allocate_sparse_zeros(
             (count, BUCKET_COUNT, COMPONENT_COUNT + 1), np.float64
         )
-        self.outage = np.zeros((count, -(-duration_ps // self.outage_ps), 6), np.int64)
+        self.outage = allocate_sparse_zeros((count, -(-duration_ps // self.outage_ps), 6), np.int64)
         self.kept_rows: list[Int64Array] | None = [] if keep else None
         self.window: tuple[int, RequestAggregator] | None = None
 
@@ -155,6 +157,7 @@ class RequestAggregator:
             self.finished,
             self.latency,
             self.histogram,
+            self.is_used,
             self.breakdowns,
             self.outage,
         )
@@ -176,6 +179,7 @@ class RequestAggregator:
         buckets = -(-self.duration_ps // self.outage_ps)  # The period may have been ended early.
         if not jitters:
             jitters = [(0, 0)] * len(self.names)
+        used = [np.flatnonzero(each) for each in self.is_used]
         return {
             name: WorkloadRecord(
                 name,
@@ -184,10 +188,9 @@ class RequestAggregator:
                 self.outcomes[i],
                 self.finished[i],
                 self.latency[i],
-                self.histogram[i],
-                _extrapolate_latency_breakdowns(
-                    self.breakdowns[i], np.flatnonzero(self.histogram[i].any(axis=0))
-                ),
+                used[i],
+                _narrow(self.histogram[i, used[i]].T),
+                _extrapolate_latency_breakdowns(self.breakdowns[i], used[i])[used[i]],
                 self.outage[i, :buckets, :2],
                 self.outage[i, :buckets, 2:5],
                 int(completed[i]),
@@ -213,6 +216,11 @@ class RequestAggregator:
             rows[:, COLUMN_ATTEMPT_COUNT].astype(np.int32),
             rows[:, FIRST_LATENCY_COMPONENT_COLUMN:],
         )
+
+
+def _narrow(counts: npt.NDArray[np.int32]) -> npt.NDArray[np.integer]:
+    """Return counts in the smallest signed type that holds them."""
+    return counts.astype(np.min_scalar_type(-int(counts.max(initial=0)) - 1), order="C")
 
 
 def _extrapolate_latency_breakdowns(sums_ps: Float64Array, used: Int64Array) -> Float64Array:
@@ -256,6 +264,7 @@ def aggregate_requests(
     finished: Int64Array,
     latency: Int64Array,
     histogram: npt.NDArray[np.int32],
+    is_used: npt.NDArray[np.int8],
     breakdowns: npt.NDArray[np.float64],
     outage: Int64Array,
 ) -> None:
@@ -273,7 +282,8 @@ def aggregate_requests(
         finished: Successes, failures and bytes by time slice of the finish.
         latency: The latency sum (seconds, then remaining ps) and maximum (ps) of successful
             requests, by time slice of the start.
-        histogram: Successful requests by time slice of the start and by latency bucket.
+        histogram: Successful requests by latency bucket and by time slice of the start.
+        is_used: Whether a latency bucket has a request.
         breakdowns: Latency sums (ps) by latency bucket and by cause. The last column is for
             requests without a breakdown.
         outage: For each time bucket, the requests that started in it, how many of those failed,
@@ -316,7 +326,8 @@ def aggregate_requests(
         latency[workload, start_slice, 1] = sum_ps % PS_PER_S
         latency[workload, start_slice, 2] = max(latency[workload, start_slice, 2], latency_ps)
         bucket = get_bucket_index(latency_ps)
-        histogram[workload, start_slice, bucket] += 1
+        histogram[workload, bucket, start_slice] += 1
+        is_used[workload, bucket] = 1
         if requests[i, COLUMN_SKIPS_BREAKDOWN]:
             breakdowns[workload, bucket, COMPONENT_COUNT] += latency_ps
             continue
