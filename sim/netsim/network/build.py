@@ -18,7 +18,7 @@ from netsim.network.model.entities import (
     PublishedPort,
     SwarmNode,
     Task,
-    cached_per_model,
+    cached_per_swarm,
 )
 from netsim.network.model.mtu_checks import check_packet_sizes
 from netsim.network.model.nodes import build_nodes
@@ -37,6 +37,7 @@ from netsim.scenario.schema.attachments import get_gateway_priority
 from netsim.scenario.schema.networks import MAX_PORT_NUMBER
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import ServiceSpec
+from netsim.scenario.variants import RATE_KEYS, RUN_KEYS
 
 __all__ = [
     "ModelError",
@@ -51,10 +52,8 @@ __all__ = [
 FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT = 30000, 32767
 # Containers get their ports from Linux's net.ipv4.ip_local_port_range, which starts here.
 FIRST_EPHEMERAL_PORT = 32768
-# Building a model does not read these keys of a scenario.
-KEYS_UNUSED_BY_BUILD = ("duration", "warmup", "runs", "thresholds", "faults", "operations")
-# It reads these keys of a workload only for the services' shares of the CPU time.
-WORKLOAD_INTENSITY_KEYS = ("rate", "users", "think_time", "sessions", "start")
+# Building a model reads these keys of a workload only for the services' shares of the CPU time.
+WORKLOAD_INTENSITY_KEYS = (*RATE_KEYS, "sessions", "start")
 
 
 class TaskAddedDuringRun(NamedTuple):
@@ -169,7 +168,7 @@ def reuse_model(model: Model, scenario: Scenario) -> Model | None:
     def list_inputs(each: Scenario) -> tuple[object, ...]:
         blank = dict.fromkeys(WORKLOAD_INTENSITY_KEYS)
         workloads = {name: vars(load) | blank for name, load in each.workloads.items()}
-        others = vars(each) | dict.fromkeys((*KEYS_UNUSED_BY_BUILD, "load"))
+        others = vars(each) | dict.fromkeys((*RUN_KEYS, "load"))
         return each.ignores_limits, workloads, others
 
     old = model.scenario
@@ -220,7 +219,11 @@ def copy_model_with_runtime_tasks(model: Model) -> Model:
     """Return a copy of a model for one run, to which `add_runtime_task` can add more tasks."""
     services = {name: list(tasks) for name, tasks in model.services.items()}
     return replace(
-        model, services=services, tasks=dict(model.tasks), containers=dict(model.containers)
+        model,
+        services=services,
+        tasks=dict(model.tasks),
+        containers=dict(model.containers),
+        is_mutable=True,
     )
 
 
@@ -277,7 +280,7 @@ def find_new_task_networks(
     ), egress
 
 
-@cached_per_model
+@cached_per_swarm
 def _find_routing_mesh_services(model: Model) -> set[str]:
     return {port.endpoint for port in model.ports if port.mode == "ingress"}
 

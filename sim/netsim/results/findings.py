@@ -19,6 +19,7 @@ from netsim.scenario.call_graph import iter_clients
 from netsim.scenario.findings import Finding, get_finding_kind, load_finding_kinds, make_finding
 from netsim.scenario.ignore_rules import drop_ignored_findings
 from netsim.scenario.safety import (
+    get_finding_keys,
     is_assumed_service,
 )
 from netsim.scenario.schema.external import GATEWAY_PRESETS
@@ -157,9 +158,7 @@ def _is_limit_warning_redundant(limit: Limit, scenario: Scenario) -> bool:
     if limit.status != "exceeded" and any(is_assumed_service(str(key)) for key in limit.key_path):
         return True
     if limit.id == "single-point.service":
-        return any(
-            ("single-replica", limit.where) in finding.keys for finding in scenario.findings
-        ) or (
+        return ("single-replica", limit.where) in get_finding_keys(scenario) or (
             scenario.services[limit.where].replicas == 1
             and any(
                 rule.code == "single-replica" and rule.service in (None, limit.where)

@@ -17,7 +17,7 @@ start with `schema.root.Scenario`, then follow `loader.parse_scenario` through i
 
 `call_graph` resolves each call once, and `fan_out` follows a request through that graph.
 `open_load`, `time_scales`, `engine_versions`, `releases`, `safety` and `replace` answer further
-questions about a loaded scenario.
+questions about a loaded scenario. `variants` lets its copies share their results.
 """
 
 from netsim.scenario.problems import Problem, ScenarioError

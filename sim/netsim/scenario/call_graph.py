@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from functools import cached_property, wraps
-from typing import Concatenate, Generic, NamedTuple, ParamSpec, TypeVar, cast
+from functools import cached_property
+from typing import Generic, NamedTuple, TypeVar, cast
 
 from netsim.core.grouping import group_by_key
 from netsim.scenario.calls import (
@@ -28,30 +28,12 @@ from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.work import LOCALHOST, CallSpec
 from netsim.scenario.target_names import find_endpoint_publishing_port, resolve_target_to_endpoint
+from netsim.scenario.variants import cached_per_scenario
 
 _SpecT_co = TypeVar("_SpecT_co", bound=ClientSpec, covariant=True)
-_Args = ParamSpec("_Args")
-_ValueT = TypeVar("_ValueT")
 _NodeT = TypeVar("_NodeT", bound=Hashable)
 #: An endpoint's name and an index into its `CallGraph.handlers`.
 RouteHandlerKey = tuple[str, int]
-
-
-def cached_per_scenario(
-    compute: Callable[Concatenate[Scenario, _Args], _ValueT],
-) -> Callable[Concatenate[Scenario, _Args], _ValueT]:
-    """Decorate a function so that it runs once for each scenario object and further arguments."""
-
-    @wraps(compute)
-    def cached(scenario: Scenario, /, *args: _Args.args, **kwargs: _Args.kwargs) -> _ValueT:
-        known = scenario.derived
-        key = compute, args, *kwargs.items()
-        if key not in known:
-            known[key] = compute(scenario, *args, **kwargs)
-        value: _ValueT = known[key]
-        return value
-
-    return cached
 
 
 class Member(NamedTuple):

@@ -14,13 +14,13 @@ from netsim.scenario.call_graph import (
     CallGraph,
     Member,
     RouteHandlerKey,
-    cached_per_scenario,
     find_reachable,
     get_call_graph,
 )
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import Target
+from netsim.scenario.variants import cached_for_any_load, cached_per_scenario
 
 #: A cycle of calls that has not died out at this depth is considered endless.
 MAX_CALL_DEPTH = 2000
@@ -131,7 +131,7 @@ def _count_requests_by_depth(
     return levels
 
 
-@cached_per_scenario
+@cached_for_any_load
 def _rank_callers_first(scenario: Scenario, roots: tuple[str, ...]) -> dict[str, int]:
     """Number the endpoints behind any route of `roots`. Callers come first, except in a cycle."""
     calls = get_call_graph(scenario).calls_by_caller

@@ -12,6 +12,7 @@ from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.scenario.schema.lifecycle import Image
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.variants import cached_for_any_load
 
 #: The values of `storage` with which a task on another node would lack the service's data.
 NODE_BOUND_STORAGE = ("local", "certificates", "replicated")
@@ -53,6 +54,13 @@ def find_known_storage(scenario: Scenario, name: str) -> str | None:
     return get_storage(scenario, name)
 
 
+@cached_for_any_load
+def get_finding_keys(scenario: Scenario) -> frozenset[tuple[str, str]]:
+    """Return the `keys` of all findings of a scenario."""
+    return frozenset(key for each in scenario.findings for key in each.keys)
+
+
+@cached_for_any_load
 def list_stores_with_local_data(scenario: Scenario) -> list[str]:
     """Return the data stores that are known to keep their data on their node. No cache has data."""
     found = {name for each in scenario.findings for code, name in each.keys if code in _LOCAL_DATA}
@@ -75,7 +83,7 @@ def has_data(scenario: Scenario, name: str) -> bool:
 
 def has_no_volume(scenario: Scenario, name: str) -> bool:
     """Return whether every new task of a data store starts empty, even on the same node."""
-    return any(("no-data-volume", name) in each.keys for each in scenario.findings)
+    return ("no-data-volume", name) in get_finding_keys(scenario)
 
 
 def has_two_writers(scenario: Scenario, name: str) -> bool:

@@ -3,17 +3,13 @@
 from __future__ import annotations
 
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.call_graph import (
-    AnyEdge,
-    cached_per_scenario,
-    get_call_graph,
-    iter_endpoint_calls,
-)
+from netsim.scenario.call_graph import AnyEdge, get_call_graph, iter_endpoint_calls
 from netsim.scenario.fan_out import get_fan_out
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.distributions import Distribution
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.variants import cached_for_any_load
 
 #: One in 100,000 exponential durations exceeds the mean by this many standard deviations.
 EXTREME_STANDARD_DEVIATIONS = 10.5
@@ -23,7 +19,7 @@ MIN_RESPONSE_DEADLINE_PS = 30 * PS_PER_S
 MAX_RESPONSE_DEADLINE_PS = 3600 * PS_PER_S
 
 
-@cached_per_scenario
+@cached_for_any_load
 def estimate_handling_ps(scenario: Scenario, endpoint: str, deviations: float = 0.0) -> float:
     """Return the time of an endpoint's slowest route, including the calls that it waits for.
 

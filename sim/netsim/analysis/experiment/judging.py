@@ -97,7 +97,6 @@ def judge_as(experiment: Experiment, known: Evidence) -> Evidence:
     period = RunPeriod(known.scenario.warmup_ps, known.scenario.duration)
     experiment = replace(experiment, period=period)
     model = replace(known.metrics.model, scenario=experiment.build())
-    model.cached_function_results.update(known.metrics.model.cached_function_results)
     metrics = replace(known.metrics, model=model, paced_users=experiment.list_paced_users())
     return _select_checks(experiment, judge(metrics), metrics)
 

@@ -9,9 +9,11 @@ from netsim.network.drivers.validation import NetworkDriverValidator
 from netsim.scenario.loader import override_input, parse_input
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.variants import share_results
 from netsim.scenario.writing import format_flow_yaml, iter_changed_values
 
 KeyPathT = TypeVar("KeyPathT", bound=PathTuple)
+_parse_unchanged_input = share_results(parse_input, [])
 
 
 def format_overrides(values: Mapping[KeyPathT, Any]) -> dict[str, str]:
@@ -23,6 +25,6 @@ def load_changed_values(scenario: Scenario, overrides: Mapping[str, str]) -> dic
     """Return the stored values that some `--set` options change, or none if they are invalid."""
     if not overrides:
         return {}
-    old = parse_input(scenario, NetworkDriverValidator)
+    old = _parse_unchanged_input(scenario, NetworkDriverValidator)
     new = parse_input(override_input(scenario, overrides), NetworkDriverValidator)
     return dict(iter_changed_values(old, new)) if old and new else {}

@@ -77,20 +77,26 @@ def compute_demand(model: Model) -> Demand:
     peaks = list_peak_models(model)
     if len(peaks) > 1:
         return max(map(compute_demand, peaks), key=_get_highest_utilization)
+    return _compute_request_demand(model)(managers=compute_manager_demand(model))
+
+
+@cached_per_model
+def _compute_request_demand(model: Model) -> partial[Demand]:
+    """Return the demand without that of the managers, which alone depends on the operations."""
     times = ResponseTimes(model, is_lower_bound=False)
     loads = {name: load for name, load in model.scenario.load.items() if load.bulk is None}
     time_s = {name: times.get_mean_time_s(("load", name)) for name in loads}
     rps = {name: _compute_rps(load, time_s[name]) for name, load in loads.items()}
     usage = Usage(times, rps)
     limiting = partial(find_limiting_resources, model, rps)
-    return Demand(
+    return partial(
+        Demand,
         usage.list_utilizations(),
         rps,
         time_s,
         limiting,
         dict(usage.cpus_by_name),
-        compute_manager_demand(model),
-        usage.network_cpus,
+        network_cpus=usage.network_cpus,
     )
 
 
@@ -98,8 +104,15 @@ def find_limiting_resources(
     model: Model, rps_by_workload: dict[str, float]
 ) -> tuple[ResourceDemand, ...]:
     """Return `Demand.limiting` for these rates. This is faster, as it needs no packet paths."""
+    return _find_limiting_resources(model, tuple(rps_by_workload.items()))
+
+
+@cached_per_model
+def _find_limiting_resources(
+    model: Model, rps: tuple[tuple[str, float], ...]
+) -> tuple[ResourceDemand, ...]:
     certain = replace(model, scenario=_remove_avoidable_work(model.scenario))
-    rates = _get_certain_rps(certain.scenario, rps_by_workload)
+    rates = _get_certain_rps(certain.scenario, dict(rps))
     return Usage(ResponseTimes(certain, is_lower_bound=True), rates).find_tightest_set()
 
 

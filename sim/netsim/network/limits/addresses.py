@@ -8,7 +8,12 @@ from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.network.drivers.ipam import usable_address_count
 from netsim.network.limits.base import Limit, limit_rule, make_limit, scenario_key_path_of_network
-from netsim.network.model.entities import DeployedNetwork, Model, Task, cached_per_model
+from netsim.network.model.entities import (
+    DeployedNetwork,
+    Model,
+    Task,
+    cached_per_swarm,
+)
 from netsim.network.model.fabric import find_nodes_targeted_by_fault
 from netsim.network.model.subnets import list_subnet_overlaps
 from netsim.network.model.swarm_constants import load_swarm_constants
@@ -276,7 +281,7 @@ def _scenario_key_path_of_scaling(model: Model, service: str) -> PathTuple:
     )
 
 
-@cached_per_model
+@cached_per_swarm
 def _group_services_by_network(model: Model) -> dict[str, list[str]]:
     """Return the services that join each network, by name or by publishing an ingress port."""
     pairs = list[tuple[str, str]]()

@@ -10,7 +10,13 @@ from pydantic import BaseModel, ConfigDict, Field
 
 from netsim.core.messages import Message, message
 from netsim.core.missing_parts import contain_errors
-from netsim.network.model.entities import Model, SwarmNode, cached_per_model, list_peak_models
+from netsim.network.model.entities import (
+    Model,
+    SwarmNode,
+    cached_per_model,
+    cached_per_swarm,
+    list_peak_models,
+)
 from netsim.scenario.problems import PathTuple, format_key_path
 
 #: Default fraction of the maximum above which a limit has the status "near".
@@ -137,15 +143,22 @@ LIMIT_RULES: list[LimitCheckFunction] = []
 def limit_rule(function: LimitCheckFunction) -> LimitCheckFunction:
     """Register a function that checks a capacity limit, so that `check_limits` calls it.
 
-    An internal error in the rule ends only the rule, whoever calls it; see `contain_errors`.
+    It runs once for all loads if it reads no rate. An internal error in the rule ends only the
+    rule, whoever calls it; see `contain_errors`.
     """
+
+    @cached_per_swarm
+    def list_limits(model: Model) -> list[Limit]:
+        limits: list[Limit] = []
+        with contain_errors("limit", function.__name__.removeprefix("check_")):
+            for limit in function(model):
+                line, _ = model.scenario.get_position(limit.key_path)
+                limits.append(limit.model_copy(update={"line": line or None}))
+        return limits
 
     @wraps(function)
     def rule(model: Model) -> Iterator[Limit]:
-        limits: list[Limit] = []
-        with contain_errors("limit", function.__name__.removeprefix("check_")):
-            limits += function(model)
-        return iter(limits)
+        return iter(list_limits(model))
 
     LIMIT_RULES.append(rule)
     return rule
@@ -166,12 +179,7 @@ def check_limits(model: Model) -> Sequence[Limit]:
     if len(peaks) > 1:
         found = sorted((x for each in peaks for x in check_limits(each)), key=lambda x: x.used)
         return _sort_by_status({(x.id, x.where, x.path): x for x in found}.values())
-    limits = [
-        limit.model_copy(update={"line": model.scenario.get_position(limit.key_path)[0] or None})
-        for rule in LIMIT_RULES
-        for limit in rule(model)
-    ]
-    return _sort_by_status(limits)
+    return _sort_by_status(limit for rule in LIMIT_RULES for limit in rule(model))
 
 
 def _sort_by_status(limits: Iterable[Limit]) -> list[Limit]:

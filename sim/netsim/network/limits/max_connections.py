@@ -9,18 +9,20 @@ from typing import Literal, NamedTuple
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.network.limits.base import Limit, limit_rule, make_limit
+from netsim.network.limits.connection_usage import ConnectionUsageEstimate
 from netsim.network.limits.connections import (
     estimate_connection_usage,
     estimate_session_connections,
 )
 from netsim.network.limits.open_files import check_open_files, forks_per_connection, open_file_limit
 from netsim.network.limits.pools import estimate_held_connections
-from netsim.network.model.entities import Model, Task, cached_per_model
+from netsim.network.model.entities import Model, Task, cached_per_model, cached_per_swarm
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import UNLIMITED_WORKERS, CallSpec
 from netsim.scenario.software_presets import compute_preset_values
+from netsim.scenario.variants import cached_for_any_load
 
 #: Pool size assumed for a call that does not set one. This is the default of HikariCP and
 #: node-postgres. SQLAlchemy keeps 5 connections and opens 10 more under load.
@@ -31,6 +33,7 @@ RESERVED_FILE_DESCRIPTORS = 4
 HIGHEST_ENFORCED_OPEN_FILE_LIMIT = 500_000
 
 
+@cached_for_any_load
 def _max_connections(scenario: Scenario, name: str) -> int | None:
     """Return how many connections a service's or container's server program accepts.
 
@@ -157,9 +160,14 @@ def _check_pools(model: Model, server: str, maximum: int, pools: list[CallerPool
     return limit.model_copy(update={"held": held, "is_assumed": bool(assumed_pool)})
 
 
+@cached_per_model
+def _group_usage_by_server(model: Model) -> dict[str, list[ConnectionUsageEstimate]]:
+    return group_by_key((x.member.name, x) for x in estimate_connection_usage(model))
+
+
 def _count_held_connections(model: Model, server: str, pools: list[CallerPool]) -> int:
     """Return the connections that these pools hold at the scenario's load, over all tasks."""
-    demands = {x.key_path: x for x in estimate_connection_usage(model) if x.member.name == server}
+    demands = {x.key_path: x for x in _group_usage_by_server(model).get(server, ())}
     total = 0
     for pool in pools:
         if demand := demands.get(pool.key_paths[0]):
@@ -213,7 +221,7 @@ def _find_open_file_limit(model: Model, task: Task) -> int:
     )
 
 
-@cached_per_model
+@cached_per_swarm
 def _find_default_connection_limits(model: Model) -> dict[str, int]:
     """Return the connection limits that the simulation may enforce by default, by service name.
 
@@ -242,7 +250,7 @@ def enforced_connection_limits(model: Model, *, are_pools_full: bool = False) ->
         yield limit if are_pools_full else limit.model_copy(update={"used": limit.used_at_load})
 
 
-@cached_per_model
+@cached_per_swarm
 def _list_enforced_limits(model: Model) -> list[Limit]:
     limits = []
     for limit in (*check_max_connections(model), *check_open_files(model)):

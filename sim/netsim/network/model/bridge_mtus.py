@@ -9,7 +9,12 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from netsim.network.model.entities import DeployedNetwork, Model, SwarmNode, cached_per_model
+from netsim.network.model.entities import (
+    DeployedNetwork,
+    Model,
+    SwarmNode,
+    cached_per_swarm,
+)
 from netsim.network.model.mtu_checks import INTERNET_MTU_BYTES
 from netsim.scenario.problems import PathTuple
 
@@ -33,7 +38,7 @@ class OversizeBridge(NamedTuple):
         return self.network.driver.mtu(self.network.spec, self.node.nic.mtu)
 
 
-@cached_per_model
+@cached_per_swarm
 def list_oversize_bridges(model: Model) -> list[OversizeBridge]:
     """Return the bridges through which containers reach other hosts with too large an MTU."""
     bridges = []

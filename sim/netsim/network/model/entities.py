@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, field, replace
-from functools import wraps
-from typing import Any, TypeVar
+from collections.abc import Callable, Hashable, Iterable, Mapping
+from dataclasses import dataclass, field, fields, replace
+from typing import Any, Concatenate, NoReturn, ParamSpec, TypeVar
+from weakref import WeakValueDictionary
 
 from netsim.core.grouping import group_by_key
-from netsim.core.missing_parts import count_contained_errors
 from netsim.core.time_units import PS_PER_S
 from netsim.network.devices import Bridge
 from netsim.network.devices.switch import Switch
@@ -31,6 +30,8 @@ from netsim.scenario.schema.fabric import FabricSpec, OutsideSpec
 from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
+from netsim.scenario.schema.types import MissingKey
+from netsim.scenario.variants import share_results, strip_load, strip_run
 
 __all__ = [
     "DEFAULT_BRIDGE_NAME",
@@ -47,6 +48,7 @@ __all__ = [
 ]
 
 CachedValue = TypeVar("CachedValue")
+_Args = ParamSpec("_Args")
 
 
 @dataclass(slots=True)
@@ -189,7 +191,7 @@ class PublishedPort:
     endpoint: str
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, weakref_slot=True)
 class Model:
     """The state of a scenario's swarm before the simulation starts.
 
@@ -212,8 +214,9 @@ class Model:
             connections that runs have opened for each request, once their pools were filled.
         packet_routes: A cache of the packet routes between nodes and of their costs. Models with
             the same nodes and networks can share it.
+        is_mutable: Whether a run adds its tasks to this model, so that it shares no results.
         switch: The device that implements `fabric`.
-        cached_function_results: Storage for `cached_per_model`.
+        derived: Storage for `cached_per_model`.
     """
 
     scenario: Scenario
@@ -231,10 +234,9 @@ class Model:
     down_links: frozenset[FabricLink] = frozenset()
     measured_connects: Mapping[tuple[str, ...], float] = field(default_factory=dict)
     packet_routes: dict[object, Any] = field(default_factory=dict, repr=False, compare=False)
+    is_mutable: bool = field(default=False, repr=False, compare=False)
     switch: Switch = field(init=False, repr=False, compare=False)
-    cached_function_results: dict[str, Any] = field(
-        default_factory=dict, init=False, repr=False, compare=False
-    )
+    derived: dict[object, Any] = field(default_factory=dict, init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:
         """Create the model of the switching fabric that connects the nodes."""
@@ -353,30 +355,80 @@ class Model:
         )
 
 
-def cached_per_model(compute: Callable[[Model], CachedValue]) -> Callable[[Model], CachedValue]:
-    """Decorate a function of a model so that it runs once per model. Callers share the result."""
-    key = f"{compute.__module__}.{compute.__qualname__}"
-
-    @wraps(compute)
-    def cached(model: Model) -> CachedValue:
-        if key in model.cached_function_results:
-            known: CachedValue = model.cached_function_results[key]
-            return known
-        errors = count_contained_errors()
-        value = compute(model)
-        if count_contained_errors() == errors:  # A later caller must learn what is missing.
-            model.cached_function_results[key] = value
-        return value
-
-    return cached
+#: These do not tell two models apart: they follow from the others, or only hold results.
+_FIELDS_WITHOUT_IDENTITY = ("scenario", "measured_connects", "packet_routes")
+_IDENTIFYING_FIELDS = [
+    each.name for each in fields(Model) if each.init and each.name not in _FIELDS_WITHOUT_IDENTITY
+]
+#: A reduction lasts as long as a model that has it.
+_reductions = WeakValueDictionary[Hashable, Model]()
 
 
-@cached_per_model
+class _MissingConnects(Mapping[tuple[str, ...], float]):
+    """Takes the place of `measured_connects` in a model without rates."""
+
+    def __getitem__(self, key: object) -> NoReturn:
+        raise MissingKey("measured_connects")
+
+    def __iter__(self) -> NoReturn:
+        raise MissingKey("measured_connects")
+
+    def __len__(self) -> NoReturn:
+        raise MissingKey("measured_connects")
+
+
+def _strip_run(model: Model) -> Model:
+    return _reduce(model, strip_run, model.measured_connects)
+
+
+def _strip_load(model: Model) -> Model:
+    return _reduce(model, strip_load, _MissingConnects())
+
+
+def _reduce(
+    model: Model, strip: Callable[[Scenario], Scenario], connects: Mapping[tuple[str, ...], float]
+) -> Model:
+    """Return the model of a reduced scenario that all copies with the same swarm share."""
+    if model.is_mutable:
+        return model
+    if strip not in model.derived:
+        scenario = strip(model.scenario)
+        parts = (id(getattr(model, name)) for name in _IDENTIFYING_FIELDS)
+        measured = None if isinstance(connects, _MissingConnects) else tuple(connects.items())
+        copy = replace(model, scenario=scenario, measured_connects=connects)
+        shared = _reductions.setdefault((id(scenario), measured, *parts), copy)
+        model.derived[strip] = None if shared is model else shared  # It would keep itself alive.
+    return model.derived[strip] or model
+
+
+def cached_per_model(
+    compute: Callable[Concatenate[Model, _Args], CachedValue],
+) -> Callable[Concatenate[Model, _Args], CachedValue]:
+    """Decorate a pure function of a model, so that it runs once for each swarm and load.
+
+    Callers share the result. See `netsim.scenario.variants`.
+    """
+    return share_results(compute, [_strip_run])
+
+
+def cached_per_swarm(
+    compute: Callable[Concatenate[Model, _Args], CachedValue],
+) -> Callable[Concatenate[Model, _Args], CachedValue]:
+    """Like `cached_per_model`, but once for all loads. The result must not hold a workload."""
+    return share_results(compute, [_strip_load, _strip_run])
+
+
+def kept_by_model(create: Callable[[Model], CachedValue]) -> Callable[[Model], CachedValue]:
+    """Decorate a function that returns an empty cache, which only this very model may fill."""
+    return share_results(create, [])
+
+
+@cached_per_swarm
 def _group_counted_containers(model: Model) -> dict[str, list[Task]]:
     return group_by_key((task.endpoint, task) for task in model.containers.values() if task.slot)
 
 
-@cached_per_model
+@cached_per_swarm
 def _count_initial_endpoints(model: Model) -> dict[str, Counter[str]]:
     return count_tasks_by_network_and_node(model.tasks.values())
 
@@ -389,7 +441,7 @@ def list_peak_models(model: Model) -> list[Model]:
     return [replace(model, scenario=hold_peak(model.scenario, each)) for each in peaks]
 
 
-@cached_per_model
+@cached_per_swarm
 def _list_ingress_nodes(model: Model) -> tuple[str, ...]:
     is_all = model.outside.load_balancer.nodes == "all"
     return tuple(model.nodes if is_all else model.scenario.list_ingress_nodes())

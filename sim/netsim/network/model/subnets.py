@@ -83,6 +83,7 @@ class _SubnetAllocator:
         self._scenario = scenario
         self._problems = problems
         self._taken_by_scope: dict[str, set[IPv4Network]] = {"swarm": set(), "node": set()}
+        self._unused_by_scope: dict[str, Iterator[IPv4Network]] = {}
 
     def allocate(self, network: DeployedNetwork) -> None:
         """Give a network the subnet that it asks for, or else the lowest free one of its pool."""
@@ -92,7 +93,9 @@ class _SubnetAllocator:
         if network.spec.subnet:
             subnet: IPv4Network | None = IPv4Network(network.spec.subnet)
         else:
-            subnet = _find_unused(self._iter_pool(scope), self._taken_by_scope[scope])
+            # What was taken at the last search still is, so this one goes on from there.
+            pool = self._unused_by_scope.setdefault(scope, self._iter_pool(scope))
+            subnet = _find_unused(pool, self._taken_by_scope[scope])
         if subnet is None:
             self._report_empty_pool(network)
             return
@@ -104,6 +107,7 @@ class _SubnetAllocator:
 
     def release(self, network: DeployedNetwork) -> None:
         """Free the subnet of a network that is removed."""
+        self._unused_by_scope.clear()
         for taken in self._taken_by_scope.values():
             taken -= {subnet for subnet in taken if str(subnet) == network.subnet}
 
@@ -135,9 +139,12 @@ def _split(pools: Iterable[str], prefix_length: int) -> Iterator[IPv4Network]:
 def _find_unused(
     candidates: Iterable[IPv4Network], taken: Collection[IPv4Network]
 ) -> IPv4Network | None:
-    # The set rules out most candidates at once, which matters with hundreds of overlays.
-    unused = (x for x in candidates if x not in taken and not any(map(x.overlaps, taken)))
-    return next(unused, None)
+    # Subnets of one size overlap only if they are equal, which matters with hundreds of overlays.
+    for each in candidates:
+        others = (x for x in taken if x.prefixlen != each.prefixlen)
+        if each not in taken and not any(map(each.overlaps, others)):
+            return each
+    return None
 
 
 def find_free_subnet(
@@ -169,10 +176,11 @@ class SubnetOverlap(NamedTuple):
 def list_subnet_overlaps(model: Model) -> list[SubnetOverlap]:
     """Return one overlap for each network that Docker does not create or cannot run tasks on."""
     subnets = {name: IPv4Network(x.subnet) for name, x in model.networks.items() if x.subnet}
+    ranges = {k: (int(x.network_address), int(x.broadcast_address)) for k, x in subnets.items()}
     overlaps: dict[str, SubnetOverlap] = {}
     suggested: dict[PathTuple, str | None] = {}
     for first, second in combinations(subnets, 2):
-        if not subnets[first].overlaps(subnets[second]):
+        if ranges[first][0] > ranges[second][1] or ranges[second][0] > ranges[first][1]:
             continue
         network, other = _order_refused_first(model.networks[first], model.networks[second])
         if network.name in overlaps or not _is_refused(model, network, other):

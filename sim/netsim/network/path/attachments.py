@@ -9,7 +9,7 @@ from netsim.network.model.entities import (
     Model,
     PublishedPort,
     Task,
-    cached_per_model,
+    kept_by_model,
 )
 from netsim.scenario.schema.attachments import get_gateway_priority
 
@@ -31,7 +31,7 @@ def _networks_of(model: Model, name: str) -> set[str]:
     return {network for task in model.tasks_of(name)[:1] for network in task.networks}
 
 
-@cached_per_model
+@kept_by_model
 def _service_networks_cache(model: Model) -> dict[str, set[str]]:
     return {}
 

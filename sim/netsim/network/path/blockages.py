@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import Message, message
 from netsim.network.drivers.bridge import GATEWAY_MODE_OPTION, MASQUERADE_OPTION
-from netsim.network.model.entities import Model, cached_per_model
+from netsim.network.model.entities import Model, cached_per_swarm
 from netsim.network.model.required_ports import list_networks_by_traffic_kind
 from netsim.network.path.obstacles import Obstacle, Rule
 from netsim.network.path.reachability_checks import iter_reachability_by_sender_node
@@ -60,7 +60,7 @@ class Blockage(NamedTuple):
     is_in_use: bool = True
 
 
-@cached_per_model
+@cached_per_swarm
 def list_traffic_blockages(model: Model) -> list[Blockage]:
     """Return the node and network settings that drop or refuse traffic for the whole run.
 

@@ -18,7 +18,7 @@ from netsim.network.model.entities import (
     DeployedNetwork,
     Model,
     Task,
-    cached_per_model,
+    kept_by_model,
 )
 from netsim.network.path.attachments import (
     HOST_NETWORK_NAME,
@@ -587,7 +587,7 @@ def _resolve_on_network(
     return known[key]
 
 
-@cached_per_model
+@kept_by_model
 def _reachability_cache(model: Model) -> dict[str, dict[tuple[str, bool, str], Reachability]]:
     """Return the model's cache of how containers reach each target over shared networks."""
     return {}

@@ -14,7 +14,7 @@ from netsim.network.model.entities import (
     DeployedNetwork,
     Model,
     SwarmNode,
-    cached_per_model,
+    cached_per_swarm,
     nic_tx_queue_name,
 )
 from netsim.network.model.mtu_checks import (
@@ -216,7 +216,7 @@ def _path_mtu_bytes(
     return min(mtus)
 
 
-@cached_per_model
+@cached_per_swarm
 def build_link_specs_by_resource_name(model: Model) -> Mapping[str, LinkSpec]:
     """Return the capacity of every NIC transmit queue and switch port, by resource name."""
     specs: dict[str, LinkSpec] = {}

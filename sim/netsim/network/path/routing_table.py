@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from netsim.network.drivers.gateway import choose_gateway_network
 from netsim.network.drivers.subinterface import is_bridged_to_lan
-from netsim.network.model.entities import Model, Task, cached_per_model
+from netsim.network.model.entities import Model, Task, cached_per_swarm
 from netsim.scenario.schema.attachments import get_gateway_priority
 
 
@@ -48,7 +48,7 @@ def get_routing_table(model: Model, task: Task) -> RoutingTable:
     return RoutingTable(frozenset(interfaces), lan, task.gateway_network)
 
 
-@cached_per_model
+@cached_per_swarm
 def _list_lan_networks(model: Model) -> list[str]:
     """Return the networks that share the nodes' subnet. Docker allows only one for each NIC."""
     by_parent: dict[str | None, str] = {}

@@ -135,6 +135,9 @@ def compute_outage_s(record: WorkloadRecord, duration_ps: int) -> float:
 
     An outage is a period in which more than about 1% of the requests were not served.
     """
+    failed = record.started_and_failed_by_outage_bucket[:, 1]
+    if not failed.any() and not record.stalls_by_outage_bucket.any():
+        return 0.0
     outages = History.from_record(record).list_outages_ps(0, duration_ps)
     return sum(end_ps - start_ps for start_ps, end_ps in outages) / PS_PER_S
 

@@ -295,7 +295,7 @@ class Scenario(SchemaModel):
     )
 
     # Unlike a private attribute, a slot is not copied, compared or pickled.
-    __slots__ = ("_derived",)
+    __slots__ = ("_derived", "_reductions")
 
     _file_scope: FileScope = PrivateAttr(default=COMMAND_LINE)
     _source: str | None = PrivateAttr(default=None)
@@ -327,10 +327,26 @@ class Scenario(SchemaModel):
 
     @property
     def derived(self) -> dict[object, Any]:
-        """The results of `cached_per_scenario` for this very object. A copy starts without any."""
-        if not hasattr(self, "_derived"):
-            object.__setattr__(self, "_derived", {})
-        return cast(dict[object, Any], object.__getattribute__(self, "_derived"))
+        """The results of `cached_per_scenario` that this object has been asked for."""
+        return self._get_slot("_derived")
+
+    @property
+    def reductions(self) -> dict[object, Scenario | None]:
+        """Storage for `netsim.scenario.variants`."""
+        return self._get_slot("_reductions")
+
+    def _get_slot(self, name: str) -> dict[object, Any]:
+        try:
+            return cast(dict[object, Any], object.__getattribute__(self, name))
+        except AttributeError:
+            object.__setattr__(self, name, {})
+            return self._get_slot(name)
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        """Set a private attribute, and forget what was calculated without it."""
+        super().__setattr__(name, value)
+        self.derived.clear()
+        self.reductions.clear()
 
     @property
     def source(self) -> str | None:

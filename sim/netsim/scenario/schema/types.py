@@ -5,7 +5,7 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from functools import partial
 from ipaddress import IPv4Network
-from typing import Annotated, Any, ClassVar, Self
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Self
 
 from pydantic import (
     BaseModel,
@@ -404,6 +404,13 @@ Subnet = Annotated[
 PortNumber = Annotated[int, make_integer_range_parser(1, 65535)]
 
 
+class MissingKey(BaseException):
+    """A function has read a key that a reduced scenario lacks. See `netsim.scenario.variants`.
+
+    It is no `Exception`, so that nothing on its way takes it for an error.
+    """
+
+
 class SchemaModel(BaseModel):
     """Base class of the scenario's models, which are immutable and reject unknown keys.
 
@@ -435,6 +442,18 @@ class SchemaModel(BaseModel):
                     "define it with declare_key(Effect.STEADY, ...), or with NONE or TIMED"
                 )
             cls.uses[name] = use
+
+    if not TYPE_CHECKING:  # A type checker would accept any attribute.
+
+        def __getattr__(self, name: str) -> Any:
+            """Return a private attribute, faster than Pydantic does, or raise `MissingKey`."""
+            if name in self.__private_attributes__:
+                private = self.__pydantic_private__
+                if name in private:
+                    return private[name]
+            elif name not in self.uses:
+                return super().__getattr__(name)
+            raise MissingKey(name)
 
     @classmethod
     def defaults(cls) -> Self:

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from netsim.network.build import KEYS_UNUSED_BY_BUILD, build_model, reuse_model
+from netsim.network.build import build_model, reuse_model
 from netsim.network.model.entities import Model
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.variants import RUN_KEYS
 
 # Variants that differ only in these scenario keys have the same packet routes.
-KEYS_THAT_KEEP_ROUTES = (*KEYS_UNUSED_BY_BUILD, "load", "services")
+KEYS_THAT_KEEP_ROUTES = (*RUN_KEYS, "load", "services")
 # A search tests a variant at several loads and events, and then rarely returns to it.
 MAX_KEPT_VARIANTS = 4
 

@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from netsim.core.data_files import load_data_table
 from netsim.core.time_units import PS_PER_S
-from netsim.network.model.entities import Model, cached_per_model
+from netsim.network.model.entities import Model, cached_per_swarm
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.run import SimulationRun
 
@@ -156,7 +156,7 @@ class RunSize(NamedTuple):
         return min(1.0, math.log(max(1.0, self.tasks / cached)) / math.log(uncached / cached))
 
 
-@cached_per_model
+@cached_per_swarm
 def _count_task_pools(model: Model) -> int:
     scenario = model.scenario
     pairs = [(x.source, name) for x in model.graph.calls if x.spec.discovery for name in x.callees]

@@ -17,7 +17,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.conntrack import find_exhausted_connection_table
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 from netsim.network.linux.tcp import load_tcp_constants
-from netsim.network.model.entities import Model
+from netsim.network.model.entities import Model, cached_per_swarm
 from netsim.network.model.fabric import find_nodes_targeted_by_fault
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.network.path.routes import build_request_packet_path
@@ -106,7 +106,8 @@ def _list_endpoint_pair_traffic(
     `requests` is the number of requests that the workload itself sends.
     """
     load = scenario.load[workload]
-    counts: dict[AnyEdge, float] = {get_call_graph(scenario).workloads[workload]: 1.0}
+    own_edge = get_call_graph(scenario).workloads[workload]
+    counts: dict[AnyEdge, float] = {own_edge: 1.0}
     if load.bulk is None:  # Transfers cause no calls.
         counts.update(get_fan_out(scenario, workload).calls.items())
     for edge, count in counts.items():
@@ -115,7 +116,7 @@ def _list_endpoint_pair_traffic(
         if load.bulk is not None:  # Each skb counts as a request.
             sizes = 0, 0
             policy = ConnectionPolicy.model_construct(pool=1, requests=1)
-        is_datagram = edge.spec is load and load.datagram is not None
+        is_datagram = edge is own_edge and load.datagram is not None
         for member in edge.serving:
             own = requests * count * member.share
             yield _EndpointPairTraffic(edge.source, member, own, sizes, policy, is_datagram)
@@ -267,17 +268,25 @@ def _estimate_skb_bytes(model: Model, load: WorkloadSpec, target: Target) -> flo
     return float(path.packets_per_rx_batch * path.mss_bytes or load_tcp_constants().unit_bytes)
 
 
+@cached_per_swarm
+def _count_hops_each_way(model: Model, source: str, target: Target) -> tuple[int, ...]:
+    """Return the hops of a request and of its reply, or nothing if the target is unreachable."""
+    try:
+        traced = trace(model, source, target)
+    except UnreachableError:
+        return ()
+    return _count_hops(traced["request"]), _count_hops(traced["reply"])
+
+
 def _count_events_per_request(model: Model, calls: _EndpointPairTraffic) -> float:
     """Estimate how many simulation events one request and its response cause.
 
     The estimate uses the route to the target's first backend.
     """
     src, member, _, sizes_bytes, connection, datagram = calls
-    try:
-        traced = trace(model, src, member.target)
-    except UnreachableError:
+    hops = _count_hops_each_way(model, src, member.target)
+    if not hops:
         return 0.0
-    hops = [_count_hops(traced["request"]), _count_hops(traced["reply"])]
     full_skbs = [bytes_ / load_tcp_constants().unit_bytes for bytes_ in sizes_bytes]
     skbs = [
         1 if count <= 1 else math.ceil(count * load_unit_costs()["skbs_per_full_skb"])

@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import Iterator
-from itertools import takewhile
 from typing import Any
 
 import numpy as np
@@ -66,6 +65,7 @@ class Accounting:
         for at_ps in sorted(event.at for event in events):
             self.follow_event(at_ps)
         self.depth_by_queue: Counter[str] = Counter()
+        self._grouped: tuple[object, dict[tuple[Place, int], list[int]]] = None, {}
         #: By time: for clients, servers and queues, the totals of `Account` with a column per row.
         self._readings: dict[int, tuple[npt.NDArray[Any], ...]] = {}
 
@@ -110,9 +110,7 @@ class Accounting:
         run = self._memory.run
         sizes = run.clients.rows, run.servers.rows, run.message_queues.rows
         stacks = [self._stack_readings(table, size, since_ps) for table, size in enumerate(sizes)]
-        rows_by_place: dict[tuple[Place, int], list[int]] = {}
-        for place, table, row in self._iter_rows():
-            rows_by_place.setdefault((place, table), []).append(row)
+        rows_by_place = self._group_rows()
         times_ps = np.array([at_ps for at_ps in self._readings if at_ps >= since_ps])
         accounts = {}
         for (place, table), row_ids in rows_by_place.items():
@@ -156,9 +154,9 @@ class Accounting:
         clients = memory.view_table("clients", tables.ClientRow)
         opened = clients["socket"]["opened_connection_count"]
         delayed = clients["socket"]["delayed"]
-        client_rows = takewhile(lambda each: each[1] == 0, self._iter_rows())
-        places = ((place, row) for place, _, row in client_rows)
-        for place, rows in group_by_key(places).items():
+        for (place, table), rows in self._group_rows().items():
+            if table:
+                break
             client, network = memory.builder.client_and_network_by_row[rows[0]]
             usage[place] = ConnectionUsage(
                 place.name if place.caller else graph.workloads[place.name].callee_label,
@@ -168,6 +166,14 @@ class Accounting:
                 {name: n for name in delayed.dtype.names if (n := int(delayed[name][rows].sum()))},
             )
         return usage
+
+    def _group_rows(self) -> dict[tuple[Place, int], list[int]]:
+        """Return the rows of each place and table. They change only when rows are added."""
+        builder = self._memory.builder
+        sizes = len(builder.client_ids), len(builder.server_ids), len(builder.queue_ids)
+        if self._grouped[0] != sizes:
+            self._grouped = sizes, group_by_key(((x, y), row) for x, y, row in self._iter_rows())
+        return self._grouped[1]
 
     def _iter_rows(self) -> Iterator[tuple[Place, int, int]]:
         """Yield each place with the position of its table in a reading, and one of its rows."""

@@ -118,12 +118,17 @@ class TableBuilder(ClientRowBuilder):
             for client in server.call_clients:
                 if client.members:
                     self._add_member_rows(client)
+        # The rows of replicas are filled together only if they are added together.
+        pools = (x for server in servers for own in server.backend_clients.values() for x in own)
+        self.add_clients([x for x in pools if x and x not in self.client_ids])
+        for server in servers:
             for client in server.backend_clients:
                 self._add_discovered_backend_rows(client)
         for queue_key, clients in self.topology.deliveries.items():
             key = "consumers", queue_key
             if len(clients) > self.int_lists.get_length(key):
-                rows = [self._get_or_add_client(client) for client in clients]
+                self.add_clients([client for client in clients if client not in self.client_ids])
+                rows = [self.client_ids[client] for client in clients]
                 self.enqueue_row_update(
                     "message_queues",
                     self.queue_ids[queue_key],

@@ -16,6 +16,9 @@ from netsim.simulation.dataplane.tables import UNSET
 #: The values of one row, in the order of its fields.
 Int64RowValues: TypeAlias = "array[int]"
 
+#: NumPy's overhead is that of about fifty assignments.
+MAX_ROWS_FILLED_IN_PYTHON = 4
+
 
 def pack_int64_row(values: Iterable[int]) -> Int64RowValues:
     """Pack integers into an array of 64-bit values, as a `RowBuffer` stores a row.
@@ -107,6 +110,13 @@ class RowBuffer(Generic[IdT]):
     def fill(self, row_ids: Sequence[int], /, **columns: Sequence[int]) -> None:
         """Set fields of existing rows. Each keyword gives a field's value in each of the rows."""
         if not columns:
+            return
+        if len(row_ids) <= MAX_ROWS_FILLED_IN_PYTHON:
+            cells, offsets = self._cells, self._offsets
+            for index, row_id in enumerate(row_ids):
+                start = (row_id - self._first_id) * self._width
+                for name, values in columns.items():
+                    cells[start + offsets[name]] = values[index]
             return
         starts = (np.array(row_ids, np.int64) - self._first_id) * self._width
         places = np.add.outer([self._offsets[name] for name in columns], starts)
