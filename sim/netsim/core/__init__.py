@@ -9,6 +9,7 @@
 - `jit` compiles the data plane to machine code.
 - `packing` turns data into bytes, and `digests` hashes the parts that scenarios share only once.
 - `data_files`, `cache_dir`, `atomic_write` and `process_pool` deal with files and processes.
+- `garbage` frees finished answers.
 - `paging` moves large objects out of memory while they are not needed.
 - `portability` has what differs on Windows, such as the quoting of suggested commands.
 - `watchdog` ends a process that is stuck in machine code, and `ticker` runs such periodic work.

@@ -71,7 +71,7 @@ def compute_pooled_quantile_ps(runs: Sequence[WorkloadRecord], quantile: float) 
         return None
     buckets, counts = runs[0].used_buckets, runs[0].used_counts
     if len(runs) > 1:
-        counts = sum(run.counts_by_bucket for run in runs)
+        counts = np.sum([run.counts_by_bucket for run in runs], axis=0)
         buckets = np.flatnonzero(counts)
         counts = counts[buckets]
     rank = get_quantile_index(quantile, count)
