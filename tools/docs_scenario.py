@@ -168,6 +168,8 @@ services:
 """,
         {
             "WorkSpec": "Work",
+            "SpareWorkers": "Spare workers",
+            "Recycling": "Recycling",
             "CallSpec": "Call",
             "RouteSpec": "Route",
             "RouteWork": "Route work",

@@ -184,8 +184,11 @@ gunicorn:
       graceful_timeout = {{ graceful_timeout }}
       preload_app = {{ preload }}
       worker_connections = {{ worker_connections }}
+      max_requests = {{ max_requests }}
+      max_requests_jitter = {{ max_requests_jitter }}
       backlog = {{ backlog }}
   values:
+    max_requests: &limits {500: 500, 5000: 5000}
     worker_class: {uvicorn.workers.UvicornWorker: uvicorn, sync: sync, gthread: gthread, gevent: gevent}
     keep_alive: {0: 0, 5: 5, 75: 75}
     timeout: {0: 0, 120: 120}
@@ -196,6 +199,7 @@ uvicorn:
   command: uvicorn shop:app --host 0.0.0.0
   weight: 2
   values:
+    max_requests: *limits
     limit_concurrency: {100: 100, 1000: 1000}
     reload: &switch {"true": "true"}
 hypercorn:
@@ -208,7 +212,10 @@ hypercorn:
       keep_alive_timeout = {{ keep_alive }}
       graceful_timeout = {{ graceful_timeout }}
       backlog = {{ backlog }}
+      max_requests = {{ max_requests }}
+      max_requests_jitter = {{ max_requests_jitter }}
   values:
+    max_requests: *limits
     is_wsgi: *switch
 uwsgi:
   image: example/shop:1
@@ -222,7 +229,11 @@ uwsgi:
       listen = {{ backlog }}
       harakiri = {{ harakiri }}
       hook-master-start = unix_signal:15 {{ sigterm_hook }}
+      max-requests = {{ max_requests }}
+      lazy-apps = {{ lazy_apps }}
   values:
+    max_requests: *limits
+    lazy_apps: *switch
     sigterm_hook: {gracefully_kill_them_all: gracefully_kill_them_all}
 granian:
   image: example/shop:1
@@ -285,7 +296,12 @@ php-fpm:
       [www]
       pm.max_children = {{ max_children }}
       request_terminate_timeout = {{ terminate_timeout }}
+      pm = {{ pm }}
+      pm.start_servers = {{ start_servers }}
+      pm.min_spare_servers = {{ min_spare_servers }}
+      pm.max_spare_servers = {{ max_spare_servers }}
   values:
+    pm: {static: static, dynamic: dynamic, ondemand: ondemand}
     process_control_timeout: {10s: 10, 0: 0}
 mod-php:
   image: php:8.3-apache

@@ -82,6 +82,8 @@ class CauseCode(StrEnum):
     NO_ADDRESS = auto()
     NO_IMAGE = auto()
     UNHEALTHY = auto()
+    MISSING_DEPENDENCY = auto()
+    REQUEST_LIMIT = auto()
     EXIT_CODE = auto()
     RESTART_POLICY = auto()
     DOCKERD = auto()

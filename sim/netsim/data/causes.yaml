@@ -34,7 +34,8 @@ receive_queue: {traits: [cpu_time, traffic], remedies: [receive_buffer, ring, rx
 open_files: {traits: [no_utilization], remedies: [connections, smaller_pools]}
 connections: {traits: [uneven, no_utilization], remedies: [connections, smaller_pools, quota]}
 backlog: {traits: [queue, no_utilization], remedies: [balancer_algorithm, backlog, prefetch, queue_timeout]}
-workers: {traits: [queue], remedies: [balancer_algorithm, reuse_connections, workers, replicas, queue_timeout]}
+workers: {traits: [queue], remedies: [balancer_algorithm, reuse_connections, preload, no_recycling,
+  static_pool, workers, replicas, queue_timeout]}
 concurrency_limit: {traits: [queue, no_utilization, at_caller], remedies: [balancer_algorithm, hold_per_request,
   real_address, call_limit]}
 client_pool: {traits: [queue, at_caller], remedies: [balancer_algorithm, pool, pool_timeout]}
@@ -83,6 +84,9 @@ port_taken: {remedies: [stop_first, routing_mesh]}
 no_address: {remedies: [subnet]}
 no_image: {reason: no_change.no_image}
 unhealthy: {remedies: [start_period, tolerant_check]}
+missing_dependency: {remedies: [local_check, wait_for_needs, restart_policy], reason: no_change.needs,
+  findings: [start-needs-service, check-needs-service]}
+request_limit: {remedies: [no_recycling], findings: [request-limit-exits]}
 exit_code: {remedies: [restart_policy, rollback, enable_healthcheck, healthcheck], reason: no_change.exits}
 restart_policy: {remedies: [restart_policy], findings: [restart-attempts]}
 rejoin_failed: {reason: no_change.by_hand}
@@ -134,6 +138,8 @@ restart: {remedies: [retry_until_restarted]}
 
 # The setting behind a long phase of an outage. Any other time is simply shortened.
 healthcheck.interval: {remedies: [start_interval, check_interval]}
+healthcheck.needs: {remedies: [local_check]}
+image.needs: {remedies: [wait_for_needs]}
 healthcheck.start_interval: {remedies: [start_interval]}
 restart_policy.delay: {remedies: [usual_restart_delay, restart_delay]}
 stop_grace_period: {remedies: [usual_grace_period, earlier_kill]}

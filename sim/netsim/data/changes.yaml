@@ -52,6 +52,7 @@ changes:
   change.one_at_a_time: {side_effects: [change.slower_update]}
   change.healthcheck: {side_effects: [change.healthcheck_test]}
   change.start_period: {}
+  change.wait_for_needs: {manual: application}
   change.tolerant_check: {side_effects: [change.slower_detection]}
   change.grace_period: {side_effects: [change.slower_update]}
   change.serve_after_sigterm: {side_effects: [change.delay_sigterm], manual: application}
@@ -126,6 +127,9 @@ changes:
 
   # Servers
   change.open_files: {}
+  change.preload: {side_effects: [change.shares_state], manual: application}
+  change.no_recycling: {side_effects: [change.keeps_leaks], manual: application, is_workaround: true}
+  change.static_pool: {cost: resources, manual: application}
   change.server_timeout: {manual: application}
   change.connections: {manual: application}
   change.faster_failover: {side_effects: [change.false_failovers], manual: application}
@@ -227,6 +231,7 @@ changes:
   change.update_delay: {scope: services, at_most: {update_config.delay: 1s}}
   change.rollback: {scope: services, set: {update_config.failure_action: rollback}}
   change.enable_healthcheck: {scope: services, set: {healthcheck.disable: false}}
+  change.local_check: {scope: services, set: {healthcheck.needs: []}, side_effects: [change.stays_in_rotation], manual: application}
   change.rarer_checks: {scope: services, at_least: {healthcheck.interval: 5s}}
   change.server_keepalive: {scope: services, at_least: {work.keepalive_timeout: 120s}, manual: application}
   change.receive_buffer: {scope: udp_servers, set: {work.receive_buffer: 8MiB}, manual: application}

@@ -254,6 +254,21 @@ stack:
     harm: lasting_outage
     why: If a service is on several networks, Traefik can use an address that it cannot reach and return 504 Gateway Timeout.
     fix: Name the network in the label traefik.swarm.network, or in Traefik's provider settings.
+  affinity-ineffective:
+    title: Sticky sessions pin nothing
+    short: "Sticky sessions for {} pin nothing"
+    why: >-
+      The proxy knows one server, the service's VIP, and Swarm spreads its connections over all tasks. nginx's consistent
+      hash also takes all addresses of one name in turn. Sessions that are kept in a task's memory get lost.
+    fix: Let the proxy choose among the tasks (tasks.NAME), or keep the sessions in a shared store.
+  affinity-pins-all:
+    title: ip_hash uses one task
+    short: "ip_hash sends all requests to one task of {}"
+    harm: lost_reserve
+    why: >-
+      nginx hashes the first three bytes of an address. The routing mesh and other proxies give all clients addresses
+      from one /24 network, so further replicas add no capacity.
+    fix: Publish the port in host mode, or set set_real_ip_from behind a proxy, or remove ip_hash.
   shared-client-limit:
     title: Clients share a limit per address
     harm: brief_outage
@@ -583,6 +598,39 @@ risk:
     why: Swarm counts each drain and each lost node toward max_attempts. A replica without attempts left stays down until the service is updated.
     fix: Remove restart_policy.max_attempts, or allow several attempts within a window.
     remedies: [restart_policy]
+  start-needs-service:
+    title: Stays down if it starts before a service that it needs
+    short: "{} can stay down if it starts before a service that it needs"
+    rests_on: []
+    harm: lasting_outage
+    quotes_repeats: true
+    why: >-
+      Swarm ignores depends_on, and a name resolves only once a task is healthy. Each failed start uses up one of
+      max_attempts, so a database that returns a little later finds the application down for good.
+    fix: Use the restart condition any without max_attempts, or let the entrypoint wait without a limit.
+    remedies: [restart_policy, wait_for_needs]
+  check-needs-service:
+    title: Health check asks another service
+    short: "{} is stopped while another service is away: use a local health check"
+    rests_on: []
+    harm: brief_outage
+    quotes_repeats: true
+    why: >-
+      Swarm stops a task whose check fails, whatever the reason. All replicas then stop together, even for requests
+      that do not need the other service, and return only after it.
+    fix: Let the health check test only the task itself.
+    remedies: [local_check]
+  request-limit-exits:
+    title: A limit of requests ends the container
+    short: "{} exits after its limit of requests: remove that limit"
+    rests_on: []
+    harm: lasting_outage
+    quotes_repeats: true
+    why: >-
+      With a single worker, uvicorn has no parent process, so --limit-max-requests ends the container with code 0.
+      Replicas that share the load evenly exit at about the same time, and the restart condition on-failure replaces none.
+    fix: Remove the limit, or run several workers below a parent process.
+    remedies: [no_recycling]
   crash-loop:
     title: Service is in a crash loop
     short: "{} is in a crash loop"

@@ -24,3 +24,4 @@ redelivery_timeout_s: {value: 30, unit: s, source: "chosen: for the jobs of a co
 requests_per_connection: {value: 1000, unit: requests, source: "the default of keepalive_requests in nginx", confidence: high}
 tcp_keepalive_time_s: {value: 600, unit: s, source: "chosen: below the 900 s after which IPVS forgets an idle connection", confidence: low}
 jumbo_mtu_bytes: {value: 9000, unit: B, source: "The usual MTU of Ethernet with jumbo frames", confidence: high}
+waiting_start_period_s: {value: 300, unit: s, source: "chosen: outlasts the return of a database, and delays nothing once a check passes", confidence: low}

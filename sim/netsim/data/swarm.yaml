@@ -55,6 +55,8 @@ leave_timeout_s: {value: 1, unit: s, source: "Moby networkdb/cluster.go clusterL
 cert_backdate_s: {value: 3600, unit: s, source: "SwarmKit ca/certificates.go CertBackdate", confidence: high}
 cert_renewal_min: {value: 0.5, unit: fraction of the validity, source: "SwarmKit ca/certificates.go CertLowerRotationRange, counted from the backdated start of validity", confidence: high}
 cert_renewal_max: {value: 0.8, unit: fraction of the validity, source: "SwarmKit ca/certificates.go CertUpperRotationRange", confidence: high}
+need_retry_s: {value: 1, unit: s, source: "the pause between two attempts of wait-for-it.sh, wait-for and dockerize", confidence: medium}
+need_timeout_s: {value: 30, unit: s, source: "assumed: how long a starting program waits for a service that is silent. It is the default of MongoDB's drivers and of HikariCP", confidence: low}
 restart_backoff_initial_s: {value: 0.1, unit: s, source: "Moby daemon/restartmanager (runconfig before 1.13) defaultTimeout 100 ms, doubled by backoffMultiplier 2", confidence: high}
 restart_backoff_max_s: {value: 60, unit: s, source: "Moby daemon/restartmanager maxRestartTimeout 1 min", confidence: high}
 restart_backoff_reset_s: {value: 10, unit: s, source: "Moby daemon/restartmanager ShouldRestart: the backoff resets after a container has run for 10 s", confidence: high}

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 from netsim.importers.command_line import CommandLine, strip_comments
 from netsim.importers.repository.files import Location, SourceFile
+from netsim.scenario.hazards import Hazard, match_hazard
 from netsim.scenario.programs import MONITORING_ROLES, Program
 
 #: Only this much of a value is matched, which bounds the time for a very long one.
@@ -97,6 +98,12 @@ def is_harmless(program: Program, option: GivenOption) -> bool:
     value = option.value[:_MAX_VALUE_CHARS].strip("\"' ")
     pattern = rf"(?:{'|'.join(program.facts['ignored'])})(?: |$)"
     return re.match(pattern, f"{option.name} {value}", re.DOTALL) is not None
+
+
+def find_hazard(program: Program, spelling: str, service: str) -> Hazard | None:
+    """Return how an option that is not modeled can reject or stall requests, if it can."""
+    name = re.sub(f"^(?:{program.facts.get('variable_prefix', '(?!)')})", "", spelling)
+    return match_hazard(program.facts, _normalize(name.lower()), (service,))
 
 
 def _is_read_by(entry: Mapping[str, Any], option: GivenOption) -> bool:

@@ -69,7 +69,9 @@ class Assumption(NamedTuple):
         return self.path[0] == "load" and self.path[2:3] in (("rate",), ("users",), ("sessions",))
 
 
-GuessKind = Literal["proxy", "label", "role", "stop", "startup", "check", "client"]
+GuessKind = Literal[
+    "proxy", "label", "role", "stop", "startup", "check", "client", "needs", "check_needs"
+]
 
 
 class Guess(NamedTuple):

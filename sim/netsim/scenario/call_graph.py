@@ -43,7 +43,7 @@ class Member(NamedTuple):
         name: The service, container or external service that answers, or else a node or `outside`.
         target: The address at which the sender reaches it.
         share: Its part of the edge's requests while nothing fails. Each address gets as many, and
-            the standbys of a replica set get none.
+            backups and the standbys of a replica set get none.
     """
 
     name: str
@@ -237,6 +237,8 @@ def _resolve(scenario: Scenario, source: str, client: ClientSpec) -> tuple[Membe
         weights = _weigh_set_members(scenario, source, client, names)
     else:
         weights = [_count_addresses(scenario, target) for target in targets]
+        standby_count = min(len(getattr(client, "backups", ())), len(targets) - 1)
+        weights[len(targets) - standby_count :] = [0] * standby_count
     return tuple(
         Member(name, target, weight / sum(weights))
         for name, target, weight in zip(names, targets, weights, strict=True)

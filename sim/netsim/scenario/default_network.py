@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from netsim.scenario.call_graph import iter_clients
+from netsim.scenario.needs import list_providers
 from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.target_names import resolve_target_to_endpoint
@@ -47,3 +48,5 @@ def _iter_communicating_pairs(scenario: Scenario) -> Iterator[tuple[str, str]]:
     for name, service in scenario.services.items():
         if service.consume in scenario.queues:
             yield name, scenario.queues[service.consume].at
+        for need in service.needs:
+            yield from ((name, each) for each in list_providers(scenario, need))

@@ -19,6 +19,7 @@ from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import Message, message
 from netsim.scenario.assumptions import Unknown
 from netsim.scenario.engine_defects import EngineDefect, load_engine_defects
+from netsim.scenario.hazards import Hazard
 from netsim.scenario.yaml_tree import YamlNode
 
 #: Ordered from worst to best.
@@ -160,6 +161,8 @@ class Finding(BaseModel):
     )
     #: The proxy, if the finding is that it forwards nothing. An overload behind it would be missed.
     proxy_without_calls: str | None = Field(default=None, exclude=True)
+    #: For a setting that is not modeled: how it can reject or stall requests, if it can.
+    hazard: Hazard | None = Field(default=None, exclude=True, repr=False)
     #: What is wrong, apart from the place. Docker's errors are merged only if this is equal.
     mistake: str = Field(default="", exclude=True, repr=False)
     repeats: tuple[Finding, ...] = Field(

@@ -7,6 +7,7 @@ from itertools import product
 
 from netsim.core.units import format_exact_duration, parse_duration
 from netsim.scenario.assumptions import Guess
+from netsim.scenario.call_graph import get_call_graph
 from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.problems import format_key_path
 from netsim.scenario.programs import identify_endpoint, identify_program
@@ -39,6 +40,7 @@ def list_guesses(scenario: Scenario, imported: Sequence[Guess]) -> tuple[Guess, 
         if not is_assumed_service(name):
             guesses += _guess_role(scenario, name)
             guesses += _guess_stop_and_startup(scenario, name, checks.get(name))
+            guesses += _guess_needs(scenario, name)
     if clients := [each for each in imported if each.kind == "client"]:
         guesses.append(clients[0]._replace(paths=tuple(each.paths[0] for each in clients)))
     return tuple(
@@ -104,3 +106,31 @@ def _guess_stop_and_startup(scenario: Scenario, name: str, check: Guess | None) 
     elif check and not spec.readiness_check.test:
         slow = startup.to_overrides(values[1]).items() if is_startup_guessed else ()
         yield check._replace(implied=(*check.implied, *slow))
+
+
+def _guess_needs(scenario: Scenario, name: str) -> Iterator[Guess]:
+    """Yield the needs that only an imported application's code could show.
+
+    They are left out if Swarm restarts it without a limit, because they then only add a delay.
+    """
+    spec = scenario.services[name]
+    policy = spec.restart_policy
+    is_limited = policy.condition == "none" or policy.max_attempts > 0
+    may_give_up = is_limited or policy.condition == "on-failure"
+    if not (scenario.stack and may_give_up) or identify_endpoint(scenario, name).role != "app":
+        return
+    databases = dict.fromkeys(
+        callee
+        for call in get_call_graph(scenario).calls_by_caller[name]
+        for callee in call.callees
+        if len(call.callees) == 1 and callee in scenario.services
+        if identify_endpoint(scenario, callee).role == "database"
+    )
+    if not databases:
+        return
+    values = ("[]", f"[{', '.join(databases)}]")
+    if is_limited and "needs" not in spec.image.model_fields_set:
+        yield Guess("needs", (("services", name, "image", "needs"),), values)
+    check = spec.enabled_healthcheck
+    if check and check.is_request and "needs" not in check.model_fields_set:
+        yield Guess("check_needs", (("services", name, "healthcheck", "needs"),), values)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from netsim.scenario.programs import identify_endpoint, identify_program
+from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.replica_sets import ReplicaSetSpec
 from netsim.scenario.schema.root import Scenario
@@ -61,7 +61,7 @@ def plan_member_access(scenario: Scenario, caller: str, client: ClientSpec) -> M
     checked = _plan_checked_members(scenario, caller, client, name) if can_list else None
     if checked:
         return checked
-    choice = policy.member or _get_usual_choice(spec)
+    choice = policy.member or ("primary" if spec.mode == "primary" else "random")
     if choice == "each" and not (isinstance(client, CallSpec) and spec.mode != "primary"):
         choice = "random"
     if spec.mode == "multi-primary" and choice in ("primary", _SENTINEL):
@@ -100,12 +100,6 @@ def _plan_checked_members(
     spec = scenario.endpoints[caller]
     only_forwards = len(spec.calls) == 1 and not getattr(spec, "routes", None)
     return MemberAccess(name, "each", "keep", check, program.role == "proxy" and only_forwards)
-
-
-def _get_usual_choice(spec: ReplicaSetSpec) -> str:
-    if spec.mode == "primary":
-        return "primary"
-    return str(identify_program("", software=spec.software).facts.get("usual_member", "random"))
 
 
 def _has_sentinels(scenario: Scenario, spec: ReplicaSetSpec) -> bool:

@@ -86,7 +86,9 @@ def test_output_that_powershell_saved_as_utf8_is_read() -> None:
 def test_options_that_are_not_modeled_are_named_without_their_values() -> None:
     services = json.loads(Path("services.json").read_text())
     web = next(each["Spec"] for each in services if each["Spec"]["Name"].endswith("web"))
-    command = "gunicorn -w 3 --log-level info --max-requests 9 --name --k3y5k3y5k3y5k3y5k3y5 a:b"
+    command = (
+        "gunicorn -w 3 --log-level info --limit-request-line 9 --name --k3y5k3y5k3y5k3y5k3y5 a:b"
+    )
     web["TaskTemplate"]["ContainerSpec"] |= {
         "Command": command.split(),
         "Args": [],
@@ -102,7 +104,7 @@ def test_options_that_are_not_modeled_are_named_without_their_values() -> None:
 
     names = {each.name for each in list_unmodeled_options(scenario) if each.service == "web"}
     assert names == {
-        "--max-requests",
+        "--limit-request-line",
         "an option",
         "--dirty-app",
         "DB_POOL_SIZE",

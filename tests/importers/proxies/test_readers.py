@@ -255,7 +255,7 @@ def test_haproxy_defaults_and_backup(tmp_path: Path) -> None:
         "limit.concurrency": 7,
         "limit.queue_timeout": "4s",
     }
-    assert expected.items() <= get_settings(imported)["a"].items()
+    assert expected.items() <= get_settings(imported)["a b"].items()
     assert list_omitted(imported) == {"server backup"}
 
 
@@ -362,11 +362,6 @@ def test_caddy_fallback_is_not_modeled(handler: str, tmp_path: Path, *, is_liste
     [
         (
             "nginx",
-            {SITE: "upstream u { server a; server b backup; } server { proxy_pass http://u; }"},
-            ["a"],
-        ),
-        (
-            "nginx",
             {SITE: "map $host $to { default a; x b; } server { proxy_pass http://$to; }"},
             ["a", "b"],
         ),
@@ -383,7 +378,7 @@ def test_caddy_fallback_is_not_modeled(handler: str, tmp_path: Path, *, is_liste
             ["a"],
         ),
     ],
-    ids=["backup", "map", "no-braces", "dynamic", "imported-file", "error-page"],
+    ids=["map", "no-braces", "dynamic", "imported-file", "error-page"],
 )
 def test_servers_that_get_the_usual_requests(
     tmp_path: Path, image: str, files: dict[str, str], pools: list[str]
@@ -393,11 +388,9 @@ def test_servers_that_get_the_usual_requests(
 
 @pytest.mark.parametrize(
     ("parameters", "pool"),
-    [("max_fails=2", "a b"), ("down", "a"), ("max_fails=2 down", "a"), ("backup", "a")],
+    [("max_fails=2", "a b"), ("down", "a"), ("max_fails=2 down", "a")],
 )
-def test_server_that_is_down_or_a_backup_gets_no_requests(
-    parameters: str, pool: str, tmp_path: Path
-) -> None:
+def test_server_that_is_down_gets_no_requests(parameters: str, pool: str, tmp_path: Path) -> None:
     upstream = f"upstream u {{ server a:1; server b:1 {parameters}; }}\n"
     text = upstream + "server { location / { proxy_pass http://u; } }"
 

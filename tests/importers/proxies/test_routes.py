@@ -243,11 +243,11 @@ def test_nginx_reads_a_mounted_folder_and_includes_next_to_its_main_file(tmp_pat
     assert (list_servers(proxy), proxy.is_complete, proxy.findings) == (["a:80"], True, [])
 
 
-def test_backup_and_unknown_servers_are_listed_as_not_modeled(tmp_path: Path) -> None:
-    text = "upstream x { server a:80; server b:80 backup; server far:80; } proxy_pass http://x;"
+def test_unknown_servers_are_listed_as_not_modeled(tmp_path: Path) -> None:
+    text = "upstream x { server a:80; server far:80; } proxy_pass http://x;"
     proxy = read_proxy(tmp_path, "nginx", {SITE: text})
     assert list_servers(proxy) == ["a:80"]
-    assert list_unmodeled(proxy) == {"backup", "upstream that is not a known service"}
+    assert list_unmodeled(proxy) == {"upstream that is not a known service"}
 
 
 def test_haproxy_listen_section_needs_no_frontend(tmp_path: Path) -> None:

@@ -50,7 +50,7 @@ def test_duration_is_the_sum_of_its_parts() -> None:
         ("least_conn;", "", "algorithm=least-connections shared_counts=False"),
         ("random two; zone u 64k;", "", "algorithm=two-choices shared_counts=True"),
         ("random;", "", "algorithm=random"),
-        ("ip_hash;", "", "approximates=ip_hash"),
+        ("hash $uri;", "", "approximates=hash"),
         ("server b max_fails=4 fail_timeout=7;", "", "passive_check.max_fails=4 .fail_timeout=7s"),
         ("server b fail_timeout=7 max_fails=0;", "", "passive_check=None"),
         ("server b max_conns=9;", "", "limit.concurrency=9 .per=backend"),

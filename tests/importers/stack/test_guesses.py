@@ -52,8 +52,15 @@ def write(folder: Path, text: str) -> Path:
 
 @pytest.mark.slow
 def test_each_value_of_each_guess_can_be_confirmed(tmp_path: Path) -> None:
-    checked = "  api: {image: acme/api, healthcheck: {test: ./check.sh}}"
-    stack = write(tmp_path, PINNED.replace("DB_HOST: db", "DB_HOST: db, API_HOST: api") + checked)
+    checked = (
+        "  api: {image: acme/api, healthcheck: {test: ./check.sh}}\n"
+        "  cart: {image: acme/cart, environment: {DB_HOST: db},\n"
+        "    healthcheck: {test: curl localhost}, deploy: {restart_policy: {max_attempts: 3}}}"
+    )
+    stack = write(
+        tmp_path,
+        PINNED.replace("DB_HOST: db", "DB_HOST: db, API_HOST: api, CART_HOST: cart") + checked,
+    )
     guesses = netsim.load(stack).guesses
 
     assert {x.kind for x in guesses} == set(get_args(GuessKind))

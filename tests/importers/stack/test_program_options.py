@@ -49,7 +49,7 @@ def list_names(scenario: Scenario) -> list[str]:
         ("command: uvicorn app, environment: {UVICORN_X: 1, UVICORN_LOOP: auto}", ["UVICORN_X"]),
         ("command: granian app --backpressure 8", ["--backpressure"]),
         ("command: gunicorn app -w4 -b:80 --max-requests 0", []),
-        ("environment: {GUNICORN_CMD_ARGS: --max-requests=9}", ["--max-requests"]),
+        ("environment: {GUNICORN_CMD_ARGS: --limit-request-line=9}", ["--limit-request-line"]),
         ("command: gunicorn app --env SCRIPT_NAME=/shop -e A=b", ["--env"]),
         ("command: gunicorn app, environment: {SCRIPT_NAME: /shop}", ["SCRIPT_NAME"]),
         ("command: ./wrapper --retries 3 gunicorn app", []),
@@ -73,9 +73,14 @@ def test_option_is_named_unless_modeled_or_harmless(
 @pytest.mark.parametrize(
     ("command", "name", "text", "setting"),
     [
-        ("gunicorn -c a.py app", "a.py", "workers = 2\nmax_requests = 9", "max_requests"),
-        ("uwsgi a.ini", "a.ini", "[uwsgi]\nmax-requests = 9\n;cheaper = 1", "max-requests"),
-        ("php-fpm", "www.conf", "[www]\npm.max_requests = 9\npm = static", "pm.max_requests"),
+        (
+            "gunicorn -c a.py app",
+            "a.py",
+            "workers = 2\nlimit_request_line = 9",
+            "limit_request_line",
+        ),
+        ("uwsgi a.ini", "a.ini", "[uwsgi]\nreload-on-rss = 9\n;cheaper = 1", "reload-on-rss"),
+        ("php-fpm", "www.conf", "[www]\npm.max_spawn_rate = 9\npm = static", "pm.max_spawn_rate"),
     ],
 )
 def test_setting_in_a_file_is_noted_with_its_line(
@@ -90,12 +95,12 @@ def test_setting_in_a_file_is_noted_with_its_line(
 
 
 def test_arguments_of_a_call_in_python_are_options(tmp_path: Path) -> None:
-    (tmp_path / "a.py").write_text("uvicorn.run(app, limit_concurrency=9, limit_max_requests=5)")
+    (tmp_path / "a.py").write_text("uvicorn.run(app, limit_concurrency=9, ws_max_queue=5)")
 
     scenario = load_service(tmp_path, "command: python a.py, volumes: ['./a.py:/a.py']")
 
     assert scenario.services["web"].work.connections == 8
-    assert list_names(scenario) == ["--limit-max-requests"]
+    assert list_names(scenario) == ["--ws-max-queue"]
 
 
 def test_concurrency_limit_holds_for_a_caller_whose_pool_is_unknown(tmp_path: Path) -> None:
@@ -108,7 +113,7 @@ def test_concurrency_limit_holds_for_a_caller_whose_pool_is_unknown(tmp_path: Pa
 
 
 def test_only_options_on_the_request_path_qualify_the_verdict(tmp_path: Path) -> None:
-    other = "admin: {image: example/admin, command: gunicorn app --max-requests 9}"
+    other = "admin: {image: example/admin, command: gunicorn app --limit-request-line 9}"
 
     scenario = load_service(tmp_path, "command: gunicorn app, logging: {driver: gelf}", other)
 
@@ -118,13 +123,13 @@ def test_only_options_on_the_request_path_qualify_the_verdict(tmp_path: Path) ->
 
 @pytest.mark.slow
 def test_verdict_names_the_option(tmp_path: Path) -> None:
-    scenario = load_service(tmp_path, "command: uvicorn app --host 0.0.0.0 --limit-max-requests 9")
+    scenario = load_service(tmp_path, "command: uvicorn app --host 0.0.0.0 --ws-max-queue 9")
 
     verdict = describe_verdict(netsim.run(scenario, effort="verdict"))
 
     word, sentence, tone, _ = verdict
     assert (word, tone) == ("PASS", "warning")
-    assert "--limit-max-requests" in sentence
+    assert "--ws-max-queue" in sentence
 
 
 @pytest.mark.parametrize(

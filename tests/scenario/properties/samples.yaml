@@ -85,8 +85,8 @@ limits:
           discovery: once
           limit: {concurrency: 1, queue: 1, queue_timeout: 200ms, per: backend}
           rate_limit: {rate: 4/s, burst: 2, max_delay: 100ms, per: source}
-    one: {work: {io_wait: 700ms}}
-    two: {work: {io_wait: 700ms}}
+    one: {work: {io_wait: 700ms, workers: 4, spare_workers: {}}}
+    two: {work: {io_wait: 700ms, recycle: {requests: 3}}}
   load: {users: {from: outside, to: "web:80", rate: {constant: 7/s}}}
   faults: [{at: 100ms, degrade_task: one.1, errors: 10%, delay: 100ms}]
 channel:

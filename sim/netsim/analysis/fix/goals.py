@@ -134,6 +134,7 @@ def iter_alternatives(goal: Goal[Any], scenario: Scenario) -> Iterator[tuple[Cho
     for index, guess in enumerate(scenario.guesses):
         is_replaced = goal.stopped is None or guess.subject in goal.stopped
         matters = dict.fromkeys(REPLACEMENT_KINDS, is_replaced)
+        matters |= dict.fromkeys(("needs", "check_needs"), goal.stopped is None)
         matters["role"] = guess.subject not in unreached
         if matters.get(guess.kind, True):
             guesses[index] = guess

@@ -38,15 +38,17 @@ rules:
   - match: lb_policy random
     if: &has_choice is_pool or has_tasks and 'dynamic' in given
     set: {algorithm: random}
+  - {match: lb_policy first, if: *has_choice, set: {algorithm: first}}
   - {match: lb_policy least_conn, if: *has_choice, set: {algorithm: least-connections}}
   # It often has only one candidate, and favors some positions in the list, so it is approximate.
   - match: 'lb_policy random_choose.*'
     if: *has_choice
     set: {algorithm: two-choices, distinct_choices: false}
-  - match: 'lb_policy (?!(?:round_robin|random|least_conn)$).*'
+  - match: 'lb_policy (?!(?:round_robin|random|least_conn|first|weighted_round_robin( \d+)\1*)$).*'
     if: *has_choice
     set: {approximates: lb_policy}
     omits: =name
+  - {match: 'lb_policy (?:cookie|header|query|\w+_hash).*', if: hides_replicas, warns: affinity-ineffective}
 
   - match: 'lb_retries (\d+)'
     set:
@@ -88,9 +90,13 @@ rules:
   - match: 'unhealthy_request_count ([1-9]\d*)'
     set: {limit.concurrency: =number(value), limit.per: backend, limit.queue: 0}
 
+may_reject:
+  - {match: 'unhealthy_status .*', idle: errors}
+  - match: '(?:unhealthy_latency|circuit_breaker)\b.*'
+
 ignored:
   # Read by the rules above.
-  - 'to|lb_policy round_robin|transport http|name|port|resolvers|max_fails|lb_try_interval|versions (1\.1|ipv4)$'
+  - 'to|lb_policy round_robin|lb_policy weighted_round_robin( \d+)\1*$|transport http|name|port|resolvers|max_fails|lb_try_interval|versions (1\.1|ipv4)$'
   - 'health_(status|body|headers|method|request_body|follow_redirects)'
   # Processes, logs, TLS and files.
   - 'admin|debug|email|order|storage\w*|persist_config|log\w*|skip_\w+|metrics|tracing|https?_port'

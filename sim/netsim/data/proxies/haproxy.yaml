@@ -70,7 +70,7 @@ rules:
   - {match: 'balance random\(1\)', if: *has_choice, set: {algorithm: random}}
   # Measured on 3.4.7: one draw from a ring, on which ten equal servers had 7% to 13% each.
   - match: backend
-    if: (is_pool or has_tasks and 'server-template' in given) and 'balance' not in given and version >= (3, 3)
+    if: (primaries > 1 or has_tasks and 'server-template' in given) and 'balance' not in given and version >= (3, 3)
     set: {algorithm: random}
     omits: uneven shares of the default balance
   - match: '(?:balance (?!roundrobin|static-rr|leastconn|random(?:\([12]\))?$)|cookie |stick |server weight ).*'
@@ -79,9 +79,14 @@ rules:
       and not (is_set and name == 'balance' and given.balance == 'first')
     set: {approximates: "=name.split()[-1]"}
     omits: =name
+  - match: '(?:balance (?:source|uri|url_param|hdr)|cookie |stick ).*'
+    if: hides_replicas
+    warns: affinity-ineffective
   - {match: balance first, if: is_set, set: {algorithm: first}}
   - {match: server backup, if: is_set and not is_pool, set: {algorithm: first}}
-  - {match: server backup, if: is_pool or not is_set, omits: =name}
+  - {match: server backup, if: is_pool and is_set, omits: =name}
+  # Measured on 3.4.7: a backup is never used for a full queue.
+  - {match: server backup, if: not is_set and 'server maxconn' in given, omits: =name}
 
   - match: 'retries (\d+)'
     set: {retries.max: =number(value)}
@@ -137,12 +142,20 @@ rules:
     if: given.get('server maxconn', '0') != '0'
     set: {limit.queue_timeout: =time(value)}
 
+may_reject:
+  - {match: uneven shares of the default balance, idle: headroom, ratio: 1.3}
+  - {match: 'server minconn (\d+)', idle: concurrency}
+  - {match: 'server maxqueue [1-9]\d*', idle: headroom}
+  - {match: '(?:rate-limit sessions|max(?:conn|sess|ssl)rate) (\d+)', idle: rate}
+  - match: '(?:(?:http|tcp)-request (?:\w+ )?(?:deny|reject|tarpit|silent-drop)|acl) .*_(?:rate|cur|cnt)\b.*'
+  - {match: 'server (?:observe|error-limit|on-error) .*', idle: errors}
+
 ignored:
   # Read by the rules above, or equal to what is simulated.
   - 'address|default-server|default_backend|use_backend|mode|balance|hash-type|option \S+ off'
   - 'server (init-addr|resolve-\w+|port|addr|id|cookie|disabled|enabled|check\S*|maxconn 0)'
   - 'nameserver|parse-resolv-conf|resolve_retries|hold (valid|nx|other|refused|timeout)|timeout retry'
-  - 'http-check|tcp-check|option (tcp-check|http-keep-alive)|http-reuse (safe|aggressive|always)'
+  - 'http-check|tcp-check|option (tcp-check|http-keep-alive|allbackups)|http-reuse (safe|aggressive|always)'
   - 'retry-on conn-failure'
   # Processes, logs and TLS.
   - 'daemon|master-worker|user|group|[ug]id|chroot|pidfile|description|stats|monitor\S*|bind(?!.* (maxconn|backlog) )|tune\.(ssl|bufsize|maxrewrite)'

@@ -140,9 +140,25 @@ rules:
       algorithm: ='two-choices' if name == 'random' else 'least-connections'
       shared_counts: ='zone' in given
   - match: '(?:least_time|random two least_time|ip_hash|hash|sticky|weight (?!1$)).*'
-    if: has_tasks or is_pool
+    if: >-
+      (has_tasks or is_pool) and not (name == 'ip_hash' and sees_one_subnet and 'set_real_ip_from' not in given)
+      and not (name == 'hash' and 'consistent' in args and not is_pool)
     set: {approximates: =name}
     omits: =name
+  # It hashes the first three bytes of an address. Measured on 1.22.1: all requests went to one server.
+  - match: ip_hash
+    if: (has_tasks or is_pool) and sees_one_subnet and 'set_real_ip_from' not in given
+    set: {algorithm: first}
+  - match: ip_hash
+    if: addresses > 1 and sees_one_subnet and 'set_real_ip_from' not in given
+    warns: affinity-pins-all
+  # Measured on 1.31.1: a consistent hash takes the addresses of one name in turn.
+  - match: '(?:ip_hash|hash|sticky).*'
+    if: hides_replicas or name == 'hash' and 'consistent' in args and not is_pool and addresses > 1
+    warns: affinity-ineffective
+
+may_reject:
+  - {match: 'max_conns ([1-9]\d*)', idle: concurrency}
 
 ignored:
   # Read by the rules above or by the software preset.

@@ -51,8 +51,12 @@ rules:
     if: has_tasks or is_pool
     set: {algorithm: least-connections}
   - match: 'loadbalancer\.(strategy(?! wrr| p2c)|sticky(?!\S* (?i:false)$)).*'
+    if: has_tasks or is_pool
     set: {approximates: =value}
     omits: =name
+  - match: 'loadbalancer\.(?:strategy hrw|sticky(?!\S* (?i:false)$)).*'
+    if: hides_replicas
+    warns: affinity-ineffective
 
   - match: 'retry\.attempts (\d+)'
     set: {retries.max: =number(value) - 1, retries.retry_on: no-connection}
@@ -93,6 +97,10 @@ rules:
     set: {max_request_size: =size(value)}
   - match: 'buffering\.maxresponsebodybytes (\S+)'
     set: {max_response_size: =size(value)}
+
+may_reject:
+  - {match: 'circuitbreaker\.expression .*?LatencyAtQuantileMS\((\d+(?:\.\d*)?)\) *>=? *(\d+).*', idle: latency}
+  - {match: 'circuitbreaker\.expression .*', idle: errors}
 
 ignored:
   # Read by the rules above or by the software preset, or equal to what is simulated.

@@ -32,5 +32,4 @@ replica_set.mode:
 replica_set.while_unavailable:
   value: fail
   source: "documented: writes that were sent to a lost leader time out, https://etcd.io/docs/v3.5/op-guide/failures/"
-usual_member: each
 hides_members: true

@@ -81,3 +81,6 @@ ignored:
   - 'http1-(buffer-size|keep-alive(?! (?i:false|0)))|(no-)?http1-pipeline-flush|backpressure-response'
   # Logs, metrics and TLS.
   - 'no-log|(no-)?access-log\S*|(no-)?metrics\S*|ssl-(?!client-verify)\S+|no-ssl-client-verify'
+may_reject:
+  - match: 'workers-(?:max-rss|lifetime)'
+    source: "measured: connections are refused if the new worker needs more than 3.5 s to load"

@@ -120,6 +120,18 @@ options:
     pattern: '(?i)(true|false)'
     source: >-
       gunicorn/config.py in gunicorn 27.0.1
+  max_requests:
+    flags: [--max-requests]
+    directive: max_requests
+    pattern: '(\d{1,9})'
+    default: 0
+    source: gunicorn/config.py in gunicorn 27.0.1
+  max_requests_jitter:
+    flags: [--max-requests-jitter]
+    directive: max_requests_jitter
+    pattern: '(\d{1,9})'
+    default: 0
+    source: gunicorn/config.py in gunicorn 27.0.1
   worker_connections:
     flags: [--worker-connections]
     directive: worker_connections
@@ -141,6 +153,13 @@ work.threads:
   source: >-
     documented: the global interpreter lock lets a process run Python code on one CPU at a time;
     synchronous workers need no limit besides their number
+work.recycle:
+  formula: >-
+    {'requests': max_requests, 'jitter': max_requests_jitter, 'delay': '50ms', 'preload': preload | lower == 'true'}
+    if max_requests else none
+  source: >-
+    measured: the new worker starts after the old one has exited, and loads the application. With
+    --preload, the p99 latency rose by about 50 ms
 work.keepalive_timeout:
   formula: "none if worker_class | lower == 'sync' and threads == 1 else keep_alive ~ 's'"
   source: measured with threads
@@ -149,7 +168,7 @@ ignored:
   - '(-e|(raw-)?env)(?! .*SCRIPT_NAME)'  # With that variable, any other path gets an error.
   - '-[hvpugmnR]|chdir|pythonpath|wsgi-app|paste\S*|pid(file)?|user|group|umask|initgroups'
   - '(proc-)?name|(worker-tmp|tmp-upload)-dir|(no-)?control-socket\S*|root-path|enable-stdio-inheritance'
-  - 'reload\S*|(no-)?sendfile|reuse-port|asgi-(loop|lifespan)|http-parser|max-requests-jitter|max-requests 0'
+  - 'reload\S*|(no-)?sendfile|reuse-port|asgi-(loop|lifespan)|http-parser'
   - '(daemon|spew|check-config) False'
   # Logs, metrics, TLS and headers.
   - '(access|error)-?log\S*|\S*syslog\S*|capture-output|\w*statsd-\S+|enable-backlog-metric'

@@ -50,6 +50,18 @@ options:
     directive: backlog
     default: 100
     source: *main
+  max_requests:
+    flags: [--max-requests]
+    directive: max_requests
+    pattern: '(\d{1,9})'
+    default: 0
+    source: *main
+  max_requests_jitter:
+    flags: [--max-requests-jitter]
+    directive: max_requests_jitter
+    pattern: '(\d{1,9})'
+    default: 0
+    source: *main
   is_wsgi:
     argument: '(\S*\.)?wsgi(:\S+)?'
     pattern: (true|false)
@@ -63,7 +75,10 @@ work.threads:
   formula: workers
   source: >-
     documented: the global interpreter lock lets a process run Python code on one CPU at a time
+work.recycle:
+  formula: "{'requests': max_requests, 'jitter': max_requests_jitter} if max_requests else none"
+  source: "measured: the port stays open, and requests wait for the new worker"
 work.keepalive_timeout: {formula: "keep_alive ~ 's'", source: measured}
 ignored:
   - '-[hgkpmu]|application-path|worker-class|pid(-path)?|user|group|umask|root-path|debug|(use-)?reload(er)?'
-  - 'max-requests-jitter|(access|error)-?log\S*|statsd-\S+|ca-certs|(key|cert)file\S*|ciphers|quic-bind'
+  - '(access|error)-?log\S*|statsd-\S+|ca-certs|(key|cert)file\S*|ciphers|quic-bind'

@@ -41,6 +41,33 @@ options:
     source: >-
       sapi/fpm/www.conf.in in php-src; the variables are conventions of images that fill in a
       template, and the official image reads none
+  pm:
+    directive: pm
+    variables: [PHP_FPM_PM, PHP_FPM_PM_CONTROL, PHP_FPM_PM_TYPE, FPM_PM]
+    pattern: (static|dynamic|ondemand)
+    default: dynamic
+    source: &www sapi/fpm/www.conf.in in php-src
+  start_servers:
+    directive: 'pm\.start_servers'
+    variables: [PHP_FPM_PM_START_SERVERS, PHP_FPM_START_SERVERS, FPM_PM_START_SERVERS, PM_START_SERVERS]
+    default: 2
+    source: *www
+  min_spare_servers:
+    directive: 'pm\.min_spare_servers'
+    variables: [PHP_FPM_PM_MIN_SPARE_SERVERS, PHP_FPM_MIN_SPARE_SERVERS, FPM_PM_MIN_SPARE_SERVERS, PM_MIN_SPARE_SERVERS]
+    default: 1
+    source: *www
+  max_spare_servers:
+    directive: 'pm\.max_spare_servers'
+    variables: [PHP_FPM_PM_MAX_SPARE_SERVERS, PHP_FPM_MAX_SPARE_SERVERS, FPM_PM_MAX_SPARE_SERVERS, PM_MAX_SPARE_SERVERS]
+    default: 3
+    source: *www
+work.spare_workers:
+  formula: >-
+    {'start': start_servers, 'min': min_spare_servers, 'max': max_spare_servers} if pm == 'dynamic' else none
+  source: >-
+    measured with PHP 8.4.27: the stock pool grew by one child a second. Documented: with ondemand,
+    a child is forked as soon as a request arrives
 work.workers:
   formula: max_children
   source: >-
@@ -70,6 +97,6 @@ callers.timeout:
 ignored:
   - '-[FORycngp]|nodaemonize|daemonize no|force-stderr|allow-to-run-as-root|fpm-config|pid|prefix|include'
   - 'user|group|listen\.(owner|group|mode)|chdir|env|clear-env|security\.\S+|ping\.\S+|pm\.status-\S+'
-  - 'pm|pm[.-](start-servers|(min|max)-spare-servers|process-idle-timeout)'
+  - '(pm[.-])?(process-idle-timeout|max-requests)'  # Measured: a child is replaced at once, without an error.
   - '(error-|slow)log|access\.\S+|request-slowlog-\S+|\w+-workers-output'
   - 'php-(admin-)?(value|flag)'

@@ -1,12 +1,13 @@
 description: a PHP program without PHP-FPM or Apache
-commands: ['(?<! )(franken)?php[\d.]*']
+commands: ['(?<! )(franken)?php[\d.]*', '(?<! )(artisan|yii|spark) serve', '(?<! )(cake|wp) server']
 priority: -1
 measured_on: PHP 8.2
 options:
   is_server:
     switch: -S
+    argument: '\S*(artisan|yii|spark) serve|\S*console server:(run|start)|\S*(cake(\.php)?|wp(-cli\.phar)?) server|\S*think run'
     pattern: (true|false)
-    source: the flag that starts the built-in web server
+    source: the flag that starts the built-in web server, and the commands of frameworks that run it (their manuals)
   workers:
     variables: [PHP_CLI_SERVER_WORKERS]
     default: 1

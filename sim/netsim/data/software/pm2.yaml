@@ -41,3 +41,5 @@ ignored:
   - 'node-args( --(max.old.space.size=\d+|enable-source-maps))+$|instance-var|ignore-watch|source-map-support'
   - 'raw|json|format(ted)?|time|error(-file)?|out(put|-file)|(merge|combine)-logs|web'
   - '(secret|public)(-key)?|machine-name'
+may_reject:
+  - {match: '(?:max-memory|cron)-restart', source: "measured in fork mode: a restart refused 38 of 1,332 requests"}

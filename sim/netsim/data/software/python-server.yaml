@@ -1,7 +1,7 @@
 description: a Python server with a single process
 extends: [python]
 role: app
-commands: ['manage\.py runserver', 'flask( \S+)* run']
+commands: ['(manage\.py|django-admin|django) runserver(_plus)?', 'flask( \S+)* run']
 listen:
   'manage\.py runserver':
     address: {directive: 'runserver(?: -\S+)*'}

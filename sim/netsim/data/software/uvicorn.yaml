@@ -1,7 +1,7 @@
 description: uvicorn
 extends: [python]
 role: app
-commands: [uvicorn, fastapi run]
+commands: [uvicorn, fastapi run, fastapi dev, 'litestar( \S+)* run']
 listen:
   uvicorn:
     host: {flags: [--host], variables: [UVICORN_HOST], default: 127.0.0.1}
@@ -69,11 +69,30 @@ options:
     variables: [UVICORN_BACKLOG]
     default: 2048
     source: *config
+  max_requests:
+    flags: [--limit-max-requests]
+    variables: [UVICORN_LIMIT_MAX_REQUESTS]
+    pattern: '(\d{1,9})'
+    default: 0
+    source: *config
+  max_requests_jitter:
+    flags: [--limit-max-requests-jitter]
+    variables: [UVICORN_LIMIT_MAX_REQUESTS_JITTER]
+    pattern: '(\d{1,9})'
+    default: 0
+    source: *config
   reload:
     switch: --reload
     pattern: (true|false)
     source: *config
 work.keepalive_timeout: {formula: "keep_alive ~ 's'", source: measured}
+work.recycle:
+  formula: >-
+    {'requests': max_requests, 'jitter': max_requests_jitter, 'delay': '5s', 'exits': workers == 1}
+    if max_requests else none
+  source: >-
+    measured: a single worker has no parent, and exits with code 0. A parent waits up to 5 s for the
+    answer of a worker that is exiting
 work.threads:
   formula: "1 if reload | default('') == 'true' else workers"
   source: >-
@@ -82,7 +101,7 @@ work.threads:
 ignored:
   # The application, and implementations whose cost is part of the CPU time.
   - 'app|app-dir|entrypoint|factory|env-file|root-path|lifespan|interface (auto|asgi\d)|reset-contextvars'
-  - 'loop|http|ws|ws-per-message-deflate|reload(-\S+| False)|limit-max-requests-jitter'
+  - 'loop|http|ws|ws-per-message-deflate|reload(-\S+| False)'
   # Logs, TLS and headers.
   - '(no-)?(access-log|use-colors|proxy-headers|server-header|date-header)|forwarded-allow-ips|headers?'
   - 'ssl-(?!cert-reqs)\S+'

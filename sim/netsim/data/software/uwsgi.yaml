@@ -35,6 +35,19 @@ options:
     is_partial: threads > 1  # A request that ends in another thread cancels the timer.
     pattern: '(\d{1,6})'
     source: *options
+  max_requests:
+    flags: [-R, --max-requests]
+    directive: '(?<!-)max-requests'
+    variables: [UWSGI_MAX_REQUESTS]
+    pattern: '(\d{1,9})'
+    default: 0
+    source: *options
+  lazy_apps:
+    switch: --lazy-apps
+    directive: lazy-apps
+    variables: [UWSGI_LAZY_APPS]
+    pattern: '(?i)(true|false|[01]|yes|no|on|off)'
+    source: *options
   sigterm_hook:
     directive: 'unix_signal:15'
     pattern: (gracefully_kill_them_all)
@@ -46,6 +59,11 @@ work.threads:
   formula: processes
   source: >-
     documented: the global interpreter lock lets a process run Python code on one CPU at a time
+work.recycle:
+  formula: >-
+    {'requests': max_requests, 'preload': lazy_apps | lower not in ('true', '1', 'yes', 'on')}
+    if max_requests else none
+  source: "measured: the master forks the new worker at once. Documented: with lazy-apps, it loads the application"
 image.listens_after:
   value: 64%
   source: >-
@@ -68,11 +86,13 @@ callers.timeout:
   option: harakiri
   setting: uWSGI's harakiri
   source: "measured: the worker is killed, and its request fails"
+may_reject:
+  - {match: max-worker-lifetime, source: "measured: all workers restart together, and 19% of the requests were slow"}
 ignored:
   # The application, the process and its sockets.
   - '-[MswHTL]|ini|master|(http-?|uwsgi-)?socket|http|protocol|ch(mod|own)-socket|vacuum|strict'
   - 'module|wsgi(-file)?|callable|mount|manage-script-name|chdir|home|virtualenv|venv|pythonpath|pp|env'
-  - 'plugins?|[ug]id|umask|pidfile|procname\S*|auto-procname|need-app|lazy-apps|single-interpreter'
+  - 'plugins?|[ug]id|umask|pidfile|procname\S*|auto-procname|need-app|single-interpreter'
   - 'enable-threads|thunder-lock|die-on-term|no-orphans|py-call-osafterfork|static-\S+|check-static'
   - 'hook-master-start unix_signal:15 gracefully_kill_them_all'
   # Logs, and buffers that only an unusually large request fills.

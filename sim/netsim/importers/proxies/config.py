@@ -77,6 +77,7 @@ class Upstream(NamedTuple):
             one with the shortest condition is taken to get the traffic.
         is_minor: Whether the route is unlikely to get the traffic, whatever its condition.
         names: The names by which the proxy's log can refer to it.
+        backups: The servers that get requests only while the others cannot.
     """
 
     servers: Sequence[Server]
@@ -84,6 +85,7 @@ class Upstream(NamedTuple):
     condition: str = ""
     is_minor: bool = False
     names: Sequence[str] = ()
+    backups: Sequence[Server] = ()
 
 
 @dataclass(slots=True)

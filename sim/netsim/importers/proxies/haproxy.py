@@ -34,13 +34,13 @@ def read_haproxy(source: ProxySource) -> ProxyConfig:
     for section in select(sections, "global", "frontend", "backend", "listen"):
         config.directives += section.block
         if section.name == "listen" or section.value in conditions or is_any_reachable:
-            servers, directives = _read_servers(source, section)
+            servers, backups, directives = _read_servers(source, section)
             for name in {each.value for each in select(directives, "server resolvers")}:
                 directives += resolvers.get(name, ())
             if servers:
                 condition = conditions.get(section.value, "")
                 upstream = Upstream(servers, directives, condition, names=[section.value])
-                config.upstreams.append(upstream)
+                config.upstreams.append(upstream._replace(backups=backups))
     return config
 
 
@@ -86,9 +86,12 @@ def _apply_defaults(sections: Sequence[Directive]) -> Iterator[Directive]:
         yield section._replace(block=block)
 
 
-def _read_servers(source: ProxySource, section: Directive) -> tuple[list[Server], list[Directive]]:
-    """Return a section's servers, and its directives followed by the options of the servers."""
+def _read_servers(
+    source: ProxySource, section: Directive
+) -> tuple[list[Server], list[Server], list[Directive]]:
+    """Return a section's servers, its usable backups, and its directives with their options."""
     servers = []
+    backups = []
     directives = [section.derive("backend"), *section.block]
     defaults: list[Directive] = []
     for each in section.block:
@@ -99,10 +102,14 @@ def _read_servers(source: ProxySource, section: Directive) -> tuple[list[Server]
             options = inherit(defaults, list(_iter_server_options(source, each, index + 1)))
             if unused := select(options, "server backup", "server disabled"):
                 directives += unused
+                if not select(options, "server disabled"):
+                    backups.append(Server.parse(each.args[index], each.derive("server")))
             else:
                 servers.append(Server.parse(each.args[index], each.derive("server")))
                 directives += options
-    return servers, directives
+    if not select(directives, "server check"):  # Only a check marks the other servers as down.
+        return servers, [], directives
+    return servers, backups if select(directives, "option allbackups") else backups[:1], directives
 
 
 def _iter_server_options(source: ProxySource, line: Directive, start: int) -> Iterator[Directive]:

@@ -167,13 +167,14 @@ class _Reader:
         own = [e._replace(name=re.sub("^(?=keepalive_)", "upstream_", e.name)) for e in pool.block]
         directives = inherit(directives, [pool.derive("upstream"), *own])
         servers = []
+        backups = []
         for each in select(pool.block, "server"):
             if "backup" in each.args[1:]:
-                directives.append(each.derive("backup"))
+                backups += [] if "down" in each.args[1:] else [Server.parse(each.value, each)]
             elif "down" not in each.args[1:]:
                 servers.append(Server.parse(each.value, each))
                 directives += [each.derive(*arg.split("=", 1)) for arg in each.args[1:]]
-        return Upstream(servers, directives, path, names=[server.host])
+        return Upstream(servers, directives, path, names=[server.host], backups=backups)
 
 
 def _get_limit(directive: Directive) -> float:

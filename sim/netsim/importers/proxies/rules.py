@@ -92,6 +92,17 @@ def translate_directives(
     return valid, omitted + invalid
 
 
+def list_warnings(
+    program: str, directives: Sequence[Directive], context: Mapping[str, Any]
+) -> Iterator[tuple[str, Directive]]:
+    """Yield the code of each finding that the directives of an upstream deserve, with its place."""
+    given = {each.name: " ".join(each.args) for each in directives}
+    for rule, each, _ in _iter_matches(program, directives):
+        scope = {**context, "given": given, "name": each.name, "args": each.parameters}
+        if "warns" in rule and compile_formula(rule["if"])(scope):
+            yield rule["warns"], each
+
+
 def matters_without_upstream(program: str, directive: Directive) -> bool:
     """Return whether a directive that applies to no simulated call can still affect traffic."""
     return not _is_known(program, directive.text) or any(

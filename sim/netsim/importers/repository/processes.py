@@ -17,14 +17,17 @@ from netsim.core.data_files import load_data_table
 from netsim.core.messages import message
 from netsim.importers.command_line import match_command
 from netsim.importers.repository.container_files import ContainerFiles
-from netsim.importers.repository.files import MAX_INCLUDE_DEPTH, Location, SourceFile
+from netsim.importers.repository.files import MAX_INCLUDE_DEPTH, Location, Repository, SourceFile
 from netsim.importers.repository.python_source import find_server_call
-from netsim.importers.repository.shell import Command, Shell
+from netsim.importers.repository.retries import EXIT, GO_ON, OnFailure
+from netsim.importers.repository.shell import ERREXIT_PATTERN, Command, Shell
 from netsim.importers.repository.words import UNKNOWN, Variables
 from netsim.scenario.programs import identify_program
 
 #: The most commands that are followed for one container.
 MAX_COMMANDS = 60
+#: The same for its steps, which include the short commands.
+MAX_STEPS = 600
 
 
 class Parent(NamedTuple):
@@ -56,6 +59,7 @@ class Process(NamedTuple):
         others: Other known programs that the container runs, or may run instead.
         computed_at: Where a script decides on its command in a way that could not be followed.
         is_alone: Whether the container starts no other lasting process, known or not.
+        on_failure: For one of `list_steps`, what the container does if it fails.
     """
 
     arguments: Sequence[str] = ()
@@ -66,6 +70,7 @@ class Process(NamedTuple):
     others: tuple[str, ...] = ()
     computed_at: Location | None = None
     is_alone: bool = True
+    on_failure: OnFailure = EXIT
 
     @property
     def text(self) -> str:
@@ -90,6 +95,14 @@ def find_main_process(start: Process, files: ContainerFiles, image: str) -> Proc
         detail = message("repository.computed", name=os.path.basename(process.computed_at[0]))
         files.repository.add_note(process.computed_at, detail)
     return process
+
+
+def list_steps(start: Process, files: ContainerFiles, final: re.Pattern[str]) -> list[Process]:
+    """Return the commands that a container's command or health check runs and waits for, in order.
+
+    Scripts are followed, except those whose `Process.text` starts with `final`.
+    """
+    return list(_StepLister(files, "", MAX_STEPS).walk(start, final, 0))
 
 
 def _match(pattern: str, process: Process) -> re.Match[str] | None:
@@ -188,11 +201,12 @@ class _Follower:
             return
         if re.search(r" -\w*c", match[2]):
             script = process._replace(arguments=rest[2:])
-            for child in self._run(script, rest[0], stays=self._shell_stays(match[1], rest[0])):
+            stays = self._shell_stays(match[1], rest[0])
+            for child in self._run(script, rest[0], stays=stays, flags=match[2]):
                 yield child._replace(location=process.location)
         elif file := self._read(process, rest[0]):
             script = process._replace(arguments=rest[1:], location=(file.path, 1))
-            for child in self._run(script, file.text, stays=True):
+            for child in self._run(script, file.text, stays=True, flags=match[2]):
                 is_passed_on = list(child.arguments[-len(rest[1:]) :]) == list(rest[1:])
                 is_named = is_passed_on and match_command(script.text)
                 yield child._replace(location=process.location) if is_named else child
@@ -205,7 +219,9 @@ class _Follower:
         answers = {bool(re.search(each["stays_if"], script[-2000:])) for each in possible}
         return answers.pop() if len(answers) == 1 else None
 
-    def _run(self, process: Process, script: str, *, stays: bool | None) -> Iterator[Process]:
+    def _run(
+        self, process: Process, script: str, *, stays: bool | None, flags: str = ""
+    ) -> Iterator[Process]:
         """Yield the long-running commands of a script. `process` has the script's arguments."""
         variables = Variables(dict(process.environment), list(process.arguments))
         shell = Shell(self.files.repository, variables, self.files.read, process.workdir)
@@ -322,6 +338,44 @@ class _Follower:
             # Those of the official images end with `exec "$@"`.
             is_official = posixpath.basename(path).startswith("docker-")
             yield child if is_official else child.below("wrapper", forwards=None)
+
+
+class _StepLister(_Follower):
+    """Follows all commands of a script, and not only those that can be the main process."""
+
+    def walk(self, process: Process, final: re.Pattern[str], depth: int) -> Iterator[Process]:
+        self.commands_left -= 1
+        if not process.arguments or depth > 2 * MAX_INCLUDE_DEPTH or self.commands_left < 0:
+            return
+        yield process
+        steps = [self._follow_launcher]
+        if not final.match(process.text):
+            steps += [self._follow_shell, self._follow_package_script, self._follow_executable]
+        children = next(filter(None, (list(step(process)) for step in steps)), [])
+        for child in children:
+            yield from self.walk(child, final, depth + 1)
+
+    def _run(
+        self, process: Process, script: str, *, stays: bool | None, flags: str = ""
+    ) -> Iterator[Process]:
+        variables = Variables(dict(process.environment), list(process.arguments))
+        shell = Shell(Repository(), variables, self.files.read, process.workdir)
+        if script.startswith("#!") and not flags:
+            flags = script.partition("\n")[0]
+        shell.exits_on_error = bool(ERREXIT_PATTERN.search(flags))
+        shell.list_commands(script, process.location)
+        for number, (command, on_failure) in enumerate(shell.steps, 1):
+            is_last = command.is_exec or number == len(shell.steps)
+            own = on_failure or (EXIT if is_last else GO_ON)
+            if own.retries:
+                own = own._replace(exits=own.exits and process.on_failure.exits)
+            yield Process(*command[:4], on_failure=process.on_failure if own == EXIT else own)
+
+    def _read_package_script(self, process: Process, name: str) -> tuple[str, Location]:
+        """Return a script together with the one that npm runs before it."""
+        before, _ = super()._read_package_script(process, f"pre{name}")
+        script, location = super()._read_package_script(process, name)
+        return (f"{before} && {script}" if before and script else script), location
 
 
 def _is_computed(command: Command) -> bool:

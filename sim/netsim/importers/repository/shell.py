@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from netsim.core.messages import message
 from netsim.importers.repository.conditions import combine, evaluate_test, match_pattern, negate
 from netsim.importers.repository.files import Location, Repository, SourceFile
+from netsim.importers.repository.retries import EXIT, GO_ON, OnFailure, read_retry_loop
 from netsim.importers.repository.syntax import SyntaxTree, get_text, list_words
 from netsim.importers.repository.words import MAX_CHARS, UNKNOWN, Variables
 
@@ -25,6 +26,10 @@ if TYPE_CHECKING:
 #: Bounds on the statements that are visited, and on how deeply they nest or call each other.
 MAX_STEPS, MAX_NESTING = 3000, 60
 _PROBES = ("grep", "command", "which", "type", "id", "pgrep", "nc", "curl", "getent")
+#: The flags with which a shell begins or ceases to exit at the first failed command.
+ERREXIT_PATTERN = re.compile(r" [-+](?:[a-z]*e[a-z]*|[a-z]*o errexit)(?!\S)")
+#: Bash opens a connection for a redirection to such a path.
+_SOCKET_PATTERN = re.compile(r"""[<>] ?(["']?/dev/tcp/[^\s;)&|]+)""")
 _VARIABLE_PATTERN = re.compile(r"\$\{?(\w+|[@*])")
 
 
@@ -64,6 +69,10 @@ class _Context(NamedTuple):
     is_certain: bool = True
     is_background: bool = False
     is_filter: bool = False
+    #: What a failure does here. None leaves that to `set -e`.
+    on_failure: OnFailure | None = None
+    #: Whether an undecided condition guards it.
+    is_optional: bool = False
 
 
 @dataclass(slots=True)
@@ -76,6 +85,9 @@ class Shell:
         read: Returns a file that the script includes.
         workdir: The current directory.
         takes_all_branches: Treat every condition as undecided, as the arguments are not known.
+        exits_on_error: Whether `set -e` is in force.
+        steps: The commands that the script is known to wait for, including those in conditions,
+            each with what its failure does. None means that the script goes on, if it has more.
     """
 
     repository: Repository
@@ -83,6 +95,8 @@ class Shell:
     read: Callable[[str], SourceFile | None] = lambda _: None
     workdir: str = ""
     takes_all_branches: bool = False
+    exits_on_error: bool = False
+    steps: list[tuple[Command, OnFailure | None]] = field(default_factory=list)
     _commands: list[Command] = field(default_factory=list)
     _functions: dict[str, tuple[Node, SyntaxTree]] = field(default_factory=dict)
     _ended_by: str = ""
@@ -143,9 +157,11 @@ class Shell:
             case "if_statement" | "case_statement":
                 self._visit_choice(node, context)
             case "for_statement":
-                self._visit_loop(node, context)
+                self._visit_loop(node, self._enter_loop(node, context))
             case "while_statement":
-                self._visit_branch(node.children[-1:], context, condition=None)
+                inside = self._enter_loop(node, context)
+                self._visit_loop_condition(node, inside)
+                self._visit_branch(node.children[-1:], inside, condition=None)
             case "function_definition":
                 self._functions[_get_field(node, "name")] = (node.children[-1], context.tree)
             case "subshell":
@@ -155,6 +171,18 @@ class Shell:
             case _:
                 return self._visit_all(node.children, context)
         return None
+
+    def _enter_loop(self, node: Node, context: _Context) -> _Context:
+        retries = read_retry_loop(get_text(node), self.variables)
+        return context._replace(on_failure=retries) if retries else context
+
+    def _visit_loop_condition(self, node: Node, context: _Context) -> None:
+        """Note the steps in the condition of a `while`. None of them is a main process."""
+        count = len(self._commands)
+        has_unread_code = self._has_unread_code
+        self._visit_subshell(node.children[:-1], _test(context))
+        self._has_unread_code = has_unread_code
+        del self._commands[count:]
 
     def _visit_pipeline(self, node: Node, context: _Context) -> None:
         for part in node.named_children:
@@ -196,7 +224,12 @@ class Shell:
         """Follow `A && B` or `A || B`."""
         is_or = any(each.type == "||" for each in node.children)
         count = len(self._commands)
-        first = self._visit(node.children[0], context)
+        left = context
+        if is_or:
+            left = _test(context, get_text(node.children[-1]))
+        elif context.on_failure is None:
+            left = context._replace(on_failure=_find_effect_in_chain(node))
+        first = self._visit(node.children[0], left)
         return self._continue_list(first, count, node.children[-1], context, is_or=is_or)
 
     def _continue_list(
@@ -219,13 +252,17 @@ class Shell:
             is_probe = last.arguments[0] in _PROBES or right.type == "variable_assignment"
             first = None if is_probe or not last.is_certain else True
         condition = negate(first) if is_or else first
+        if is_or and condition is None:
+            context = context._replace(is_optional=True)
         second = self._visit_branch([right], context, condition=condition)
         return combine((first, second), is_or=is_or)
 
     def _visit_choice(self, node: Node, context: _Context) -> None:
         is_open: bool | None = True
         for matches, body in self._iter_branches(node, context):
-            self._visit_branch(body, context, condition=combine((is_open, matches), is_or=False))
+            condition = combine((is_open, matches), is_or=False)
+            inside = context._replace(is_optional=context.is_optional or condition is None)
+            self._visit_branch(body, inside, condition=condition)
             is_open = combine((is_open, negate(matches)), is_or=False)
 
     def _iter_branches(
@@ -243,7 +280,10 @@ class Shell:
                 yield True, parts
             elif branch.type == "elif_clause" or (branch is node and end):
                 count = len(self._commands)
-                result = self._visit_all(parts[:end], context)
+                is_negated = any(each.type == "negated_command" for each in parts[:end])
+                handlers = parts[end:] if is_negated else branch.children[len(parts) - 1 : -1]
+                tested = _test(context, "\n".join(map(get_text, handlers)))
+                result = self._visit_all(parts[:end], tested)
                 has_run = len(self._commands) > count
                 if not self.takes_all_branches:
                     del self._commands[count:]
@@ -261,6 +301,9 @@ class Shell:
         result = self._visit(node.children[0], context)
         if len(self._commands) > count:
             self._record_output(node)
+        for path in _SOCKET_PATTERN.findall(" ".join(map(get_text, node.children[1:]))):
+            words = ["connect", self.variables.expand(path)]
+            self._note_step(Command(words, {}, context.tree.locate(node), self.workdir), context)
         # The parser puts the rest of a here-document's first line into its node.
         for redirect in node.children[1:]:
             for part in redirect.children:
@@ -417,7 +460,38 @@ class Shell:
                 is_in_doubt=is_in_doubt,
             )
         )
+        self._note_step(self._commands[-1], context)
         self._ended_by = "exit" if is_exec else ""
+
+    def _note_step(self, command: Command, context: _Context) -> None:
+        name, *rest = command.arguments
+        if name == "set" and (flag := ERREXIT_PATTERN.search(" ".join(["", *rest]))):
+            self.exits_on_error = "-" in flag[0][:2]
+        elif not (context.is_optional or context.is_background):
+            usual = EXIT if self.exits_on_error else None
+            self.steps.append((command, context.on_failure or usual))
+
+
+def _test(context: _Context, handler: str = "") -> _Context:
+    """Return the context of a command whose failure only leads to the code `handler`."""
+    if context.on_failure and context.on_failure.retries:
+        return context
+    has_exit = re.search(r"\bexit\b(?! 0)", handler)
+    return context._replace(on_failure=EXIT if has_exit else GO_ON)
+
+
+def _find_effect_in_chain(node: Node) -> OnFailure:
+    """Return what the failure of `A` in `A && B` does: `set -e` does not apply to it."""
+    while node.parent and not _has_next_statement(node):
+        node = node.parent
+    return GO_ON if node.parent else EXIT
+
+
+def _has_next_statement(node: Node) -> bool:
+    following = node.next_named_sibling
+    while following and (following.type == "comment" or following.type.endswith("_redirect")):
+        following = following.next_named_sibling
+    return following is not None and not following.type.endswith(("_clause", "case_item"))
 
 
 def _get_field(node: Node, name: str) -> str:

@@ -5,8 +5,8 @@ Read the modules in this order:
 1. `loader` builds a `Stack`. It uses `scalars` and `interpolation` to read values, `compose_schema`
    to validate them, `normalize` to convert short syntax, and `merge` to combine files.
 2. `programs` and `proxies` find out what each service runs and how it is configured. `translate`
-   converts the stack to scenario keys, with `overlay_options`, and `include` merges them into a
-   scenario.
+   converts the stack to scenario keys, with `overlay_options` and `needs`, and `include` merges
+   them into a scenario.
 3. `call_graph` infers which services call each other, with help from `host_names`.
    `deploy_checks`, `lint` and `lint_storage`
    produce findings, and `not_modeled` lists the settings that the simulation leaves out.

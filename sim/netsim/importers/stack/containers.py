@@ -51,7 +51,7 @@ def inspect_services(
         )
         start = _make_first_process(service, service.built_image, files.workdir)
         process = find_main_process(start, files, service.base_image)
-        result[name] = replace(service, files=files, process=process)
+        result[name] = replace(service, files=files, first_process=start, process=process)
     return result
 
 

@@ -13,6 +13,7 @@ from netsim.importers.stack.conventions import (
     is_singleton,
 )
 from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.needs import NeedFinder
 from netsim.importers.stack.programs import (
     identify_service,
 )
@@ -178,10 +179,17 @@ def find_pinned_services(stack: Stack) -> Iterator[Finding]:
 def find_restart_windows(stack: Stack) -> Iterator[Finding]:
     """Warn about restart policies that a crash loop uses up. `restart-attempts` has the others."""
     services = stack.list_services_to_check("restart-window")
-    if affected := [each for each in services if _can_crashes_use_up_restarts(each)]:
+    limited = filter(_can_crashes_use_up_restarts, services)
+    finder = NeedFinder(stack)  # A known need gets `start-needs-service` instead.
+    if affected := [each for each in limited if not _exits_without_needs(finder, each)]:
         attempts = affected[0].get_yaml_node_at_path("deploy", "restart_policy", "max_attempts")
         detail = message("stack.restart_window", services=[each.name for each in affected])
         yield make_finding("restart-window", attempts or affected[0].location, detail)
+
+
+def _exits_without_needs(finder: NeedFinder, service: StackService) -> bool:
+    needs = finder.find_start_needs(service)
+    return needs is not None and not needs.waits
 
 
 def _can_crashes_use_up_restarts(service: StackService) -> bool:

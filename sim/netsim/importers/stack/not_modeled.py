@@ -15,6 +15,7 @@ from functools import cache
 from netsim.core.data_files import load_data_table
 from netsim.core.messages import message
 from netsim.importers.command_line import ProgramOptions
+from netsim.importers.given_options import find_hazard
 from netsim.importers.stack.call_graph import list_proxies
 from netsim.importers.stack.conventions import is_one_shot
 from netsim.importers.stack.loader import Stack
@@ -70,7 +71,10 @@ def find_unmodeled_settings(stack: Stack) -> Iterator[Finding]:
                 service=name if section == "services" else None,
                 owner=name if section == "services" else name and f"{section[:-1]} {name}",
             )
-            yield make_finding(code, location, detail)
+            hazard = None
+            if code == "runtime-setting" and section == "services":
+                hazard = find_hazard(identify_service(stack.services[name]), shown, name)
+            yield make_finding(code, location, detail).model_copy(update={"hazard": hazard})
 
 
 def _iter_program_options(

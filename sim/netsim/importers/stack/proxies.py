@@ -18,6 +18,7 @@ from netsim.importers.proxies.nginx import read_nginx
 from netsim.importers.proxies.pgbouncer import read_pgbouncer
 from netsim.importers.proxies.rules import (
     CallSetting,
+    list_warnings,
     matters_without_upstream,
     translate_directives,
 )
@@ -33,6 +34,7 @@ from netsim.importers.stack.routing_labels import get_routing_labels
 from netsim.importers.stack.scalars import format_scalar
 from netsim.importers.stack.service import StackService
 from netsim.scenario.findings import FINDING_PROXY_CANNOT_START, Finding, make_finding
+from netsim.scenario.hazards import match_hazard
 from netsim.scenario.programs import list_program_and_ancestors, parse_image_version
 from netsim.scenario.schema.targets import TASKS_DNS_PREFIX
 
@@ -48,6 +50,12 @@ _READERS = {
     "haproxy": read_haproxy,
     "pgbouncer": read_pgbouncer,
 }
+_WEIGHT_NAMES = (
+    "weight",
+    "server weight",
+    "loadbalancer.server.weight",
+    "loadbalancer.servers.weight",
+)
 _LOCAL_HOSTS = ("localhost", "127.0.0.1", "0.0.0.0", "unix")
 #: In a damaged file, any word can be in the place of a directive's name, even a password.
 _SHOWN_NAME_PATTERN = re.compile(r"[a-z_. ()-]{1,80}(?:\d[a-z_]*)?")
@@ -218,6 +226,8 @@ class _Linker:
         self.stack, self.name, self.source, self.resolve = stack, name, source, resolve
         self.proxy = StackProxy(is_complete=source.has_read_file and source.is_complete)
         self.omitted: list[Directive] = []
+        #: The services behind the routes to which the omitted directives apply.
+        self.callees: dict[Location, tuple[str, ...]] = {}
 
     @cached_property
     def _set_members(self) -> set[str]:
@@ -252,7 +262,9 @@ class _Linker:
             if (each.name, each.location, each.label) not in used
             and matters_without_upstream(self.source.program, each)
         ]
-        self.proxy.findings += _report_directives(self.name, self.omitted, self.source)
+        self.proxy.findings += _report_directives(
+            self.name, self.omitted, self.source, self.callees
+        )
         self.proxy.log_filters = _find_log_filters(self.source.program, config)
         has_missing_include = any(each.name == "include" for each in self.omitted)
         self.proxy.is_complete &= bool(self.proxy.calls) and not has_missing_include
@@ -276,8 +288,20 @@ class _Linker:
         servers.pop(self.name, None)
         return servers
 
+    def _resolve_backups(
+        self, upstream: Upstream, servers: Mapping[str, Server]
+    ) -> dict[str, Server]:
+        """Return the backups that are further services. A replica set has its own standbys."""
+        if not upstream.backups or not self._set_members.isdisjoint(servers):
+            return {}
+        found = self._resolve_servers(upstream._replace(servers=upstream.backups))
+        return {name: each for name, each in found.items() if name not in servers}
+
     def _build_call(self, upstream: Upstream, servers: dict[str, Server]) -> ProxyCall:
         services = self.stack.services
+        backups = self._resolve_backups(upstream, servers)
+        servers = servers | backups
+        directives = _drop_equal_weights(upstream)
         is_polled = servers.keys() if any(d.name == "tasks" for d in upstream.directives) else ()
         by_tasks = frozenset(
             name
@@ -287,19 +311,30 @@ class _Linker:
             or services[name].get_text_at_path("deploy", "endpoint_mode") == "dnsrr"
         )
         image = services[self.name].base_image if self.name else ""
+        first = next(iter(servers))
         context = {
             "has_tasks": bool(by_tasks),
             "is_pool": len(servers) > 1,
+            "primaries": len(servers) - len(backups),
             "is_set": not self._set_members.isdisjoint(servers),
             "addresses": sum(services[n].task_count if n in by_tasks else 1 for n in servers),
             "version": parse_image_version(image),
+            "hides_replicas": not (by_tasks or len(servers) > 1) and _has_replicas(services[first]),
+            "sees_one_subnet": bool(self.name) and _sees_one_subnet(services[self.name]),
         }
-        settings, omitted = translate_directives(self.source.program, upstream.directives, context)
+        settings, omitted = translate_directives(self.source.program, directives, context)
         self.omitted += omitted
+        self.callees |= {each.location: tuple(servers) for each in omitted}
+        for code, each in list_warnings(self.source.program, directives, context):
+            detail = message("stack.affinity", finding=code, proxy=self.name, service=first)
+            self.proxy.findings.append(make_finding(code, each.location, detail))
         context["version"] = parse_image_version(image, is_oldest=True)
         if self.source.table.get("depends_on_version") and not self.proxy.depends_on_release:
-            oldest, _ = translate_directives(self.source.program, upstream.directives, context)
+            oldest, _ = translate_directives(self.source.program, directives, context)
             self.proxy.depends_on_release = oldest != settings
+        if backups:
+            place = next(iter(backups.values())).directive
+            settings.append(CallSetting("backups", list(backups), place))
         # Traefik's preset already sends a call to one service past the VIP.
         return ProxyCall(servers, frozenset() if len(is_polled) == 1 else by_tasks, settings)
 
@@ -316,6 +351,25 @@ class _Linker:
         self.omitted += [s.directive for n, s in call.servers.items() if not self.proxy.get_call(n)]
 
 
+def _drop_equal_weights(upstream: Upstream) -> Sequence[Directive]:
+    """Return the directives of an upstream, without its weights if all servers have the same."""
+    weights = select(upstream.directives, *_WEIGHT_NAMES)
+    values = {each.value for each in weights}
+    if len(weights) < len(upstream.servers):
+        values.add("1")
+    is_equal = len(values) == 1 and values != {"0"}
+    return [each for each in upstream.directives if not (is_equal and each in weights)]
+
+
+def _has_replicas(service: StackService) -> bool:
+    return service.task_count > 1 or service.mode == "global"
+
+
+def _sees_one_subnet(proxy: StackService) -> bool:
+    """Return whether all requests come from the routing mesh, or from one overlay network."""
+    return all(port.mode == "ingress" for port in proxy.ports) and "host" not in proxy.networks
+
+
 def _find_log_filters(program: str, config: ProxyConfig) -> dict[str, Directive]:
     return {
         name: each
@@ -327,7 +381,10 @@ def _find_log_filters(program: str, config: ProxyConfig) -> dict[str, Directive]
 
 
 def _report_directives(
-    proxy: str, directives: Iterable[Directive], source: ProxySource
+    proxy: str,
+    directives: Iterable[Directive],
+    source: ProxySource,
+    callees: Mapping[Location, tuple[str, ...]],
 ) -> list[Finding]:
     """Return a note that names each directive as not modeled, without its arguments."""
     findings: dict[object, Finding] = {}
@@ -338,7 +395,9 @@ def _report_directives(
         name = name if _SHOWN_NAME_PATTERN.fullmatch(name) and each.name not in values else ""
         owner, code = (each.label[0], "proxy-label") if each.label else (proxy, "proxy-setting")
         detail = message("not_modeled.proxy_setting", setting=name, service=owner)
-        findings.setdefault((owner, name, each.location), make_finding(code, each.location, detail))
+        hazard = match_hazard(source.table, each.text, callees.get(each.location, (owner,)))
+        finding = make_finding(code, each.location, detail).model_copy(update={"hazard": hazard})
+        findings.setdefault((owner, name, each.location), finding)
     return list(findings.values())
 
 

@@ -59,7 +59,10 @@ def iter_configured_upstreams(
         if name not in names:
             continue
         for call in proxy.calls:
+            backups = [x for each in call.settings if each.key == "backups" for x in each.value]
             for member, server in call.servers.items():
+                if member in backups:
+                    continue
                 yield ConfiguredUpstream(names[name], names[member], server.directive.location)
 
 
@@ -89,7 +92,7 @@ def apply_proxy_settings(
         for node, to in _iter_calls(service):
             first_target = (get_list_items(to) or [to])[0]
             if found := by_host.get(_get_name(str(first_target.value))):
-                _apply_to_call(node, to, found)
+                _apply_to_call(node, _add_backups(node, to, found, names), found)
 
 
 def _map_hosts_to_calls(
@@ -138,6 +141,25 @@ def _iter_calls(node: YamlNode) -> Iterator[tuple[YamlNode, YamlNode]]:
     routes = (route for _, route in node.find_all("routes", "*"))
     for child in (*get_list_items(node.get_child("calls")), *routes):
         yield from _iter_calls(child)
+
+
+def _add_backups(
+    node: YamlNode, to: YamlNode, call: ProxyCall, names: Mapping[str, str]
+) -> YamlNode:
+    """Append the backups of the configuration to the `to` of a call, and return the new `to`."""
+    setting = next((each for each in call.settings if each.key == "backups"), None)
+    entries = get_mapping_entries(node)
+    if setting is None or "backups" in entries:
+        return to
+    backups = {names[name]: name in call.by_tasks for name in setting.value}
+    own = [x for x in get_list_items(to) or [to] if _get_name(str(x.value)) not in backups]
+    if not own:
+        node.value = entries | {"backups": to.to_entry([])}
+        return to
+    added = [(TASKS_DNS_PREFIX if by_tasks else "") + name for name, by_tasks in backups.items()]
+    entries["to"] = to.to_entry([*own, *map(to.with_value, added)])
+    node.value = entries | {"backups": to.to_entry(list(map(to.with_value, backups)))}
+    return entries["to"].value
 
 
 def _apply_to_call(node: YamlNode, to: YamlNode, call: ProxyCall) -> None:

@@ -71,7 +71,8 @@ class StackService:
     #: How its image is built and what that gives, if the repository has the Dockerfile.
     build: Build | None = field(default=None, compare=False)
     built_image: BuiltImage | None = field(default=None, compare=False)
-    #: The main process of its containers.
+    #: The entrypoint and command of its containers, and the main process that they lead to.
+    first_process: Process = field(default_factory=Process, compare=False)
     process: Process = field(default_factory=Process, compare=False)
     #: Holds the result of `identify_service`, which most checks need.
     program_cache: list[Program] = field(default_factory=list, init=False, compare=False)

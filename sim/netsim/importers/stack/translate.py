@@ -7,7 +7,7 @@ settings that the Docker CLI accepts but the daemon rejects.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from ipaddress import IPv4Network
@@ -27,6 +27,7 @@ from netsim.importers.stack.external import list_unreachable_ports
 from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.merge import ZERO_DURATION_PATTERN
+from netsim.importers.stack.needs import NeedFinder
 from netsim.importers.stack.normalize import (
     get_list_items,
     get_mapping_entries,
@@ -88,6 +89,10 @@ class StackTranslator:
     findings: FindingLog
     names: dict[str, str] = field(default_factory=dict)
     publishing_service_by_port: dict[tuple[int, str], str] = field(default_factory=dict)
+    _needs: NeedFinder = field(init=False)
+
+    def __post_init__(self) -> None:
+        self._needs = NeedFinder(self.stack)
 
     def translate_services(self) -> dict[str, YamlEntry]:
         """Return the scenario settings of all services by name."""
@@ -179,8 +184,19 @@ class StackTranslator:
         exit_code = infer_stop_exit_code(self.stack, service)
         if exit_code is not None:
             image["stop_exit_code"] = exit_code
-        if image:
-            yield "image", _make_mapping_entry(_locate(service, "image"), image)
+        node = _locate(service, "image")
+        settings = {key: node.to_entry(value) for key, value in image.items()}
+        if needs := self._needs.find_start_needs(service):
+            place = YamlNode(*needs.location, 1, None)
+            settings["needs"] = self._list_names(place, needs.services)
+            settings["if_unavailable"] = place.to_entry("wait" if needs.waits else "exit")
+            if needs.max_wait_s:
+                settings["max_wait"] = place.to_entry(f"{needs.max_wait_s:g}s")
+        if settings:
+            yield "image", node.to_entry(settings)
+
+    def _list_names(self, place: YamlNode, names: Sequence[str]) -> YamlEntry:
+        return place.to_entry([place.with_value(self.names.get(name, name)) for name in names])
 
     def _translate_endpoint_mode(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         mode = _locate(service, "deploy", "endpoint_mode")
@@ -334,6 +350,8 @@ class StackTranslator:
                 settings = {"disable": check.to_entry(value=True)}
             elif test and not health_command_sends_request(test):
                 settings["test"] = check.to_entry(redact_health_command(test))
+            if needs := self._needs.list_check_needs(service):
+                settings["needs"] = self._list_names(check, needs)
             if test or settings:
                 yield "healthcheck", check.to_entry(settings)
         grace = service.get_yaml_node_at_path("stop_grace_period")

@@ -8,7 +8,7 @@ from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.model.entities import Model
-from netsim.scenario.schema.services import ServiceSpec
+from netsim.scenario.schema.services import ServiceSpec, estimate_startup_ps
 
 
 def can_drains_use_up_restarts(spec: ServiceSpec) -> bool:
@@ -64,6 +64,99 @@ def check_unhealthy_tasks_are_replaced(model: Model) -> Iterator[Limit]:
                 ("services", name, "restart_policy", "condition"),
                 message("limit.unhealthy_not_replaced", service=name),
                 message("limit.fix_unhealthy_not_replaced"),
+            )
+
+
+def estimate_start_patience_ps(spec: ServiceSpec) -> int | None:
+    """Return after how long without its needs a starting replica stays down, or None for never."""
+    image = spec.image
+    policy = spec.restart_policy
+    check = spec.readiness_check
+    if image.if_unavailable == "exit":
+        try_ps = estimate_startup_ps(spec)
+    elif image.max_wait:
+        try_ps = image.max_wait
+    elif check:
+        try_ps = check.start_period + check.retries * check.interval + spec.stop_grace_period
+    else:
+        return None
+    if policy.condition == "none":
+        return try_ps
+    restarts_ps = policy.max_attempts * (policy.delay + try_ps)
+    is_outside_window = policy.window and restarts_ps - policy.delay >= policy.window
+    return try_ps + restarts_ps if policy.max_attempts and not is_outside_window else None
+
+
+@limit_rule
+def check_start_needs(model: Model) -> Iterator[Limit]:
+    """Report services that stay down if a service that they need is away while they start."""
+    for name, spec in model.scenario.services.items():
+        if not (model.services[name] and spec.image.needs):
+            continue
+        patience_ps = estimate_start_patience_ps(spec)
+        if patience_ps is not None:
+            detail = message(
+                "limit.start_needs",
+                service=name,
+                needs=spec.image.needs,
+                patience_s=patience_ps / PS_PER_S,
+            )
+            yield make_limit(
+                "start-needs-service",
+                name,
+                len(model.services[name]),
+                None,
+                ("services", name, "image", "needs"),
+                detail,
+                message("limit.fix_start_needs"),
+            )
+
+
+@limit_rule
+def check_health_check_needs(model: Model) -> Iterator[Limit]:
+    """Report health checks that stop all tasks of a service while another service is away."""
+    for name, spec in model.scenario.services.items():
+        check = spec.enabled_healthcheck
+        if model.services[name] and check and check.needs:
+            detail = message(
+                "limit.check_needs",
+                service=name,
+                needs=check.needs,
+                after_s=check.retries * check.interval / PS_PER_S,
+            )
+            yield make_limit(
+                "check-needs-service",
+                name,
+                len(model.services[name]),
+                None,
+                ("services", name, "healthcheck", "needs"),
+                detail,
+                message("limit.fix_check_needs"),
+            )
+
+
+@limit_rule
+def check_request_limits(model: Model) -> Iterator[Limit]:
+    """Report services whose limit of requests ends the whole task, however long that takes."""
+    for name, spec in model.scenario.services.items():
+        recycle = spec.work.recycle
+        if model.services[name] and recycle and recycle.exits:
+            policy = spec.restart_policy
+            detail = message(
+                "limit.request_limit",
+                service=name,
+                requests=recycle.requests,
+                condition=policy.condition,
+                delay_s=policy.delay / PS_PER_S,
+            )
+            yield make_limit(
+                "request-limit-exits",
+                name,
+                len(model.services[name]),
+                None,
+                ("services", name, "work", "recycle"),
+                detail,
+                message("limit.fix_request_limit"),
             )
 
 

@@ -61,6 +61,8 @@ class SwarmConstants:
     background_threads: float
     background_thread_lifetime_ps: int
     boot_ps: int
+    need_retry_ps: int
+    need_timeout_ps: int
     daemon_start_work_ps: int
     daemon_join_work_ps: int
     freeze_cpu_fraction: float

@@ -17,6 +17,7 @@ from netsim.core.formatting import (
 from netsim.core.harm_levels import HarmLevel
 from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
+from netsim.report.presentation.causes import has_unknown_error_rate
 from netsim.report.presentation.cost import format_cost
 from netsim.report.presentation.events import name_all_events
 from netsim.report.presentation.failure_matrix import (
@@ -198,7 +199,10 @@ def _list_workload_tiles(result: ResultData, name: str) -> Iterator[StatTile]:
         tone = ""
         if is_high:
             tone = "bad" if result.status == "fail" else "warning"
-        yield build_tile("Error rate", "errors", format_percent(error_rate), detail, tone)
+        value = format_percent(error_rate)
+        if has_unknown_error_rate(result):
+            value, detail = "unknown", "it depends on a setting that is not modeled"
+        yield build_tile("Error rate", "errors", value, detail, tone)
 
 
 def _build_event_tile(result: ResultData, events: EventsView) -> StatTile:

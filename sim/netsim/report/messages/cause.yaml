@@ -60,7 +60,11 @@ rejoin_error: >-
 
 # Reasons: the tasks.
 exits_by_itself: the process exits with code 0
+request_limit: its only process exits after {{ requests | number }} requests
 fails_to_start: the process exits with an error during its startup
+start_needs: "{{ service }} {{ 'waits' if waits else 'exits' }} at its start while it cannot reach {{ need }}"
+check_needs: the health check of {{ service }} fails while it cannot reach {{ need }}
+gave_up: "{{ reason }}, and {{ setting }}"
 not_restarted: "the task {{ 'exited with code 0' if succeeded else 'failed' }}, and {{ setting }}"
 dropped_by_scheduler: Swarm no longer schedules tasks that had no suitable node when the service was scaled
 not_moved: "the task's node {{ 'was drained' if is_drained else 'went down' }}, and {{ setting }}"

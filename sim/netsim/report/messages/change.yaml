@@ -94,6 +94,9 @@ open_files: raise the open file limit (ulimits.nofile) of {{ service }} to {{ ne
 connections: let {{ service }} accept {{ new | number }} connections instead of {{ old | number }}
 tolerant_check: >-
   give the health check of {{ service }} a timeout of {{ timeout_s | duration }} and {{ retries }} retries
+wait_for_needs: >-
+  let {{ service }} wait for {{ needs | listed }} when it starts, without a time limit
+  {%- if period_s %}, and set its health check start_period to {{ period_s | duration }}{% endif %}
 start_period: set the health check start_period of {{ service }} to {{ period_s | duration }}
 grace_period: set the stop_grace_period of {{ service }} to {{ period_s | duration }}
 serve_after_sigterm: let {{ service }} keep serving for {{ period_s | duration }} after SIGTERM
@@ -161,6 +164,10 @@ backlog: lengthen the accept queue of {{ names | listed(limit=3) }} ({{ settings
 update_delay: shorten the pause between the update batches of {{ names | listed(limit=3) }} ({{ settings | join(", ") }})
 rollback: roll back a failed update of {{ names | listed(limit=3) }}
 enable_healthcheck: turn on the health check of {{ names | listed(limit=3) }}
+local_check: let the health check of {{ names | listed(limit=3) }} test only the task itself, and no other service
+preload: let {{ service }} load its application before it forks its workers, as with --preload
+static_pool: let {{ service }} keep all its workers running, as with pm = static
+no_recycling: remove the limit of requests after which {{ service }} ends a worker
 rarer_checks: check the health of {{ names | listed(limit=3) }} less often ({{ settings | join(", ") }})
 server_keepalive: let {{ names | listed(limit=3) }} keep idle connections open for longer ({{ settings | join(", ") }})
 receive_buffer: enlarge the UDP receive buffer of {{ names | listed(limit=3) }} ({{ settings | join(", ") }})
@@ -200,6 +207,9 @@ packet_rate: use {{ names | listed(limit=3) }} nodes without a limit on packets 
 switch_buffers: give each switch port a larger buffer ({{ settings | join(", ") }})
 
 # Notes on recommendations: complete sentences.
+stays_in_rotation: A task then gets requests even if it cannot reach that service.
+shares_state: Connections that the application opens while it loads are then shared by all workers.
+keeps_leaks: A worker that leaks memory then keeps growing.
 restarts_forever: Swarm then also keeps restarting a task of {{ service }} that always fails.
 processes_need_memory: Each worker process of {{ service }} needs its own memory.
 processes_need_support: >-

@@ -67,5 +67,9 @@ no_calls: it has no "calls" in the scenario
 depends_on_policy: >-
   the {{ policy }} setting of {{ caller }} is not modeled, and the result depends on which backend gets a request;
   to accept the call's algorithm instead, set "approximates: null"
+modeled: no setting of {{ service }} that is not modeled rejects or stalls requests
+may_reject: >-
+  the setting "{{ setting }}" of {{ service }} is not modeled, and can reject or stall requests;
+  to accept that, ignore the finding {{ finding }}
 near_cpu_baseline: >-
   {{ node }} uses {{ ratio | number(2) }} times its CPU baseline, which is too close to decide; use more runs

@@ -388,6 +388,19 @@ unhealthy_not_replaced: >-
 crash_loop: >-
   {{ service }} is in a crash loop: each of its tasks exits with an error {{ after_s | duration }} after its start.
 fix_crash_loop: Correct the image, or scale the service to 0.
+start_needs: >-
+  {{ service }} cannot start without {{ needs | listed }}. If it has to start while {{ "one of them" if needs[1:] else "that" }} is away
+  {%- if patience_s >= 1 %} for about {{ patience_s | duration }}{% endif %}, as after a power cut, its restart policy gives up.
+fix_start_needs: Use the restart condition any without max_attempts, or let the entrypoint wait without a limit.
+check_needs: >-
+  The health check of {{ service }} asks {{ needs | listed }}. If {{ "one of them" if needs[1:] else "that" }} is away for about
+  {{ after_s | duration }}, Swarm stops every task of {{ service }}.
+fix_check_needs: Let the health check test only the task itself.
+request_limit: >-
+  Each task of {{ service }} exits after {{ requests | number }} requests, because no parent process replaces its worker.
+  {% if condition == "any" %}Swarm starts the next one after {{ delay_s | duration }}.
+  {%- else %}With the restart condition {{ condition }}, it never returns.{% endif %}
+fix_request_limit: Remove the limit, or run several workers below a parent process.
 fix_unhealthy_not_replaced: Set restart_policy.condition to any.
 update_ignores_failures: >-
   A broken release of {{ service }} can stop all old tasks, in spite of start-first, and Swarm reports the update

@@ -46,3 +46,4 @@ service_time: "{{ where }} is too slow for this threshold even without a queue. 
 encryption: >-
   netsim does not recommend turning encryption off. If the network between the nodes is trusted or already encrypted,
   try `encrypted: false`.
+needs: "{{ where }} cannot run until the service that it needs is back."

@@ -180,3 +180,8 @@ assumed_load: "{{ rate_per_s | rps }}"
 assumed_proxy: "a reverse proxy in front of the stack ({{ service }})"
 assumed_external: "calls that leave the swarm ({{ services | listed(limit=3) }})"
 assumed_cpu: "{{ cpu_s | duration }} of CPU time per request for {{ services | listed(limit=3) }}"
+affinity: >-
+  {% if finding == "affinity-pins-all" %}{{ proxy }} sends all requests to one task behind {{ service }}. Its ip_hash sees only
+  addresses of one Docker network, and ignores their last byte.
+  {%- else %}{{ proxy or "The proxy" }} is told to keep each client on one task of {{ service }}, but that has no effect.
+  A client's requests still reach all of them.{% endif %}

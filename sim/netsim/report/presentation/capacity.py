@@ -434,8 +434,9 @@ def list_assumption_notes(result: ResultData) -> Iterator[str]:
         )
         yield note
         yield from facts if summary.unknowns else map(Essential, facts)
-    # The reaction to the stop signal is among the defaults, if it decides something.
-    guesses = (each for each in summary.guesses if each.kind not in ("stop", "proxy"))
+    # The reaction to the stop signal and the needs are among the defaults, if they decide anything.
+    elsewhere = ("stop", "needs", "check_needs", "proxy")
+    guesses = (each for each in summary.guesses if each.kind not in elsewhere)
     shown = list(group_by_key((_identify_note(each), each) for each in guesses).values())
     for first, *others in shown:
         note = describe_fact(first)

@@ -56,6 +56,11 @@ def has_negligible_errors(result: ResultData) -> bool:
     return 0 < max(rates, default=0) < MAX_NEGLIGIBLE_ERROR_RATE and not is_open
 
 
+def has_unknown_error_rate(result: ResultData) -> bool:
+    """Return whether a setting that is not modeled can fail more requests than the runs show."""
+    return any(each.kind == "policy" for each in result.thresholds)
+
+
 def describe_failures_without_event(result: ResultData) -> str | None:
     """Return a sentence on the main causes of failed requests that no event accounts for."""
     of_events = {

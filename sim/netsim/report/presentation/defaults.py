@@ -21,8 +21,11 @@ _OPENING_BY_PART: dict[DecidedPart, str] = {
 }
 #: What the default means. `{}` stands for its subjects.
 _CLAUSE_BY_DEFAULT: dict[DefaultName, str] = {
+    "needs": "{} can start while its database is away",
+    "check_needs": "the health check of {} does not ask its database",
     "balancer_check": "a load balancer with a health check removes a lost node within seconds",
     "open_connections": "the calls of {} open connections only as needed",
+    "member_choice": "{} finds another member of a replica set when one fails",
     "kept_connections": "the connections of {} are never replaced",
     "balancer_algorithm": "the load balancer does not take the nodes in strict turns",
     "host_profile": "the hosts are not tuned for latency, which delays {}",

@@ -16,6 +16,12 @@ _PHRASES = {
     ),
     "startup": ("{}", {}, "starts in {}"),
     "check": ("the health check of {}", {"true": "calls the server"}, "passes without the server"),
+    "needs": ("{}", {"[]": "starts without its database"}, "cannot start without its database"),
+    "check_needs": (
+        "the health check of {}",
+        {"[]": "does not ask its database"},
+        "asks its database",
+    ),
     "role": ("{}", {}, "has the role {}"),
     "label": ("the label {}", {}, "is {} on the nodes"),
     "proxy": ("the outer proxy", {"traefik": "polls the tasks like Traefik"}, "calls the VIP"),

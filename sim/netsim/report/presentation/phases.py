@@ -17,6 +17,7 @@ PHASE_LABELS: dict[PhaseKind, str] = {
     "restart_delay": "restart delay",
     "image_pull": "image pull",
     "start": "container start",
+    "dependency": "wait for a needed service",
     "readiness": "wait for readiness",
     "reconnection": "client reconnection",
     "backlog": "overload",
@@ -48,7 +49,11 @@ def add_longest_phase(sentence: str, event: ExplainedEvent | None) -> str:
         setting = ", including any time without a quorum"
     if phase.kind == "image_pull":
         setting += "; pulling it in advance avoids that"
+    label = PHASE_LABELS[phase.kind]
+    needs = [x.service for x in event.phases if x.service and x.setting == phase.setting]
+    if needs:
+        label = f"wait for {needs[0]}"
     return (
         f"{sentence.removesuffix('.')}. Of the outage, "
-        f"{format_seconds(phase.duration_s)} went to the {PHASE_LABELS[phase.kind]}{setting}."
+        f"{format_seconds(phase.duration_s)} went to the {label}{setting}."
     )

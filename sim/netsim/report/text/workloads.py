@@ -12,7 +12,7 @@ from netsim.core.formatting import (
     format_percent,
 )
 from netsim.report.messages import render
-from netsim.report.presentation.causes import has_negligible_errors
+from netsim.report.presentation.causes import has_negligible_errors, has_unknown_error_rate
 from netsim.report.presentation.events import name_all_events
 from netsim.report.presentation.verdict import explain_differing_throughput_figures
 from netsim.report.text.sections import (
@@ -96,15 +96,18 @@ def _iter_workload_tables(result: ResultData, *, verbose: bool) -> Iterator[Sect
             transfers.append((name, format_bit_rate(workload.speed_bps.value), duration))
     has_unfinished = any(_has_unfinished_requests(each) for _, each in requests)
     rate_titles = ("Sent", "Succeeded", "Failed", "Unfinished")[: 4 if has_unfinished else 3]
+    is_withheld = has_unknown_error_rate(result)
     rows = []
     for name, each in requests:
         counts = (each.sent, each.completed, each.failed, each.sent - each.completed - each.failed)
         rates = [f"{format_number(count / measured_s)} req/s" for count in counts]
         latencies = (format_duration(each.latency_s[p].value) for p in ("p50", "p99"))
-        error_rate = format_percent(each.error_rate.value)
+        error_rate = "unknown" if is_withheld else format_percent(each.error_rate.value)
         rows.append((name, *rates[: len(rate_titles)], error_rate, *latencies))
     header = ("Workload", *rate_titles, "Error rate", "p50", "p99")
     yield from list_table(header, rows, range(1, len(header)))
+    if is_withheld and rows:
+        yield "These runs leave out a setting that is not modeled, so more requests can fail."
     yield from list_table(("Transfer", "Speed", "Duration"), transfers, (1, 2))
     for name, workload in result.workload_metrics.items():
         if workload.errors:

@@ -32,7 +32,7 @@ _WAITS: tuple[tuple[str, tuple[PhaseKind, ...], PhaseKind], ...] = (
     ("overload", get_args(PhaseKind), "backlog"),
     ("cpu cpu_limit threads workers backlog imbalance", (), "backlog"),
     ("no_entry_node missing_entry", ("fault",), "other"),
-    ("single_replica no_suitable_node", get_args(PhaseKind), "other"),
+    ("single_replica no_suitable_node missing_dependency", get_args(PhaseKind), "other"),
 )
 _WAITS_BY_CAUSE = {
     CauseCode(code): (steps, kind) for codes, steps, kind in _WAITS for code in codes.split()
@@ -110,8 +110,9 @@ def measure_phases(record: RunRecord, index: int, impact: ClientImpact) -> tuple
             setting=setting,
             start_s=(start_ps - at_ps) / PS_PER_S,
             end_s=(end_ps - at_ps) / PS_PER_S,
+            service=service,
         )
-        for kind, start_ps, end_ps, setting in _merge_adjacent(steps)
+        for kind, start_ps, end_ps, setting, service in _merge_adjacent(steps)
     )
 
 
@@ -119,7 +120,7 @@ def _merge_adjacent(steps: Iterable[RecoveryStep]) -> list[RecoveryStep]:
     merged: list[RecoveryStep] = []
     for step in sorted(steps, key=lambda each: each.start_ps):
         last = merged[-1] if merged else step
-        if (last.kind, last.setting, last.end_ps) == (step.kind, step.setting, step.start_ps):
+        if last._replace(start_ps=last.end_ps, end_ps=step.end_ps) == step and merged:
             merged[-1] = last._replace(end_ps=step.end_ps)
         else:
             merged.append(step)

@@ -11,12 +11,16 @@ HEARTBEAT_SETTING = "swarm.dispatcher_heartbeat"
 
 
 class RecoveryStep(NamedTuple):
-    """A period such as an image pull, with the scenario key that controls its length, if any."""
+    """A period such as an image pull, with the scenario key that controls its length, if any.
+
+    For a wait for another service, `service` is that one.
+    """
 
     kind: PhaseKind
     start_ps: int
     end_ps: int
     setting: str | None = None
+    service: str | None = None
 
 
 class Repair(NamedTuple):

@@ -17,6 +17,7 @@ PhaseKind = Literal[
     "restart_delay",
     "image_pull",
     "start",
+    "dependency",
     "readiness",
     "reconnection",
     "backlog",
@@ -36,6 +37,8 @@ class Phase(ResultModel):
     """When the phase began."""
     end_s: RoundedFloat
     """When the phase ended."""
+    service: str | None = None
+    """For a `dependency`, the service that a task needed and could not reach."""
 
 
 class LongestPhase(ResultModel):

@@ -41,8 +41,11 @@ AssumptionKind = Literal[
 DefaultName = Literal[
     "start",
     "stop",
+    "needs",
+    "check_needs",
     "balancer_check",
     "open_connections",
+    "member_choice",
     "kept_connections",
     "balancer_algorithm",
     "host_profile",

@@ -9,6 +9,7 @@ from netsim.results.schema.thresholds import ThresholdResult, combine_statuses
 from netsim.results.thresholds import work_kinds
 from netsim.results.thresholds.baseline import BaselineAndCurrentSamples
 from netsim.results.thresholds.evaluate import evaluate_thresholds
+from netsim.results.thresholds.hazards import flag_hazards
 from netsim.results.thresholds.implicit import evaluate_implicit_thresholds
 from netsim.results.thresholds.policies import flag_approximated_policies
 
@@ -33,7 +34,7 @@ def judge(
         *evaluate_thresholds(metrics.model.scenario, metrics, baseline),
         *evaluate_implicit_thresholds(metrics),
     ]
-    return flag_approximated_policies(metrics, checks)
+    return flag_hazards(metrics, flag_approximated_policies(metrics, checks))
 
 
 def judge_recovery(metrics: RunMetrics) -> list[ThresholdResult]:

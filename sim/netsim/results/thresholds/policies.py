@@ -9,6 +9,7 @@ from netsim.core.messages import message
 from netsim.network.demand.ledger import REPLICA_RESOURCE_KINDS
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.thresholds.hazards import withhold_passes
 from netsim.results.thresholds.verdict import build_condition_verdict
 from netsim.scenario.clients import iter_approximated_policies
 
@@ -44,6 +45,7 @@ def flag_approximated_policies(
         inconclusive = {"status": "inconclusive", "reason": reason, "margin": None}
         name = f"services.{caller}.policy"
         condition = message("implicit.policy")
+        checks = withhold_passes(checks, reason)
         checks = [
             *(x.model_copy(update=inconclusive) if x.kind in kinds else x for x in checks),
             build_condition_verdict("policy", name, condition, reason, "inconclusive"),

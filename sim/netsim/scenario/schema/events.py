@@ -173,6 +173,10 @@ class OperationSpec(ScheduledEvent):
         ]
 
 
+#: These belong to the service's command, so a new image keeps them unless it sets them.
+_NEED_KEYS = ("needs", "if_unavailable", "max_wait")
+
+
 def parse_service_update(update: Mapping[str, Any]) -> ServiceSpec:
     """Parse the service keys of an `update` operation, which may also contain `force: true`.
 
@@ -193,6 +197,10 @@ def apply_service_update(spec: ServiceSpec, update: Mapping[str, Any]) -> Servic
     name = update.get("image")
     if isinstance(name, str):
         changes["image"] = spec.image.model_copy(update={"name": name, "fails_after": None})
+    elif "image" in changes:
+        kept = {key: getattr(spec.image, key) for key in _NEED_KEYS}
+        given = {key: getattr(parsed.image, key) for key in parsed.image.model_fields_set}
+        changes["image"] = parsed.image.model_copy(update=kept | given)
     return spec.model_copy(update=changes)
 
 

@@ -15,6 +15,7 @@ from netsim.scenario.schema.types import (
     SchemaModel,
     SizeBytes,
     StrictBoolean,
+    ValidatedName,
     ValueParser,
     ZeroToOneFraction,
     build_any_of_json_schema,
@@ -91,6 +92,13 @@ class Healthcheck(SchemaModel):
         default=None,
         description="Whether a check is a request that waits for one of the task's workers. "
         "Default: true, unless `test` is a local command such as `pgrep` or `test -f`.",
+    )
+    needs: tuple[ValidatedName, ...] = declare_key(
+        Effect.STEADY,
+        flow_engine=True,
+        default=(),
+        description="Other services, replica sets or external services that the check asks. It "
+        "fails while the task cannot reach one of them, or gets no answer within `timeout`.",
     )
     cpu: DurationPs | None = declare_key(
         Effect.STEADY,
@@ -193,6 +201,28 @@ class Image(SchemaModel):
         default=1.0,
         description="Share of the startup after which the port accepts connections. Requests "
         "that arrive between then and the end of the startup wait instead of being refused.",
+    )
+    needs: tuple[ValidatedName, ...] = declare_key(
+        Effect.STEADY,
+        flow_engine=True,
+        default=(),
+        description="Services, replica sets or external services without which the process cannot "
+        "start, such as the database of a migration.",
+    )
+    if_unavailable: Annotated[str, choice("exit", "wait")] = declare_key(
+        Effect.STEADY,
+        flow_engine=True,
+        default="exit",
+        description="What the process does if it cannot reach one of its `needs`. With `exit`, it "
+        "fails just before it would open its port. With `wait`, it tries again every second, and "
+        "begins its startup once it has reached them all.",
+    )
+    max_wait: PositiveDurationPs | None = declare_key(
+        Effect.STEADY,
+        flow_engine=True,
+        default=None,
+        description="Time after which a process that waits for its `needs` exits with an error. "
+        "Default: no limit.",
     )
     fails_after: PositiveDurationPs | None = declare_key(
         Effect.TIMED,

@@ -504,7 +504,13 @@ class Scenario(SchemaModel):
     def has_task_changes(self) -> bool:
         """Whether tasks or nodes can change during the run, by an event or by themselves."""
         fails = any(spec.image.fails_after is not None for spec in self.services.values())
-        return self.has_planned_events or fails or self._can_run_out_of_memory
+        exits = fails or self.has_request_limit_exits
+        return self.has_planned_events or exits or self._can_run_out_of_memory
+
+    @property
+    def has_request_limit_exits(self) -> bool:
+        """Whether a limit of requests ends the tasks of a service."""
+        return any(spec.work.exits_after_requests for spec in self.endpoints.values())
 
     @property
     def is_autoscaled(self) -> bool:

@@ -340,7 +340,8 @@ class ServiceSpec(SchemaModel):
     @property
     def exits_by_itself(self) -> bool:
         """Whether its tasks end and are replaced without any event."""
-        return self.is_in_crash_loop or self.image.job_duration is not None
+        has_end = self.image.job_duration is not None or self.work.exits_after_requests
+        return self.is_in_crash_loop or has_end
 
     @property
     def is_job(self) -> bool:
@@ -351,6 +352,12 @@ class ServiceSpec(SchemaModel):
     def enabled_healthcheck(self) -> Healthcheck | None:
         """The health check, or None if there is none or it is disabled."""
         return None if self.healthcheck is None or self.healthcheck.disable else self.healthcheck
+
+    @property
+    def needs(self) -> tuple[str, ...]:
+        """The services without which its tasks cannot start, or do not stay healthy."""
+        check = self.enabled_healthcheck
+        return tuple(dict.fromkeys((*self.image.needs, *(check.needs if check else ()))))
 
     @property
     def readiness_check(self) -> Healthcheck | None:

@@ -70,6 +70,12 @@ def check_multi_service_targets(collector: ProblemCollector) -> None:
         members = edge.callees if client.to.replica_set else ()
         for index, host in enumerate(client.hosts):
             collector.check_reference((*edge.path, "hosts", index), host, members, "member")
+        backups = set(getattr(client, "backups", ()))
+        others = edge.callees[: -len(backups)]
+        if backups and (members or not others or backups != set(edge.callees) - set(others)):
+            text = '"backups" must name the last services in "to", and not all of them'
+            help = 'write "to: [main, spare]" and "backups: [spare]"'
+            collector.report((*edge.path, "backups"), "BAD_VALUE", text, help)
         if isinstance(client.to, Target):
             continue
         names = edge.callees

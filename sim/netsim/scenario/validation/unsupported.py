@@ -82,6 +82,11 @@ def _iter_unsupported_endpoint_features(scenario: Scenario) -> Iterator[Unsuppor
                 path = (*scenario.get_endpoint_path(name), "ports", index, "protocol")
                 yield UnsupportedFeature(path, "SCTP", 'use protocol "tcp" or "udp"')
     for name, container in scenario.containers.items():
+        if container.image.needs:
+            path = ("containers", name, "image", "needs")
+            yield UnsupportedFeature(
+                path, "the needs of a standalone container", 'remove "needs", or use a service'
+            )
         if container.image.job_duration is not None:
             path = ("containers", name, "image", "job_duration")
             yield UnsupportedFeature(

@@ -20,6 +20,7 @@ from netsim.scenario.validation.events import check_events
 from netsim.scenario.validation.groups import check_multi_service_targets, check_replica_sets
 from netsim.scenario.validation.ingress import check_load_balancer
 from netsim.scenario.validation.load import check_workloads
+from netsim.scenario.validation.needs import check_needs
 from netsim.scenario.validation.networks import check_networks
 from netsim.scenario.validation.nodes import check_infrastructure
 from netsim.scenario.validation.software import check_software_options
@@ -49,6 +50,7 @@ def validate_scenario(
         check_software_options,
         check_replica_sets,
         check_calls,
+        check_needs,
         check_queues,
         check_workloads,
         check_multi_service_targets,

@@ -118,6 +118,7 @@ class SwarmCluster(SwarmComponent):
         for name in self.scenario.services:
             self._register_initial_service_tasks(name)
         self.replica_sets = start_replica_sets(context, self.failovers)
+        self.agents.needs.replica_sets = self.replica_sets
 
     def _create_session_tracker(self) -> SessionTracker:
         return Dispatcher(self.context, self.raft, self.on_node_down, self.on_node_ready)

@@ -186,6 +186,7 @@ class EventFinder:
             if task.node in record.nodes_returned and task.id > record.max_task_id_before_fault:
                 is_hit = False
             is_killed = record.verb not in _ROLLOUTS and task in record.ended_tasks
+            is_killed |= task in record.dependent_tasks
             if record.at_ps <= lost_ps and (is_hit or is_killed):
                 return record
         return None

@@ -28,7 +28,11 @@ from netsim.simulation.dataplane.handlers import (
     rate_changes,
 )
 from netsim.simulation.dataplane.handlers.application import failure_reasons
-from netsim.simulation.dataplane.handlers.application.servers import health_checks, message_queues
+from netsim.simulation.dataplane.handlers.application.servers import (
+    health_checks,
+    life_cycle,
+    message_queues,
+)
 from netsim.simulation.dataplane.handlers.application.workloads import (
     arrivals,
     bulk,
@@ -88,6 +92,7 @@ ENTRY_POINT_MODULES = (
     changes,
     failure_reasons,
     health_checks,
+    life_cycle,
     loop,
     message_queues,
     meters,

@@ -6,8 +6,11 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+import yaml
+
 from netsim.analysis.capacity.balancing import estimate_burst_wait_s
 from netsim.core.cause import CauseCode
+from netsim.core.time_units import PS_PER_S
 from netsim.network.demand.compute import compute_demand
 from netsim.network.limits.alignment import find_aligned_entry, list_hot_spots
 from netsim.network.model.entities import Model
@@ -18,6 +21,7 @@ from netsim.results.schema.workloads import WorkloadMetrics
 from netsim.scenario.assumptions import Guess, GuessKind
 from netsim.scenario.call_graph import list_callers_of
 from netsim.scenario.guesses import list_guesses
+from netsim.scenario.member_access import plan_member_access
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.work import CallSpec
 
@@ -25,6 +29,8 @@ from netsim.scenario.schema.work import CallSpec
 MIN_EFFECT_RATIO = 1.25
 #: A cause matters if it explains this share of an event's failed requests.
 MIN_CAUSE_SHARE = 1 - 1 / MIN_EFFECT_RATIO
+#: For each assumed way to choose a member, that of the libraries which cope worst with its loss.
+_OTHER_MEMBER_CHOICES = {"primary": "first", "random": "each"}
 #: The stages in which the profiles `stock` and `tuned` differ.
 IDLE_DELAY_STAGES = ("irq.moderation", "core.wake")
 
@@ -81,6 +87,33 @@ def find_unchecked_starts(
             yield UnwrittenKey(guess.paths[0], guess.subject, guess.values)
 
 
+def find_starts_without_database(
+    model: Model, disruptions: Sequence[Disruption]
+) -> Iterator[UnwrittenKey]:
+    """Yield the services that were lost together with a database that they may need to start."""
+    lost = [{*each.crashed, *each.stopped} for each in disruptions]
+    for guess in _select_guesses(model, "needs", set[str]().union(*lost)):
+        databases = yaml.safe_load(guess.values[1])
+        if any(guess.subject in each and not each.isdisjoint(databases) for each in lost):
+            yield UnwrittenKey(guess.paths[0], guess.subject, guess.values)
+
+
+def find_checks_without_database(
+    model: Model, disruptions: Sequence[Disruption]
+) -> Iterator[UnwrittenKey]:
+    """Yield the health checks that may ask a database which was away for long enough to fail."""
+    services = model.scenario.services
+    checked = {name for name, spec in services.items() if disruptions and spec.enabled_healthcheck}
+    for guess in _select_guesses(model, "check_needs", checked):
+        check = services[guess.subject].enabled_healthcheck
+        assert check is not None
+        limit_s = (check.retries - 1) * check.interval / PS_PER_S
+        databases = set(yaml.safe_load(guess.values[1]))
+        hits = (x for x in disruptions if not databases.isdisjoint((*x.crashed, *x.stopped)))
+        if any(sum(p.end_s - p.start_s for p in x.event.phases) > limit_s for x in hits):
+            yield UnwrittenKey(guess.paths[0], guess.subject, guess.values)
+
+
 def _select_guesses(model: Model, kind: GuessKind, services: set[str]) -> list[Guess]:
     if not services:
         return []
@@ -118,6 +151,21 @@ def find_pools_to_crashed_tasks(
         waits_forever = call.spec.wait and not call.spec.timeout and not policy.is_channel
         if is_assumed and waits_forever and not crashed.isdisjoint(call.callees):
             yield UnwrittenKey((*call.path, "connection", "min_size"), call.source)
+
+
+def find_unnamed_clients_of_sets(
+    model: Model, disruptions: Sequence[Disruption]
+) -> Iterator[UnwrittenKey]:
+    """Yield the calls without a library that had to leave a crashed member of a replica set."""
+    crashed = {name for each in disruptions for name in each.crashed}
+    for call in model.graph.calls:
+        access = plan_member_access(model.scenario, call.source, call.spec)
+        is_named = call.spec.client or call.spec.connection.member
+        if access is None or is_named or access.choice not in _OTHER_MEMBER_CHOICES:
+            continue
+        if not crashed.isdisjoint(call.callees):
+            values = access.choice, _OTHER_MEMBER_CHOICES[access.choice]
+            yield UnwrittenKey((*call.path, "connection", "member"), call.source, values)
 
 
 def find_hot_spot_callers(model: Model) -> Iterator[UnwrittenKey]:

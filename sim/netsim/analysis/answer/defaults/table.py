@@ -30,7 +30,7 @@ from netsim.results.schema.thresholds import ThresholdResult
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.ingress import LoadBalancerSpec
-from netsim.scenario.schema.lifecycle import Image
+from netsim.scenario.schema.lifecycle import Healthcheck, Image
 from netsim.scenario.schema.nodes import NodeGroup
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.types import SchemaModel
@@ -77,6 +77,18 @@ DEFAULTS = (
         in_events=signs.find_stopped_services,
     ),
     Default(
+        name="needs",
+        owner=Image,
+        figure="failed_requests",
+        in_events=signs.find_starts_without_database,
+    ),
+    Default(
+        name="check_needs",
+        owner=Healthcheck,
+        figure="failed_requests",
+        in_events=signs.find_checks_without_database,
+    ),
+    Default(
         name="balancer_check",
         owner=LoadBalancerSpec,
         values=("{}", "none"),
@@ -89,6 +101,12 @@ DEFAULTS = (
         values=("0", str(DEFAULT_CALL_POOL_SIZE)),
         figure="failed_requests",
         in_events=signs.find_pools_to_crashed_tasks,
+    ),
+    Default(
+        name="member_choice",
+        owner=ConnectionPolicy,
+        figure="failed_requests",
+        in_events=signs.find_unnamed_clients_of_sets,
     ),
     Default(
         name="kept_connections",

@@ -81,6 +81,29 @@ def propose_healthcheck(scenario: Scenario, where: str) -> Iterator[ScenarioChan
         yield change
 
 
+def propose_waiting_for_needs(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
+    """Propose that a start waits for its needs, and that its health check allows for that."""
+    spec = scenario.services.get(where)
+    if spec is None or not spec.image.needs:
+        return
+    path = ("services", where)
+    values: dict[PathTuple, Any] = {(*path, "image", "if_unavailable"): "wait"}
+    if spec.image.max_wait:
+        values[*path, "image", "max_wait"] = None
+    check = spec.enabled_healthcheck
+    period_s = get_proposed("waiting_start_period_s")
+    is_short = check is not None and check.start_period < period_s * PS_PER_S
+    if is_short:
+        values[*path, "healthcheck", "start_period"] = f"{period_s}s"
+    step = message(
+        "change.wait_for_needs",
+        service=where,
+        needs=spec.image.needs,
+        period_s=period_s if is_short else None,
+    )
+    yield from propose_settings(scenario, values, step)
+
+
 def _list_updated_services(scenario: Scenario, where: str) -> list[str]:
     """Return `where` if it gets a rolling update, and otherwise all services that do."""
     names = [name for name in scenario.services if _list_rolling_update_specs(scenario, name)]

@@ -5,7 +5,8 @@
 2. Creating and starting the container takes CPU time (`node_cpus`, `dockerd_cpu`), which is
    divided with max-min fairness (`fair_share`).
 3. The container's `process` starts up, serves and drains. Meanwhile `health` checks it, `memory`
-   may kill it, and its own threads may use the CPU (`cpu_bound_tasks`).
+   may kill it, and its own threads may use the CPU (`cpu_bound_tasks`). Its start and its checks
+   can depend on other services (`needs`).
 4. `agent` stops the container. It reports each change of state to the managers.
 
 `standalone` handles containers that belong to no service, which the managers do not know about.

@@ -15,11 +15,12 @@ from netsim.results.impact.health_checks import explain_health_check_timeouts
 from netsim.simulation.controlplane.agents.container import TaskContainer
 from netsim.simulation.controlplane.agents.health import HealthMonitor
 from netsim.simulation.controlplane.agents.memory import OomKiller
+from netsim.simulation.controlplane.agents.needs import Needs
 from netsim.simulation.controlplane.agents.process import MainProcess, MainProcesses
 from netsim.simulation.controlplane.agents.pulls import ImagePulls
 from netsim.simulation.controlplane.agents.service_bindings import ServiceBindings
 from netsim.simulation.controlplane.gossip.networkdb import NetworkDB
-from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
+from netsim.simulation.controlplane.managers.store import StoredTask, TaskState, UnmetNeed
 from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
 from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.commands import CommandKind
@@ -62,7 +63,8 @@ class Agents(SwarmComponent):
         self.final_states: dict[StoredTask, TaskState] = {}
         self.is_registry_up = True
         self.pulls = ImagePulls(context)
-        self.health = HealthMonitor(context, processes, self._on_unhealthy)
+        self.needs = Needs(context, networkdb.views, self.get_container)
+        self.health = HealthMonitor(context, processes, self.needs, self._on_unhealthy)
 
     def adopt_initial_tasks(self, tasks: Iterable[StoredTask]) -> None:
         """Create running containers for tasks that exist when the simulation starts."""
@@ -74,6 +76,7 @@ class Agents(SwarmComponent):
             self.images[container.node].add(task.spec.image.name)
             container.last_healthy_check_at_ps = None
             self._on_process_start(container, is_initial=True)
+            self.health.simulate_checks_if_failing(container)
 
     def get_container(self, task: StoredTask) -> TaskContainer | None:
         """Return a task's container, or None if its node has none."""
@@ -176,7 +179,6 @@ class Agents(SwarmComponent):
         for task, container in self.containers[node].items():
             if container.is_serving and task.started_at_ps is not None:
                 self.health.start_periodic_checks(container)
-                self.health.simulate_checks_if_failing(container)
 
     def on_daemon_start(self, node: int, *, live_restore: bool) -> None:
         """Handle the containers that kept running while a node's dockerd was down.
@@ -247,8 +249,11 @@ class Agents(SwarmComponent):
         run_ps = None
         if spec.image.job_duration is not None:
             run_ps = max(1, self.rng.draw_duration_ps(task.name, "run", spec.image.job_duration))
-            if not spec.work.background_threads:
-                self.env.process(self._complete_task_after(task, run_ps))
+        reach_needs = None
+        if spec.image.needs and not is_initial:
+            reach_needs = partial(self._reach_needs, container, run_ps)
+        else:
+            self._start_job_timer(task, run_ps)
         if spec.image.fails_after is not None:
             self.env.call_later(spec.image.fails_after, partial(self._fail_startup, container))
 
@@ -263,7 +268,30 @@ class Agents(SwarmComponent):
         if is_initial:
             on_ready()
         else:
-            self.processes.start(process, on_ready, partial(self.channel.record_open_port, task))
+            on_listening = partial(self.channel.record_open_port, task)
+            self.processes.start(process, on_ready, on_listening, reach_needs)
+
+    def _start_job_timer(self, task: StoredTask, run_ps: int | None) -> None:
+        if run_ps is not None and not task.spec.work.background_threads:
+            self.env.process(self._complete_task_after(task, run_ps))
+
+    def _reach_needs(self, container: TaskContainer, run_ps: int | None) -> SimpyProcessGenerator:
+        """Hold up the start of a process until it has its needs, or let it exit without them."""
+        task = container.task
+
+        def on_miss(need: str) -> None:
+            task.times.unmet_need = UnmetNeed(need, "image", self.env.now_ps)
+
+        if (yield from self.needs.reach_at_start(task, on_miss)):
+            self._start_job_timer(task, run_ps)
+            return
+        self.log("start failed", task.name, self._report_unmet_need(task))
+        self.env.call_later(0, partial(self.kill_task, task))
+        yield self.env.event()  # The exit interrupts the startup.
+
+    def _report_unmet_need(self, task: StoredTask) -> Message:
+        self.tasks.failovers.on_unmet_need(task)
+        return self.blockers.report_unmet_need(task).message
 
     def _fail_startup(self, container: TaskContainer) -> None:
         if container.is_alive:
@@ -281,12 +309,21 @@ class Agents(SwarmComponent):
         self.blockers.record_task_failure_cause(task, CauseCode.MEMORY, reason)
         self.kill_task(task)
 
+    def on_request_limit(self, name: str) -> None:
+        """Let a task exit with code 0 after its last request. `name` is that in the data plane."""
+        task = self.channel.find_task(name)
+        assert task.spec.work.recycle is not None
+        reason = message("cause.request_limit", requests=task.spec.work.recycle.requests)
+        self.kill_task(task, TaskState.COMPLETE)
+        self.channel.exit_causes.pop(name, None)
+        self.blockers.record_task_failure_cause(task, CauseCode.REQUEST_LIMIT, reason)
+
     def on_health_checks_timed_out(self, name: str) -> None:
         """Shut down a task whose health checks have timed out because it is overloaded.
 
         `name` is the task's name in the data plane.
         """
-        task = next(task for task, known in self.channel.task_names.items() if known == name)
+        task = self.channel.find_task(name)
         container = self.get_container(task)
         if container and container.is_serving and task.desired_state <= TaskState.RUNNING:
             cause = explain_health_check_timeouts(task.service, task.spec)
@@ -294,12 +331,18 @@ class Agents(SwarmComponent):
             self.blockers.health_check_kills.append(self.blockers.last_failures[task.service])
 
     def _on_unhealthy(
-        self, container: TaskContainer, reason: Message, code: CauseCode = CauseCode.UNHEALTHY
+        self,
+        container: TaskContainer,
+        reason: Message | None,
+        code: CauseCode = CauseCode.UNHEALTHY,
     ) -> None:
         container.is_unhealthy = True
         location = message("swarm.on_node", node=self.underlay.names[container.node])
         self.log("unhealthy", container.task.name, location)
-        self.blockers.record_task_failure_cause(container.task, code, reason)
+        if reason is None:
+            self._report_unmet_need(container.task)
+        else:
+            self.blockers.record_task_failure_cause(container.task, code, reason)
         self._wake_container_controller(container)
 
     def _on_process_exit(self, container: TaskContainer) -> None:

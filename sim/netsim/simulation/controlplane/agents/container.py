@@ -33,6 +33,7 @@ class TaskContainer:
         memory_accounting_entry: The container's entry in the node's memory accounting.
         failing_check_durations_ps: For each active `unhealthy` fault, the time that a check takes
             to fail.
+        next_passed_check: The event for which the end of such a fault waits.
     """
 
     task: StoredTask
@@ -49,12 +50,19 @@ class TaskContainer:
     busy_threads_process: simpy.Process | None = None
     memory_accounting_entry: ContainerMemoryAccountingEntry | None = None
     failing_check_durations_ps: list[int] = field(default_factory=list)
+    next_passed_check: simpy.Event | None = None
     _change_event: simpy.Event | None = None
 
     @property
     def is_serving(self) -> bool:
         """Whether the container's process is running and not unhealthy."""
         return self.is_alive and not self.is_unhealthy
+
+    def record_passed_check(self, now_ps: int) -> None:
+        """Note that a health check has succeeded."""
+        self.last_healthy_check_at_ps = now_ps
+        if self.next_passed_check is not None and not self.next_passed_check.triggered:
+            self.next_passed_check.succeed()
 
     def wait_for_change(self, env: simpy.Environment) -> simpy.Event:
         """Return an event that triggers on the next call of `notify_change`."""

@@ -58,6 +58,7 @@ class MainProcess:
         startup: The SimPy process that takes it to `READY`.
         cpu_work: The part of `startup_cpu` that it is working on.
         later_cpu_ps: The `startup_cpu` that follows that part.
+        is_waiting: Whether its entrypoint waits for the image's `needs`.
     """
 
     name: str
@@ -67,6 +68,7 @@ class MainProcess:
     startup: simpy.Process | None = None
     cpu_work: FairShareJob | None = None
     later_cpu_ps: int = 0
+    is_waiting: bool = False
 
 
 class MainProcesses(SwarmComponent):
@@ -86,14 +88,19 @@ class MainProcesses(SwarmComponent):
         process: MainProcess,
         on_ready: Callable[[], None],
         on_listening: Callable[[], None] | None = None,
+        reach_needs: Callable[[], SimpyProcessGenerator] | None = None,
     ) -> None:
-        """Begin a process's startup. Without `on_listening`, it listens only once it is ready."""
+        """Begin a process's startup. Without `on_listening`, it listens only once it is ready.
+
+        `reach_needs` ends once the process has reached the services that it needs.
+        """
         image = process.spec.image
         process.phase = Phase.STARTING
         if image.fails_after is not None:
             return
-        if image.startup_time or image.startup_cpu:
-            process.startup = self.env.process(self._start_up(process, on_ready, on_listening))
+        if image.startup_time or image.startup_cpu or reach_needs:
+            steps = self._start_up(process, on_ready, on_listening, reach_needs)
+            process.startup = self.env.process(steps)
         else:
             process.phase = Phase.READY
             on_ready()
@@ -103,15 +110,23 @@ class MainProcesses(SwarmComponent):
         process: MainProcess,
         on_ready: Callable[[], None],
         on_listening: Callable[[], None] | None,
+        reach_needs: Callable[[], SimpyProcessGenerator] | None,
     ) -> SimpyProcessGenerator:
         image = process.spec.image
-        start_ps = self.env.now_ps
+        waits = image.if_unavailable == "wait"
         process.later_cpu_ps = image.startup_cpu
         with suppress(simpy.Interrupt):
-            share = image.listens_after
-            if on_listening is not None and share < 1:
-                until_ps = start_ps + round(share * image.startup_time)
-                yield from self._work(process, round(share * image.startup_cpu), until_ps)
+            if reach_needs and waits:
+                process.is_waiting = True
+                yield from reach_needs()
+                process.is_waiting = False
+            start_ps = self.env.now_ps
+            share = image.listens_after if on_listening else 1
+            until_ps = start_ps + round(share * image.startup_time)
+            yield from self._work(process, round(share * image.startup_cpu), until_ps)
+            if reach_needs and not waits:
+                yield from reach_needs()
+            if on_listening and share < 1:
                 process.phase = Phase.LISTENING
                 on_listening()
             yield from self._work(process, process.later_cpu_ps, start_ps + image.startup_time)
@@ -153,7 +168,7 @@ class MainProcesses(SwarmComponent):
         """
         image = process.spec.image
         kill_ps = self.env.now_ps + grace_ps
-        if image.shutdown_time is None:
+        if image.shutdown_time is None or process.is_waiting:  # A shell as PID 1 ignores it.
             yield self.env.timeout_ps(max(1, grace_ps))
             return False
         self._enter(process, max(process.phase, Phase.DRAINING))

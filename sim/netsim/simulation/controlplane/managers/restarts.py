@@ -9,6 +9,7 @@ from netsim.core.cause import CauseCode
 from netsim.core.messages import message
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
 from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
+from netsim.simulation.controlplane.recovery.pending_reasons import explain_unmet_need
 from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 
 
@@ -92,12 +93,16 @@ class RestartSupervisor(SwarmComponent):
         has_exited = task.state > TaskState.RUNNING
         setting = message("swarm.restart_policy", key=key, value=value)
         self.log("not restarted", task.name, setting)
-        if has_exited:
+        code = CauseCode.EXIT_CODE if has_exited else CauseCode.RESTART_POLICY
+        if task in self.tasks.blockers.lost_to_needs:
+            cause = explain_unmet_need(task)
+            code = cause.code
+            reason = message("cause.gave_up", reason=cause.message, setting=setting)
+        elif has_exited:
             reason = message("cause.not_restarted", succeeded=task.has_succeeded, setting=setting)
         else:
             is_drained = self.store.is_on_drained_node(task)
             reason = message("cause.not_moved", is_drained=is_drained, setting=setting)
-        code = CauseCode.EXIT_CODE if has_exited else CauseCode.RESTART_POLICY
         self.tasks.blockers.record_task_failure_cause(task, code, reason, is_final=True)
 
 

@@ -33,6 +33,14 @@ class TaskState(IntEnum):
     ORPHANED = 832
 
 
+class UnmetNeed(NamedTuple):
+    """A service that a task did not reach. `key` is `image` for its start, or `healthcheck`."""
+
+    need: str
+    key: str
+    at_ps: int
+
+
 @dataclass(slots=True)
 class TaskTimes:
     """When a task reached each step of its life, or None. Only the reports use these times.
@@ -49,6 +57,7 @@ class TaskTimes:
         outdated_ps: An update or a rollback shut it down.
         scaled_down_ps: Scaling down removed its slot.
         was_killed: Whether an orderly stop ended with SIGKILL.
+        unmet_need: The last time that its start or its health check did not reach a service.
     """
 
     created_ps: int | None = None
@@ -62,6 +71,7 @@ class TaskTimes:
     outdated_ps: int | None = None
     scaled_down_ps: int | None = None
     was_killed: bool = False
+    unmet_need: UnmetNeed | None = None
 
 
 @dataclass(eq=False, slots=True)

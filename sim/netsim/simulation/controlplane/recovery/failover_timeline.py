@@ -10,6 +10,7 @@ import numpy as np
 from netsim.core.arrays import Int64Array
 from netsim.core.cause import Cause
 from netsim.core.time_units import PS_PER_S
+from netsim.scenario.needs import list_providers
 from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
 from netsim.simulation.controlplane.gossip.memberlist import Memberlist
 from netsim.simulation.controlplane.managers.store import StoredTask
@@ -32,6 +33,7 @@ class FailoverRecord:
         failed_nodes: The nodes that the event took down.
         ended_tasks: The tasks that the event ends.
         affected_services: The services that must get back to their desired number of replicas.
+        dependent_tasks: The tasks that ended because it took away a service that they need.
         took_down_leader: Whether the Raft leader is among the failed nodes.
         drained_nodes: Nodes whose tasks do not count as replicas although they are running.
         detail: What the label adds to the target, such as `to 6` for `scale web to 6`.
@@ -78,6 +80,7 @@ class FailoverRecord:
     blocked_traffic: str | None = None
     blocked_nodes: tuple[str, ...] = ()
     max_task_id_before_fault: int = 0
+    dependent_tasks: set[StoredTask] = field(default_factory=set)
     milestone_times_s: dict[str, float] = field(default_factory=dict)
     nodes_marked_down: set[int] = field(default_factory=set)
     nodes_returned: set[int] = field(default_factory=set)
@@ -115,7 +118,7 @@ class FailoverTimeline(SwarmComponent):
     Down or its tasks being replaced.
 
     Attributes:
-        record_added: Triggers when the next record is added.
+        record_added: Triggers when the next record is added, or awaits its recovery again.
     """
 
     def __init__(
@@ -135,9 +138,12 @@ class FailoverTimeline(SwarmComponent):
         record.max_task_id_before_fault = self.store.last_task_id
         self.records.append(record)
         self._unrecovered.append(record)
+        self._announce_record()
+        return record
+
+    def _announce_record(self) -> None:
         self.record_added.succeed()
         self.record_added = self.env.event()
-        return record
 
     def has_unrecovered_failovers(self) -> bool:
         """Return whether the swarm is still recovering from any fault or operation."""
@@ -157,6 +163,24 @@ class FailoverTimeline(SwarmComponent):
                     affected_services=(task.service,),
                 )
             )
+
+    def on_unmet_need(self, task: StoredTask) -> None:
+        """Extend the event that took a service away to a task that ends for lack of it."""
+        assert task.times.unmet_need is not None
+        if not self.records:
+            return
+        providers = set(list_providers(self.scenario, task.times.unmet_need.need))
+        latest_first = self.records[::-1]
+        causes = (x for x in latest_first if not providers.isdisjoint(x.affected_services))
+        open_causes = (x for x in causes if x.is_awaiting_recovery)
+        record = next(open_causes, latest_first[0])
+        record.dependent_tasks.add(task)
+        record.affected_services = tuple(sorted({*record.affected_services, task.service}))
+        record.milestone_times_s.pop("replaced_s", None)
+        record.milestone_times_s.pop("recovered_s", None)
+        if record not in self._unrecovered:
+            self._unrecovered.append(record)
+            self._announce_record()
 
     def on_task_exit(self, task: StoredTask) -> None:
         """Record when the managers learned of a task's exit, for the faults that caused it."""
@@ -293,7 +317,7 @@ class FailoverTimeline(SwarmComponent):
         Tasks that the event ended, and tasks on failed or drained nodes, do not count.
         """
         service = self.store.services[service_name]
-        ended = record.ended_tasks
+        ended = (*record.ended_tasks, *record.dependent_tasks)
         if service.spec.is_in_crash_loop and (record.failed_nodes or record.drained_nodes):
             return True  # It had no replicas to get back.
         if service.spec.is_job and record.waits_for_job_completion:

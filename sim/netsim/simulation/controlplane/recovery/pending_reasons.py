@@ -46,12 +46,26 @@ def prepend_consequence_to_cause_message(cause: Cause, consequence: Message) -> 
     return Cause(code=cause.code, where=cause.where, message=combined)
 
 
+def explain_unmet_need(task: StoredTask) -> Cause:
+    """Return the cause that names the service which a task has last failed to reach."""
+    unmet = task.times.unmet_need
+    assert unmet is not None
+    if unmet.key == "healthcheck":
+        reason = message("cause.check_needs", service=task.service, need=unmet.need)
+    else:
+        image = task.spec.image
+        waits = image.if_unavailable == "wait" and not image.max_wait
+        reason = message("cause.start_needs", service=task.service, need=unmet.need, waits=waits)
+    return Cause(code=CauseCode.MISSING_DEPENDENCY, where=task.service, message=reason)
+
+
 class MissingTaskCauseTracker(SwarmComponent):
     """Records why a service lacks tasks, such as a lost quorum, no free IP address or crashes.
 
     Attributes:
         last_failures: The latest unwanted task exit of each service.
         last_forced_kills: The latest time that each service needed SIGKILL to stop a task.
+        lost_to_needs: The tasks that have exited or turned unhealthy for lack of a service.
         quorum_lost_at_ps: When the managers lost their quorum; None while they have it.
     """
 
@@ -75,6 +89,7 @@ class MissingTaskCauseTracker(SwarmComponent):
         self.last_forced_kills: dict[str, TaskFailure] = {}
         #: The tasks whose health checks timed out under load, in time order.
         self.health_check_kills: list[TaskFailure] = []
+        self.lost_to_needs: set[StoredTask] = set()
         self.quorum_lost_at_ps: int | None = None
         self._logged_codes: set[tuple[str, str]] = set()
         self._initial_managers = frozenset(raft.peers)
@@ -101,6 +116,16 @@ class MissingTaskCauseTracker(SwarmComponent):
         cause = Cause(code=code, where=task.service, message=reason)
         self.last_failures[task.service] = TaskFailure(self.env.now_ps, task.id, cause, is_final)
         self._record_exit_cause(task, cause)
+
+    def report_unmet_need(self, task: StoredTask) -> Cause:
+        """Record that a task ends for lack of a service, and return that cause.
+
+        It is not among the `last_failures`, because a restart succeeds once the service is back.
+        """
+        cause = explain_unmet_need(task)
+        self.lost_to_needs.add(task)
+        self._record_exit_cause(task, cause)
+        return cause
 
     def _record_exit_cause(self, task: StoredTask, cause: Cause) -> None:
         if name := self.channel.task_names.get(task):

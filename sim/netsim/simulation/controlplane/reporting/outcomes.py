@@ -11,11 +11,13 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import PlacedService
 from netsim.results.records.run_record import RecoveryOutcome
 from netsim.results.schema.outcome import Outcome
+from netsim.scenario.needs import list_providers
 from netsim.scenario.replica_sets import find_replica_set_of
-from netsim.simulation.controlplane.managers.store import TaskState
+from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
 from netsim.simulation.controlplane.recovery.failover_timeline import FailoverRecord
 from netsim.simulation.controlplane.recovery.member_groups import MemberGroup
 from netsim.simulation.controlplane.recovery.pending_reasons import (
+    explain_unmet_need,
     prepend_consequence_to_cause_message,
 )
 from netsim.simulation.controlplane.swarm import SwarmCluster
@@ -71,6 +73,9 @@ def is_swarm_changing(swarm: SwarmCluster) -> bool:
     if not swarm.failovers.has_unrecovered_failovers():
         return False
     restless = {name for name, spec in swarm.scenario.services.items() if spec.exits_by_itself}
+    for record in swarm.failovers.records:
+        names = record.affected_services
+        restless.update(x for x in names if _find_task_without_need(swarm, record, x, {x}))
     pairs = zip(swarm.failovers.records, evaluate_recovery_outcomes(swarm), strict=True)
     outcomes = [x for event, x in pairs if event.verb != "oom_kill" or event.target not in restless]
     if any(x.state is None or "gossip_removed_s" in x.missed_milestones for x in outcomes):
@@ -111,7 +116,40 @@ def _find_blockers(
 ) -> dict[str, Cause]:
     explain = swarm.blockers.explain_missing_tasks
     last_id = record.max_task_id_before_fault
-    return {name: cause for name in services if (cause := explain(name, record.at_ps, last_id))}
+    causes = {name: cause for name in services if (cause := explain(name, record.at_ps, last_id))}
+    for name in services:
+        if name not in causes and (task := _find_task_without_need(swarm, record, name, {name})):
+            causes[name] = explain_unmet_need(task)
+    return causes
+
+
+def _find_task_without_need(
+    swarm: SwarmCluster, record: FailoverRecord, name: str, waiting: set[str]
+) -> StoredTask | None:
+    """Return a task of a service that lacks another one which is not on its way back.
+
+    `waiting` has the services that wait for this one, so that a cycle counts as lasting.
+    """
+    if not swarm.store.services[name].spec.needs:
+        return None
+    tasks = [x for x in swarm.store.task_history if x.service == name and x.times.unmet_need]
+    if not tasks or any(
+        x.waits_for_fault_end and x.is_fault_active for x in swarm.failovers.records
+    ):
+        return None
+    task = tasks[-1]
+    assert task.times.unmet_need is not None
+    need = task.times.unmet_need.need
+    if not swarm.agents.needs.find_miss(task, [need], swarm.constants.need_timeout_ps):
+        return None
+    for provider in set(list_providers(swarm.scenario, need)) - waiting:
+        is_incomplete = _is_service_missing_replicas(swarm, record, provider)
+        is_blocked = swarm.blockers.explain_missing_tasks(
+            provider, record.at_ps, record.max_task_id_before_fault
+        ) or _find_task_without_need(swarm, record, provider, waiting | {provider})
+        if is_incomplete and not is_blocked:
+            return None
+    return task if swarm.has_converged() else None
 
 
 def collect_final_services(

@@ -89,7 +89,8 @@ def _list_task_repairs(
                 callee=service,
             )
             ends = []
-        chains[task] = _chain_steps(since_ps, [*ends, *_list_start_steps(task)], until_ps)
+        steps = _chain_steps(since_ps, [*ends, *_list_start_steps(task)], until_ps)
+        chains[task] = _mark_wait_for_need(task, steps, old)
     serving = [
         (ready_ps, max(ready_ps, lost_ps[task] or now_ps))
         for task in tasks
@@ -170,6 +171,27 @@ def _list_start_steps(task: StoredTask) -> list[_StepEnd]:
         ("readiness", times.ready_ps, f"{prefix}.image.{task.spec.image.startup_key}"),
         ("readiness", _get_ready_ps(task), f"{prefix}.healthcheck.{_name_check_interval(task)}"),
     ]
+
+
+def _mark_wait_for_need(
+    task: StoredTask, steps: Sequence[RecoveryStep], old: StoredTask | None
+) -> tuple[RecoveryStep, ...]:
+    """Name the time in which a new task lacked a service. After a failed try, that is all of it."""
+    unmet = task.times.unmet_need
+    if unmet is None or not steps:
+        return tuple(steps)
+    ready_ps = task.times.ready_ps and _get_ready_ps(task)
+    if ready_ps and ready_ps < unmet.at_ps:  # Only a later check failed.
+        return tuple(steps)
+    since_ps = steps[0].start_ps if old and old.times.unmet_need else task.times.started_ps or 0
+    until_ps = min(unmet.at_ps, steps[-1].end_ps) if ready_ps else steps[-1].end_ps
+    setting = f"services.{task.service}.{unmet.key}.needs"
+    marked = (
+        *(each._replace(end_ps=min(each.end_ps, since_ps)) for each in steps),
+        RecoveryStep("dependency", max(since_ps, steps[0].start_ps), until_ps, setting, unmet.need),
+        *(each._replace(start_ps=max(each.start_ps, until_ps)) for each in steps),
+    )
+    return tuple(each for each in marked if each.start_ps < each.end_ps)
 
 
 def _name_check_interval(task: StoredTask) -> str:

@@ -87,6 +87,10 @@ class CommandChannel:
             self._register_task(task, name)
             self.record_api_task_listing(task, is_running=True)
 
+    def find_task(self, name: str) -> StoredTask:
+        """Return the task that has this name in the data plane."""
+        return next(task for task, known in self.task_names.items() if known == name)
+
     def record_task_start(self, task: StoredTask, addresses: dict[str, str]) -> None:
         """Record for the data plane that a task's container has started.
 

@@ -15,6 +15,7 @@ from netsim.simulation.dataplane.commands import (
     LinkState,
 )
 from netsim.simulation.dataplane.control.command_registry import register_handler
+from netsim.simulation.dataplane.control.life_cycles import start_processes
 from netsim.simulation.dataplane.control.link_state import validate_cpu_steal
 from netsim.simulation.dataplane.control.state import DataPlaneState
 from netsim.simulation.dataplane.driver.memory import DataPlaneMemory
@@ -66,8 +67,11 @@ def _start_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     server = get_server_row(memory, command.subject)
     if not has_exited(server.process_epoch):
         server.is_listening = 1
-        if server.max_workers == 0:
+        is_held_back = server.max_workers == 0
+        if is_held_back:
             server.max_workers = memory.topology.servers[command.subject].work.workers
+        start_processes(memory, command.subject)
+        if is_held_back:
             server_id = memory.builder.server_ids[command.subject]
             memory.call_after_reserving_rows(handlers.start_workers, server_id)
         memory.start_background_threads(command.subject)
@@ -89,6 +93,7 @@ def _restart_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     task.check_restart_delay(plane.now_ps)
     memory.call(handlers.restart_workers, memory.builder.server_ids[command.subject])
     server.is_unreachable, server.is_listening = 0, 1
+    start_processes(memory, command.subject)
     for client in (*task.call_clients, *task.other_clients):
         _mark_client_running(memory, client)
     memory.start_background_threads(command.subject)

@@ -30,6 +30,8 @@ def _create_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
         plane.memory.builder.store_backend_list_and_get_fields(backends) for backends in grown_sets
     ]
     copy_new_clients_to_tables(plane)
+    if server.work.spare_workers or server.work.recycle:  # An update may have added them.
+        plane.memory.load_unit("life_cycles")
     get_server_row(plane.memory, server.name).is_added_during_run = 1
     for backends, values in zip(grown_sets, fields, strict=True):
         _point_clients_at_grown_backend_list(plane.memory, backends, values)

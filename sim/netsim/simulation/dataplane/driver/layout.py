@@ -236,6 +236,8 @@ class TableLayout:
             "external_hosts": builder.external_hosts,
             "task_limits": builder.task_limits,
             "health_checks": builder.health_checks,
+            "life_cycles": builder.life_cycles,
+            "processes": builder.processes,
             "url_route_handlers": builder.url_route_handlers,
             "message_queues": builder.message_queues,
             "dns_costs": builder.dns_costs,

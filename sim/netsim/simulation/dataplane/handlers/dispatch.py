@@ -22,6 +22,7 @@ from netsim.simulation.dataplane.handlers.application.clients import (
 from netsim.simulation.dataplane.handlers.application.servers import (
     external,
     health_checks,
+    life_cycle,
     message_queues,
     set_members,
 )

@@ -30,6 +30,9 @@ def select_lazy_handlers_needed_at_start(scenario: Scenario) -> list[str]:
         "call_limits": any(call.limits for call in calls),
         "proxy_checks": any(call.active_check for call in calls),
         "replica_sets": bool(scenario.replica_sets),
+        "life_cycles": any(
+            spec.work.spare_workers or spec.work.recycle for spec in scenario.endpoints.values()
+        ),
         "queues": bool(scenario.queues),
         "sessions": bool(scenario.sessions),
         "channels": any(

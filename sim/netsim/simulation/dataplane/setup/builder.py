@@ -17,6 +17,7 @@ from netsim.simulation.dataplane.setup.machine_rows import add_links, add_nodes
 from netsim.simulation.dataplane.setup.server import SimulatedServer
 from netsim.simulation.dataplane.setup.server_rows import (
     add_cpu_quota,
+    add_life_cycle,
     add_url_route_handler_rows,
     get_server_row_template,
 )
@@ -103,6 +104,7 @@ class TableBuilder(ClientRowBuilder):
                 NULL_ROW_INDEX if server.quota_ps is None else add_cpu_quota(self, server.quota_ps)
                 for server in servers
             ],
+            life_cycle_id=[add_life_cycle(self, server) for server in servers],
             resource_counters_id=[server.worker_pool.row_id for server in servers],
             thread_counters_id=[
                 server.thread_pool.row_id if server.thread_pool else NULL_ROW_INDEX

@@ -209,6 +209,7 @@ def add_backend_policy(builder: TableRows, spec: ClientSpec) -> int:
         if isinstance(spec, CallSpec)
         else 0,
         has_distinct_choices=isinstance(spec, CallSpec) and spec.distinct_choices,
+        backup_count=len(spec.backups) if isinstance(spec, CallSpec) else 0,
     )
 
 

@@ -10,7 +10,8 @@ from netsim.network.linux.udp import requires_whole_datagram_to_fit
 from netsim.scenario.call_graph import list_broker_queues
 from netsim.scenario.calls import RouteHandler, list_route_handlers
 from netsim.scenario.schema.external import NatGatewaySpec
-from netsim.scenario.schema.work import DISCONNECT_REACTIONS
+from netsim.scenario.schema.services import estimate_startup_ps
+from netsim.scenario.schema.work import DISCONNECT_REACTIONS, UNLIMITED_WORKERS
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.randomness.keys import hash_name
 from netsim.simulation.dataplane.setup.row_buffer import (
@@ -57,6 +58,7 @@ def get_server_row_template(builder: TableRows, server: SimulatedServer) -> Int6
             ),
             last_request_work_end_ps=-PS_PER_S,
             max_workers=work.workers,
+            has_life_cycle=bool(work.spare_workers or work.recycle),
             holds_worker_during_calls=work.blocking,
             listen_backlog=work.backlog,
             max_queued_connections=work.queue,
@@ -73,6 +75,35 @@ def get_server_row_template(builder: TableRows, server: SimulatedServer) -> Int6
             forbids_udp_buffer_overfill=requires_whole_datagram_to_fit(kernel["version"]),
         )
     return builder.server_templates[template_key]
+
+
+def add_life_cycle(builder: TableRows, server: SimulatedServer) -> int:
+    """Add the rows of a task's processes, and return the ID of their rules or `NULL_ROW_INDEX`."""
+    work = server.work
+    spare = work.spare_workers
+    recycle = work.recycle
+    if not (spare or recycle):
+        return NULL_ROW_INDEX
+    count = work.process_count
+    fields = {
+        "first_process_id": len(builder.processes),
+        "process_count": count,
+        "start_count": min(spare.start, count) if spare else count,
+        "workers_per_process": -(-work.workers // count),
+        "counts_absence": work.workers < UNLIMITED_WORKERS,
+    }
+    builder.processes.extend([builder.processes.make_template(ready_at_ps=tables.NEVER)] * count)
+    if spare:
+        fields |= {"min_spare": spare.min, "max_spare": max(spare.min, spare.max)}
+    if recycle:
+        load_ps = 0 if recycle.preload else estimate_startup_ps(server.task.spec)
+        fields |= {
+            "max_requests": recycle.requests,
+            "jitter": recycle.jitter,
+            "replacement_ps": max(1, recycle.delay + load_ps),
+            "exits": recycle.exits,
+        }
+    return builder.life_cycles.add(**fields)
 
 
 def add_cpu_quota(builder: TableRows, quota_ps: int) -> int:

@@ -36,9 +36,11 @@ from netsim.simulation.dataplane.tables.ids import (
     DnsCostId,
     ExternalHostId,
     HealthCheckId,
+    LifeCycleId,
     LimitId,
     LinkId,
     NodeId,
+    ProcessId,
     QueueId,
     QuotaId,
     ReachId,
@@ -106,6 +108,8 @@ class TableRows:
         # By the `id` of a spec, its service or container, and the node group.
         self._max_connections: dict[tuple[int, str, str], int] = {}
         self.health_checks = RowBuffer[HealthCheckId](tables.HealthCheckRow)
+        self.life_cycles = RowBuffer[LifeCycleId](tables.LifeCycleRow)
+        self.processes = RowBuffer[ProcessId](tables.ProcessRow)
         self.health_check_ids: dict[str, HealthCheckId] = {}  # By task.
         self.message_queues = RowBuffer[QueueId](tables.MessageQueue)
         self.queue_ids: dict[tuple[str, str], QueueId] = {}  # By queue and broker task.

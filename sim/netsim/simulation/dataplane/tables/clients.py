@@ -239,6 +239,7 @@ class BackendPolicy(Row, line=False):
     avoids_tried_backends: int
     candidate_count: int  # See `CANDIDATES_BY_ALGORITHM`.
     has_distinct_choices: int
+    backup_count: int  # How many of the last services of its target are backups.
 
 
 class TimeoutQueue(Row, line=False):

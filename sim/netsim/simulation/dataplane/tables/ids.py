@@ -90,6 +90,14 @@ class HopId(DistinctInt):
     """A row of `RunState.hops`."""
 
 
+class LifeCycleId(DistinctInt):
+    """A row of `RunState.life_cycles`."""
+
+
+class ProcessId(DistinctInt):
+    """A row of `RunState.processes`."""
+
+
 class LimitId(DistinctInt):
     """A row of `RunState.call_limits`."""
 

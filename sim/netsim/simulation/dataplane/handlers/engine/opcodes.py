@@ -72,12 +72,14 @@ class NotificationKind:
     `AWAITED_RESPONSE` means that a request which a process is waiting for has finished.
     `TASK_UNHEALTHY` means that a task has failed too many health checks in a row.
     `REQUEST_COUNT_ALARM` means that a task has reached a given number of concurrent requests.
+    `REQUEST_LIMIT_REACHED` means that a task's only process has served its last request.
     """
 
     AWAITED_RESPONSE = 0  # The number of the request; its outcome.
     TASK_UNHEALTHY = 1  # The ID of the health check.
     REQUEST_COUNT_ALARM = 2  # The ID of the server.
-    COUNT = 3
+    REQUEST_LIMIT_REACHED = 3  # The ID of the server.
+    COUNT = 4
 
 
 class LoopStatus:

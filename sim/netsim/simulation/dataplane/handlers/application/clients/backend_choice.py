@@ -131,9 +131,15 @@ def has_tried(run: RunState, request: RequestRow, client_id: ClientId) -> bool:
     return entry_id != NULL_ROW_INDEX
 
 
+def count_backup_services(run: RunState, request: RequestRow) -> int:
+    """Return how many of the last services of a request's target are backups."""
+    policy_id = run.clients[run.clients[request.client_id].pool_client_id].backend_policy_id
+    return 0 if policy_id == NULL_ROW_INDEX else run.backend_policies[policy_id].backup_count
+
+
 def is_available(run: RunState, request: RequestRow, client_id: ClientId, count: int) -> bool:
     """Return whether a request may go to a backend, one of `count`. Note an ejected one."""
-    if is_ejected(run, client_id, count):
+    if is_ejected(run, client_id, count + count_backup_services(run, request)):
         request.ejected_backend_id = run.clients[client_id].proxy.backend_id
         return False
     return not (has_tried(run, request, client_id) or is_full(run, request, client_id))
@@ -173,10 +179,25 @@ def count_visible_load(run: RunState, request: RequestRow, client_id: ClientId) 
 
 
 def choose_backend(run: RunState, request: RequestRow) -> ClientId:
-    """Return the least loaded of a request's candidates, or the next backend of a round robin."""
+    """Return an available backend, if any. That is a backup only if no other one is left."""
+    pool_id = run.clients[request.client_id].pool_client_id
+    proxy = run.clients[pool_id].proxy
+    count = count_backends(run, pool_id)
+    primary_count = count
+    for index in range(
+        proxy.member_count - count_backup_services(run, request), proxy.member_count
+    ):
+        primary_count -= count_service_backends(run, run.int_lists[proxy.member_ids_offset + index])
+    client_id = choose_among_first(run, request, primary_count)
+    if client_id == NULL_ROW_INDEX and primary_count < count:
+        return choose_among_first(run, request, count)
+    return client_id
+
+
+def choose_among_first(run: RunState, request: RequestRow, count: int) -> ClientId:
+    """Return the least loaded candidate among `count` backends, or the next of a round robin."""
     pool_id = run.clients[request.client_id].pool_client_id
     policy_id = run.clients[pool_id].backend_policy_id
-    count = count_backends(run, pool_id)
     if policy_id == NULL_ROW_INDEX or run.backend_policies[policy_id].candidate_count == 0:
         return find_candidate(run, request, count, 0, NULL_ROW_INDEX)
     policy = run.backend_policies[policy_id]

@@ -45,8 +45,16 @@ def take_idle_worker(run: RunState, server_id: ServerId) -> WorkerId:
     """Take a worker from a server's pool, and return the worker's ID.
 
     The worker that became idle last is preferred. If none is idle, a new one is created. Return
-    `NULL_ROW_INDEX` if the server has reached its worker limit or has exited.
+    `NULL_ROW_INDEX` if the server has reached its worker limit or has exited, or if none of its
+    processes can take a request.
     """
+    if run.servers[server_id].has_life_cycle:
+        return primitives.call_unit(run, Event.take_worker_of_process(server_id))
+    return take_any_worker(run, server_id)
+
+
+def take_any_worker(run: RunState, server_id: ServerId) -> WorkerId:
+    """Do the work of `take_idle_worker` without regard to processes."""
     server = run.servers[server_id]
     worker_id = server.first_idle_worker_id
     if worker_id != NULL_ROW_INDEX:
@@ -142,17 +150,19 @@ def release_worker(run: RunState, server_id: ServerId, worker_id: WorkerId) -> N
     run.resources[resource_counters_id].served_count += 1
     worker = run.workers[worker_id]
     primitives.record_busy_time(run, resource_counters_id, worker.busy_since_ps, run.now_ps)
-    if server.waiting_attempts.head != NULL_ROW_INDEX:
+    if server.waiting_attempts.head != NULL_ROW_INDEX and not server.has_life_cycle:
         assign_worker_to_next_in_queue(run, server, worker_id)
-    else:
-        worker.busy_since_ps = NEVER
-        worker.next_free_id = server.first_idle_worker_id
-        server.first_idle_worker_id = worker_id
+        return
+    worker.busy_since_ps = NEVER
+    worker.next_free_id = server.first_idle_worker_id
+    server.first_idle_worker_id = worker_id
+    if server.has_life_cycle:
+        primitives.call_unit(run, Event.release_process(server_id, worker.process_id))
 
 
 @event()
 def start_worker_for_queued_request(run: RunState, server_id: ServerId) -> None:
-    """Give new workers, one at a time, to the requests that have waited for a task's startup."""
+    """Give new workers, one at a time, to the requests that have waited for a process to start."""
     server = run.servers[server_id]
     if server.waiting_attempts.head == NULL_ROW_INDEX:
         return

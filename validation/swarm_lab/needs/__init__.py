@@ -1,0 +1,1 @@
+"""Compares tasks that need a database with real daemons. See docs/internals/swarm-lab.md."""
