@@ -5,6 +5,7 @@
 #   stores   If the command names no host, it uses the service's data store: the first entry that
 #            fits the product or the role of exactly one store that the service calls.
 #   variables  The variables that can name its hosts.
+#   only_in_loop  It counts only if a loop retries it.
 #
 # A waiter retries by itself. `timeout_s` is its default limit, and `timeout` finds another one. It
 # then fails, unless it has a `strict` flag that is not given and starts the command after `--`.
@@ -58,7 +59,7 @@ commands:
     stores: *sql
   # A script or subcommand that is named for what it does.
   own migration:
-    command: '(?!\S*make)(\S*[/_:-])?(migrate|(run[-_]?)?migrations?)([-_:]?(up|run|db|deploy|prod|latest))?(\.(py|[cm]?js|ts|sh))?(?= up$|$)'
+    command: '(?!\S*make)(\S*[/_:-])?(migrate|(run[-_]?)?migrations?)([-_:]?(up|run|db|deploy|prod|latest))?(\.(py|[cm]?js|ts|sh|php|rb))?(?= up$|$)'
     stores: *sql
   postgres client: {command: 'pg_isready|psql|createdb', variables: [PGHOST], stores: [postgres]}
   mysql client: {command: 'mysql(admin)?|mariadb(-admin)?', variables: [MYSQL_HOST], stores: [mysql, mariadb]}
@@ -69,3 +70,5 @@ commands:
   django check: {command: '\S*manage\.py (check --database|showmigrations|dbshell)', stores: *sql}
   celery: {command: 'celery( \S+)*? (inspect|status)', stores: [rabbitmq, redis, valkey]}
   inline connection: {command: '\S*(psycopg2?|asyncpg|pymysql|MySQLdb)\.connect\S*', stores: *sql}
+  # A here-document holds the program, as in the entrypoint of Cookiecutter Django.
+  inline program: {command: '^python3?( -)?$', only_in_loop: true, stores: *sql}

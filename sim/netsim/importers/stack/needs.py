@@ -161,6 +161,8 @@ def _match_rule(step: Process) -> tuple[_Rule | None, OnFailure]:
         if _search(rule, text):
             return rule, _read_wait(rule, step)
     rules = (each for each in table["commands"].values() if _search(each, text))
+    if not step.on_failure.retries:
+        rules = (each for each in rules if not each.get("only_in_loop"))
     # Whatever a loop repeats waits for the hosts that it names.
     return next(rules, {} if step.on_failure.retries else None), step.on_failure
 
