@@ -51,6 +51,7 @@ class StormGenerator(Generator):
             if self.chance(0.15):
                 add()
         self.vary_services()
+        self.add_needs()
         if self.chance(0.3):
             make_impatient(self.scenario, self)
         self.scenario["faults"] = [self.draw_storm_fault() for _ in range(self.rng.randint(2, 7))]
@@ -192,6 +193,34 @@ class StormGenerator(Generator):
                 restart_policy=self.pick({"delay": "0s"}, {"max_attempts": 1}),
                 stop_grace_period="1s",
             )
+
+    def add_needs(self) -> None:
+        """Let some tasks need other services, replace their workers, or have a backup."""
+        providers = [*self.scenario.get("external", ())]
+        providers += [name for name in ("db", "api", "broker") if name in self.services]
+        for name in ("web", "api", "consumer"):
+            service = self.services.get(name)
+            needed = [each for each in providers if each != name]
+            if service is None:
+                continue
+            if self.chance(0.25):
+                service["work"] |= self.draw_worker_life()
+            if needed and self.chance(0.2):
+                waiting = {"if_unavailable": "wait"} | self.some(0.5, max_wait="3s")
+                image = service.get("image", {}) | {"needs": [self.pick(*needed)]}
+                service["image"] = image | self.pick({}, waiting)
+            if needed and "healthcheck" in service and self.chance(0.5):
+                service["healthcheck"] |= {"needs": [self.pick(*needed)]}
+        if "api" in self.services and self.chance(0.1):
+            self.services["spare"] = {"networks": ["app"], "work": {"cpu": "1ms"}}
+            self.add_call(["web"], {"to": ["api", "spare"], "backups": ["spare"]})
+
+    def draw_worker_life(self) -> Keys:
+        """Draw how a task starts, ends and replaces its processes."""
+        recycle = {"requests": self.pick(1, 5, 20)}
+        recycle |= self.some(0.3, jitter=3, delay="1s", preload=True, exits=True)
+        spare = {"workers": 8, "spare_workers": {"start": self.pick(1, 2)}}
+        return dict(self.pick(spare, {"recycle": recycle}, spare | {"recycle": recycle}))
 
     # The events
 
