@@ -101,6 +101,47 @@ def test_short_runs_pass_a_queue_only_if_its_consumers_keep_up(
     assert not passes or result.setup.duration_s <= 6
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("rate", "threshold", "status", "runs"),
+    [
+        ("0.5/s", "*.latency.p99 < 1s", "inconclusive", {1}),
+        ("0.5/s", "admin.latency.p99 < 5ms", "fail", {3, 5}),
+        ("7/s", "*.latency.p99 < 1s", "pass", {3, 5}),
+    ],
+    ids=["too rare", "beyond its limit", "enough when pooled"],
+)
+def test_percentile_that_no_run_can_decide_ends_after_the_first(
+    monkeypatch: pytest.MonkeyPatch, rate: str, threshold: str, status: str, runs: set[int]
+) -> None:
+    set_effort(monkeypatch, large_scenario_events=0)
+    text = f"{SWARM}  admin: {{from: outside, to: 'web:80', rate: {rate}}}\n"
+    values = {"load.users.rate": "40/s", "thresholds": f"['{threshold}']"}
+
+    result = netsim.run(loads(text, overrides=values), effort="verdict")
+
+    assert result.status == status
+    assert result.manifest.runs in runs
+
+
+@pytest.mark.slow
+def test_small_scenario_gets_the_runs_that_a_percentile_needs() -> None:
+    values = {"load.users.rate": "2.5/s", "thresholds": "[users.latency.p99 < 1s]"}
+
+    result = netsim.run(loads(SWARM, overrides=values), effort="verdict")
+
+    assert result.status == "pass"
+    assert 8 <= result.manifest.runs <= 20
+
+
+def test_first_short_run_warms_up_until_slow_requests_have_filled_the_system() -> None:
+    values = {"services.web.work": "{io_wait: {constant: 2500ms}}", "load.users.rate": "200/s"}
+
+    period = short_runs.choose_first_period(build_model(loads(STEADY, overrides=values)), 1e8)
+
+    assert period.warmup_ps == 3 * made_up.S
+
+
 def test_sessions_get_short_runs_with_their_whole_warm_up() -> None:
     scenario = loads(SESSIONS)
 

@@ -12,6 +12,8 @@ from netsim.analysis.experiment.slow_reactions import find_feedback_period_ps
 from netsim.network.demand import compute_demand
 from netsim.network.limits import check_limits
 from netsim.network.limits.alignment import list_hot_spots
+from netsim.results.thresholds.verdict import meets_limit
+from netsim.scenario.thresholds import parse_thresholds
 
 #: The margin of a value that is twice its limit.
 CLEAR_FAILURE_MARGIN = -0.5
@@ -36,6 +38,19 @@ def is_certain_failure(evidence: Evidence) -> bool:
     if compute_demand(model).max_load_factor < 1:
         return True
     return any(limit.status == "exceeded" for limit in check_limits(model))
+
+
+def may_miss_percentile(evidence: Evidence) -> bool:
+    """Return whether a percentile, or without one the slowest request, is beyond its limit."""
+    for each in parse_thresholds(evidence.scenario):
+        if each.kind != "workload" or not each.limits_latency or each.relative:
+            continue
+        for name in each.filter_matching_names(evidence.workloads):
+            latency_s = evidence.workloads[name].latency_s
+            value_s = latency_s[each.detail].value or latency_s["max"].value
+            if value_s and not meets_limit(value_s, each.op, each.limit):
+                return True
+    return False
 
 
 def is_typical(evidence: Evidence) -> bool:

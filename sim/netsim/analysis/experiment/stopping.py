@@ -10,6 +10,7 @@ from netsim.analysis.experiment.one_run import (
     is_certain_failure,
     is_typical,
     may_differ_in_other_runs,
+    may_miss_percentile,
     serves_nothing,
 )
 from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
@@ -21,6 +22,7 @@ from netsim.core.stats.sequential import (
     plan_next_replication_count,
 )
 from netsim.core.time_units import PS_PER_S
+from netsim.results.metrics.pooled_percentiles import count_runs_for_percentile
 from netsim.results.schema.manifest import PrecisionReport
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.scenario.schema.root import Scenario
@@ -91,7 +93,7 @@ class StoppingRule(NamedTuple):
         expected: The verdict that other results imply, which one run is enough to confirm.
         may_extend: Whether longer runs follow if these were too short to decide.
         trusts_one_pass: Whether one run that clearly passes is enough. One that clearly fails is.
-        needs_all_runs: Whether only a first run that serves nothing ends it before `runs`.
+        needs_all_runs: Whether only a first run that makes the others useless ends it early.
         brackets_load: Whether a load only has to bound the max load. The utilization over `runs` is
             then enough; see `rules_out_pass` and `nearly_passes`.
         may_shrink: Whether the size of the swarm decides the number of runs; see `within`.
@@ -172,9 +174,8 @@ class StoppingRule(NamedTuple):
         """Return whether no further run can decide a check, and figures meet `early_precision`."""
         worst = measure_precision(evidence, only_busiest=True)
         is_precise = worst is not None and worst[1] <= (self.early_precision or 0)
-        reasons = (each.reason for each in evidence.checks if each.status == "inconclusive")
-        # A percentile needs its requests in every single run.
-        return is_precise and all(x and x.code == "estimate.few_requests" for x in reasons)
+        open_checks = (each for each in evidence.checks if each.status == "inconclusive")
+        return is_precise and all(map(self._lacks_requests, open_checks))
 
     def describe_precision(self, evidence: Evidence) -> PrecisionReport | None:
         """Return how narrow the intervals became, or None if no precision ended the experiment."""
@@ -210,6 +211,8 @@ class StoppingRule(NamedTuple):
             return status == "fail"
         if done == 1 and serves_nothing(evidence):
             return True
+        if done == 1 and self._is_undecidable(evidence):
+            return True
         if self.needs_all_runs:
             return False
         if self.early_precision and done == 1:
@@ -229,6 +232,20 @@ class StoppingRule(NamedTuple):
         final = (self._is_final(each, done) for each in evidence.checks if each.status == status)
         return any(final) if status == "fail" else all(final)
 
+    def _lacks_requests(self, check: ThresholdResult) -> bool:
+        """Return whether all runs together would have too few requests for a percentile."""
+        return count_runs_for_percentile(check.reason) > max(self.runs, self.max_runs)
+
+    def _is_undecidable(self, evidence: Evidence) -> bool:
+        """Return whether the first run shows that the others can neither pass nor fail."""
+        lacking = [each for each in evidence.checks if self._lacks_requests(each)]
+        if not lacking or evidence.status == "fail":
+            return False
+        others = (x for x in evidence.checks if x.status != "pass" and x not in lacking)
+        if any((each.margin or 0) <= CLEAR_MARGIN for each in others):
+            return False
+        return not may_miss_percentile(evidence) and is_typical(evidence)
+
     def _is_one_run_decisive(self, evidence: Evidence) -> bool:
         """Return whether the first run of a large scenario decides its verdict."""
         if evidence.status == self.expected:
@@ -239,6 +256,8 @@ class StoppingRule(NamedTuple):
         return is_certain_failure(evidence)
 
     def _is_final(self, check: ThresholdResult, done: int) -> bool:
+        if count_runs_for_percentile(check.reason):
+            return self._lacks_requests(check)
         if check.status == "inconclusive":
             needs_too_many = (check.more_runs or 0) > max(self.runs, self.max_runs)
             is_futile = needs_too_many and 2 * done >= self.runs

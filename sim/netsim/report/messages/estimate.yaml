@@ -9,6 +9,9 @@ few_independent: >-
 few_requests: >-
   {{ percentile }} needs at least {{ needed | number }} completed requests in every run, but one run had
   only {{ completed | number }}
+few_pooled: >-
+  {{ percentile }} needs about {{ needed | number }} completed requests, but got only {{ completed | number }};
+  use --runs {{ runs }} or a longer duration
 few_waits: p99 needs at least {{ needed | number }} samples in every run
 zero_baseline: the baseline value is 0, so a relative change is undefined
 single_pair: both results need at least 2 runs
