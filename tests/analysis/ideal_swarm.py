@@ -47,7 +47,6 @@ services:
 load: {users: {from: outside, to: "web:80", rate: {constant: 100/s}, connection: {pool: 200}}}
 thresholds: [users.latency.p99 < 50ms]
 """
-#: Four for each step of a ramp.
 SLICES = 28
 #: The idle fraction that sets the latency in an overload.
 MIN_IDLE_FRACTION = 0.01

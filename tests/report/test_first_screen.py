@@ -36,7 +36,10 @@ def test_database_that_returns_empty_loses_data_and_gets_no_capacity() -> None:
 
     summary = result.summary
     rows = [(row.services, row.result, row.outcome) for row in summary.failure_matrix]
-    assert rows == [(("db",), "data_lost", "degraded"), (("api",), "should_recover", "recovered")]
+    assert rows == [
+        (("db",), "data_lost", "degraded"),
+        (("api",), "not_simulated", "not_simulated"),
+    ]
     assert (summary.capacity, summary.recommendations, result.status) == (None, (), "estimate")
     assert [(x.service, x.cpus, x.kind) for x in summary.cpu_ceilings] == [("api", 2, "threads")]
     assert result.manifest.totals.runs == 1

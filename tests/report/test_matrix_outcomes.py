@@ -12,7 +12,7 @@ from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.report.presentation.causes import describe_causes
 from netsim.report.presentation.failure_matrix import describe_outcome
-from netsim.report.presentation.matrix_figures import format_failures, format_lasting_share
+from netsim.report.presentation.matrix_figures import format_failures
 from netsim.report.presentation.placement import list_services_that_await_activation
 from netsim.results.schema.failure_matrix import FailureImpact, Screening
 from tests.report.text.sample_results import make_matrix_row
@@ -79,27 +79,6 @@ def test_overload_includes_only_the_shortage_that_it_names(
     row = FailureImpact(**make_matrix_row("worker-1", 10, 300, causes=causes))
 
     assert re.findall(r"\d+%", describe_causes(row)) == shares
-
-
-@pytest.mark.parametrize(
-    ("rates", "phase", "share"),
-    [
-        ((1, 0.8, 0.2, 0.2, 0.2, 0.2), "scheduling", "20%"),
-        ((0.3, 0.5, 0.3, 0.5, 0.3, 0.5), "scheduling", "40%"),
-        ((1, 1, 1, 1, 1, 1), "readiness", ""),
-    ],
-    ids=["one-service-is-back", "steady", "one-service-is-starting"],
-)
-def test_lasting_share_leaves_out_a_service_that_comes_back(
-    rates: tuple[float, ...], phase: str, share: str
-) -> None:
-    fields = make_matrix_row("worker-1", 60, 300, outcome="not_recovered", is_ongoing=True)
-    place = {"kind": "workload", "name": "users"}
-    fields["harms"] = [{"place": place, "failed": 300, "outage_s": 60, "is_ongoing": True}]
-    fields["phases"] = [{"kind": phase, "setting": None, "start_s": 55, "end_s": 60}]
-    fields["error_rates"] = rates
-
-    assert format_lasting_share(FailureImpact(**fields), {}) == share
 
 
 def test_only_a_service_without_another_node_waits_for_the_end_of_a_drain() -> None:

@@ -14,10 +14,8 @@ from netsim.report.html.network_layers import sum_latency_by_network_layer
 from netsim.report.messages import render
 from netsim.report.presentation import build_run_view, capacity
 from netsim.report.presentation.causes import has_negligible_errors
-from netsim.report.presentation.failure_matrix import describe_worst_case
 from netsim.report.presentation.view import Detail
 from netsim.report.text.check import render_check
-from netsim.results.schema.outcome import Outcome
 from netsim.scenario.findings import make_finding
 from tests.report.text.sample_results import (
     estimate,
@@ -98,40 +96,6 @@ def test_check_warns_once_for_all_racks() -> None:
     text = render_check(check(loads(RACKS)), "racks.yaml")
 
     assert text.count("[oversubscription]") == 1
-
-
-@pytest.mark.parametrize(("failed", "is_named"), [(400, False), (41_000, True)])
-def test_damaged_swarm_hides_no_event_with_far_more_failures(
-    failed: int, *, is_named: bool
-) -> None:
-    rows = [
-        make_matrix_row("manager-1", 5, 160, outcome="not_recovered"),
-        make_matrix_row("worker-7", 30, failed),
-    ]
-
-    text = describe_worst_case(make_result({"failure_matrix": rows}))
-
-    assert "manager-1" in text
-    assert ("worker-7" in text) == is_named
-
-
-@pytest.mark.parametrize("is_ongoing", [False, True])
-def test_lost_data_hides_no_lasting_outage(*, is_ongoing: bool) -> None:
-    rows = [
-        make_matrix_row("manager-1", 5, 160, lost_data=["db"]),
-        make_matrix_row("worker-7", 30, 41_000, is_ongoing=is_ongoing),
-    ]
-
-    assert ("worker-7" in describe_worst_case(make_result({"failure_matrix": rows}))) == is_ongoing
-
-
-def test_overload_that_is_only_calculated_follows_lasting_harm_that_was_seen() -> None:
-    (row,) = make_result({"failure_matrix": [make_matrix_row("a", 30, 900)]}).summary.failure_matrix
-    seen = row.model_copy(update={"result": Outcome.UNFINISHED})
-    overload = {"result": Outcome.MAY_BE_OVERLOADED, "outcome": "degraded", "method": "screened"}
-    guess = row.model_copy(update=overload)
-
-    assert seen.severity > guess.severity
 
 
 def test_crowded_node_is_named_after_the_service_that_it_takes_down() -> None:

@@ -430,14 +430,17 @@ def test_saturation_is_inconclusive_only_under_open_load() -> None:
     assert judge_workers(early, faults="[{at: 9s, crash: node-2}]")[0].status == "pass"
 
 
-def test_full_service_passes_if_its_only_caller_prefers_another() -> None:
-    def judge_pair(other: float) -> str:
+def test_full_service_is_not_named_if_its_only_caller_prefers_another() -> None:
+    def is_full(other: float) -> bool:
         busy = [make_resource(f"{x}.1/workers", "workers", y) for x, y in (("a", 1), ("b", other))]
         call = "{to: [a, b], discovery: once, algorithm: least-connections}"
         services = f"{{web: {{ports: ['80:80'], calls: [{call}]}}, a: {{}}, b: {{}}}}"
-        return judge_capacity(make_metrics(make_busy_run(*busy), services=services))[0].status
+        return (
+            judge_capacity(make_metrics(make_busy_run(*busy), services=services))[0].reason
+            is not None
+        )
 
-    assert [judge_pair(0.5), judge_pair(0.99)] == ["pass", "inconclusive"]
+    assert [is_full(0.5), is_full(0.99)] == [False, True]
 
 
 def test_cpu_credits_must_last() -> None:
@@ -556,15 +559,6 @@ def test_ports_that_suffice_only_with_all_nodes_count_against_the_crash() -> Non
     assert metrics.failovers[0].outcome == "degraded"
     assert "limits.client-ports" in [each.metric for each in evaluate_implicit_thresholds(metrics)]
     assert measure(400).limit_exhausted_by_events is measure(1000).limit_exhausted_by_events is None
-
-
-def test_saturation_in_some_runs_is_counted() -> None:
-    links = [make_resource("node-1/eth0.tx", "nic_tx", x, waits=10**4) for x in (0.98, 0.3, 0.3, 1)]
-
-    (check,) = judge_capacity(make_metrics(*map(make_busy_run, links)))
-
-    assert check.reason.params == {"resource": "node-1/eth0.tx", "count": 2, "runs": 4}
-    assert (check.high, check.margin, check.place) == (1, near(-0.02), None)
 
 
 @pytest.mark.slow
@@ -771,7 +765,7 @@ def test_users_may_fill_the_service_that_they_wait_for_but_not_its_background_ca
         services = "{web: {ports: ['80:80'], calls: [{to: api, wait: false}]}, api: {}}"
         run = make_busy_run(make_resource(f"{name}.1/workers", "workers", 1))
         checks = judge_capacity(make_metrics(run, services=services, load=CLOSED_LOOP))
-        return [each.resource for each in checks if each.status != "pass"]
+        return [each.resource for each in checks if each.reason]
 
     assert [judge_full("web"), judge_full("api")] == [[], ["api.1/workers"]]
 
@@ -779,7 +773,7 @@ def test_users_may_fill_the_service_that_they_wait_for_but_not_its_background_ca
 def test_saturated_pool_of_a_workload_is_blamed_on_it() -> None:
     (check,) = judge_capacity(make_metrics(make_busy_run(make_resource("users/pool", "pool", 1))))
 
-    assert (check.status, check.place) == ("inconclusive", USERS)
+    assert (check.reason.code, check.place) == ("implicit.saturated", USERS)
 
 
 def test_approximated_policy_matters_for_unequal_backends() -> None:

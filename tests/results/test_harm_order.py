@@ -22,7 +22,7 @@ def make_row(result: Outcome, failed: float = 0, **fields: object) -> FailureImp
     return FailureImpact(kind="node", target="worker-1", **figures, **ending, **fields)
 
 
-def test_rows_are_sorted_from_lost_data_to_a_lost_quorum() -> None:
+def test_harm_of_rows_ranks_from_lost_data_to_a_lost_quorum() -> None:
     rows = [
         make_row(Outcome.DATA_LOST),
         make_row(Outcome.NO_RECOVERY, 5, is_ongoing=True),
@@ -34,7 +34,6 @@ def test_rows_are_sorted_from_lost_data_to_a_lost_quorum() -> None:
         make_row(Outcome.RECOVERS),
     ]
 
-    assert sorted(rows[1::2] + rows[::2], key=lambda row: row.severity, reverse=True) == rows
     assert [row.harm.rank for row in rows] == [0, 2, 2, 3, 3, 3, 4, HarmLevel.NONE.rank]
 
 

@@ -230,7 +230,7 @@ def test_harm_of_an_outage_that_ends() -> None:
 
     harm = measure(run)
 
-    assert harm._replace(losses=(), slow_periods_ps=()) == Harm(
+    assert harm._replace(losses=(), slow_periods_ps=(), rate_per_s=0) == Harm(
         1200, 12, [(20 * S, 32 * S)], None, 0
     )
     assert [each.total for each in harm.losses] == [1200]
@@ -640,11 +640,11 @@ def test_collapse_is_final_although_the_run_ends_within_a_minute() -> None:
 @pytest.mark.parametrize(
     ("run", "known", "result"),
     [
-        (Outcome.RECOVERS, {"method": "partial"}, Outcome.OVERLOADED),
+        (Outcome.RECOVERS, {"method": "partial"}, Outcome.MAY_BE_OVERLOADED),
         (Outcome.RECOVERS, {"method": "simulated"}, Outcome.MAY_BE_OVERLOADED),
         (Outcome.RECOVERS, {"method": "partial", "has_passed": True}, Outcome.RECOVERS),
         (Outcome.FEWER_REPLICAS, {"has_passed": True}, Outcome.FEWER_REPLICAS),
-        (Outcome.FEWER_REPLICAS, {"is_unfinished": True}, Outcome.MAY_BE_OVERLOADED),
+        (Outcome.FEWER_REPLICAS, {}, Outcome.MAY_BE_OVERLOADED),
     ],
 )
 def test_calculated_overload_counts_until_checks_rule_it_out(
@@ -654,7 +654,6 @@ def test_calculated_overload_counts_until_checks_rule_it_out(
     circumstances = Circumstances(
         method=known.get("method", "simulated"),
         checks_after=[passed] * known.get("has_passed", False),
-        is_unfinished=known.get("is_unfinished", False),
         overload=make_cause("overload"),
         is_nearly_full=True,
     )
@@ -670,10 +669,10 @@ def test_one_run_that_rolls_back_names_the_outcome() -> None:
     assert classify(runs, Circumstances(kind="update")).result == "rolled_back"
 
 
-def test_run_that_was_cut_short_has_an_outcome_only_if_that_is_final() -> None:
+def test_run_that_was_cut_short_has_no_final_outcome() -> None:
     results = [end(x, is_unfinished=True).result for x in (Outcome.RECOVERS, Outcome.STUCK)]
 
-    assert results[0] == "unfinished" != results[1]
+    assert results == ["unfinished"] * 2
 
 
 def test_high_latency_does_not_hide_the_threshold_that_it_misses() -> None:

@@ -3,28 +3,28 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import accumulate
 
+import numpy as np
 import pytest
 
 from netsim.results.metrics.run_metrics import compute_run_metrics
 from netsim.results.records.run_record import ResourceRecord
 from netsim.results.thresholds.saturation import judge_capacity
 from tests.analysis.experiment.fake_runner import BASE, make_evidence
-from tests.results.made_up import make_busy_run, make_metrics, make_resource
+from tests.results.made_up import USERS, make_account, make_busy_run, make_metrics, make_resource
 
 
 @pytest.mark.parametrize(
-    ("runs", "status"),
+    ("runs", "is_named"),
     [
-        pytest.param([(0.9, 0.1)] * 5, "pass", id="steady"),
-        pytest.param([(0.99, 0.1)] * 5, "inconclusive", id="saturated"),
-        # The first link's interval is 74% +- 44%.
-        pytest.param([(0.9, 0.1)] * 4 + [(0.1, 0.1)], "inconclusive", id="noisy"),
-        pytest.param([(0.9, 0.1)] * 4 + [(0.1, 0.9)], "pass", id="load moves between links"),
+        pytest.param([(0.9, 0.1)] * 5, False, id="steady"),
+        pytest.param([(0.99, 0.1)] * 5, True, id="saturated"),
+        pytest.param([(0.9, 0.1)] * 4 + [(0.1, 0.9)], False, id="load moves between links"),
     ],
 )
-def test_busiest_link_must_be_clearly_below_saturation(
-    runs: list[tuple[float, float]], status: str
+def test_full_link_without_a_backlog_passes_with_a_reason(
+    runs: list[tuple[float, float]], *, is_named: bool
 ) -> None:
     idle = make_evidence(BASE, 1, 0).metrics
     (record,) = idle.records
@@ -39,7 +39,7 @@ def test_busiest_link_must_be_clearly_below_saturation(
 
     (check,) = judge_capacity(compute_run_metrics(idle.model, records))
 
-    assert check.status == status
+    assert (check.status, check.reason is not None) == ("pass", is_named)
 
 
 @pytest.mark.slow
@@ -57,10 +57,33 @@ def test_demand_above_the_capacity_fails_whatever_the_runs_show(
     assert [check.status for check in judge_capacity(metrics)] == statuses
 
 
-@pytest.mark.parametrize(("peak", "status"), [(0.97, "pass"), (0.98, "inconclusive")])
-def test_resource_that_saturates_in_one_run_of_ten_does_not_pass(peak: float, status: str) -> None:
-    links = [make_resource("node-1/eth0.tx", "nic_tx", x, waits=10**4) for x in [0.3] * 9 + [peak]]
+def judge_full_queue(utilization: float, seed: int, runs: int, waiting_room: float = np.inf) -> str:
+    """Return the status of runs of 100 s in which a full link is an M/M/1 queue at 200 req/s."""
+    rng = np.random.default_rng(seed)
+    link = make_resource("node-1/eth0.tx", "nic_tx", 1, waits=10**4)
+    records = []
+    for _ in range(runs):
+        changes = rng.poisson(200, 125) - rng.poisson(200 / utilization, 125)
+        lengths = accumulate(
+            changes, lambda old, new: min(max(0, old + new), waiting_room), initial=0
+        )
+        account = make_account(200 * np.arange(101), in_progress=[*lengths][25:])
+        records.append(replace(make_busy_run(link), accounts={USERS: account}))
+    (check,) = judge_capacity(make_metrics(*records))
+    return check.status
 
-    (check,) = judge_capacity(make_metrics(*map(make_busy_run, links)))
 
-    assert check.status == status
+@pytest.mark.slow
+@pytest.mark.parametrize("runs", [1, 5])
+def test_slight_overload_of_a_full_resource_never_passes(runs: int) -> None:
+    assert "pass" not in {judge_full_queue(1.01, seed, runs) for seed in range(20)}
+
+
+@pytest.mark.parametrize("runs", [1, 5])
+def test_full_resource_passes_if_its_queue_is_bounded(runs: int) -> None:
+    """Callers that turn elsewhere keep it full, with at most 30 requests waiting."""
+    assert judge_full_queue(1.05, 1, runs, waiting_room=30) == "pass"
+
+
+def test_backlog_that_grows_beyond_chance_fails() -> None:
+    assert judge_full_queue(1.1, 1, 5) == "fail"

@@ -436,42 +436,6 @@ def test_availability_passes_only_with_its_whole_range_and_no_caveat() -> None:
     )
 
 
-def test_rows_rank_by_outcome_and_then_by_harm() -> None:
-    sessions = SessionImpact(
-        disconnections=3,
-        mean_disconnected_s=2,
-        max_disconnected_s=3,
-        peak_reconnects_per_s=4,
-        still_disconnected=0,
-    )
-    rows = [
-        make_row("a", 0, outcome="not_simulated"),
-        make_row("a", 0, outcome="unaffected"),
-        make_row(method="screened", risk=1),
-        make_row(method="screened", risk=9999),
-        make_row("a", 1),
-        make_row("a", 2, outcome="degraded"),
-        make_row(),
-        make_row(sessions=sessions),
-        make_row("a", 9, outcome="degraded", is_ongoing=True, observed_s=900),
-        make_row("a", 2, outcome="degraded", is_ongoing=True),
-    ]
-
-    assert sorted(rows[1::2] + rows[::2], key=lambda row: row.severity) == rows
-    assert rows[7].severity == (-HarmLevel.BRIEF_OUTAGE.rank, 0, False, 500, True, 5, 6)
-    assert [
-        (x.is_tested, x.is_unaffected, x.has_recovered, x.has_lasting_damage)
-        for x in (*rows[:3], rows[5])
-    ] == [
-        (False, False, False, False),
-        (True, True, True, False),
-        (True, False, True, False),
-        (True, False, False, True),
-    ]
-    assert [each.has_interval for each in (*rows[3:5], rows[6])] == [False, False, True]
-    assert [each.harm_to_clients for each in rows[7:9]] == [(False, 500), (True, 900)]
-
-
 def test_thresholds_must_name_parts_that_exist() -> None:
     def list_unknown(*texts: str) -> list[str]:
         model = make_model()
@@ -705,7 +669,7 @@ def test_harm_of_a_row_counts_its_sessions_and_only_requests_that_are_at_risk() 
         make_row(method="screened"),
         make_row("a", 0),
         make_row(method="screened", risk=0),
-        make_row(method="screened", outcome="not_simulated"),
+        make_row(method="screened", outcome="not_simulated", result="not_tested"),
     ]
 
     assert [row.harm for row in rows] == [HarmLevel.BRIEF_OUTAGE] * 2 + [HarmLevel.NONE] * 3

@@ -41,7 +41,9 @@ from tools.consistency import (  # noqa: F401 (importing a module registers its 
     stability,
     stacks,
     storm,
+    true_max_load,
     verdicts,
+    worst_failure,
 )
 from tools.consistency.case import Case
 from tools.consistency.checking import FINISHES, SeedReport, check_claim

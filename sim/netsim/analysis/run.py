@@ -279,6 +279,7 @@ class OpenRun:
         if original.longer:
             duration_s = original.longer.scenario.duration / PS_PER_S
             warnings.append(message("run_warning.followed_up", duration_s=duration_s))
+        warnings += _list_full_resources(answer.verdict)
         trials = max(0, answer.runner.runs - original.runs)
         manifest = self._describe_runs()
         manifest |= {"interrupted": interruption is not None, "timed_out": self._is_timed_out}
@@ -307,6 +308,13 @@ class OpenRun:
             "totals": Totals(runs=runner.runs, events=runner.events),
             "work_s": load_unit_costs()["startup_s"] + runner.work_s,
         }
+
+
+def _list_full_resources(verdict: Sequence[Evidence]) -> list[Message]:
+    """Return a warning if a resource is full at the current load, although its check passes."""
+    checks = (check for each in verdict if not each.experiment.draw for check in each.checks)
+    full = [x for x in checks if (x.kind, x.status) == ("capacity", "pass") and x.reason]
+    return [message("run_warning.saturated", resource=each.resource) for each in full[:1]]
 
 
 def summarize_single_run(model: Model, record: RunRecord, engine: str, wall_s: float) -> ResultData:

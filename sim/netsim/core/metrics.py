@@ -49,7 +49,6 @@ class Metric(NamedTuple):
         limits_load: Whether the search for the max load applies a threshold on it. That is wrong
             if the value depends on the length of a run, or on its events.
         falls_with_load: Whether more load can violate a lower limit, and not an upper one.
-        allows_ramp: Whether a ramp can locate the max load despite a threshold on it.
         allows_baseline: Whether a threshold can be relative to a baseline.
         is_compared: Whether comparisons include it. For a workload, `baseline:` does too.
         higher_is_worse: Whether an increase is a regression.
@@ -70,7 +69,6 @@ class Metric(NamedTuple):
     is_steady: bool = False
     limits_load: bool = True
     falls_with_load: bool = False
-    allows_ramp: bool = False
     allows_baseline: bool = False
     is_compared: bool = True
     higher_is_worse: bool = True
@@ -97,12 +95,12 @@ def _index(*metrics: Metric) -> dict[str, Metric]:
     return {metric.name: metric for metric in metrics}
 
 
-_workload = partial(Metric, allows_ramp=True, allows_baseline=True)
+_workload = partial(Metric, allows_baseline=True)
 _delivery = partial(_workload, is_steady=True, higher_is_worse=False, follows_load=True)
 _count = partial(Metric, unit="", grows_with_duration=True, is_compared=False)
 _usage = partial(Metric, unit="share", allows_baseline=True)
-_milestone = partial(Metric, unit="s", is_quantile_of_runs=True, allows_ramp=True)
-_matrix = partial(Metric, check="failure_matrix", allows_ramp=True)
+_milestone = partial(Metric, unit="s", is_quantile_of_runs=True)
+_matrix = partial(Metric, check="failure_matrix")
 
 # Some analyses model these two, and so treat thresholds on them specially.
 LATENCY = _workload(
@@ -141,7 +139,6 @@ METRICS: dict[str, dict[str, Metric]] = {
             path="completed",
             label="completed",
             limits_load=False,
-            allows_ramp=True,
             allows_baseline=True,
             higher_is_worse=False,
         ),
@@ -183,7 +180,7 @@ METRICS: dict[str, dict[str, Metric]] = {
         _matrix("disconnected", "s"),
         _matrix("reconnect_rate", "/s"),
     ),
-    "call": _index(ERROR_RATE._replace(allows_ramp=False)),
+    "call": _index(ERROR_RATE),
     "queue": _index(_count("lost"), Metric("redelivery", "s", limits_load=False)),
     "session": _index(  # A steady state loses none.
         Metric("disconnected", "s", is_steady=True),

@@ -105,6 +105,10 @@ class CallGraph:
         self.handlers: Mapping[str, tuple[RouteHandler, ...]] = {
             name: list_route_handlers(spec) for name, spec in scenario.endpoints.items()
         }
+        self._workers = {
+            name: max(1, spec.replicas) * spec.work.workers
+            for name, spec in scenario.services.items()
+        }
         self._route_indexes = {
             (name, handler.route): index
             for name, handlers in self.handlers.items()
@@ -153,7 +157,9 @@ class CallGraph:
         """Return the routes that a call or its message reaches, each with its share."""
         shares = [(member.name, member.share) for member in call.members]
         if with_consumers:
-            shares += [(consumer, 1 / len(call.consumers)) for consumer in call.consumers]
+            # The broker serves the workers that wait for a message in turn.
+            total = sum(self._workers[name] for name in call.consumers)
+            shares += [(name, self._workers[name] / total) for name in call.consumers]
         return [
             (key, share * route_share)
             for callee, share in shares

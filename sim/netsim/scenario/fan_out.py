@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import math
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Mapping, Set
 from dataclasses import dataclass
 from itertools import chain
 
@@ -272,3 +273,35 @@ def list_indispensable_endpoints(scenario: Scenario, workload: str) -> list[str]
         return callees
 
     return follow(graph.workloads[workload])
+
+
+def compute_failure_chance(scenario: Scenario, edge: AnyEdge, down: Set[str]) -> float:
+    """Return the share of an edge's requests that need one of some endpoints, which have no task.
+
+    A call that is optional, or that has a choice and can turn to another service, needs none. The
+    calls of a route to different services are taken to be independent.
+    """
+    graph = get_call_graph(scenario)
+    known: dict[RouteHandlerKey, float] = {}
+
+    def follow(edge: AnyEdge) -> float:
+        by_member = []
+        for name in edge.callees:
+            handlers = graph.list_handlers(name, edge.spec.route)
+            chance = 1.0 if name in down else sum(share * serve(key) for key, share in handlers)
+            by_member.append(chance)
+        return min(by_member, default=0.0)
+
+    def serve(key: RouteHandlerKey) -> float:
+        if key in known:
+            return known[key]
+        known[key] = 0.0  # A cycle of calls adds nothing.
+        by_callees = defaultdict[tuple[str, ...], float](float)
+        for call in graph.get_calls(key):
+            if call.spec.wait and not call.spec.optional:
+                chance = call.spec.share * (1 - (1 - min(1.0, follow(call))) ** call.spec.count)
+                by_callees[call.callees] = max(by_callees[call.callees], chance)
+        known[key] = 1 - math.prod(1 - each for each in by_callees.values())
+        return known[key]
+
+    return follow(edge)

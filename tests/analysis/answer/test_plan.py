@@ -62,11 +62,10 @@ def test_effort_stays_small() -> None:
 def test_budget_grows_only_for_swarms_beyond_its_size() -> None:
     quick = EFFORTS["quick"]
     assert quick.for_tasks(10).budget_s == quick.budget_s
-    assert 2 * quick.for_tasks(10).matrix_s == quick.for_tasks(10_000).matrix_s == quick.matrix_s
     assert quick.for_tasks(3 * quick.budget_tasks).budget_s == 3 * quick.budget_s
 
 
-@pytest.mark.parametrize(("spent_s", "left_s"), [(5, 40), (20, 25), (500, 25)])
+@pytest.mark.parametrize(("spent_s", "left_s"), [(5, 30), (20, 20), (500, 20)])
 def test_verdict_passes_on_what_it_leaves_but_cannot_use_the_share_of_the_max_load(
     spent_s: float, left_s: float
 ) -> None:

@@ -9,7 +9,6 @@ import pytest
 
 from netsim.analysis.answer import curve, max_load
 from netsim.analysis.answer.state import Answer
-from netsim.analysis.capacity import ramp
 from netsim.analysis.capacity.bisection import SearchResult
 from netsim.analysis.capacity.result import MaxLoad
 from netsim.analysis.experiment.experiment import Experiment
@@ -40,19 +39,6 @@ def test_curve_gets_short_runs_at_the_fractions_of_the_max_load_that_it_lacks() 
         (5, pytest.approx(3 * S)),
         (2.5, pytest.approx(3 * S)),
     ]
-
-
-def test_steps_of_a_ramp_fill_the_gaps_of_the_curve_below_the_max_load() -> None:
-    users = ramp.StepFigures(41, 39, 0.05, {"p50": 0.2, "p95": 0.3, "p99": 0.4})
-    steps = [ramp.Step(x, 0.5, {"users": users}) for x in (0.5, 1.11, 1.13, 2.9, 3.1)]
-
-    points = curve.draw_curve(make_max_load(3, steps=steps), "users")
-
-    first = points[0]
-    assert [each.factor for each in points] == [0.5, 1, 1.13, 2.9]
-    assert [each.load_rps for each in points] == pytest.approx([10, 20, 22.6, 58])
-    assert (first.offered_per_s, first.throughput_per_s, first.error_rate) == (41, 39, 0.05)
-    assert (first.p50_s, first.p95_s, first.p99_s) == (0.2, 0.3, 0.4)
 
 
 def test_max_load_needs_requests_whose_rate_can_grow() -> None:

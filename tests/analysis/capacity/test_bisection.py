@@ -28,7 +28,7 @@ def make_exact_evaluator(boundary: float, *, larger_values_tend_to_fail: bool = 
     """Return an evaluator without noise, for which the boundary itself passes."""
 
     def evaluate(x: float) -> SearchPointVerdict:
-        distance = math.log(x / boundary) if larger_values_tend_to_fail else math.log(boundary / x)
+        distance = x / boundary - 1 if larger_values_tend_to_fail else 1 - x / boundary
         return SearchPointVerdict("fail" if distance > 0 else "pass", {"p99": -distance})
 
     return evaluate
@@ -128,4 +128,4 @@ def test_search_that_has_to_stop_looks_for_a_pass_in_wide_steps() -> None:
 
     result = find_pass_fail_boundary(evaluate, LOADS, [3.0], stop=lambda: True)
 
-    assert (result.passing_bound, result.failing_bound, len(points)) == (pytest.approx(2.4), 3, 2)
+    assert (result.passing_bound, result.failing_bound, len(points)) == (pytest.approx(2), 3, 2)

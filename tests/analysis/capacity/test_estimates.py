@@ -19,9 +19,7 @@ from netsim.analysis.capacity.explain import (
     list_failing_workloads,
     predict_capacity,
 )
-from netsim.analysis.capacity.interval import estimate_from_single_runs, estimate_max_load
-from netsim.analysis.capacity.low_end import confirm_low_end
-from netsim.analysis.capacity.ramp import can_ramp
+from netsim.analysis.capacity.interval import estimate_max_load, lower_low_end
 from netsim.analysis.capacity.result import MaxLoad
 from netsim.analysis.capacity.tester import LoadTester
 from netsim.analysis.capacity.trial import Trial
@@ -85,24 +83,23 @@ def estimate(
     failing: float | None = 2.4,
     crossing: float | None = None,
     kind: str = "latency",
-    keys: str = "",
-    guess: float = 2.3,
-    tolerance: float = 0.21,
-    **fields: LoadBound,
+    bound: LoadBound | None = None,
 ) -> tuple[float | None, ...]:
-    """Return a max load and its ends. The tolerance allows 10% on each side."""
-    loads = filter(None, (1.0, passing, failing))
-    trial = make_calm_trial(keys)
-    evidence = {x: judge(trial, make_check(0.5 if x <= passing else -0.5, kind)) for x in loads}
+    trial = make_calm_trial()
+    evidence = {passing: judge(trial, make_check(0.5))}
+    evidence[failing or 9] = judge(trial, make_check(-0.5, kind))
     peaks = [mock.Mock(scaled_share=1)]
-    tester = LoadTester(None, peaks, None, print, evidence=evidence, **fields)
+    tester = LoadTester(
+        mock.Mock(), peaks, mock.Mock(), bound=bound or LoadBound(), evidence=evidence
+    )
     bracket = SearchResult("found", passing, failing, crossing)
-    return get_ends(estimate_max_load(tester, bracket, guess, tolerance))
+    found = MaxLoad(estimate_max_load(bracket, tester), bracket, peaks, evidence)
+    return get_ends(lower_low_end(tester, found, ()).factor if failing else found.factor)
 
 
-def test_estimate_is_the_crossing_or_else_the_guess_within_the_bracket() -> None:
-    assert estimate(crossing=2.25) == (2.25, 2, 2.4)
-    assert [estimate(guess=guess)[0] for guess in (1, 2.3, 9)] == [2, 2.3, 2.4]
+def test_estimate_is_the_crossing_or_else_the_middle_of_the_bracket() -> None:
+    assert estimate(crossing=2.05) == (2.05, 2, 2.4)
+    assert estimate(failing=8) == (4, 2, 8)
 
 
 def test_errors_at_a_load_with_few_requests_leave_no_safe_load() -> None:
@@ -111,28 +108,9 @@ def test_errors_at_a_load_with_few_requests_leave_no_safe_load() -> None:
 
 
 def test_calculated_bound_stands_in_for_a_failing_load() -> None:
-    assert estimate(bound=LoadBound(2.2, make_candidate("ports"))) == (2.2, 2, 2.2)
+    assert estimate(failing=2.2, bound=LoadBound(2.2, make_candidate("ports"))) == (2.2, 2, 2.2)
     assert estimate(failing=None, bound=LoadBound(5)) == (None, 2, 5)
     assert estimate(failing=None) == (None, 2, None)
-
-
-@pytest.mark.parametrize(
-    ("passing", "failing", "crossing", "bound", "ends"),
-    [
-        (2, 8, None, LoadBound(), (4, None, None)),
-        (2, 8, 3, LoadBound(), (3, None, None)),
-        (2, 8, 5, LoadBound(), (4, None, None)),
-        (2, 8, None, LoadBound(7, make_candidate("ports")), (7, None, None)),
-        (2, None, None, LoadBound(), (None, 2, None)),
-        (None, 8, None, LoadBound(), (0, None, 8)),
-    ],
-)
-def test_single_runs_give_no_more_than_the_geometric_mean(
-    passing: int, failing: int, crossing: int, bound: LoadBound, ends: tuple[int, ...]
-) -> None:
-    bracket = SearchResult("found", passing, failing, crossing)
-
-    assert get_ends(estimate_from_single_runs(bracket, bound)) == ends
 
 
 def make_max_load(passed: Evidence, low: float = 2) -> MaxLoad:
@@ -141,19 +119,18 @@ def make_max_load(passed: Evidence, low: float = 2) -> MaxLoad:
 
 
 @pytest.mark.parametrize(
-    ("typical", "unlucky", "margin_now", "ends"),
+    ("typical", "unlucky", "margin_now", "holds_up_to"),
     [
-        (9, 9, 0.5, (2.2, 2, 2.4)),
-        (9, 1.7, 0.5, (2.2, 1.6, 2.4)),
-        (1.7, 9, 0.5, ((1.6 * 1.8) ** 0.5, 1.6, 1.8)),
-        (9, 0.8, 0.5, (2.2, 1, 2.4)),  # The verdict has shown that the current load passes.
-        (9, 0.8, -0.5, (2.2, 0.7, 2.4)),
+        (9, 9, 0.5, 2),
+        (9, 1.7, 0.5, 1.7),
+        (1.7, 9, 0.5, 1.7),
+        (9, 0.8, 0.5, 1),  # The verdict has shown that the current load passes.
+        (9, 0.8, -0.5, 0.8),
     ],
 )
 def test_low_end_falls_until_the_typical_and_the_unlucky_draw_pass(
-    typical: float, unlucky: float, margin_now: float, ends: tuple[float, ...]
+    typical: float, unlucky: float, margin_now: float, holds_up_to: float
 ) -> None:
-    """The loads that are tried are 2, 1.8, 1.6, 1.3, 1 and 0.7."""
     trial = make_calm_trial()
 
     def decide(experiment: Experiment, _: object, limit: float = typical) -> Evidence:
@@ -165,11 +142,16 @@ def test_low_end_falls_until_the_typical_and_the_unlucky_draw_pass(
 
     brief = Experiment(make_web(duration="10s").scenario)
     found = make_max_load(decide(brief, None))
-    runner = mock.Mock(decide=decide, iter_unlucky=iter_unlucky)
+    runner = mock.Mock(decide=decide, iter_unlucky=iter_unlucky, is_over_budget=lambda: False)
+    evidence = {2.4: judge(trial, make_check(-0.5))}
+    tester = LoadTester(runner, [mock.Mock(scaled_share=1)], mock.Mock(), evidence=evidence)
 
-    confirmed = confirm_low_end(runner, found, [judge(trial, make_check(margin_now))])
+    lowered = lower_low_end(tester, found, [judge(trial, make_check(margin_now))])
 
-    assert get_ends(confirmed.factor) == near(ends)
+    assert holds_up_to / 1.12 <= lowered.factor.low <= holds_up_to
+    assert lowered.low_end_reason == (None if holds_up_to == 2 else "deployment")
+    # Only a failure of the typical placement lowers the estimate itself.
+    assert (lowered.factor.value < 1.8) == (typical < 2)
 
 
 def test_rate_of_users_is_that_of_their_runs_and_no_more_than_the_resources_allow() -> None:
@@ -204,21 +186,6 @@ def test_caveats_of_a_max_load(
     found = list_capacity_caveats(trial.scenario, make_max_load(judge(trial), low))
 
     assert {each.code.removeprefix("summary."): each.params for each in found} == notes
-
-
-@pytest.mark.parametrize(
-    ("keys", "sections", "is_possible"),
-    [
-        ("", {"thresholds": "[users.latency.p99 < 50ms]"}, True),
-        ("", {"thresholds": "[users.latency.max < 50ms]"}, False),
-        (WORKERS, {"load": send("users: 5, connection: {pool: 5}")}, False),
-        (AUTOSCALED, {}, False),
-    ],
-)
-def test_ramp_needs_a_swarm_that_follows_the_rate_at_once(
-    keys: str, sections: dict[str, str], *, is_possible: bool
-) -> None:
-    assert can_ramp(make_web(keys, **sections).scenario) == is_possible
 
 
 def test_overloaded_swarm_is_predicted_to_sustain_what_it_serves() -> None:

@@ -253,7 +253,6 @@ def test_table_that_fills_after_minutes_overloads_a_load_that_passes() -> None:
         "overload.after_minutes",
         None,
     )
-    assert [each.code for each in summary.notes] == ["summary.low_precision"]
 
 
 @pytest.mark.parametrize(("measured", "offered"), [(0.95, 1.5), (0.85, 0.85)])

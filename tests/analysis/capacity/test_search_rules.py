@@ -11,30 +11,24 @@ from typing import Any
 
 import pytest
 
-from netsim.analysis.answer.curve import fill_curve
-from netsim.analysis.capacity import bound, explain, interval
+from netsim.analysis.capacity import bound, explain
 from netsim.analysis.capacity.bisection import (
     SearchPointVerdict,
-    SearchResult,
     SearchSpace,
     find_pass_fail_boundary,
 )
-from netsim.analysis.capacity.bound import LoadBound
-from netsim.analysis.capacity.crossing import limit_to_saturation
-from netsim.analysis.capacity.ramp import Step, find_crossing, iter_steps
 from netsim.analysis.capacity.result import MaxLoad
-from netsim.analysis.capacity.search import TOLERANCE, LoadSearch, _iter_expected_ends
+from netsim.analysis.capacity.search import TOLERANCE, LoadSearch
 from netsim.analysis.capacity.tester import LoadTester
 from netsim.analysis.experiment.run_length import RunLength
 from netsim.analysis.experiment.stopping import LOAD, StoppingRule
-from tests.analysis.capacity.systems import Queue, Run, Swarm, SystemRunner, use_made_up_systems
+from tests.analysis.capacity.systems import Queue, SystemRunner, use_made_up_systems
 from tests.analysis.experiment.fake_runner import (
     BASE,
     FakeRunner,
     make_evidence,
     measure_idle_swarm,
 )
-from tests.results import made_up
 from tests.results.made_up import S
 
 
@@ -44,87 +38,41 @@ def list_peaks(duration_s: float = 2) -> list:
     return [replace(peak, length=length) for peak in BASE.list_peaks()]
 
 
-def search(system: Queue | Swarm, seed: int = 1, budget_events: float = math.inf) -> MaxLoad:
+def search(system: Queue, seed: int = 1) -> MaxLoad:
     runner = SystemRunner(system, seed)
     peaks = list_peaks()
     known = runner.decide(peaks[0], StoppingRule.exactly(5))
     with use_made_up_systems():
-        return LoadSearch(runner, peaks, LOAD, TOLERANCE, budget_events).run([known])
+        return LoadSearch(runner, peaks, LOAD, TOLERANCE).run([known])
 
 
 def search_formula(capacity: float, rule: StoppingRule = LOAD, **options: float) -> MaxLoad:
     """Search a system without noise, whose latency is proportional to the load."""
     runner = FakeRunner(lambda each: each.load_factor / capacity)
-    peaks = [replace(peak, peak=None) for peak in list_peaks()]  # There is no bound or ramp.
+    peaks = [replace(peak, peak=None) for peak in list_peaks()]  # There is no bound.
     known = [runner.decide(peaks[0], rule)] if rule is LOAD else []
     with use_made_up_systems(has_utilization=False):
         return LoadSearch(runner, peaks, rule, TOLERANCE).run(known, **options)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("budget_events", "half_width"), [(math.inf, 0.1), (0, 0.15)])
-@pytest.mark.parametrize("system", [Queue(25), Swarm(200, 0.04, 0.05)], ids=str)
-def test_intervals_cover_the_exact_max_load(
-    system: Queue | Swarm, budget_events: float, half_width: float
-) -> None:
+def test_intervals_cover_the_exact_max_load() -> None:
     """At a true coverage of 95%, fewer than 35 of 40 cover it once in 70 times."""
-    exact = system.max_load
+    exact = Queue(25).max_load
 
-    found = [search(system, seed, budget_events).factor for seed in range(101, 141)]
+    found = [search(Queue(25), seed).factor for seed in range(101, 141)]
 
     assert sum(each.low <= exact <= each.high for each in found) >= 35
-    assert fmean(each.high - each.low for each in found) / 2 < half_width * exact
+    assert fmean(each.high - each.low for each in found) / 2 < 0.1 * exact
 
 
-@pytest.mark.parametrize(("budget_events", "width", "runs"), [(math.inf, 0.12, 4), (0, 0.24, 3)])
-def test_large_swarm_gets_fewer_runs_and_twice_the_width(
-    budget_events: float, width: float, runs: int
-) -> None:
-    """Equal nodes saturate at 2.45, and the lower end is half of the width below that."""
-    found = search(Swarm(8, 0, 0), budget_events=budget_events)
+@pytest.mark.parametrize(("load_work_s", "runs"), [(math.inf, 8), (0, 1)])
+def test_load_gets_the_runs_that_fit_its_work(load_work_s: float, runs: int) -> None:
+    tester = replace(make_tester(), load_work_s=load_work_s)
 
-    assert 2.45 / found.factor.low == pytest.approx(math.sqrt(1 + width), rel=0.01)
-    assert found.highest_pass.runs == runs
+    tester.test(2)
 
-
-def test_saturation_is_not_interpolated_toward_a_full_node() -> None:
-    """At the failing end the node is 100% busy, so a straight line would be 5% too high."""
-    found = search(Swarm(200, 0.1, 0), budget_events=0)
-
-    passing = found.highest_pass
-    saturation = passing.experiment.load_factor / (1 - passing.capacity_margin)
-    assert found.factor.value == pytest.approx(saturation)
-
-
-def test_ramp_draws_the_curve_and_brackets_a_guess_that_is_a_fifth_off() -> None:
-    """An uneven swarm saturates far below its bound, so it gets every step."""
-    found = search(Swarm(200, 0.2, 0))
-
-    guess = 1 / (0.98 * (1 - found.evidence[1.0].capacity_margin))
-    fractions = [step.factor / guess for step in found.steps]
-    assert fractions == sorted(fractions)
-    assert 0.2 < fractions[0] < 0.4
-    assert 1.2 < fractions[-1] < 1.4
-
-
-def test_ramp_costs_about_three_runs() -> None:
-    assert list_peaks(10)[0].rising([1] * 7).period.duration_ps == 28 * S
-
-
-def test_one_busy_step_of_a_ramp_is_averaged_with_the_two_before() -> None:
-    """Among many nodes, one is always full for a moment."""
-    cpu = made_up.make_resource("web.1/workers", "workers", [0.1, 0.1, 0.4, 0.7, 1.0])
-
-    *_, last = iter_steps(made_up.make_metrics(made_up.make_busy_run(cpu)), [1.0] * 5)
-
-    assert last.margin == pytest.approx(1 - 0.7 / 0.98)
-
-
-@pytest.mark.parametrize(("capacity", "is_reused"), [(1.085, True), (1.11, False)])
-def test_verdict_is_the_lower_end_if_there_is_little_headroom(
-    capacity: float, *, is_reused: bool
-) -> None:
-    assert (search_formula(capacity).bracket.passing_bound == 1) == is_reused
+    assert (tester.evidence[2].runs, tester.has_saved_runs) == (runs, runs == 1)
 
 
 @pytest.mark.parametrize(
@@ -144,7 +92,7 @@ def test_single_runs_locate_a_gain_without_an_interval(capacity: float, value: f
 
 
 def make_tester(duration_s: float = 2) -> LoadTester:
-    return LoadTester(FakeRunner(lambda _: 0), list_peaks(duration_s), None, lambda *_: None)
+    return LoadTester(FakeRunner(lambda _: 0), list_peaks(duration_s), LOAD)
 
 
 @pytest.mark.parametrize(("needed_s", "is_reliable"), [(3, True), (5, False)])
@@ -155,30 +103,7 @@ def test_pass_of_a_brief_scenario_does_not_bound_the_max_load(
     tester = make_tester(needed_s)
     tester.evidence[1.0] = make_evidence(tester.peaks[0], 5, 0.5)
 
-    assert tester.is_reliable(1.0, LOAD) == is_reliable
-
-
-@pytest.mark.parametrize(("margin", "needs_runs"), [(0.1, False), (0.3, True)])
-def test_ramp_that_ends_just_below_the_max_load_draws_the_curve(
-    margin: float, *, needs_runs: bool
-) -> None:
-    found = replace(search_formula(3), steps=[Step(3 * (1 - margin), margin, {})])
-    runner = FakeRunner(lambda _: 0)
-
-    fill_curve(runner, found, is_thorough=False)
-
-    assert bool(runner.asked) == needs_runs
-
-
-@pytest.mark.parametrize(("utilization", "runs"), [(0.985, 8), (0.995, 4)])
-def test_load_that_barely_saturates_a_node_gets_all_its_runs(utilization: float, runs: int) -> None:
-    """If the first batch were trusted, 38 of 1,500 made-up searches would miss instead of 22."""
-    system: Any = SimpleNamespace(run=lambda *_: Run(utilization))
-    tester = replace(make_tester(), runner=SystemRunner(system, 1))
-
-    verdict = tester.test(LOAD._replace(brackets_load=True), 2)
-
-    assert (verdict.status, tester.evidence[2].runs) == ("fail", runs)
+    assert tester.is_reliable(1.0) == is_reliable
 
 
 def test_threshold_that_always_fails_is_not_simulated_for_hours() -> None:
@@ -187,21 +112,6 @@ def test_threshold_that_always_fails_is_not_simulated_for_hours() -> None:
     tester.fit_run_lengths([make_evidence(BASE, 1, 3)])
 
     assert tester.peaks[0].at_load(1 / 32).build().duration == 400 * S
-
-
-@pytest.mark.parametrize(("utilization", "low"), [(0.4, 0), (0.6, 1.8)])
-def test_health_check_that_fails_without_a_queue_can_fail_at_any_load(
-    monkeypatch: pytest.MonkeyPatch, utilization: float, low: float
-) -> None:
-    monkeypatch.setattr(
-        interval, "get_trial", lambda _: SimpleNamespace(max_utilization=utilization)
-    )
-    tester = make_tester()
-    tester.evidence = {x: make_evidence(BASE, 4, x / 2.1, metric="healthy") for x in (1, 2, 2.2)}
-
-    found = interval.estimate_max_load(tester, SearchResult("found", 2, 2.2, 2.1), 2.1, TOLERANCE)
-
-    assert found.low == pytest.approx(low)
 
 
 @pytest.mark.parametrize(("utilization", "guess"), [(0.4, 1 / 0.4), (0.8, 0.9 / 0.8)])
@@ -235,7 +145,7 @@ def undecided_between(low: float, high: float) -> Callable[[float], SearchPointV
 
 
 def test_steps_from_a_poor_guess_double_up_to_four_times_the_load() -> None:
-    points = list_points(undecided_between(999, 999), SearchSpace(1, 100, 0.21), 1)
+    points = list_points(undecided_between(999, 999), SearchSpace(1, 100, 0.1), 1)
     assert points[:5] == pytest.approx([1.1, 1.1**3, 1.1**7, 1.1**15, 4 * 1.1**15])
 
 
@@ -252,7 +162,7 @@ def test_cliff_does_not_make_interpolation_creep() -> None:
             return SearchPointVerdict("pass", {"p99": 0.001})
         return SearchPointVerdict("fail", {"p99": -1})
 
-    assert list_points(judge, SearchSpace(1, 16, 0.1), 1, 16)[0] == pytest.approx(2)
+    assert list_points(judge, SearchSpace(1, 16, 0.1), 1, 16)[0] == pytest.approx(1 + 15 / 4)
 
 
 @pytest.mark.parametrize(("gap", "points"), [(1.04, []), (1.08, [1.08**-0.5, 1.08**0.5])])
@@ -290,39 +200,3 @@ def test_conntrack_table_of_pools_bounds_the_load_only_if_twice_the_load_enlarge
     trial: Any = SimpleNamespace(model=measure_idle_swarm().model)
 
     assert bound._is_independent_of_load(table, BASE, trial) == is_independent
-
-
-@pytest.mark.parametrize(("margin", "crossing"), [(0.1, 2.0), (0.2, None)])
-def test_ramp_that_ends_near_a_limit_needs_no_probes(margin: float, crossing: float | None) -> None:
-    """The benchmark `racks` would take seven more runs."""
-    assert find_crossing([Step(1.8, margin, {})], TOLERANCE) == crossing
-
-
-@pytest.mark.parametrize(
-    ("saturation", "first_load"),
-    [
-        pytest.param(9, 2 / 1.1, id="a latency limit starts at the lower end"),
-        pytest.param(2.1, 2 * 1.1, id="the ramp of datacenter overstates its busiest link"),
-        pytest.param(1.805, 1.9 / 1.1, id="the ramp of medium has no hot spot"),
-    ],
-)
-def test_runs_of_the_verdict_correct_the_ramp(saturation: float, first_load: float) -> None:
-    verdict = SimpleNamespace(capacity_margin=1 - 1 / saturation)
-    tester: Any = SimpleNamespace(first_load=1, evidence={1: verdict})
-
-    loads = _iter_expected_ends(tester, SearchSpace(0.1, 10, 0.21), 2, [])
-
-    assert next(loads) == pytest.approx(first_load)
-
-
-@pytest.mark.parametrize(("margin", "crossing"), [(0.02, 1.9 / 0.98), (0.1, None)])
-def test_saturation_below_the_calculated_bound_is_the_estimate(
-    margin: float, crossing: float | None
-) -> None:
-    """The bound leaves out some costs. For the recorded `shop`, it is 19% above the real limit."""
-    evidence = {1.9: SimpleNamespace(capacity_margin=margin)}
-    tester: Any = SimpleNamespace(bound=LoadBound(2), evidence=evidence)
-
-    found = limit_to_saturation(tester, SearchResult("found", 1.9, 2, None))
-
-    assert found.crossing == crossing

@@ -12,7 +12,7 @@ import numpy as np
 import pytest
 
 import netsim
-from netsim.analysis.capacity import root_cause
+from netsim.analysis.capacity import interval, root_cause
 from netsim.analysis.capacity.result import MaxLoad
 from netsim.analysis.capacity.search import LoadSearch
 from netsim.analysis.cures.goals import NPlus
@@ -47,12 +47,13 @@ def test_threshold_that_fails_at_any_load_gives_zero() -> None:
     assert find_max_load(FakeRunner(lambda _: 3)).factor.value == 0
 
 
-@pytest.mark.parametrize(("metric", "allowance"), [("latency", 1), ("errors", 0.9)])
-def test_interval_allows_for_a_rare_collapse(metric: str, allowance: float) -> None:
-    found = find_max_load(FakeRunner(lambda each: each.load_factor / 5, metric=metric))
-    half_tolerance_below = found.factor.value / 1.1**0.5
-    low = min(allowance * found.bracket.passing_bound, half_tolerance_below)
-    assert found.factor.low == pytest.approx(low)
+@pytest.mark.parametrize(("feedback_ps", "allowance"), [(0, 1), (10**12, 0.9)])
+def test_low_end_falls_only_if_a_run_has_collapsed(feedback_ps: int, allowance: float) -> None:
+    with mock.patch.object(interval, "find_feedback_period_ps", return_value=feedback_ps):
+        found = find_max_load(FakeRunner(lambda each: each.load_factor / 5, metric="errors"))
+
+    assert found.factor.low == pytest.approx(allowance * found.bracket.passing_bound)
+    assert found.low_end_reason == ("bursts" if feedback_ps else None)
 
 
 def test_cause_of_a_rare_failure_is_sought_in_the_runs_that_had_it() -> None:

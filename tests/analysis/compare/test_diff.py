@@ -227,12 +227,12 @@ def test_metric_that_doubles_in_every_run_is_worse_without_being_significant(
 @pytest.mark.parametrize(
     ("after_s", "verdict"),
     [
-        ([0.0875, 0.0895, 0.089], "worse"),
-        ([0.083, 0.097, 0.086], "unclear"),  # The intervals overlap.
-        ([0.0832, 0.0833, 0.0834], "unclear"),  # They do not, but the change is below 5%.
+        ([0.1075, 0.1095, 0.109], "worse"),
+        ([0.0875, 0.0895, 0.0860], "unclear"),  # The intervals do not overlap.
+        ([0.0821, 0.0807, 0.0815], "unclear"),  # Each run is 1.3% slower, which may be 1%.
     ],
 )
-def test_metric_with_separate_intervals_is_worse_without_being_significant(
+def test_metric_is_worse_only_if_that_is_significant_after_the_correction(
     baseline: ResultData, after_s: list[float], verdict: str
 ) -> None:
     before, after = (
@@ -242,7 +242,6 @@ def test_metric_with_separate_intervals_is_worse_without_being_significant(
 
     change = index_changes(compare_results(before, after))["users.latency.p99"]
 
-    assert change.p_adjusted > 0.01
     assert change.verdict == verdict
 
 

@@ -127,7 +127,8 @@ def test_figures_that_rest_on_assumed_inputs_are_withheld(
         ({"method": "screened"}, {"method": "screened"}, [], True),
         ({}, {"method": "screened", "outcome": "not_simulated"}, [], False),
         ({}, UNFINISHED, [], False),
-        (ENDLESS, {"method": "screened"}, [], False),
+        (ENDLESS, {"method": "screened"}, [], True),
+        (ENDLESS, ENDLESS, ["failed_requests"], False),
     ],
 )
 def test_only_finished_rows_of_the_same_method_have_figures(
@@ -371,13 +372,13 @@ def test_side_simulates_and_repeats_only_the_rows_that_it_is_asked_for() -> None
     first, second = Side(with_rows(*rows), run), Side(with_rows(*rows), run)
 
     with (
-        patch("netsim.analysis.compare.side.simulate_all") as simulate_all,
+        patch("netsim.analysis.compare.side.RunQueue") as queue,
         patch("netsim.analysis.compare.side.repeat") as repeat,
     ):
         first.simulate_rows([screen("app-2")])
         second.repeat_rows([screen("app-2")], 5)
 
-    assert (simulate_all.call_args.args[1], repeat.call_args.args[1]) == ([wanted], {wanted: 5})
+    assert (queue.call_args.args[1], *repeat.call_args.args[1:]) == ([wanted], [wanted], 5)
     assert first.result is second.result is run.build.return_value
 
 

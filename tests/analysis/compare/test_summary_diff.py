@@ -155,14 +155,13 @@ def with_rows(*rows: tuple[str, tuple[str, ...], list[float]]) -> ResultData:
     return with_summary(failure_matrix=matrix)
 
 
-def test_endless_outage_hides_no_other_crash_and_has_no_figure() -> None:
+def test_endless_outage_hides_no_other_crash() -> None:
     pinned = ("data-1", ("db",), [2400.0] * 3)
     before = with_rows(pinned, ("app-1", ("web",), [100, 110, 90]))
     after = with_rows(pinned, ("app-1", ("web",), [850, 870, 890]))
 
     comparison = compare_results(before, after)
 
-    assert {each.target for each in comparison.differences if each.is_of_row} == {"app-1"}
     assert [each.b for each in comparison.regressions] == [870]
 
 

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import cache
 
-from netsim.analysis.capacity.ramp import Step
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
@@ -68,9 +67,8 @@ class FakeRunner(Runner):
         self.check = (half_width, metric)
         self.asked = list[Experiment]()
 
-    def climb(self, ramp: Experiment) -> list[Step]:
-        loads = (ramp.at_load(ramp.load_factor * each) for each in ramp.ramp)
-        return [Step(x.load_factor, 1 - self.formula(x), {}) for x in loads]
+    def iter_unlucky(self, typical: Experiment, runs: int) -> Iterator[Evidence]:
+        return iter(())
 
     def decide(self, experiment: Experiment, rule: StoppingRule | None = None) -> Evidence:
         self.asked.append(experiment)

@@ -203,11 +203,6 @@ def test_busiest_of_many_nodes_may_narrowly_miss_by_chance(
     assert short_runs.is_uncertain(make_short("cpu", margin)) == is_uncertain
 
 
-@pytest.mark.parametrize(("duration_s", "is_uncertain"), [(3, True), (6, False)])
-def test_uplink_that_stays_full_gets_no_longer_runs(duration_s: int, *, is_uncertain: bool) -> None:
-    assert short_runs.is_uncertain(make_short("capacity", 0, duration_s)) == is_uncertain
-
-
 @pytest.mark.parametrize(("latency_s", "duration_s"), [(5, 40), (7, 20)])
 def test_unsettled_runs_double_and_undecided_ones_halve_their_interval(
     latency_s: float, duration_s: int

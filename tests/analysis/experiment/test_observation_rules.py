@@ -141,7 +141,9 @@ class MadeUpRun:
         plane = SimpleNamespace(
             count_finished_requests=totals.copy,
             count_open_requests=lambda: 0,
-            accounting=SimpleNamespace(count_waiting_requests=lambda: self.queued(env.now)),
+            accounting=SimpleNamespace(
+                count_waiting_requests=lambda: self.queued(env.now), count_busy_workers=lambda: 0
+            ),
             topology=SimpleNamespace(request_stats=SimpleNamespace(names=["users"])),
             memory=SimpleNamespace(run=SimpleNamespace()),
         )

@@ -45,7 +45,6 @@ def list_batches(rule: StoppingRule, needed_runs: int) -> list[int]:
         pytest.param("PROBE", 9, [1], id="a guide proves nothing"),
         pytest.param("LOAD", 9, [4, 8], id="an undecided load only widens the interval"),
         pytest.param("LOAD", 99, [4], id="a load right at its threshold is futile"),
-        pytest.param("EXPENSIVE_LOAD", 5, [2, 3, 5], id="a load of a large swarm"),
         pytest.param("PEAK", 9, [4, 8, 18], id="a peak decides the verdict"),
         pytest.param("PEAK", 15, [4, 8, 20], id="a peak close to its threshold"),
         pytest.param("SHORT", 10, [1, 3, 5, 16], id="the verdict of a large swarm"),

@@ -189,17 +189,6 @@ def test_few_errors_last_if_the_load_balancer_never_finds_the_dead_node(
     assert event.downtime_s == near(downtime_s)
 
 
-def test_calculated_overload_fails_every_request_until_the_repair() -> None:
-    series = get("worker-2")
-    series.prediction = series.prediction._replace(
-        overload=made_up.make_cause("overload", "db/workers")
-    )
-
-    (event,) = weigh(add_runs(series, Errors(3), part=Part())).events
-
-    assert event.downtime_s == near(3 + 650 - 80)
-
-
 def test_lost_service_counts_in_full_if_its_requests_are_too_rare_to_show_that() -> None:
     """One request fails in the run, which stands for 5 s at 0.2 req/s."""
     matrix = screen(PINNED_DB | {"load.users.rate": "0.2/s"})
@@ -245,21 +234,14 @@ def test_external_outage_lasts_at_the_error_rate_of_its_middle_third() -> None:
 
 
 def test_call_that_waits_for_too_long_may_hide_a_complete_external_outage() -> None:
-    matrix = screen(SWARM | {"services.db.calls": "[{to: pay, timeout: 1h}]"})
+    matrix = screen(
+        SWARM
+        | {"services.db.calls": "[{to: pay, timeout: 1h}]", "services.db.work.workers": "99999"}
+    )
 
     found = weigh(add_runs(find_series(matrix, "pay"), Errors(30, 0.4)))
 
     assert (found.caveat.code, 1 - found.low) == ("matrix.endless_wait", near(5e-7 * 7200))
-
-
-def test_overload_that_no_request_waits_for_costs_nothing() -> None:
-    series = get("worker-2")
-    overload = made_up.make_cause("overload", "admin/workers")
-    series.prediction = series.prediction._replace(overload=overload)
-
-    (event,) = weigh(add_runs(series, Errors(3), part=Part())).events
-
-    assert (event.downtime_s, event.lasts_until_repair) == (near(3), False)
 
 
 def test_workload_waits_for_its_services_their_nodes_and_the_fabric() -> None:

@@ -15,19 +15,19 @@ from tests.results.made_up import add_finding, make_model
 LABELED = "placement: {constraints: [node.labels.disk == ssd]}"
 NO_RESTART = "restart_policy: {condition: none}"
 SERVICES = {
-    "single": ("restart_policy: {delay: 7s}", Outcome.SHOULD_RECOVER, "single_replica"),
-    "pair": ("replicas: 2", Outcome.SHOULD_RECOVER, "undetected_node"),
-    "agent": ("mode: global, storage: local", Outcome.SHOULD_RECOVER, "undetected_node"),
+    "single": ("restart_policy: {delay: 7s}", Outcome.NOT_SIMULATED, "single_replica"),
+    "pair": ("replicas: 2", Outcome.NOT_SIMULATED, "undetected_node"),
+    "agent": ("mode: global, storage: local", Outcome.NOT_SIMULATED, "undetected_node"),
     "store": ("storage: local", Outcome.DATA_LOST, "no_backend"),
-    "cluster": ("storage: replicated", Outcome.SHOULD_RECOVER, "failover"),
-    "member": ("storage: local", Outcome.SHOULD_RECOVER, "failover"),
+    "cluster": ("storage: replicated", Outcome.NOT_SIMULATED, "failover"),
+    "member": ("storage: local", Outcome.NOT_SIMULATED, "failover"),
     "pinned": (
         "replicas: 2, placement: {constraints: [node.hostname == node-1]}",
         Outcome.NO_RECOVERY,
         "no_suitable_node",
     ),
     "labeled": (LABELED, Outcome.NO_RECOVERY, "no_suitable_node"),
-    "labeled-pair": (f"{LABELED}, replicas: 2", Outcome.SHOULD_RECOVER, "undetected_node"),
+    "labeled-pair": (f"{LABELED}, replicas: 2", Outcome.NOT_SIMULATED, "undetected_node"),
     "labeled-stores": (
         f"{LABELED}, replicas: 2, storage: local",
         Outcome.NO_RECOVERY,
@@ -35,13 +35,13 @@ SERVICES = {
     ),
     "avoiding": (
         "placement: {constraints: [node.labels.disk != hdd]}",
-        Outcome.SHOULD_RECOVER,
+        Outcome.NOT_SIMULATED,
         "single_replica",
     ),
     "once": (NO_RESTART, Outcome.NO_RECOVERY, "restart_policy"),
-    "once-pair": (f"{NO_RESTART}, replicas: 2", Outcome.SHOULD_RECOVER, "undetected_node"),
-    "files": ("storage: host-files", Outcome.SHOULD_RECOVER, "single_replica"),
-    "certs": ("storage: certificates", Outcome.SHOULD_RECOVER, "single_replica"),
+    "once-pair": (f"{NO_RESTART}, replicas: 2", Outcome.NOT_SIMULATED, "undetected_node"),
+    "files": ("storage: host-files", Outcome.NOT_SIMULATED, "single_replica"),
+    "certs": ("storage: certificates", Outcome.NOT_SIMULATED, "single_replica"),
 }
 
 

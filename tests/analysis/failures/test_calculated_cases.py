@@ -61,15 +61,18 @@ def test_crash_follows_a_task_that_a_change_has_moved() -> None:
     assert find_same_case(case, moved, make_run()).nodes == ("worker-3",)
 
 
-@pytest.mark.parametrize(("timeout", "outage_s"), [("1s", 30), ("20s", 60), ("300s", 30)])
-def test_external_outage_lasts_three_timeouts_unless_that_is_too_long(
-    timeout: str, outage_s: int
+@pytest.mark.parametrize(
+    ("timeout", "workers", "outage_s"),
+    [("1s", 8, 30), ("20s", 8, 60), ("1d", 800, 120), ("1d", 9999, 30)],
+)
+def test_external_outage_lasts_three_times_until_calls_give_up_or_fill_their_workers(
+    timeout: str, workers: int, outage_s: int
 ) -> None:
+    """At 20 req/s, calls that hang take 800 workers in 40 s."""
+    values = {"external": "{pay: {}}", "services.db.work.workers": str(workers)}
     calls = f"[{{to: pay, timeout: {timeout}}}]"
 
-    (case,) = list_external_outages(
-        build_shop({"external": "{pay: {}}", "services.db.calls": calls})
-    )
+    (case,) = list_external_outages(build_shop(values | {"services.db.calls": calls}))
 
     assert (case.subject, case.description.duration_s) == ("pay", outage_s)
 

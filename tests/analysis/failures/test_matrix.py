@@ -9,7 +9,6 @@ from itertools import count
 import pytest
 
 import netsim
-from netsim.analysis.failures import selection
 from netsim.analysis.loading import loads
 from netsim.report.presentation.failure_matrix import list_senders_on_lost_nodes
 from netsim.results.schema.base import SampledEstimate
@@ -28,7 +27,7 @@ from tools.examples import EXAMPLE_FILES
 
 @pytest.fixture(autouse=True)
 def skip_further_runs(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(selection, "refine", lambda *_: None)
+    set_effort(monkeypatch, cheap_step_s=0)
 
 
 @cache

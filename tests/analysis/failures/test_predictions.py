@@ -121,7 +121,7 @@ def test_lost_global_task_overloads_the_others_for_good() -> None:
 
     found = predict("worker-1", values | {"load.users.rate": "25/s"})
 
-    assert (found.outcome, found.overload.where) == (Outcome.OVERLOADED, "db/workers")
+    assert found.overload.where == "db/workers"
     assert found.screening.utilization == pytest.approx(2.5 / 2, rel=0.01)
 
 
@@ -157,7 +157,7 @@ def test_store_with_two_writers_risks_its_data(order: str, lost: tuple[str, ...]
 
 @pytest.mark.parametrize(
     ("spines", "outcome", "exposed_s"),
-    [(1, Outcome.NO_RECOVERY, 60), (2, Outcome.OVERLOADED, 3 / 2), (3, Outcome.RECOVERS, 3 / 3)],
+    [(1, Outcome.NO_RECOVERY, 60), (2, Outcome.RECOVERS, 3 / 2), (3, Outcome.RECOVERS, 3 / 3)],
 )
 def test_other_spines_carry_the_load(spines: int, outcome: Outcome, exposed_s: float) -> None:
     """The responses take over 20 * 80 * 8 kbit/s = 12.8 Mbit/s."""
@@ -171,6 +171,7 @@ def test_other_spines_carry_the_load(spines: int, outcome: Outcome, exposed_s: f
     found = Screener(model, compute_demand(model)).predict(case)
 
     assert (found.outcome, found.screening.requests_at_risk) == (outcome, near(20 * exposed_s))
+    assert bool(found.overload) == (spines == 2)
     assert (len(case.members), case.loses_hardware) == (spines, True)
 
 

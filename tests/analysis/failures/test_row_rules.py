@@ -130,11 +130,9 @@ def test_row_has_only_the_checks_that_held_before_the_event() -> None:
     series.calm = replace(
         series.calm, checks=[make_check("old", "fail"), make_check("new", "pass")]
     )
-    reason = message("implicit.saturated_in_some_runs", resource="web/workers", count=1, runs=3)
-    burst = make_check("burst", "inconclusive", "capacity").model_copy(update={"reason": reason})
     after = [make_check("old", "fail"), make_check("new", "fail"), make_check("x", "fail", "data")]
 
-    row = add_runs(series, Errors(3), after=[*after, burst]).row
+    row = add_runs(series, Errors(3), after=after).row
 
     assert [each.text for each in row.thresholds] == ["new"]
     assert (row.result, row.outcome) == (Outcome.MISSES_THRESHOLDS, "degraded")
@@ -243,7 +241,7 @@ def test_update_that_starts_a_second_writer_loses_data() -> None:
 
     assert [(x.result, x.lost_data, x.has_two_writers) for x in rows] == [
         (Outcome.DATA_LOST, ("db",), True),
-        (Outcome.SHOULD_RECOVER, (), False),
+        (Outcome.NOT_SIMULATED, (), False),
     ]
 
 

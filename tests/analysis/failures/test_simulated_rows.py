@@ -17,7 +17,6 @@ from netsim.analysis.failures.by_service import estimate_rescheduling_s
 from netsim.analysis.failures.cases import list_drains
 from netsim.analysis.failures.extent import choose_part
 from netsim.analysis.failures.matrix import FailureMatrix
-from netsim.analysis.failures.runs import PlannedRun, execute
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
@@ -25,6 +24,7 @@ from netsim.results.schema.availability import BudgetUse
 from netsim.results.schema.outcome import Outcome
 from tests.analysis.failures.scenarios import PINNED_DB, SHOP
 from tests.analysis.failures.scripted_matrix import ScriptedRunner
+from tests.analysis.failures.test_row_rules import make_check
 
 RPS = 10
 MTBF_S, MTTR_S, BOOT_S, STARTUP_S = 365 * 86_400, 600, 50, 20
@@ -106,7 +106,9 @@ def test_errors_that_remain_after_a_crash_count_beyond_the_usual_ones() -> None:
     series = replace(
         crash, calm=with_errors(0.01), during=replace(crash.during, tail=with_errors(0.11))
     )
-    series.row = crash.row.model_copy(update={"outcome": "degraded"})
+    series.row = crash.row.model_copy(
+        update={"thresholds": (make_check("few errors", "fail", "errors"),)}
+    )
 
     added_s = weigh(series).downtime_s - weigh(crash).downtime_s
 
@@ -153,16 +155,6 @@ def test_part_of_a_drain_has_three_of_many_equal_nodes() -> None:
     drain = next(each for each in matrix.series if each.case.drained)
 
     assert len(choose_part(drain).shorten(drain.case).drained) == 3
-
-
-def test_plans_are_simulated_in_order_as_far_as_they_fit() -> None:
-    done = []
-    plans = [PlannedRun(x, lambda x=x: done.append(x)) for x in (2, 9, 3, 1)]
-
-    chosen = execute(Runner(), plans, max_work_s=5)
-
-    assert [each.work_s for each in chosen] == [2, 3]
-    assert done == [3, 2]
 
 
 def test_rescheduling_takes_from_two_heartbeats_to_an_election_and_a_long_grace_period() -> None:

@@ -183,9 +183,9 @@ def test_each_option_removes_one_unknown(options: dict, unknowns: tuple, missing
 @pytest.mark.parametrize(
     ("deploy", "result", "code"),
     [
-        ({}, "should_recover", "rescheduled"),
-        ({"replicas": 2}, "should_recover", "has_copies"),
-        ({"mode": "global"}, "should_recover", "has_copies"),
+        ({}, "not_simulated", "rescheduled"),
+        ({"replicas": 2}, "not_simulated", "has_copies"),
+        ({"mode": "global"}, "not_simulated", "has_copies"),
         (
             {"replicas": 2, "placement": {"constraints": ["node.hostname == a"]}},
             "no_recovery",
@@ -194,7 +194,7 @@ def test_each_option_removes_one_unknown(options: dict, unknowns: tuple, missing
         ({"placement": {"constraints": ["node.labels.tier == a"]}}, "no_recovery", "labeled"),
         (
             {"placement": {"constraints": ["node.labels.tier != a"]}},
-            "should_recover",
+            "not_simulated",
             "rescheduled",
         ),
         ({"restart_policy": {"condition": "none"}}, "no_recovery", "not_replaced"),

@@ -102,7 +102,9 @@ def complete_row(row: dict[str, Any]) -> dict[str, Any]:
     """Add the fields of a row of the failure matrix that follow from its other fields."""
     names = {"recovered": "recovers", "unaffected": "no_impact", "not_simulated": "not_tested"}
     result = "no_recovery" if row.get("is_ongoing") else names.get(row["outcome"], "degraded")
-    return {"result": result, "failed": row["failed_requests"]} | row
+    failed = row["failed_requests"]
+    projected = failed["value"] if isinstance(failed, dict) else failed.value
+    return {"result": result, "failed": failed, "projected_failures": projected} | row
 
 
 def make_matrix_row(

@@ -83,30 +83,20 @@ def test_last_line_names_the_threshold_that_decides() -> None:
 
 @pytest.mark.parametrize("failed", [3000, 72_444])
 def test_lasting_outage_shows_the_final_share_whatever_its_count(failed: int) -> None:
-    place = {"kind": "workload", "name": "users"}
+    harm = {"place": {"kind": "workload", "name": "users"}, "failed": failed, "outage_s": 60}
     row = samples.make_matrix_row(
         "worker-1",
         60,
         failed,
         outcome="not_recovered",
         is_ongoing=True,
-        error_rates=[1.0] * 20 + [0.25] * 20,
-        harms=[{"place": place, "failed": failed, "outage_s": 60, "is_ongoing": True}],
+        harms=[harm | {"is_ongoing": True, "final_error_rate": 0.25}],
     )
 
     view = build_run_view(samples.make_result({"failure_matrix": [row]}))
 
     assert view.matrix.rows[0].failed_requests.value == "25%"
     assert "25%" in view.verdict.sentence
-
-
-def test_damaged_swarm_does_not_hide_a_far_larger_outage() -> None:
-    damaged = [samples.make_matrix_row(f"worker-{i}", 5, 30, outcome="degraded") for i in range(9)]
-    outage = samples.make_matrix_row("storage-1", 50, 1_000)
-
-    text = render_run(samples.make_result({"failure_matrix": [*damaged, outage]}))
-
-    assert any(line.startswith("  storage-1") for line in text.splitlines())
 
 
 def test_guessed_label_says_where_its_service_runs() -> None:

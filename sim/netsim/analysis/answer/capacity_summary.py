@@ -10,7 +10,6 @@ from netsim.analysis.answer.state import add_causes
 from netsim.analysis.capacity.bottlenecks.base import TARGET_UTILIZATION, BottleneckCandidate
 from netsim.analysis.capacity.caveats import list_capacity_caveats
 from netsim.analysis.capacity.explain import explain_failure
-from netsim.analysis.capacity.interval import may_collapse
 from netsim.analysis.capacity.result import MaxLoad
 from netsim.analysis.capacity.root_cause import (
     RootCause,
@@ -25,7 +24,7 @@ from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.rates import compute_load_rps
 from netsim.analysis.experiment.runner import Runner
 from netsim.core.messages import Message, message
-from netsim.results.schema.summary import Capacity, LoadStatus, LowEndReason, Summary
+from netsim.results.schema.summary import Capacity, LoadStatus, Summary
 from netsim.scenario.peaks import has_constant_load
 
 
@@ -92,7 +91,7 @@ def _explain_overload(found: MaxLoad) -> Message | None:
 
 def _list_notes(found: MaxLoad) -> list[Message]:
     notes = list(list_capacity_caveats(found.evidence[1.0].experiment.system, found))
-    if found.is_low_precision and found.factor.value:
+    if found.is_low_precision and found.factor.value and found.bracket.end_reason == "wide":
         notes.append(message("summary.low_precision"))
     checks = found.highest_pass.checks if found.highest_pass else ()
     return notes + [x.reason for x in checks if x.kind == "latency" and x.reason and not x.value]
@@ -104,31 +103,21 @@ def _describe_capacity(
     current = found.evidence[1.0]
     _, first_miss = find_first_miss(found)
     passed, failed = found.find_passed_and_failed()
+    saturated = found.find_saturation()
     return Capacity(
         factor=found.factor,
         rps=found.compute_rps(load_rps),
         passed_rps=passed and found.measure_rps(passed, load_rps),
         failed_rps=failed and found.measure_rps(failed, load_rps),
         failed_check=first_miss,
-        low_end_reason=_explain_low_end(found, passed or 0.0),
+        saturated_rps=saturated and found.measure_rps(saturated, load_rps),
+        low_end_reason=found.low_end_reason,
         limit=explain_limit(found),
         limit_place=first_miss.place if first_miss else None,
         limits=rank_limits(runner, found),
         unmet_at_peak=tuple(check.metric for check in current.missed),
         **_describe_bottleneck(current, cause),
     )
-
-
-def _explain_low_end(found: MaxLoad, passed: float) -> LowEndReason | None:
-    low = found.factor.low
-    failing = found.bracket.failing_bound
-    if low is None or low >= passed:
-        return None
-    if found.is_low_end_lowered:
-        return "deployment"
-    if low == 0:
-        return "rare"
-    return "bursts" if failing and may_collapse(found.evidence, passed, failing) else "sampling"
 
 
 def _describe_bottleneck(current: Evidence, cause: RootCause | None) -> dict[str, Any]:
@@ -157,4 +146,5 @@ def _classify_load_status(found: MaxLoad, cause: RootCause | None) -> LoadStatus
         return "failing" if found.evidence[1.0].point_status == "fail" else "ok"
     if factor < 1:
         return "overloaded" if factor and cause is not None else "failing"
-    return "ok" if factor >= 1 / TARGET_UTILIZATION else "near_capacity"
+    has_room = factor >= 1 / TARGET_UTILIZATION and not found.evidence[1.0].is_saturated
+    return "ok" if has_room else "near_capacity"

@@ -1,12 +1,11 @@
 """Step 2: finds the max load and its bottleneck.
 
-A workload that fails at any load would hide the capacity for the others. It is left out, and the
-search is repeated.
+A workload that fails at any load would hide the capacity for the others. Its checks are waived,
+and the search is repeated with its load.
 """
 
 from __future__ import annotations
 
-import math
 from dataclasses import replace
 
 from netsim.analysis.answer.capacity_summary import explain_max_load
@@ -16,10 +15,9 @@ from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.answer.verdict_summary import describe_load
 from netsim.analysis.capacity.explain import list_failing_workloads
-from netsim.analysis.capacity.low_end import confirm_low_end
 from netsim.analysis.capacity.search import TOLERANCE, LoadSearch
 from netsim.analysis.cures.recommendations import CapacityLimit
-from netsim.analysis.experiment.budget import Share
+from netsim.analysis.experiment.budget import FRACTIONS, Share
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.rates import has_only_users_without_think_time
@@ -32,6 +30,8 @@ from netsim.results.thresholds import work_kinds
 #: A search for a large swarm has about this many runs, of about this length with their warm-up.
 USUAL_RUNS = 8
 USUAL_RUN_LENGTH_S = 3
+#: The search may use this part of its share. The rest is for the runs that name the bottleneck.
+SEARCH_FRACTION = 0.6
 
 
 def _is_needed(answer: Answer) -> bool:
@@ -64,9 +64,12 @@ def _run(answer: Answer) -> None:
         failing = _list_workloads_that_hide_capacity(limit)
         if not failing:
             break
-        base = replace(base, left_out=(*base.left_out, *failing))
-        others = describe_load(replace(base, event="none").loaded, answer.verdict)
-        summary = limit.summary.model_copy(update={**others, "failing_workloads": base.left_out})
+        base = replace(base, waived=(*base.waived, *failing))
+        others = replace(base, event="none", left_out=base.waived).loaded
+        workload = describe_load(others, answer.verdict)["workload"]
+        summary = limit.summary.model_copy(
+            update={"workload": workload, "failing_workloads": base.waived}
+        )
     if answer.limits:
         last = answer.limits[-1]
         fill_curve(answer.runner, last.found, is_thorough=answer.effort.is_thorough)
@@ -86,26 +89,24 @@ def prepare_search(runner: Runner, base: Experiment, original: Evidence) -> Load
     if not all(peak.length for peak in peaks):
         return None
     effort = runner.effort
-    budget_events = math.inf if effort.is_thorough else effort.large_scenario_events
-
-    def stop() -> bool:
-        return not runner.can_afford(effort.experiment_s)  # The bottleneck needs runs too.
-
-    return LoadSearch(runner, peaks, LOAD, TOLERANCE, budget_events, stop=stop)
+    limit_s = runner.work_s + SEARCH_FRACTION * FRACTIONS[Share.MAX_LOAD] * effort.budget_s
+    return LoadSearch(
+        runner, peaks, LOAD, TOLERANCE, effort.load_s, stop=lambda: runner.work_s > limit_s
+    )
 
 
 def _search(answer: Answer, base: Experiment, summary: Summary) -> CapacityLimit | None:
     search = prepare_search(answer.runner, base, answer.original)
     if search is None:
         return None
-    found = confirm_low_end(answer.runner, search.run(answer.verdict), answer.verdict)
+    found = search.run(answer.verdict)
     return explain_max_load(answer.runner, found, summary)
 
 
 def _add_limit(answer: Answer, limit: CapacityLimit) -> None:
     answer.limits.append(limit)
     answer.summary = limit.summary
-    # Leaving a workload out does not change whether the whole load is sustained.
+    # Waiving a workload's checks does not change whether the whole load is sustained.
     whole = answer.limits[0].summary
     answer.update(load_status=whole.load_status, overload_reason=whole.overload_reason)
 
@@ -117,7 +118,7 @@ def _list_workloads_that_hide_capacity(limit: CapacityLimit) -> list[str]:
         return []
     failing = list_failing_workloads(found.evidence[min(found.evidence)])
     # The capacity for internal traffic alone would be mistaken for that for the users.
-    has_other_users = set(limit.summary.load_workloads) - set(failing)
+    has_other_users = set(limit.summary.load_workloads) - {*failing, *found.peaks[0].waived}
     return failing if has_other_users else []
 
 

@@ -79,7 +79,7 @@ class Answer:
         if self.matrix is None:
             base = self.original.experiment
             if self.original.point_status == "fail":
-                base = replace(base, left_out=self.summary.failing_workloads)
+                base = replace(base, waived=self.summary.failing_workloads)
             self.matrix = FailureMatrix(
                 self.runner, base, self.original, only_updates=not self.simulates_nodes
             )

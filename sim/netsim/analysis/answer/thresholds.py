@@ -8,8 +8,8 @@ from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.answer.verdict_summary import summarize_verdict
 from netsim.analysis.experiment.budget import Share
+from netsim.analysis.failures.queue import decide_thresholds
 from netsim.analysis.failures.thresholds import (
-    decide_thresholds,
     estimate_thresholds_work_s,
     has_matrix_thresholds,
 )

@@ -3,10 +3,9 @@
 All loads are multiples of the current load. The max load:
 
 - `search` has the steps of the search. Start there.
-- `bound` calculates the load that must fail, and `ramp` shows in one run where to look.
+- `bound` calculates the load that must fail.
 - `tester` simulates a load and keeps its evidence, and `bisection` finds where its verdict changes.
-- `crossing` estimates where a resource saturates inside a bracket.
-- `interval` turns the bracket into a confidence interval.
+- `interval` turns the bracket into an interval.
 - `result` is what the search returns, and `caveats` are the notes that qualify it.
 - `assumption_ranges` varies the assumed inputs.
 

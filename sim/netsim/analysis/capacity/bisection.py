@@ -14,15 +14,15 @@ from itertools import pairwise
 from typing import Literal, NamedTuple
 
 from netsim.analysis.experiment.evidence import Evidence
-from netsim.results.schema.thresholds import Status
+from netsim.results.schema.thresholds import Status, ThresholdResult
 
 #: This ends a search whose tolerance is too small to be reached.
 MAX_SEARCH_POINTS = 40
 #: The largest ratio between successive points while the boundary is not bracketed. A run far
 #: beyond the max load is slow, because its backlog grows.
 MAX_STEP_FACTOR = 4.0
-#: A search that has to stop expects a pass at this factor from a point that does not pass.
-WIDE_STEP_FACTOR = 1.25
+#: A search that has used up its budget ends with a bracket of this relative width.
+WIDE_TOLERANCE = 0.5
 #: Each point should remove this part of the bracket. A smaller gap is not worth a test, and
 #: interpolation (regula falsi) may not creep along one side in smaller steps.
 MIN_GAP_SHARE = 0.25
@@ -33,7 +33,7 @@ SearchEndReason = Literal["found", "wide", "all_pass", "all_fail"]
 
 
 class SearchPointVerdict(NamedTuple):
-    """The status of one point, and the `ThresholdResult.margin` of each of its checks by name."""
+    """The status of one point, and a margin for each of its checks, which is positive if met."""
 
     status: Status
     margins: Mapping[str, float] = {}
@@ -98,17 +98,20 @@ def find_pass_fail_boundary(
         evaluate: Tests one point. It is called at most once for each.
         space: The points to search.
         start: The first points to test. Those outside the bracket found so far are skipped.
-        stop: Returns True if a point that passes is enough, even in a wide bracket.
+        stop: Returns True once a bracket of `WIDE_TOLERANCE` is enough.
     """
     search = _Search(space)
     for x in map(space.clamp, start):
         if x not in search.verdicts and search.is_in_bracket(x):
             search.verdicts[x] = evaluate(x)
     while len(search.verdicts) < MAX_SEARCH_POINTS:
-        x = search.choose_last_point() if stop() else search.choose_point()
+        if stop():
+            search.space = space._replace(tolerance=max(space.tolerance, WIDE_TOLERANCE))
+        x = search.choose_point()
         if not x:
             break
         search.verdicts[x] = evaluate(x)
+    search.space = space
     return search.summarize()
 
 
@@ -155,19 +158,6 @@ class _Search:
         next_to_failing = points[-2] if failing and has_several else points[-1]
         return self._approach(next_to_failing, failing, 1)
 
-    def choose_last_point(self) -> float:
-        """Return a point to test unless one passes near the first that does not, or else 0."""
-        passing, _ = self.get_bracket()
-        if not passing:
-            step = self._step_by_end.get(-1, 0.0)
-            self._step_by_end[-1] = max(step, math.log(WIDE_STEP_FACTOR))
-            return self.choose_point()
-        _, nearest, *_ = *self.list_bracket_points(), passing
-        if abs(math.log(nearest / passing)) < 2 * math.log(WIDE_STEP_FACTOR):
-            return 0
-        x = self.space.clamp(nearest / WIDE_STEP_FACTOR**self.sign)
-        return 0 if x in self.verdicts else x
-
     def _approach(self, inner: float, bound: float | None, direction: int) -> float:
         """Return a point beyond `inner` that could become a new end of the bracket, or 0.
 
@@ -181,11 +171,12 @@ class _Search:
             return 0
         crossing = self._interpolate(inner, bound) if bound and is_decided else None
         if bound and crossing:
-            fraction = math.log(crossing[0] / inner, bound / inner)
-            fraction = min(max(fraction, MIN_GAP_SHARE), 1 - MIN_GAP_SHARE)
-            x = space.clamp(inner * (bound / inner) ** fraction)
+            x = space.clamp(self._aim_beside(crossing[0], inner, bound))
         else:
-            step = self._step_by_end.get(direction, math.log1p(space.tolerance) / 2 or math.log(2))
+            first_step = math.log1p(space.tolerance) * (
+                1 if is_decided else UNDECIDED_GAP_TOLERANCES
+            )
+            step = max(self._step_by_end.get(direction, 0.0), first_step) or math.log(2)
             self._step_by_end[direction] = min(2 * step, math.log(MAX_STEP_FACTOR))
             gap = math.log(end / inner) / (2 if bound else 1)
             x = space.clamp(inner * math.exp(math.copysign(min(step, abs(gap)), gap)))
@@ -194,6 +185,14 @@ class _Search:
         if x in self.verdicts:  # Rounding undid the step.
             x = space.clamp(inner + math.copysign(1 / (space.steps_per_unit or 1), end - inner))
         return 0 if x in self.verdicts else x
+
+    def _aim_beside(self, crossing: float, a: float, b: float) -> float:
+        """Return a point on the side of a crossing with the wider gap. On it, none is decided."""
+        low, high = sorted((a, b))
+        half_width = math.sqrt(1 + self.space.tolerance)
+        x = crossing * half_width if crossing**2 < low * high else crossing / half_width
+        least = MIN_GAP_SHARE * (high - low)
+        return min(max(x, low + least), high - least)
 
     def _is_gap_small(self, inner: float, bound: float) -> bool:
         """Return whether the gap between a point and an end of the bracket is not worth a test."""
@@ -214,7 +213,7 @@ class _Search:
         checks = [(before.get(name, -margin), margin, name) for name, margin in after.items()]
         crossed = [(old / (old - new), name) for old, new, name in checks if old >= 0 > new]
         first = min(crossed, default=None)
-        return (a * (b / a) ** first[0], first[1]) if first else None
+        return (a + (b - a) * first[0], first[1]) if first else None
 
     def summarize(self) -> SearchResult:
         passing, failing = self.get_bracket()
@@ -233,5 +232,11 @@ class _Search:
 
 def to_point_verdict(evidence: Evidence) -> SearchPointVerdict:
     """Return the status and the margins that guide a search."""
-    margins = {each.text: each.margin for each in evidence.checks if each.margin is not None}
+    margins = {each.text: _straighten(each) for each in evidence.checks if each.margin}
     return SearchPointVerdict(evidence.point_status, margins)
+
+
+def _straighten(check: ThresholdResult) -> float:
+    """Return a margin that is linear in the load. In a queue, the inverse of the latency is."""
+    margin = check.margin or 0.0
+    return margin / (1 - margin) if check.kind == "latency" and 0 < margin < 1 else margin

@@ -10,14 +10,12 @@ from netsim.analysis.capacity.bisection import (
     SearchResult,
 )
 from netsim.analysis.capacity.bottlenecks.base import BottleneckCandidate
-from netsim.analysis.capacity.ramp import (
-    Step,
-)
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.rates import compute_load_rps
 from netsim.core.stats.intervals import Estimate
 from netsim.network.demand import compute_demand
+from netsim.results.schema.summary import LowEndReason
 from netsim.scenario.load_factor import list_counted_workloads
 
 
@@ -34,10 +32,9 @@ class MaxLoad:
         peaks: The experiments that each load had to pass.
         evidence: The worst evidence at each load that was tested.
         exhausted: The bottleneck, if it takes minutes to run out, so that a formula found it.
-        is_low_precision: Whether the search tested fewer loads, because each run took several
+        is_low_precision: Whether the search had fewer loads or runs, because each run took
             seconds.
-        steps: The run with a rising load, if there was one.
-        is_low_end_lowered: Whether `confirm_low_end` has moved the low end down.
+        low_end_reason: Why the low end is below the highest load that passed, if it is.
     """
 
     factor: Estimate
@@ -46,8 +43,7 @@ class MaxLoad:
     evidence: dict[float, Evidence]
     exhausted: BottleneckCandidate | None = None
     is_low_precision: bool = False
-    steps: Sequence[Step] = ()
-    is_low_end_lowered: bool = False
+    low_end_reason: LowEndReason | None = None
 
     @property
     def sustained(self) -> float:
@@ -78,11 +74,24 @@ class MaxLoad:
         return self.peaks[0]
 
     def find_passed_and_failed(self) -> tuple[float | None, float | None]:
-        """Return the highest load that passed, and the lowest that failed or saturated."""
-        passed = self.bracket.passing_bound or 0.0
-        if self.is_low_end_lowered and self.factor.high and self.factor.high <= passed:
-            return self.factor.low or None, self.factor.high  # Its confirmation has failed.
-        return passed or None, self.bracket.failing_bound
+        """Return the highest load that passed, and the lowest that failed."""
+        passed = self.bracket.passing_bound
+        high = self.factor.high
+        if passed and high and high <= passed:  # It failed just after a deployment.
+            return self.factor.low or None, high
+        return passed, self.bracket.failing_bound
+
+    def find_saturation(self) -> float | None:
+        """Return the load from which a resource is full, unless the thresholds fail before that.
+
+        The utilization law extends the highest load below it that was simulated.
+        """
+        margins = {load: each.capacity_margin for load, each in self.evidence.items()}
+        full = min((x for x, each in self.evidence.items() if each.is_saturated), default=math.inf)
+        below = max((x for x in margins if x < full and 0 < (margins[x] or 0) < 1), default=None)
+        if below:
+            full = min(full, below / (1 - (margins[below] or 0)))
+        return full if full <= (self.factor.high or self.sustained) else None
 
     def list_failing_loads(self) -> list[float]:
         """Return the loads that were simulated and failed, the lowest first."""

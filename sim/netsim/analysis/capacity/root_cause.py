@@ -202,13 +202,14 @@ def _find_saturated_hardware(
     Unlike a full pool, it is not just waiting for something else. The result is None if the
     busiest rival is not such hardware.
     """
-    failure = search.evidence.get(search.bracket.failing_bound or 0)
+    failing = search.bracket.failing_bound or 0
+    simulated = (load for load, each in search.evidence.items() if each.runs and load <= failing)
+    failure = search.evidence.get(max(simulated, default=0))
     trial = get_trial(failure)
     if failure is None or trial is None:
         return None
     candidates = trial.bottleneck_candidates
     # The check takes the busiest resource of each run, so their mean can be just below its limit.
-    is_busiest_full = (failure.capacity_margin or 0) < 0
     parts = []
     for rival in rivals:
         if not rival.is_hardware_resource:
@@ -217,11 +218,10 @@ def _find_saturated_hardware(
         if at_failure is None:
             continue
         is_busiest = at_failure is candidates[0]
-        if at_failure.utilization >= SATURATED_UTILIZATION or (is_busiest and is_busiest_full):
+        if at_failure.utilization >= SATURATED_UTILIZATION or (is_busiest and failure.is_saturated):
             parts.append(at_failure)
     # Background threads and bulk transfers fill hardware without limiting the requests.
-    lacks_capacity = any(x.kind == "capacity" and x.status != "pass" for x in failure.checks)
-    if not (parts and lacks_capacity):
+    if not (parts and failure.is_saturated):
         return None
     return RootCause(BottleneckCandidate.join(parts))
 

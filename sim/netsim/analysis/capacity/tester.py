@@ -9,13 +9,9 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from functools import partial
 
 from netsim.analysis.capacity.bisection import (
     SearchPointVerdict,
-    SearchResult,
-    SearchSpace,
-    find_pass_fail_boundary,
     to_point_verdict,
 )
 from netsim.analysis.capacity.bound import LoadBound
@@ -26,6 +22,7 @@ from netsim.analysis.experiment.judging import reject
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import MIN_RUNS_FOR_VERDICT, StoppingRule
 from netsim.core.messages import Message, message
+from netsim.scenario.problems import ScenarioError
 
 #: Runs grow by at most this factor to have the same number of requests at a lower load.
 MAX_RUN_STRETCH = 4
@@ -40,22 +37,26 @@ class LoadTester:
     Attributes:
         runner: Decides the experiments.
         peaks: The experiments that each load must pass.
+        rule: The stopping rule for each of them.
+        load_work_s: A load gets only the runs that fit into this work, but at least one.
         events: Yields the further evidence that a peak must pass, such as that after crashes.
         on_load: Receives each load, with all of its evidence.
+        first_load: The load that is measured before the search.
         bound: The load from which nothing is simulated.
         evidence: The worst evidence at each load that was tested.
-        first_load: The load that is measured before the search.
-        stop: Returns True once the search should do no more than find a load that passes.
+        has_saved_runs: Whether a load got fewer runs than a verdict usually has.
     """
 
     runner: Runner
     peaks: Sequence[Experiment]
-    events: Callable[[Experiment, StoppingRule], Iterable[Evidence]] | None
-    on_load: Callable[[float, Sequence[Evidence]], None]
+    rule: StoppingRule
+    load_work_s: float = math.inf
+    events: Callable[[Experiment, StoppingRule], Iterable[Evidence]] | None = None
+    on_load: Callable[[float, Sequence[Evidence]], None] = lambda load, evidence: None
+    first_load: float = 1.0
     bound: LoadBound = field(default_factory=LoadBound)
     evidence: dict[float, Evidence] = field(default_factory=dict)
-    first_load: float = 1.0
-    stop: Callable[[], bool] = lambda: False
+    has_saved_runs: bool = False
 
     @property
     def first_evidence(self) -> Evidence:
@@ -79,27 +80,34 @@ class LoadTester:
             peaks.append(replace(peak, length=replace(length, min_factor=self.min_stretched_load)))
         self.peaks = peaks
 
-    def test(self, rule: StoppingRule, load: float) -> SearchPointVerdict:
-        """Return the verdict on a load. Earlier evidence is reused if it is enough for `rule`."""
+    def test(self, load: float) -> SearchPointVerdict:
+        """Return the verdict on a load. Earlier evidence is reused if it is enough."""
         peaks = [self._size(peak, load) for peak in self.peaks]
-        if self.stop():  # An undecided load gets no further runs.
-            rule = rule.within(0, 1)
         is_new = load not in self.evidence
         if load >= self.bound.factor:
             if is_new:
-                self.record(load, [reject(peaks[0], self._explain_bound())], rule)
+                self.record(load, [reject(peaks[0], self._explain_bound())], self.rule)
             return SearchPointVerdict("fail")
 
-        if is_new or (rule.runs > 1 and not self.is_reliable(load, rule)):
+        if is_new or not self.is_reliable(load):
+            rule = self._fit_rule(load)
             self.record(load, (self.runner.decide(peak, rule) for peak in peaks), rule)
         evidence = self.evidence[load]
         verdict = to_point_verdict(evidence)
-        if rule.rules_out_pass(evidence):
-            return verdict._replace(status="fail")
-        # Only the worst peak is kept, which says nothing on whether the others nearly pass.
-        if len(peaks) == 1 and rule.nearly_passes(evidence):
-            return verdict._replace(status="pass")
-        return verdict
+        # A search with single runs gives no interval, so their values are enough for it.
+        return verdict if self.rule.runs == 1 else verdict._replace(status=evidence.status)
+
+    def _fit_rule(self, load: float) -> StoppingRule:
+        """Return the rule with the runs that fit. Costly runs vary little."""
+        try:
+            work_s = sum(self.runner.estimate_run_work_s(x.at_load(load)) for x in self.peaks)
+        except ScenarioError:  # The evidence reports it.
+            return self.rule
+        if self.rule.runs * work_s <= self.load_work_s:
+            return self.rule
+        runs = max(1, int(self.load_work_s / work_s))
+        self.has_saved_runs |= runs < min(MIN_RUNS_FOR_VERDICT, self.rule.runs)
+        return self.rule.at_most(runs)
 
     def record(self, load: float, at_peaks: Iterable[Evidence], rule: StoppingRule) -> None:
         """Keep the worst evidence of a load. If no peak fails, the events are simulated too.
@@ -113,33 +121,17 @@ class LoadTester:
         self.evidence[load] = find_worst(found)
         self.on_load(load, found)
 
-    def bisect(
-        self, space: SearchSpace, start: Iterable[float], rule: StoppingRule
-    ) -> SearchResult:
-        """Return the loads between which the verdict changes, testing those of `start` first."""
-        return find_pass_fail_boundary(partial(self.test, rule), space, start, self.stop)
-
-    def probe(self, space: SearchSpace, guess: float, rule: StoppingRule) -> float:
-        """Return where single runs begin to fail."""
-        start = [self.first_load, guess / math.sqrt(1 + space.tolerance)]
-        bracket = self.bisect(space, start, rule.at_most(1))
-        passing = bracket.passing_bound
-        failing = bracket.failing_bound
-        if passing and failing:
-            return bracket.crossing or math.sqrt(passing * failing)
-        return bracket.crossing or passing or failing or guess
-
-    def is_reliable(self, load: float, rule: StoppingRule) -> bool:
+    def is_reliable(self, load: float) -> bool:
         """Return whether a load has had enough runs, of enough length, to bound the interval."""
         evidence = self.evidence[load]
-        if not evidence.metrics or evidence.runs < min(MIN_RUNS_FOR_VERDICT, rule.runs):
+        if self.rule.runs == 1 or not evidence.metrics:
+            return True
+        if evidence.runs < min(MIN_RUNS_FOR_VERDICT, self._fit_rule(load).runs):
             return False
-        if rule.runs == 1:
+        if evidence.status == "fail":
             return True
         usual = evidence.experiment.at_load(load)
         needed = usual.extend(evidence.metrics, evidence.checks) or usual
-        if evidence.point_status == "fail":
-            return True
         return evidence.scenario.duration > MIN_RELIABLE_LENGTH_FRACTION * needed.build().duration
 
     def _size(self, peak: Experiment, load: float) -> Experiment:

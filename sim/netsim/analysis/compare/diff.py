@@ -27,6 +27,7 @@ from netsim.analysis.compare.result import (
 from netsim.analysis.compare.row_diff import (
     MIN_CONCLUSIVE_OUTAGE_S,
     MIN_RUNS_TO_SEPARATE,
+    count_row_tests,
     describe_lasting_harm,
     is_newly_unfinished,
     is_riskier,
@@ -36,7 +37,6 @@ from netsim.analysis.compare.row_diff import (
 )
 from netsim.analysis.compare.summary_diff import (
     MAX_LOAD_METRIC_NAME,
-    MIN_CAPACITY_CHANGE_FACTOR,
     list_failed_thresholds,
     list_max_load_changes,
     list_new_findings,
@@ -48,8 +48,8 @@ from netsim.core.stats.compare import (
     PerRunValues,
     adjust_p_values_holm,
     compare_means,
+    compute_p_value,
 )
-from netsim.core.stats.intervals import estimate_mean
 from netsim.results.docker_releases import list_failures_during_upgrade, list_release_differences
 from netsim.results.result import ResultData
 from netsim.results.thresholds.verdict import LIMIT_MULTIPLE_FOR_CERTAIN_FAILURE
@@ -115,10 +115,15 @@ def compare_results(
     renames = renames or Renames.find(a.inputs, b.inputs)
     inputs = list_input_changes(a, b, renames)
     rows = pair_rows(a.summary.failure_matrix, b.summary.failure_matrix, renames)
+    tests = count_row_tests(rows)
     differences = [
         *list_max_load_changes(a.summary, b.summary),
         *list_calculated_changes(a, b, renames, capacities),
-        *(change for pair in rows for change in list_row_changes(pair, a.summary, b.summary)),
+        *(
+            change
+            for pair in rows
+            for change in list_row_changes(pair, a.summary, b.summary, tests)
+        ),
         *_test_own_runs(a, b, renames, inputs),
     ]
     failures = [
@@ -309,8 +314,8 @@ def _run_significance_tests(
 ) -> Iterator[MetricChange]:
     """Test whether each metric differs significantly between two results.
 
-    The p-values are adjusted for multiple comparisons with Holm's method. If `paired` is true, each
-    run of one result is compared with the same run of the other result.
+    A change must be significantly more than a negligible one, after Holm's correction for multiple
+    comparisons. If `paired` is true, each run is compared with the same run of the other result.
     """
     tests = []
     for pair in pairs:
@@ -318,7 +323,9 @@ def _run_significance_tests(
         means = [mean for mean in (test.baseline_mean, test.candidate_mean) if mean is not None]
         is_utilization = not pair.can_be_regression and pair.unit == "share"
         if means and not (is_utilization and max(means) < _MIN_UTILIZATION_TO_COMPARE):
-            tests.append((pair, test))
+            margin = MAX_NEGLIGIBLE_RELATIVE_CHANGE
+            p_value = compute_p_value(pair.samples_a, pair.samples_b, paired=paired, margin=margin)
+            tests.append((pair, test._replace(p_value=p_value)))
     adjusted = iter(
         adjust_p_values_holm([test.p_value for _, test in tests if test.p_value is not None])
     )
@@ -377,20 +384,6 @@ def _is_too_large_for_noise(pair: _MetricSamplePair) -> bool:
     return is_large and min(high) > max(low)
 
 
-def _are_intervals_far_apart(pair: _MetricSamplePair) -> bool:
-    """Return whether a workload metric changed by 5% and its confidence intervals do not overlap.
-
-    A paired test of three runs has only two degrees of freedom, so it can miss such a change.
-    """
-    a = estimate_mean(pair.samples_a)
-    b = estimate_mean(pair.samples_b)
-    low, high = sorted((a, b), key=lambda estimate: estimate.value or 0.0)
-    if pair.clear_difference is None or low.high is None or high.low is None:
-        return False
-    is_large = (high.value or 0.0) > MIN_CAPACITY_CHANGE_FACTOR * (low.value or 0.0)
-    return is_large and high.low > low.high + pair.clear_difference
-
-
 def _classify_metric_change(metric: MetricChange, pair: _MetricSamplePair) -> ChangeVerdict:
     if (
         pair.quantity in METRICS["node"]
@@ -398,12 +391,7 @@ def _classify_metric_change(metric: MetricChange, pair: _MetricSamplePair) -> Ch
     ):
         return "same"
     is_significant = metric.p_adjusted is not None and metric.p_adjusted < SIGNIFICANCE_LEVEL
-    is_large = metric.effect_size > MAX_NEGLIGIBLE_RELATIVE_CHANGE
-    if (
-        (is_significant and is_large)
-        or _is_too_large_for_noise(pair)
-        or _are_intervals_far_apart(pair)
-    ):
+    if is_significant or _is_too_large_for_noise(pair):
         if not metric.can_be_regression:
             return "changed"
         return "worse" if metric.is_adverse else "better"

@@ -1,7 +1,8 @@
 """Compares two failure matrices row by row.
 
 A row has few runs, and the time to detect a dead node varies by a factor of two. Its figures are
-therefore judged by their ratio, and by how far the runs of the two sides lie apart.
+therefore judged by their ratio, and by how far the runs of the two sides lie apart. Errors that
+last are counted over the same period on both sides.
 """
 
 from __future__ import annotations
@@ -14,8 +15,7 @@ from netsim.analysis.compare.matching import RowPair
 from netsim.analysis.compare.result import SIGNIFICANCE_LEVEL, ChangeVerdict, MetricChange
 from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
 from netsim.core.messages import Message, message
-from netsim.core.stats.compare import compare_means
-from netsim.core.stats.intervals import estimate_mean
+from netsim.core.stats.compare import compute_p_value
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failure_matrix import MIN_COMPARED_OUTAGE_S, FailureImpact
 from netsim.results.schema.other_work import COMPARED_FIGURES
@@ -33,32 +33,54 @@ CONCLUSIVE_OUTAGE_FACTOR, MIN_CONCLUSIVE_OUTAGE_S = 4.0, 3.0
 MIN_RUNS_TO_SEPARATE = 4
 
 
-def list_row_changes(pair: RowPair, a: Summary, b: Summary) -> Iterator[MetricChange]:
-    """Yield how the figures of one row changed. `a` and `b` are the summaries that have it."""
+def list_row_changes(
+    pair: RowPair, a: Summary, b: Summary, tests: int = 1
+) -> Iterator[MetricChange]:
+    """Yield how the figures of one row changed.
+
+    Args:
+        pair: The row on both sides.
+        a: The summary that has the first.
+        b: The summary that has the second.
+        tests: The figures of all rows that are tested, for Bonferroni's correction.
+    """
     old, new = pair
-    # Errors that never end grow with the time for which they were observed.
-    if any(map(is_open_ended, pair)):
-        return
-    if new.is_by_service:
+    if new.is_by_service and not (old.is_ongoing or new.is_ongoing):
         yield from _list_downtime_changes(pair)
-    if not _have_like_runs(pair):
+    if not _have_like_runs(pair) or any(row.result is Outcome.UNFINISHED for row in pair):
         return
     unknowns = {*a.unknowns, *b.unknowns}
+    period_s = max(old.observed_s, new.observed_s)
+    before, after = (_count_failures(row, period_s) for row in pair)
     # More load alone fails more requests, so they are compared as seconds of the load.
-    verdict = _judge(_to_seconds(old.failed, a.load_rps), _to_seconds(new.failed, b.load_rps))
-    failed = _build_change(pair, "failed_requests", (old.failed.value, new.failed.value), verdict)
+    verdict = _judge(_to_seconds(before, a.load_rps), _to_seconds(after, b.load_rps), tests)
+    failed = _build_change(pair, "failed_requests", (before.value, after.value), verdict)
     yield failed.withhold() if "load" in unknowns else failed
+    if old.is_ongoing or new.is_ongoing:  # The other figures grow with the length of the run.
+        return
     if new.method == "simulated":
-        verdict = _judge(_to_seconds(old.errors_for_s), _to_seconds(new.errors_for_s))
+        verdict = _judge(_to_seconds(old.errors_for_s), _to_seconds(new.errors_for_s), tests)
         values = old.errors_for_s.value, new.errors_for_s.value
         duration = _build_change(pair, "errors_for", values, verdict, "s")
         yield duration.withhold() if {"load", "nodes"} <= unknowns else duration
     for metric, figure in COMPARED_FIGURES.items():
-        before, after = map(figure.read, pair)
-        if before or after:
+        was, now = map(figure.read, pair)
+        if was or now:
             # These figures have no runs to test, so only a conclusive change counts.
-            conclusive, _ = _judge([before], [after])
-            yield _build_change(pair, metric, (before, after), (conclusive, 1.0), figure.unit)
+            conclusive, _ = _judge([was], [now], tests)
+            yield _build_change(pair, metric, (was, now), (conclusive, 1.0), figure.unit)
+
+
+def count_row_tests(pairs: Collection[RowPair]) -> int:
+    """Return the figures that get a significance test: two of each row with enough runs."""
+    return max(1, 2 * sum(count_runs(pair) >= MIN_RUNS_FOR_T_INTERVAL for pair in pairs))
+
+
+def _count_failures(row: FailureImpact, period_s: float) -> SampledEstimate:
+    """Return the failures of each run of a row, with those that last extended to a period."""
+    later = sum(harm.failing_per_s for harm in row.harms) * (period_s - row.observed_s)
+    samples = [each for each in row.failed.samples if each is not None] or [row.failed.value or 0]
+    return SampledEstimate.from_samples([each + later for each in samples])
 
 
 def _list_downtime_changes(pair: RowPair) -> Iterator[MetricChange]:
@@ -82,17 +104,19 @@ def _to_seconds(figure: SampledEstimate, per_s: float | None = 1) -> list[float]
     return [max(value / (per_s or 1), MIN_COMPARED_OUTAGE_S) for value in values]
 
 
-def _judge(before: Sequence[float], after: Sequence[float]) -> tuple[ChangeVerdict, float]:
+def _judge(
+    before: Sequence[float], after: Sequence[float], tests: int
+) -> tuple[ChangeVerdict, float]:
     """Return the verdict on two sets of outages, and the factor by which their mean grew."""
     factor = fmean(after) / max(fmean(before), math.ulp(1))
-    if _is_higher(after, before):
+    if _is_higher(after, before, tests):
         return "worse", factor
-    if _is_higher(before, after):
+    if _is_higher(before, after, tests):
         return "better", factor
     return "same" if fmean(before) == fmean(after) else "unclear", factor
 
 
-def _is_higher(high: Sequence[float], low: Sequence[float]) -> bool:
+def _is_higher(high: Sequence[float], low: Sequence[float], tests: int) -> bool:
     runs = min(len(high), len(low))
     if fmean(high) <= NOTABLE_OUTAGE_FACTOR * fmean(low):
         return False
@@ -103,13 +127,11 @@ def _is_higher(high: Sequence[float], low: Sequence[float]) -> bool:
         return True
     if runs < MIN_RUNS_FOR_T_INTERVAL:
         return False
-    p_value = compare_means(low, high, paired=True).p_value
-    if p_value is not None and p_value < SIGNIFICANCE_LEVEL:
-        return True
-    if fmean(high) <= LARGE_OUTAGE_FACTOR * fmean(low):
-        return False
     is_separate = runs >= MIN_RUNS_TO_SEPARATE and min(high) > max(low)
-    return is_separate or (estimate_mean(high).low or 0) > (estimate_mean(low).high or math.inf)
+    if is_separate and fmean(high) > LARGE_OUTAGE_FACTOR * fmean(low):
+        return True
+    p_value = compute_p_value(low, high, paired=True)
+    return p_value is not None and tests * p_value < SIGNIFICANCE_LEVEL
 
 
 def _build_change(
@@ -137,15 +159,10 @@ def _build_change(
     )
 
 
-def is_open_ended(row: FailureImpact) -> bool:
-    """Return whether a row's figures depend on the time for which it was observed."""
-    return row.is_ongoing or row.result is Outcome.UNFINISHED
-
-
 def is_newly_unfinished(pair: RowPair) -> bool:
     """Return whether only the second side's run of an event ended before its outcome was known."""
     old, new = pair
-    return new.result is Outcome.UNFINISHED and not is_open_ended(old)
+    return new.result is Outcome.UNFINISHED and not (old.is_ongoing or old.result is new.result)
 
 
 def count_runs(pair: RowPair) -> int:
@@ -189,7 +206,9 @@ def is_riskier(pair: RowPair) -> bool:
 def lacks_figures(pair: RowPair) -> bool:
     """Return whether a row could have comparable figures, but a side has not simulated it."""
     _, new = pair
-    if any(map(is_open_ended, pair)) or new.is_by_service or not new.is_tested:
+    is_certain = all(row.is_ongoing and row.method == "screened" for row in pair)
+    is_cut_short = any(row.result is Outcome.UNFINISHED for row in pair)
+    if is_certain or is_cut_short or new.is_by_service or not new.is_tested:
         return False
     return not _have_like_runs(pair)
 

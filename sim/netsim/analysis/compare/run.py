@@ -15,6 +15,7 @@ from netsim.analysis.compare.input_diff import is_only_renamed_or_reordered, lis
 from netsim.analysis.compare.matching import Renames, RowPair, pair_rows
 from netsim.analysis.compare.result import ComparisonData, MetricChange
 from netsim.analysis.compare.row_diff import (
+    count_row_tests,
     count_runs,
     describe_lasting_harm,
     is_riskier,
@@ -216,7 +217,7 @@ class _Gate:
         self._simulate_rows(self._select_rows())
         for own_runs, row_runs in RUNS_BY_ROUND:
             # One run of a row can be far worse than another by chance.
-            suspects = list(filter(self._looks_worse, self._pair_rows()))
+            suspects = self._list_suspects()
             self._suspects += name_rows(suspects)
             self._repeat_rows(suspects, row_runs)
             comparison = self.compare()
@@ -237,7 +238,7 @@ class _Gate:
         pairs = self._pair_rows()
         wanted = [pair for pair in pairs if is_riskier(pair)]
         wanted += filter(_is_simulated_once, pairs)
-        crashes = [pair for pair in pairs if _is_brief_crash(pair)]
+        crashes = [pair for pair in pairs if _is_uncertain_crash(pair)]
         crashes.sort(key=_get_requests_at_risk, reverse=True)
         wanted += crashes[:1]
         before, after = (side.result for side in self._sides)
@@ -246,12 +247,21 @@ class _Gate:
             wanted += [pair for pair in crashes if name in pair[1].services][:1]
         return list(filter(lacks_figures, wanted))
 
-    def _looks_worse(self, pair: RowPair) -> bool:
-        changes = list(list_row_changes(pair, *(side.result.summary for side in self._sides)))
-        is_worse = any(change.verdict == "worse" for change in changes)
-        if is_worse or describe_lasting_harm(pair):
-            return 0 < count_runs(pair) < MIN_RUNS_FOR_T_INTERVAL
-        return any(change.deserves_runs for change in changes)
+    def _list_suspects(self) -> list[RowPair]:
+        """Return the rows that look worse, and whose runs are too few to be sure."""
+        before, after = (side.result.summary for side in self._sides)
+        pairs = self._pair_rows()
+        tests = count_row_tests(pairs)
+        suspects = []
+        for pair in pairs:
+            changes = list(list_row_changes(pair, before, after, tests))
+            is_worse = any(change.verdict == "worse" for change in changes)
+            is_open = any(change.deserves_runs for change in changes)
+            if is_worse or describe_lasting_harm(pair):
+                is_open = 0 < count_runs(pair) < MIN_RUNS_FOR_T_INTERVAL
+            if is_open:
+                suspects.append(pair)
+        return suspects
 
     def _simulate_rows(self, pairs: Sequence[RowPair]) -> None:
         for index, side in enumerate(self._sides):
@@ -282,9 +292,10 @@ def _is_simulated_once(pair: RowPair) -> bool:
     return lacks_figures(pair) and pair[0].method != pair[1].method
 
 
-def _is_brief_crash(pair: RowPair) -> bool:
+def _is_uncertain_crash(pair: RowPair) -> bool:
     old, new = pair
-    return new.kind == "node" and not (new.is_by_service or old.is_ongoing or new.is_ongoing)
+    is_certain = any(row.is_ongoing and row.method == "screened" for row in (old, new))
+    return new.kind == "node" and not (new.is_by_service or is_certain)
 
 
 def _get_requests_at_risk(pair: RowPair) -> float:

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from netsim.analysis.compare.calculated import calculate_capacity_rps
 from netsim.analysis.experiment.evidence import find_worst, take_until_failure
 from netsim.analysis.experiment.stopping import PEAK, StoppingRule
+from netsim.analysis.failures.queue import Reason, RunQueue
 from netsim.analysis.failures.runs import repeat
-from netsim.analysis.failures.selection import simulate_all
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.run import OpenRun
 from netsim.core.stats.intervals import Estimate
@@ -58,14 +58,14 @@ class Side:
         """Give some rows of the failure matrix a figure, as far as the budget allows."""
         cases = self._find_cases(rows)
         if self.run and cases:
-            simulate_all(self.run.answer.screen_matrix(), cases)
+            RunQueue(self.run.answer.screen_matrix(), cases).work(Reason.REQUIRED)
             self.result = self.run.build()
 
     def repeat_rows(self, rows: Sequence[FailureImpact], total: int) -> None:
         """Give some rows this many plain runs, as far as the budget allows."""
         cases = self._find_cases(rows)
         if self.run and cases:
-            repeat(self.run.answer.runner, dict.fromkeys(cases, total))
+            repeat(self.run.answer.runner, cases, total)
             self.result = self.run.build()
 
     def _find_cases(self, rows: Sequence[FailureImpact]) -> list[CaseSeries]:

@@ -52,6 +52,5 @@ def find_higher_max_load(
         after = search.run(first_load=start, min_load=needed)
     else:
         rule = LOAD.at_most(CHANGE.runs)
-        budget_events = runner.effort.large_scenario_events
-        after = LoadSearch(runner, peaks, rule, CHANGE_TOLERANCE, budget_events).run(known)
+        after = LoadSearch(runner, peaks, rule, CHANGE_TOLERANCE, runner.effort.load_s).run(known)
     return after if after.sustained > needed else None

@@ -21,8 +21,9 @@ from netsim.analysis.failures.cases import (
     list_zone_failures,
 )
 from netsim.analysis.failures.matrix import FailureMatrix
+from netsim.analysis.failures.queue import decide_thresholds
 from netsim.analysis.failures.screening import Screener
-from netsim.analysis.failures.thresholds import decide_thresholds, has_matrix_thresholds
+from netsim.analysis.failures.thresholds import has_matrix_thresholds
 from netsim.core.cause import Cause
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message

@@ -24,7 +24,7 @@ class Share(IntEnum):
 
 
 #: The fraction of the budget for each part.
-FRACTIONS = (0.2, 0.25, 0.3, 0.25)
+FRACTIONS = (0.15, 0.2, 0.4, 0.25)
 #: Coroutines that work side by side each have their own value. None stands for the whole budget.
 _current = ContextVar[Share | None]("share", default=None)
 

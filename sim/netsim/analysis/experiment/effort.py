@@ -12,7 +12,7 @@ from typing import Literal
 from netsim.core.errors import EngineError
 
 EffortLevel = Literal["verdict", "quick", "full"]
-#: The share of the max load thus has room for about three loads.
+#: The share of the verdict thus has room for about two experiments.
 EXPERIMENTS_PER_BUDGET = 12
 
 
@@ -26,9 +26,8 @@ class Effort:
         budget_tasks: A swarm with more tasks gets a larger budget, in proportion.
         cheap_step_s: A step or a refinement of the matrix with at most this work is cheap.
         cheap_runs_s: The runs of an experiment with at most this work are cheap to repeat.
-        matrix_s: The work for the first rows of the failure matrix. The worst is always simulated.
-            A swarm with under half of `budget_tasks` gets half, to keep its answer quick.
-        minor_rows_s: Further rows are simulated as long as the matrix has taken less work.
+        load_s: A load in the search for the max load gets the runs that fit into this work.
+        minor_rows_s: Rows that hit no new call are simulated while the matrix has taken less work.
         rare_cases_s: The work to find a run in which callers make an unlucky choice.
         large_scenario_events: A scenario whose runs have more events in total gets fewer or
             shorter ones. Only events count here, because no shorter run saves its setup.
@@ -46,7 +45,7 @@ class Effort:
     budget_tasks: int = 3_000
     cheap_step_s: float = 6
     cheap_runs_s: float = 2
-    matrix_s: float = 65
+    load_s: float = 6
     minor_rows_s: float = 20
     rare_cases_s: float = 10
     large_scenario_events: float = 25e6
@@ -64,14 +63,12 @@ class Effort:
 
     @property
     def experiment_s(self) -> float:
-        """The work that the runs of one peak, or of one load in a search, should take at most."""
+        """The most work for the runs of one peak, or for longer runs of an undecided load."""
         return self.budget_s / EXPERIMENTS_PER_BUDGET
 
     def for_tasks(self, tasks: int) -> Effort:
-        """Return a copy with the budgets for a swarm of this size."""
-        budget_s = self.budget_s * max(1.0, tasks / self.budget_tasks)
-        matrix_s = self.matrix_s / 2 if 2 * tasks < self.budget_tasks else self.matrix_s
-        return replace(self, budget_s=budget_s, matrix_s=matrix_s)
+        """Return a copy with the budget for a swarm of this size."""
+        return replace(self, budget_s=self.budget_s * max(1.0, tasks / self.budget_tasks))
 
 
 EFFORTS: dict[str, Effort] = {
@@ -80,7 +77,7 @@ EFFORTS: dict[str, Effort] = {
     "full": Effort(
         level="full",
         budget_s=1_800,
-        matrix_s=900,
+        load_s=150,
         minor_rows_s=900,
         rare_cases_s=100,
         max_suspects=8,

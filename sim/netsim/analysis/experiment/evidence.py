@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.observation import CaseRun
-from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.messages import Message, message
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.records.run_record import RunRecord
@@ -99,26 +97,16 @@ class Evidence:
         return min((x.margin or 0.0 for x in self.checks if x.kind == "capacity"), default=None)
 
     @property
-    def passing_fraction(self) -> float:
-        """The fraction of its load that is known to pass, or 0.
-
-        It is below 1 if only the interval of a utilization reaches saturation. By the utilization
-        law, that interval falls in proportion to the load.
-        """
-        fraction = 1.0
-        for check in self.checks:
-            if check.status == "pass":
-                continue
-            if check.kind != "capacity" or not check.high or (check.margin or 0) <= 0:
-                return 0.0
-            fraction = min(fraction, SATURATED_UTILIZATION / check.high)
-        return fraction
+    def is_saturated(self) -> bool:
+        """Whether a resource is full. That alone is no failure."""
+        margin = self.capacity_margin
+        return margin is not None and margin <= 0
 
     @property
-    def is_saturated(self) -> bool:
-        """Whether a resource is so clearly saturated that no number of runs could pass."""
-        # The allowance for noise starts as the gap to 100%, and shrinks as runs are added.
-        return (self.capacity_margin or 0) * math.sqrt(self.runs) < SATURATED_UTILIZATION - 1
+    def needs_longer_runs(self) -> bool:
+        """Whether nothing fails, and only longer runs can tell if a backlog builds up."""
+        undecided = (each.kind for each in self.checks if each.status == "inconclusive")
+        return self.status == "inconclusive" and not {"capacity", "backlog"}.isdisjoint(undecided)
 
     @property
     def severity(self) -> tuple[int, float]:

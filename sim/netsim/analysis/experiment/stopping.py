@@ -38,8 +38,6 @@ CLEAR_MARGIN = 0.25
 RUNS_TO_AVERAGE = 3
 #: An undecided verdict gets this multiple of the runs that it seems to need, as the value may move.
 SPARE_RUNS_FACTOR = 2
-#: A load that would pass at this fraction gets no further runs in a search.
-MIN_PASSING_FRACTION = 0.95
 #: The metrics of each workload to which a target precision applies.
 REQUEST_PRECISION_METRICS = ("throughput_per_s", "latency_s.mean", "latency_s.p99")
 BULK_PRECISION_METRICS = ("goodput_bps",)
@@ -94,8 +92,6 @@ class StoppingRule(NamedTuple):
         may_extend: Whether longer runs follow if these were too short to decide.
         trusts_one_pass: Whether one run that clearly passes is enough. One that clearly fails is.
         needs_all_runs: Whether only a first run that makes the others useless ends it early.
-        brackets_load: Whether a load only has to bound the max load. The utilization over `runs` is
-            then enough; see `rules_out_pass` and `nearly_passes`.
         may_shrink: Whether the size of the swarm decides the number of runs; see `within`.
     """
 
@@ -112,7 +108,6 @@ class StoppingRule(NamedTuple):
     may_extend: bool = False
     trusts_one_pass: bool = False
     needs_all_runs: bool = False
-    brackets_load: bool = False
     may_shrink: bool = False
 
     @classmethod
@@ -137,16 +132,6 @@ class StoppingRule(NamedTuple):
         runs = max(MIN_RUNS_FOR_T_INTERVAL, int(max_work_s / run_work_s))
         return self.at_most(runs)._replace(max_runs=min(self.max_runs, runs))
 
-    def rules_out_pass(self, evidence: Evidence) -> bool:
-        """Return whether a resource is too busy for other runs to pass, even if none fails."""
-        is_trusted = self.brackets_load and evidence.runs >= self.runs
-        return (evidence.capacity_margin or 0) < 0 if is_trusted else evidence.is_saturated
-
-    def nearly_passes(self, evidence: Evidence) -> bool:
-        """Return whether a slightly lower load is known to pass, which then needs no runs."""
-        is_trusted = self.brackets_load and evidence.runs >= self.runs
-        return is_trusted and evidence.passing_fraction >= MIN_PASSING_FRACTION
-
     def count_runs(self, evidence: Evidence) -> int:
         """Return the total to simulate next. The experiment ends if it has that many already."""
         done = evidence.runs
@@ -159,10 +144,7 @@ class StoppingRule(NamedTuple):
             step = self.batch_runs or max(2 * done, MIN_RUNS_FOR_VERDICT - done)
             return done if self._is_clear(evidence) else min(self.runs, done + step)
         usual = max(self.runs, INITIAL_REPLICATIONS)
-        is_futile = self.brackets_load and self.rules_out_pass(evidence)
-        if evidence.status != "inconclusive" or done > usual or is_futile:
-            return done
-        if self.nearly_passes(evidence):
+        if evidence.status != "inconclusive" or done > usual:
             return done
         if done < usual:  # Fewer runs predict too poorly how many are needed.
             return min(self.max_runs, usual)
@@ -223,7 +205,7 @@ class StoppingRule(NamedTuple):
         if done == 1:
             margin = evidence.margin
             return margin < -CLEAR_MARGIN or (self.trusts_one_pass and margin > CLEAR_MARGIN)
-        if evidence.is_saturated:
+        if evidence.needs_longer_runs:
             return True
         if done < MIN_RUNS_FOR_T_INTERVAL and status != "fail":
             return False
@@ -274,10 +256,9 @@ class StoppingRule(NamedTuple):
 PROBE = StoppingRule.exactly(1)
 #: The peak of a load, and each load of the search for the max load.
 PEAK = StoppingRule(4, 8, 20, may_extend=True, may_shrink=True)
-LOAD = StoppingRule(4, 8, may_extend=True, may_shrink=True)
-#: The short runs of a large scenario, and a load in the search for its max load.
+LOAD = StoppingRule(4, 8, may_extend=True)
+#: The short runs of a large scenario.
 SHORT = StoppingRule(1, 5, 16, batch_runs=2)
-EXPENSIVE_LOAD = StoppingRule(2, 3, 5, may_extend=True, may_shrink=True)
 #: A change that `run` may recommend, and one that `fix` may put into a patch.
 CHANGE = StoppingRule(1, 4, may_extend=True, trusts_one_pass=True)
 PATCH = StoppingRule(1, 24, may_extend=True, may_shorten=True)

@@ -64,7 +64,7 @@ def _predict_loss(scenario: Scenario, name: str, *, has_data: bool) -> _Loss:
     storage = get_storage(scenario, name)
     has_copies = spec.is_global or (spec.replicas or 0) > 1
     if find_replica_set_of(scenario, name) or storage == "replicated":
-        return _Loss(Outcome.SHOULD_RECOVER, CauseCode.FAILOVER, message("node_loss.has_peers"))
+        return _Loss(Outcome.NOT_SIMULATED, CauseCode.FAILOVER, message("node_loss.has_peers"))
     if _has_constraint(spec, "node.hostname =="):
         return _stay_down(CauseCode.NO_SUITABLE_NODE, message("node_loss.pinned"))
     is_labeled = _has_constraint(spec, "node.labels.", "engine.labels.")
@@ -83,7 +83,7 @@ def _predict_loss(scenario: Scenario, name: str, *, has_data: bool) -> _Loss:
     if has_copies:
         is_split = _has_finding(scenario, name, "unreplicated-data")
         text = message("node_loss.has_copies", host=host, is_split=is_split)
-        return _Loss(Outcome.SHOULD_RECOVER, CauseCode.UNDETECTED_NODE, text)
+        return _Loss(Outcome.NOT_SIMULATED, CauseCode.UNDETECTED_NODE, text)
     down = estimate_rescheduling_s(scenario, spec)
     text = message(
         "node_loss.rescheduled",
@@ -95,7 +95,7 @@ def _predict_loss(scenario: Scenario, name: str, *, has_data: bool) -> _Loss:
         has_local_files=storage in ("local", "certificates") and not is_data_store(scenario, name),
         has_host_port=any(port.mode == "host" for port in spec.ports),
     )
-    return _Loss(Outcome.SHOULD_RECOVER, CauseCode.SINGLE_REPLICA, text, down)
+    return _Loss(Outcome.NOT_SIMULATED, CauseCode.SINGLE_REPLICA, text, down)
 
 
 def _find_proxy_of_one_node(scenario: Scenario, name: str) -> str | None:
@@ -167,7 +167,7 @@ def _build_row(name: str, loss: _Loss) -> FailureImpact:
         is_node_assumed=True,
         method="screened",
         result=loss.result,
-        outcome=loss.result.state,
+        outcome=loss.result.summarize(loss.result),
         is_ongoing=is_ongoing,
         lost_data=(name,) if loss.result is Outcome.DATA_LOST else (),
         errors_for_s=loss.down_for_s,

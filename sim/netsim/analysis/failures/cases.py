@@ -12,6 +12,8 @@ from netsim.core.criteria import MIN_SIGNIFICANT_Z_SCORE
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
+from netsim.network.demand import compute_demand
+from netsim.network.flows import list_flows
 from netsim.network.model.entities import Model
 from netsim.network.model.fabric import group_nodes_by_zone
 from netsim.network.model.ranking import matches_constraint
@@ -167,22 +169,33 @@ def list_external_outages(model: Model) -> list[Case]:
     for name in list_called_externals(model.scenario):
         if is_assumed_external(model.scenario, name):
             continue  # Nothing says how its callers behave while it is silent.
-        time_s = estimate_settled_outage_s(model.scenario, name) or MIN_EXTERNAL_OUTAGE_S
+        time_s = estimate_settled_outage_s(model, name) or MIN_EXTERNAL_OUTAGE_S
         cases.append(Case(FailureCase(kind="external", target=name, duration_s=time_s), name))
     return cases
 
 
-def estimate_settled_outage_s(scenario: Scenario, external: str) -> int | None:
+def estimate_settled_outage_s(model: Model, external: str) -> int | None:
     """Return how long a hang must last to show its lasting effect, or None if that is too long.
 
-    Until the calls give up, retries hide failures, and more and more workers wait.
+    Until the calls give up, retries hide failures, and more and more workers wait. Calls that never
+    give up have had their effect once they hold all workers of their service.
     """
-    patience_ps = 0
+    scenario = model.scenario
+    patience_s = 0.0
     for _, client in iter_callers(scenario):
-        is_caller = any(each.host == external for each in client.to.members)
-        if is_caller or (client.retries.max and client.timeout):
-            patience_ps = max(patience_ps, client.patience_ps)
-    time_s = max(MIN_EXTERNAL_OUTAGE_S, OUTAGE_TO_PATIENCE_RATIO * patience_ps / PS_PER_S)
+        if client.retries.max and client.timeout:
+            patience_s = max(patience_s, client.patience_ps / PS_PER_S)
+    rates = compute_demand(model).rps_by_workload
+    for flow in list_flows(model):
+        rps = flow.compute_rps(rates)
+        if flow.member.name != external or not rps:
+            continue
+        caller = scenario.endpoints.get(flow.source)
+        wait_s = flow.client.patience_ps / PS_PER_S
+        if caller and wait_s > MAX_EXTERNAL_OUTAGE_S / OUTAGE_TO_PATIENCE_RATIO:
+            wait_s = min(wait_s, len(flow.stops[0]) * caller.work.workers / rps)
+        patience_s = max(patience_s, wait_s)
+    time_s = max(MIN_EXTERNAL_OUTAGE_S, OUTAGE_TO_PATIENCE_RATIO * patience_s)
     return math.ceil(time_s) if time_s <= MAX_EXTERNAL_OUTAGE_S else None
 
 

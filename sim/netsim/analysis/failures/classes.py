@@ -1,4 +1,4 @@
-"""Merges the crashes that should do about the same harm into classes."""
+"""Merges crashes into a class if they hit the same calls, or calls that are set up alike."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from netsim.analysis.failures.cases import group_nodes_by_role
 from netsim.analysis.failures.screening import Prediction, Screener
 from netsim.core.grouping import group_by_key
 from netsim.network.model.entities import Model
+from netsim.scenario.roles import number_roles
 
 #: Up to this many distinct crashes of a node each keep their row.
 MAX_UNMERGED_NODE_CASES = 8
@@ -31,8 +32,9 @@ def group_similar_cases(
 ) -> Iterator[list[Case]]:
     """Yield the cases of each class, starting with the one that has the most at stake.
 
-    Crashes are alike if their nodes have the same roles, the same services go down, screening
-    expects the same outcome, and they carry similar traffic. The `named` ones stay on their own.
+    Crashes are alike if their nodes and their services have the same roles, the same services go
+    down, screening expects the same outcome, and they carry similar traffic. The `named` ones stay
+    on their own.
     """
     model = screener.model
     # The availability is for each workload, so it matters whose tasks a node has.
@@ -42,6 +44,7 @@ def group_similar_cases(
     reaching = screener.traffic.workloads if is_by_workload else {}
     groups = group_nodes_by_role(model, defaultdict(Counter), with_constraints=False)
     roles = {node: index for index, nodes in enumerate(groups) for node in nodes}
+    service_roles = number_roles(model.scenario)
     is_small = sum(x.description.kind == "node" for x in predictions) <= MAX_UNMERGED_NODE_CASES
 
     def identify(case: Case) -> Hashable:
@@ -55,6 +58,7 @@ def group_similar_cases(
             row.has_leader,
             frozenset(roles[node] for node in case.nodes),
             case.services_only_on_this_node,
+            frozenset(service_roles[x] for x in row.services if x not in screener.unreached),
             frozenset(x for name in row.services for x in reaching.get(name, ())),
             prediction.outcome.state,
             prediction.lost_data,

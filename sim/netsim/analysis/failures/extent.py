@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
 from weakref import WeakKeyDictionary
 
 from netsim.analysis.experiment.observation import choose_window_s, estimate_event_s
@@ -86,17 +85,8 @@ def _count_started_tasks(series: CaseSeries, part: Part | None) -> float:
 
 
 def _choose_drained_nodes(series: CaseSeries) -> tuple[str, ...]:
-    """Return the nodes that hold the largest part of a service in use, and then the busiest."""
-    placement = series.screener.model.placement
-    shares = defaultdict[str, float](float)
-    rps = defaultdict[str, float](float)
-    for name in series.case.description.services:
-        service_rps = series.screener.traffic.rps.get(name, 0.0)
-        for node, count in Counter(placement[name]).items():
-            share = count / len(placement[name])
-            rps[node] += share * service_rps
-            if service_rps:
-                shares[node] = max(shares[node], share)
-    nodes = [node for node in series.case.drained if node in rps]
-    chosen = sorted(nodes, key=lambda node: (-shares[node], -rps[node]))[:MIN_STEPS]
-    return tuple(node for node in nodes if node in chosen)
+    """Return the nodes with tasks whose drain puts the most requests at risk, in their order."""
+    risks = series.screener.estimate_drain_risks(series.case)
+    used = {task.node.name for task in series.screener.model.tasks.values()}
+    chosen = sorted(filter(used.__contains__, risks), key=lambda node: -risks[node])[:MIN_STEPS]
+    return tuple(node for node in risks if node in chosen)

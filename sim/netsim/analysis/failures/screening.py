@@ -19,6 +19,7 @@ from netsim.analysis.experiment.maintenance import (
     estimate_failover_s,
     estimate_replacement_s,
 )
+from netsim.analysis.experiment.observation import MIN_DRAIN_PATIENCE_S
 from netsim.analysis.experiment.recovery_watch import PERMANENT_OUTAGE_OBSERVATION_S
 from netsim.analysis.experiment.run_length import estimate_settling_ps
 from netsim.analysis.failures.cases import explain_lost_quorum
@@ -40,10 +41,15 @@ from netsim.network.model.cpu_load import Placement
 from netsim.network.model.entities import Model, PlacedService
 from netsim.network.model.links import iter_link_groups
 from netsim.network.model.names import find_owner
-from netsim.network.model.rescheduling import Move, Rescheduler
+from netsim.network.model.rescheduling import Move, Rescheduler, can_change_node
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.results.metrics.placement import measure_imbalance
-from netsim.results.schema.failure_matrix import Imbalance, Screening, ScreeningDoubt
+from netsim.results.schema.failure_matrix import (
+    LOSS_HORIZON_S,
+    Imbalance,
+    Screening,
+    ScreeningDoubt,
+)
 from netsim.results.schema.outcome import MATRIX_OUTCOMES_WORST_FIRST, Outcome
 from netsim.scenario.fan_out import find_required_endpoints, list_unreached_services
 from netsim.scenario.open_load import list_awaited_endpoints
@@ -55,6 +61,8 @@ from netsim.scenario.schema.services import estimate_startup_ps
 MAX_SAFE_UTILIZATION = 0.7
 #: On a busy node, a startup may take this many times as long as on an idle one.
 MAX_STARTUP_SLOWDOWN = 2
+#: Stands for the nodes at which requests enter the routing mesh. No service has this name.
+ENTRY = ""
 
 
 class Prediction(NamedTuple):
@@ -69,6 +77,9 @@ class Prediction(NamedTuple):
         imbalance: The placement after a drain.
         overload: Why the demand exceeds a capacity afterward, if it does.
         lost_data: The data stores that restart without their data, or get a second writer.
+        gone: The services that requests need, and that never get a task again.
+        lasting_rps: The requests per second that certainly fail for that reason.
+        shares: The lost share of each service's tasks. That of the entry nodes is under `ENTRY`.
     """
 
     screening: Screening
@@ -79,12 +90,20 @@ class Prediction(NamedTuple):
     imbalance: Imbalance | None = None
     overload: Cause | None = None
     lost_data: tuple[str, ...] = ()
+    gone: tuple[str, ...] = ()
+    lasting_rps: float = 0.0
+    shares: Mapping[str, float] = {}
 
     @property
-    def rank(self) -> tuple[bool, int, bool, float]:
+    def failures(self) -> float:
+        """Roughly the requests that fail within `LOSS_HORIZON_S`."""
+        return max(self.screening.requests_at_risk, self.lasting_rps * LOSS_HORIZON_S)
+
+    @property
+    def rank(self) -> tuple[bool, float, int, float]:
         """A key that sorts the worst prediction first."""
         outcome = MATRIX_OUTCOMES_WORST_FIRST.index(self.outcome.state)
-        return not self.lost_data, outcome, not self.is_ongoing, -self.screening.requests_at_risk
+        return not self.lost_data, -self.failures, outcome, -self.screening.utilization
 
 
 class Screener:
@@ -95,6 +114,7 @@ class Screener:
         self.model = model
         self._scenario = model.scenario
         self.traffic = Traffic(model, demand.rps_by_workload)
+        self.load_rps = sum(demand.rps_by_workload.values())
         self._scheduler = Rescheduler(model)
         self._managers = set(list_managers(model))
         self._stores = list_stores_with_local_data(model.scenario)
@@ -128,6 +148,8 @@ class Screener:
         as that for the tasks of its most affected service. That can only overestimate it.
         """
         prediction = self._predict_service(case, is_exact=is_exact)
+        if case.description.kind in ("update", "external"):
+            prediction = prediction._replace(shares={case.subject: 1.0})
         if case.description.kind == "update" and has_two_writers(self._scenario, case.subject):
             return prediction._replace(lost_data=(case.subject,))
         return (
@@ -198,21 +220,25 @@ class Screener:
         if not down and not self._primary_nodes.isdisjoint(case.nodes):
             screening = screening.model_copy(update={"doubts": ("outage", *screening.doubts)})
 
+        shares = loss.shares | ({ENTRY: loss.entry_share} if loss.entry_share else {})
         if is_ongoing:
-            cause = cause or _explain_nothing_left(case, gone)
+            is_cut_off = self._loses_all_entry_nodes(case)
             return Prediction(
                 screening,
                 PERMANENT_OUTAGE_OBSERVATION_S,
                 Outcome.NO_RECOVERY,
-                cause,
+                cause or _explain_nothing_left(case, gone),
                 is_ongoing=True,
+                gone=tuple(gone),
+                lasting_rps=self.load_rps if is_cut_off else self.traffic.compute_failing_rps(gone),
+                shares=shares,
             )
         duration_s = max(exposure.duration_s, _estimate_election_s(case), *waits_s.values())
         if cause is None:
-            return _judge_load(Prediction(screening, duration_s), after)
+            return _judge_load(Prediction(screening, duration_s, shares=shares), after)
         is_incomplete = any(move.unplaced and not self._has_peers(move.service) for move in moves)
         outcome = Outcome.FEWER_REPLICAS if is_incomplete else Outcome.DEGRADED
-        return _judge_load(Prediction(screening, duration_s, outcome, cause), after)
+        return _judge_load(Prediction(screening, duration_s, outcome, cause, shares=shares), after)
 
     def _measure_loss(self, case: Case, moves: Sequence[Move]) -> CrashLoss:
         model = self.model
@@ -279,7 +305,7 @@ class Screener:
         spec = self._scenario.fabric.leaf_spine
         specs = self._scenario.services
         assert spec is not None
-        rps = sum(compute_demand(self.model).rps_by_workload.values())
+        rps = self.load_rps
         racks = [group for group in iter_link_groups(self.model) if group.kind == "rack"]
         ports = {name for group in racks for name in group.names}
         if spec.spines == 1 and any(self.peaks.before.get(name) for name in ports):
@@ -287,7 +313,9 @@ class Screener:
             text = message("matrix.no_spine_left")
             screening = self._describe(Exposure(rps * time_s, time_s), PeakDemand(), (), ())
             cause = Cause(code=CauseCode.LINK_DOWN, where=case.subject, message=text)
-            return Prediction(screening, time_s, Outcome.NO_RECOVERY, cause, is_ongoing=True)
+            return Prediction(
+                screening, time_s, Outcome.NO_RECOVERY, cause, is_ongoing=True, lasting_rps=rps
+            )
         placed = {
             name: PlacedService(specs[name], tuple(nodes))
             for name, nodes in self.model.placement.items()
@@ -337,13 +365,8 @@ class Screener:
         placement = Rescheduler(model).drain_in_turn(case.drained)
         names = case.description.services
         steps_s = {name: estimate_replacement_s(specs[name]) for name in names}
-        down = [
-            name for name in names if self._is_on_one_node(name) and self._is_indispensable(name)
-        ]
-        outages_s = {name: steps_s[name] for name in down}
-        requests = sum(
-            self.traffic.estimate_restart(name, outages_s.get(name, 0.0)) for name in names
-        )
+        down = [name for name in names if self._is_down_in_drain(name)]
+        requests = sum(self.estimate_drain_risks(case).values())
         node_times_s = []
         for node in case.drained:
             services = self._scheduler.services_by_node[node]
@@ -364,6 +387,20 @@ class Screener:
             if cause:
                 return Prediction(screening, duration_s, Outcome.STUCK, cause)
         return _judge_load(Prediction(screening, duration_s, imbalance=imbalance), peak)
+
+    def estimate_drain_risks(self, case: Case) -> dict[str, float]:
+        """Return the requests at risk while each node is drained."""
+        risks = dict.fromkeys(case.drained, 0.0)
+        for name in case.description.services:
+            outage_s = 0.0
+            if self._is_down_in_drain(name):
+                outage_s = estimate_replacement_s(self._scenario.services[name])
+                if not can_change_node(self.model, name):
+                    outage_s += MIN_DRAIN_PATIENCE_S
+            nodes = self.model.placement[name]
+            for node in filter(risks.__contains__, nodes):
+                risks[node] += self.traffic.estimate_restart(name, outage_s) / len(nodes)
+        return risks
 
     def may_wait_for(self, workload: str, resource: str) -> bool:
         """Return whether the requests of a workload can need a resource."""
@@ -424,8 +461,9 @@ class Screener:
         primaries = (task for name in names for task in self.model.list_initial_primaries(name))
         return {task.node.name for task in primaries if task.endpoint in self._required}
 
-    def _is_on_one_node(self, name: str) -> bool:
-        return len({task.node.name for task in self.model.services[name]}) == 1
+    def _is_down_in_drain(self, name: str) -> bool:
+        nodes = {task.node.name for task in self.model.services[name]}
+        return len(nodes) == 1 and self._is_indispensable(name)
 
     def _is_indispensable(self, name: str) -> bool:
         """Return whether requests need a service, and no peer of a replica set can stand in."""
@@ -467,11 +505,9 @@ def _estimate_election_s(case: Case) -> float:
 
 
 def _judge_load(prediction: Prediction, after: PeakDemand) -> Prediction:
-    """Return the prediction as degraded if the lasting demand exceeds a capacity."""
+    """Return the prediction with an overload if the lasting demand exceeds a capacity."""
     if after.utilization < 1:
         return prediction
     text = message("matrix.overloaded", resource=after.resource, utilization=after.utilization)
     cause = Cause(code=CauseCode.OVERLOAD, where=after.resource, message=text)
-    if prediction.cause:
-        return prediction._replace(overload=cause)
-    return prediction._replace(outcome=Outcome.OVERLOADED, cause=cause, overload=cause)
+    return prediction._replace(cause=prediction.cause or cause, overload=cause)

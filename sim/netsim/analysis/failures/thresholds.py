@@ -1,34 +1,22 @@
-"""Simulates the cases that thresholds on the matrix or on the availability depend on.
+"""Says which runs the thresholds on the matrix and on the availability need.
 
-A part of an event can fail such a threshold, but only plain runs can pass it. The worst cases come
-first, and the work ends as soon as every threshold has failed.
+A part of an event can fail such a threshold, but only plain runs can pass it. They need no further
+run once every one of them has failed.
 """
 
 from __future__ import annotations
 
-import math
 from collections.abc import Sequence
 
 from netsim.analysis.experiment.stopping import EVENT, RUNS_TO_AVERAGE
 from netsim.analysis.failures.matrix import FailureMatrix
-from netsim.analysis.failures.runs import (
-    execute,
-    plan_first_run,
-    plan_plain_run,
-    refine,
-    repeat,
-    rule_out_rare_losses,
-)
+from netsim.analysis.failures.runs import count_wanted_runs
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.failures.zero_failure import count_hang_runs, count_lossless_runs
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.verdict import LIMIT_MULTIPLE_FOR_CERTAIN_FAILURE
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import parse_thresholds
-
-#: The thresholds are judged again after this many plain runs. It is fixed, so that no result
-#: depends on the number of jobs.
-BATCH_SIZE = 4
 
 
 def has_matrix_thresholds(scenario: Scenario) -> bool:
@@ -41,43 +29,33 @@ def estimate_thresholds_work_s(matrix: FailureMatrix) -> float:
     return sum(series.work_s for series in _list_covered(matrix) if not series.runs)
 
 
-def decide_thresholds(matrix: FailureMatrix) -> None:
-    """Add evidence to a matrix until its thresholds are decided, or the budget is spent."""
-    runner = matrix.runner
+def count_needed_runs(matrix: FailureMatrix) -> dict[CaseSeries, int]:
+    """Return the plain runs that the thresholds need of each case, given the evidence so far."""
     covered = _list_covered(matrix)
-    for plan_run in (plan_first_run, plan_plain_run):
-        lacking = [series for series in covered if not series.runs]
-        lacking.sort(key=lambda series: series.row.severity, reverse=True)
-        for start in range(0, len(lacking), BATCH_SIZE):
-            batch = lacking[start : start + BATCH_SIZE]
-            execute(runner, [plan_run(runner, series) for series in batch])
-            if _have_all_failed(matrix):
-                return
-    rule_out_rare_losses(runner, covered, math.inf)
-    _rule_out_rare_harm(matrix, covered)
-    refine(matrix, covered, runner.effort.cheap_step_s)
-    for total in (RUNS_TO_AVERAGE, matrix.original_runs):
-        repeat(runner, dict.fromkeys(_list_undecided(matrix, covered), total))
+    if any(series.during for series in covered) and _have_all_failed(matrix):
+        return {}
+    if not all(series.runs for series in covered):
+        return dict.fromkeys(covered, 1)
+    needed = count_wanted_runs(matrix, covered)
+    for series in covered:
+        needed[series] = max(needed.get(series, 1), _count_rare_harm_runs(matrix, series))
+    for series in _list_undecided(matrix, covered):
+        has_interval = len(series.runs) >= RUNS_TO_AVERAGE
+        needed[series] = max(
+            needed[series], matrix.original_runs if has_interval else RUNS_TO_AVERAGE
+        )
+    return needed
 
 
-def _rule_out_rare_harm(matrix: FailureMatrix, cases: Sequence[CaseSeries]) -> None:
-    """Give the updates that must lose nothing the runs of `netsim fix`, and look for hangs."""
-    runner = matrix.runner
-    wanted = {}
-    for series in cases:
-        row = series.row
-        if not (series.runs and row.is_tested):
-            continue
-        affordable_runs = runner.effort.lossless_events / series.runs[0].record.events
-        model = series.screener.model
-        hang_runs = count_hang_runs(model, series.case, series.occurrences)
-        wanted[series] = min(hang_runs, int(affordable_runs))
-        if matrix.must_be_lossless(row):
-            wanted[series] = count_lossless_runs(model, series.case, EVENT.runs, affordable_runs)
-    for done in range(1, max(wanted.values(), default=0)):
-        if _have_all_failed(matrix):
-            return
-        repeat(runner, {series: min(total, done + 1) for series, total in wanted.items()})
+def _count_rare_harm_runs(matrix: FailureMatrix, series: CaseSeries) -> int:
+    """Return the runs that look for a hang, or those of `netsim fix` for a lossless update."""
+    if not series.row.is_tested:
+        return 1
+    affordable_runs = matrix.runner.effort.lossless_events / series.runs[0].record.events
+    model = series.screener.model
+    if matrix.must_be_lossless(series.row):
+        return count_lossless_runs(model, series.case, EVENT.runs, affordable_runs)
+    return min(count_hang_runs(model, series.case, series.occurrences), int(affordable_runs))
 
 
 def _list_covered(matrix: FailureMatrix) -> list[CaseSeries]:

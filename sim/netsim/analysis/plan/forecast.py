@@ -158,7 +158,7 @@ class Forecaster:
         if max_load:
             return max_load
         peaks = runner.list_peaks(base)
-        return LoadSearch(runner, peaks, rule, tolerance, runner.effort.large_scenario_events).run()
+        return LoadSearch(runner, peaks, rule, tolerance, runner.effort.load_s).run()
 
     def _choose_precision(self, base: Experiment) -> tuple[StoppingRule, float]:
         """Return the stopping rule and the relative tolerance for a load search."""
@@ -441,14 +441,13 @@ class Forecaster:
 
         def passes_after(recovery: CaseRun, load: float) -> bool:
             return all(
-                runner.decide(each.at_load(load), CHANGE).margin > 0
+                runner.decide(each.at_load(load), CHANGE).margin >= 0
                 for each in list_peaks_after(recovery)
             )
 
         def find_max_load_after(recovery: CaseRun) -> Estimate:
             peaks = list_peaks_after(recovery)
-            # With `events`, it tests only constant loads, as the recovery in the warm-up needs.
-            return LoadSearch(runner, peaks, rule, tolerance, events=lambda *_: ()).run().factor
+            return LoadSearch(runner, peaks, rule, tolerance).run().factor
 
         # An overload would prolong the recovery, and with it the warm-up of every run.
         upper_bound = min(crash.factor, max_load.sustained)

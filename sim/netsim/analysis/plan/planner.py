@@ -15,7 +15,6 @@ from netsim.analysis.capacity.bisection import (
     find_pass_fail_boundary,
     to_point_verdict,
 )
-from netsim.analysis.capacity.low_end import confirm_low_end
 from netsim.analysis.capacity.result import MaxLoad
 from netsim.analysis.capacity.root_cause import find_resource_behind_worst_check
 from netsim.analysis.capacity.search import LoadSearch
@@ -199,7 +198,7 @@ class CapacityPlanner:
         search = prepare_search(self.runner, verdict[0].experiment, verdict[0])
         if search is None:
             return None
-        return confirm_low_end(self.runner, replace(search, on_load=on_load).run(verdict), verdict)
+        return replace(search, on_load=on_load).run(verdict)
 
     def search_loads(
         self, base: Experiment, rule: StoppingRule, tolerance: float, on_load: _OnLoad | None = None
@@ -423,8 +422,6 @@ def _iter_lasting_damage_notes(
 
 def _is_limited_by_saturation(evidence: Evidence) -> bool:
     """Return whether a saturated resource, and no other threshold, keeps a point from passing."""
-    if evidence.is_saturated and evidence.status == "inconclusive":
-        return True
     return [each.text for each in evidence.missed] == [USERS_CAPACITY_CHECK]
 
 

@@ -84,6 +84,30 @@ def compare_means(
     return MeanComparison(mean_a, mean_b, difference, relative, p_value)
 
 
+def compute_p_value(
+    baseline: PerRunValues, candidate: PerRunValues, *, paired: bool, margin: float = 0.0
+) -> float | None:
+    """Return the p-value for a change by more than a fraction, or None for too few runs.
+
+    Positive values are compared by their logarithms, because their noise grows with them. A paired
+    test of three runs has two degrees of freedom, and Welch's test can have four. Paired runs
+    therefore get both, with Bonferroni's correction. The arguments are as for `compare_means`.
+    """
+    means = compare_means(baseline, candidate, paired=False)
+    if means.p_value is None or means.baseline_mean is None or means.candidate_mean is None:
+        return None
+    change = means.candidate_mean - means.baseline_mean
+    if abs(change) <= margin * abs(means.baseline_mean):
+        return 1.0
+    factor = 1 + math.copysign(margin, change)
+    sides: list[PerRunValues] = [[value and factor * value for value in baseline], candidate]
+    if all(value is None or value > 0 for side in sides for value in side):
+        sides = [[value and math.log(value) for value in side] for side in sides]
+    tests = (compare_means(*sides, paired=each) for each in {False, paired})
+    p_values = [test.p_value for test in tests if test.p_value is not None]
+    return min(1.0, len(p_values) * min(p_values))
+
+
 def _estimate_difference(
     a: Sequence[float], b: Sequence[float], factor: float, *, paired: bool
 ) -> tuple[Estimate, float | None]:

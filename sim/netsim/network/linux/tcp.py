@@ -34,6 +34,12 @@ class TcpConstants:
     tls_hello_bytes: int
     tls_answer_bytes: int
 
+    @property
+    def give_up_ps(self) -> int:
+        """The time until a connection whose data is never acknowledged fails: about 925 s."""
+        waits_ps = (self.rto_min_ps << backoff for backoff in range(self.retries2 + 1))
+        return sum(min(each, self.rto_max_ps) for each in waits_ps)
+
 
 @cache
 def load_tcp_constants() -> TcpConstants:

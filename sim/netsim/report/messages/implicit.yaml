@@ -3,7 +3,7 @@ errors: "{{ threshold }}{{ ' except during faults and updates' if has_events }}"
 sustained: >-
   no growing backlog in
   {% if caller %}the calls from {{ caller }} to {{ name }}{% else %}{{ kind }} "{{ name }}"{% endif %}
-capacity: no resource is saturated
+capacity: no resource is overloaded
 healthy: health checks pass under load
 cpu_credits: node group "{{ group }}" keeps its CPU credits
 recovers: workload "{{ workload }}" recovers
@@ -58,11 +58,10 @@ piles_up: >-
   {%- if not is_final %}; use a longer duration to see whether that lasts{% endif %}
 excess_demand: the load needs at least {{ demand | percent }} of the {{ resource | resource }}
 saturated: >-
-  the {{ resource | resource }} is {{ utilization | percent }} utilized, and these runs cannot rule out an overload
-  {%- if is_noisy %}; use more runs{% endif %}
-saturated_in_some_runs: >-
-  the {{ resource | resource }}{{ " or another resource" if count > 1 else "" }} is saturated in {{ count }} of {{ runs }} runs,
-  depending on where the connections happen to go
+  the {{ resource | resource }} is full
+  {%- if status == "pass" %}, but no backlog grows
+  {%- elif status == "fail" %}, and work piles up behind it
+  {%- elif status %}; use a longer duration to see whether work piles up behind it{% endif %}
 no_calls: it has no "calls" in the scenario
 depends_on_policy: >-
   the {{ policy }} setting of {{ caller }} is not modeled, and the result depends on which backend gets a request;

@@ -6,6 +6,8 @@ advice_interrupted: >-
 followed_up: >-
   The runs ended too soon for a verdict, so the default checks are based on runs of
   {{ duration_s | duration }}. All figures refer to the original duration.
+saturated: >-
+  The {{ resource | resource }} is full. No backlog grows, but more load has to go elsewhere or wait.
 few_sizes: >-
   The {{ sent | plural("request") }} of {{ workload }} include too few of its rare large messages, so latency, link
   usage and their intervals are probably too low. Pass `--set duration={{ suggested_s }}s`.

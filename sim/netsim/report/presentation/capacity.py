@@ -50,7 +50,6 @@ _QUEUEING_TEXT = "requests queue up and latency keeps rising"
 # These messages repeat the bottleneck, or have a growth rate that is valid for only one trial.
 _EXCESS_TEXT_BY_LIMIT_CODE = {
     "implicit.saturated": _SATURATED_TEXT,
-    "implicit.saturated_in_some_runs": _SATURATED_TEXT,
     "implicit.excess_demand": _SATURATED_TEXT,
     "overload.saturated": _SATURATED_TEXT,
     "implicit.piles_up": _QUEUEING_TEXT,

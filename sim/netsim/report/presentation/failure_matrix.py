@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Container, Iterator, Sequence
 
 from netsim.core.cause import CauseCode
-from netsim.core.criteria import MAX_NEGLIGIBLE_FAILURES, MIN_FAR_WORSE_RATIO
+from netsim.core.criteria import MAX_NEGLIGIBLE_FAILURES
 from netsim.core.formatting import (
     format_count,
     join_with_conjunction,
 )
-from netsim.core.time_units import PS_PER_S
 from netsim.network.model.names import parse_task_name
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
@@ -23,7 +21,7 @@ from netsim.report.presentation.case_names import (
     name_target,
 )
 from netsim.report.presentation.causes import describe_causes
-from netsim.report.presentation.events import describe_job_and_session_effects
+from netsim.report.presentation.events import WORK_NOUNS, describe_job_and_session_effects
 from netsim.report.presentation.matrix_figures import (
     count_failures,
     format_error_duration,
@@ -48,10 +46,11 @@ from netsim.report.presentation.view import (
     Tone,
 )
 from netsim.results.impact.outcome import is_missed
-from netsim.results.impact.recovery import MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
 from netsim.results.result import ResultData
+from netsim.results.schema.causes import PlaceHarm
 from netsim.results.schema.failure_matrix import (
     LEADER_TARGET,
+    FailureCoverage,
     FailureImpact,
 )
 from netsim.results.schema.outcome import Outcome
@@ -78,14 +77,19 @@ _TEXT_AND_TONE_BY_OUTCOME: dict[Outcome, tuple[str, Tone]] = {
     Outcome.MISSES_THRESHOLDS: ("misses its thresholds", "warning"),
     Outcome.FEWER_REPLICAS: ("recovers with tasks missing", "warning"),
     Outcome.DEGRADED: ("stays degraded", "warning"),
-    Outcome.UNFINISHED: ("has not settled when the run ends", "warning"),
+    Outcome.UNFINISHED: ("has not settled when the run is cut short", "warning"),
     Outcome.MAY_BE_OVERLOADED: ("may be overloaded", "warning"),
     Outcome.DELAYS_REQUESTS: ("delays requests", "neutral"),
     Outcome.RECOVERS: ("recovers", "neutral"),
-    Outcome.SHOULD_RECOVER: ("should recover", "neutral"),
+    Outcome.NOT_SIMULATED: ("not simulated", "neutral"),
     Outcome.PARTLY_TESTED: ("partly simulated", "neutral"),
     Outcome.NO_IMPACT: ("no impact", "good"),
     Outcome.NOT_TESTED: ("not simulated", "neutral"),
+}
+#: Without a run, nothing is known of the clients.
+_TEXT_WITHOUT_RUN = {
+    Outcome.FEWER_REPLICAS: "leaves tasks missing",
+    Outcome.NO_QUORUM: "loses quorum",
 }
 _HOT_SPOT_TEXT = "leaves a hot spot"
 _STATE_BY_MISSED_CHECK = {
@@ -131,37 +135,17 @@ def _list_rows_with_known_impact(result: ResultData) -> list[FailureImpact]:
 def find_worst_node_failure(result: ResultData) -> FailureImpact | None:
     """Return the simulated node failure that harms clients most, or None if none was simulated."""
     rows = (row for row in _list_rows_with_known_impact(result) if row.kind == "node")
-    return max(rows, key=lambda row: row.harm_to_clients, default=None)
+    return max(rows, key=lambda row: row.projected_failures, default=None)
 
 
 def describe_worst_case(result: ResultData) -> str | None:
     """Return a sentence on the worst row of the failure matrix, unless no row does any harm."""
-    rows = sorted(
-        list_distinct_rows(result.summary.failure_matrix),
-        key=lambda x: (not x.fails_threshold, x.harm.rank, not x.is_ongoing, x.kind == "external"),
-    )
+    rows = list_distinct_rows(result.summary.failure_matrix)
+    rows.sort(key=lambda row: not row.fails_threshold)
     harmful = [row for row in rows if _describe_harm(result, row)]
     if not harmful:
         return None
-    shown = [harmful[0]]
-    if second := find_far_more_harmful(harmful):
-        shown.append(second)
-    return " ".join(to_sentence(_describe_harm(result, row)) for row in shown)
-
-
-def find_far_more_harmful(rows: Sequence[FailureImpact]) -> FailureImpact | None:
-    """Return the row that fails far more requests than the first, if there is one.
-
-    A damaged swarm ranks first, but must not hide an event that users notice far more.
-    """
-    if not rows or rows[0].is_ongoing:
-        return None
-    worst = rows[0]
-    # Next to lost data, only an outage that does not end matters as much.
-    own = (x for x in rows if x.kind != "external" and (x.is_ongoing or not worst.lost_data))
-    most = max(own, key=lambda x: x.harm_to_clients, default=worst)
-    is_far_more = (most.failed.value or 0) > MIN_FAR_WORSE_RATIO * (worst.failed.value or 1)
-    return most if is_far_more else None
+    return to_sentence(_describe_harm(result, harmful[0]))
 
 
 def _describe_harm(result: ResultData, row: FailureImpact) -> str:
@@ -184,21 +168,12 @@ def _describe_harm(result: ResultData, row: FailureImpact) -> str:
         others = describe_job_and_session_effects(row)
         if others:
             return f"{format_failure_condition(row, in_past=True)}, {others}"
-    is_said = effects and row.result == Outcome.LOSES_JOBS and name_work(row) != "request"
+    is_said = effects and row.result == Outcome.LOSES_JOBS and name_work(row) != "requests"
     if tone in ("warning", "bad") and not is_said:
         is_unfinished = row.result in (Outcome.STUCK, Outcome.ROLLED_BACK)
         subject = "update" if is_unfinished or outcome == _HOT_SPOT_TEXT else "swarm"
         effects.append(f"the {subject} {outcome.removeprefix('update ')}")
-    doubt = "; that is one run, and dead connections can last in others" * _may_hang(row)
-    return f"{condition}, {' and '.join(effects)}{doubt}" if effects else ""
-
-
-def _may_hang(row: FailureImpact) -> bool:
-    """Return whether one run shows clients that nothing but chance frees from a dead connection."""
-    held_s = row.screening.at_risk_for_s if row.screening else 0.0
-    is_held = held_s * PS_PER_S >= MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
-    has_failed = any(cause.code == "dead_connection" for cause in row.causes)
-    return is_held and has_failed and len(row.failed.samples) == 1
+    return f"{condition}, {' and '.join(effects)}" if effects else ""
 
 
 def describe_lost_data(row: FailureImpact) -> str:
@@ -219,54 +194,68 @@ def describe_consequence(result: ResultData, row: FailureImpact) -> tuple[str, s
     """Return two clauses, such as `if worker-1 crashes` and `64 requests fail`."""
     condition = format_failure_condition(row)
     if row.is_ongoing:
-        is_fatal_crash = row.kind == "node" and row.is_ongoing
-        nodes = name_single_points_of_failure(result) if is_fatal_crash else ""
-        return f"if {nodes} crashes" if nodes else condition, _describe_lasting_errors(result, row)
+        effect = _describe_lasting_errors(result, row)
+        nodes = name_single_points_of_failure(result, effect) if row.kind == "node" else ""
+        return f"if {nodes} crashes" if nodes else condition, effect
     failed = count_failures(row)
     if failed and result.summary.is_load_assumed:
-        return condition, f"{name_work(row)}s fail"
+        return condition, f"{name_work(row)} fail"
     if row.result == Outcome.OVERLOADED and not failed:
         return condition, "the swarm stays overloaded"
     about = "" if row.has_interval and failed < 100 else "about "
     if is_lower_bound(row):
         about = "at least "
-    noun = name_work(row)
+    noun = name_work(row, failed)
     effects = {
         0: f"no requests fail{' in its first steps' * (row.method == 'partial')}",
         1: f"1 {noun} fails",
     }
-    return condition, effects.get(failed, f"{about}{failed:,} {noun}s fail")
+    return condition, effects.get(failed, f"{about}{failed:,} {noun} fail")
 
 
 def _describe_lasting_errors(result: ResultData, row: FailureImpact) -> str:
-    # A sentence that names several nodes can give only a share that they have in common.
-    fatal = [x for x in result.summary.failure_matrix if x.kind == "node" and x.is_ongoing]
-    is_shared = row in fatal and name_single_points_of_failure(result)
-    shares = {
-        format_lasting_share(x, result.workload_metrics) for x in (fatal if is_shared else [row])
-    }
-    share = shares.pop() if len(shares) == 1 else ""
-    if share == "100%":
-        return "every request fails until that is fixed"
-    if share:
-        return f"{share} of requests fail until that is fixed"
-    return f"{name_work(row)}s fail until that is fixed"
+    """Return a clause that names the work which keeps failing, and says for how long."""
+    ongoing = [harm for harm in row.harms if harm.is_ongoing and harm.place.kind in WORK_NOUNS]
+    parts = []
+    if workloads := [harm for harm in ongoing if harm.place.kind == "workload"]:
+        parts.append(_name_failing_requests(result, row, workloads))
+    others = (harm.place.kind for harm in ongoing if harm.place.kind != "workload")
+    parts += [f"{WORK_NOUNS[kind]}s" for kind in dict.fromkeys(others)]
+    until = "until that is fixed"
+    if row.ends_within_s:
+        until = f"for up to {round(row.ends_within_s / 60)} minutes"
+    return f"{join_with_conjunction(parts) or 'requests'} fail {until}"
+
+
+def _name_failing_requests(result: ResultData, row: FailureImpact, harms: list[PlaceHarm]) -> str:
+    """Return a phrase such as `20% of requests`, with their workloads if there are others."""
+    workloads = result.workload_metrics
+    names = [harm.place.name for harm in sorted(harms, key=lambda harm: -harm.failing_per_s)]
+    share = format_lasting_share(
+        row, {name: workloads[name] for name in names if name in workloads}
+    )
+    amount = {"": "", "100%": "all "}.get(share, f"{share} of ")
+    if len(names) == len(workloads):
+        return f"{amount}requests"
+    return f"{amount}requests of {join_with_conjunction(names, limit=MAX_NODES_NAMED)}"
 
 
 def _has_followers(result: ResultData) -> bool:
     return sum(group.count for group in result.setup.nodes if group.role == "manager") > 1
 
 
-def name_single_points_of_failure(result: ResultData) -> str:
+def name_single_points_of_failure(result: ResultData, effect: str = "") -> str:
     """Name the nodes whose failure causes lasting errors, such as `worker-1 or worker-2`.
 
-    Return "any one node" if this is true of all nodes, and "" if it is true of fewer than two.
+    Return "any one node" if this is true of all nodes, and "" if it is true of fewer than two. With
+    an `effect`, only the crashes count whose errors have that description.
     """
     groups = result.setup.nodes
     fatal = {
         node
         for row in result.summary.failure_matrix
         if row.kind == "node" and row.is_ongoing
+        if not effect or effect == _describe_lasting_errors(result, row)
         if not (row.target == LEADER_TARGET and _has_followers(result))
         for node in (row.target, *row.equivalent)
     } - {LEADER_TARGET}
@@ -284,7 +273,9 @@ def describe_client_impact(row: FailureImpact) -> str:
     if row.lost_data:
         return "data loss"
     if row.is_ongoing:
-        return "no recovery"
+        return (
+            f"{format_error_duration(row).value} of errors" if row.ends_within_s else "no recovery"
+        )
     if row.result == Outcome.OVERLOADED:
         return "overload"
     if row.has_lasting_errors:
@@ -292,7 +283,7 @@ def describe_client_impact(row: FailureImpact) -> str:
     if row.errors_for_s.value:
         return f"{format_error_duration(row).value} of errors"
     failed = count_failures(row)
-    return format_count(failed, f"failed {name_work(row)}") if failed else "no errors"
+    return f"{failed:,} failed {name_work(row, failed)}" if failed else "no errors"
 
 
 def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
@@ -362,21 +353,24 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
             )
         )
     notes += map(Detail, _list_methods(result, distinct))
-    scope = _describe_scope(listed)
+    scope = _describe_scope(listed, summary.failure_coverage)
     if assumed := name_assumed(summary):
         scope = f"{scope}; with {assumed}"
     return FailureMatrixView(rows, notes, scope, has_counts=not summary.is_load_assumed)
 
 
-def _describe_scope(rows: Sequence[FailureImpact]) -> str:
-    methods = Counter(row.method for row in rows)
-    if methods["screened"]:
-        parts = [f"worst first; {methods['screened']:,} of {len(rows):,} only calculated"]
-    elif any(row.fails_threshold for row in rows):
-        parts = ["failed thresholds first"]
-    else:
-        parts = ["worst first"]
-    return "; ".join(parts) if rows else ""
+def _describe_scope(rows: Sequence[FailureImpact], coverage: FailureCoverage | None) -> str:
+    if not rows:
+        return ""
+    parts = ["failed thresholds first" if any(x.fails_threshold for x in rows) else "worst first"]
+    simulated = sum(row.method != "screened" for row in rows)
+    if simulated < len(rows):
+        parts.append(f"{simulated:,} of {len(rows):,} events simulated")
+        if coverage and coverage.calls:
+            parts[-1] += (
+                f", which hit {coverage.simulated:,} of {format_count(coverage.calls, 'call')}"
+            )
+    return "; ".join(parts)
 
 
 def _list_methods(result: ResultData, rows: Sequence[FailureImpact]) -> Iterator[str]:
@@ -426,6 +420,10 @@ def describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
     text, tone = _TEXT_AND_TONE_BY_OUTCOME[row.result]
     if row.has_two_writers:
         return "risks its data", tone
+    if row.is_ongoing and row.ends_within_s:
+        return "hangs on dead connections", tone
+    if row.method == "screened":
+        text = _TEXT_WITHOUT_RUN.get(row.result, text)
     missed = [check for check in row.thresholds if is_missed(check)]
     if not missed or row.result not in (Outcome.MISSES_THRESHOLDS, Outcome.OVERLOADED):
         return text, tone
@@ -503,7 +501,7 @@ def _describe_row(
         effects = to_sentence(f"{format_failure_condition(row, in_past=True)}, {effects}")
     outcome, tone = describe_outcome(row)
     has_no_phase = row.is_ongoing or row.lost_data or _blames_assumed_proxy(row)
-    if row.method == "screened" and row.is_tested:
+    if row.method == "screened" and row.result not in (Outcome.NOT_SIMULATED, Outcome.NOT_TESTED):
         is_about_load = row.result in (Outcome.OVERLOADED, Outcome.MAY_BE_OVERLOADED)
         load = f": {row.screening.utilization:.0%}" if is_about_load and row.screening else ""
         outcome += f" (calculated{load})"

@@ -7,11 +7,14 @@ reflect the length of the run, so the share of the requests takes their place.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from statistics import fmean
 
 from netsim.core.criteria import MAX_NEGLIGIBLE_FAILURES
-from netsim.core.formatting import MISSING_VALUE_TEXT, format_count, format_percent
-from netsim.core.stats.mser import find_mser_truncation
+from netsim.core.formatting import (
+    MISSING_VALUE_TEXT,
+    format_count,
+    format_percent,
+    join_with_conjunction,
+)
 from netsim.report.presentation.events import WORK_NOUNS
 from netsim.report.presentation.phrases import format_seconds, join_range, round_to_two_digits
 from netsim.report.presentation.view import ImpactFigure
@@ -20,15 +23,18 @@ from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.workloads import WorkloadMetrics
 
-#: The state that an event leaves is read from this many of the last steps of its timeline.
-FINAL_STEP_COUNT = 6
-_STARTING_PHASES = ("restart_delay", "image_pull", "start", "readiness")
+#: A kind of work with a smaller share of the failures is not named.
+MIN_NAMED_SHARE = 0.1
 _NO_FIGURE = ImpactFigure(MISSING_VALUE_TEXT, "")
 
 
-def name_work(row: FailureImpact) -> str:
-    """Return a noun for most of what has failed, such as "request"."""
-    return WORK_NOUNS[max(WORK_NOUNS, key=row.count_failed)]
+def name_work(row: FailureImpact, count: float = 2) -> str:
+    """Return the nouns for what has failed, such as "requests and background jobs"."""
+    failed = {noun: row.count_failed(kind) for kind, noun in WORK_NOUNS.items()}
+    if count == 1:
+        return max(failed, key=failed.__getitem__)
+    named = [noun for noun in failed if failed[noun] > MIN_NAMED_SHARE * sum(failed.values())]
+    return join_with_conjunction([f"{noun}s" for noun in named]) or "requests"
 
 
 def count_failures(row: FailureImpact) -> int:
@@ -48,26 +54,19 @@ def is_lower_bound(row: FailureImpact) -> bool:
 
 
 def format_lasting_share(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]) -> str:
-    """Return the share of all requests that keep failing, such as `5%`, or "" if it is unknown."""
-    if not (row.is_ongoing and row.error_rates and name_work(row) == "request"):
+    """Return the share of all requests that keep failing, such as `5%`, or "" if none is known."""
+    sent = {name: each.sent for name, each in workloads.items()}
+    failing = (harm for harm in row.harms if harm.place.kind == "workload")
+    failed = sum(harm.final_error_rate * sent.get(harm.place.name, 0) for harm in failing)
+    if not (row.is_ongoing and failed):
         return ""
-    if not any(harm.is_ongoing for harm in row.harms):
-        return ""  # The runs ended before an overload failed requests.
-    if row.phases and row.phases[-1].kind in _STARTING_PHASES:
-        return ""  # Some of the errors were about to end.
-    # Other services may have come back only in the first of these steps.
-    final_rates = row.error_rates[-FINAL_STEP_COUNT:]
-    share = fmean(final_rates[find_mser_truncation(final_rates) :])
-    if row.workloads_left_out:
-        included = [x.sent for name, x in workloads.items() if name not in row.workloads_left_out]
-        share *= sum(included) / max(1, sum(each.sent for each in workloads.values()))
-    if not share:
-        return ""
-    return format_percent(share, 1)
+    return format_percent(failed / sum(sent.values()), 1)
 
 
 def format_error_duration(row: FailureImpact) -> ImpactFigure:
     """Return how long clients see errors, such as `35 s` or `until fixed`."""
+    if row.is_ongoing and row.ends_within_s:
+        return ImpactFigure(f"up to {round(row.ends_within_s / 60)} min", "")
     if row.has_lasting_errors:
         return ImpactFigure("until fixed", "")
     if not has_client_figures(row):
@@ -95,11 +94,10 @@ def format_failures(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]
     if not count_failures(row):
         return ImpactFigure("under 1", "")
     figure = _format_estimate(row, row.failed, _format_count)
-    noun = name_work(row)
+    nouns = name_work(row, count_failures(row))
     text = figure.value
-    if noun != "request":
-        ending = "" if text == "1" else "s"
-        text += f" {noun.split()[-1]}{ending}"
+    if nouns not in ("request", "requests"):
+        text += " " + nouns.replace("background ", "").replace("asynchronous ", "")
     if row.steps:
         text += f", in {format_steps(row)}"
     return figure._replace(value=text)

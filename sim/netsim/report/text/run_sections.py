@@ -15,7 +15,6 @@ from netsim.core.harm_levels import HarmLevel
 from netsim.report.messages import render
 from netsim.report.presentation.causes import describe_failures_without_event
 from netsim.report.presentation.events import format_event
-from netsim.report.presentation.failure_matrix import find_far_more_harmful
 from netsim.report.presentation.findings import list_findings, summarize_not_modeled
 from netsim.report.presentation.limits import describe_next_limit
 from netsim.report.presentation.unknowns import name_assumed
@@ -337,8 +336,7 @@ MAX_ROWS_WITH_COMMAND = 3
 def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSection:
     header = ("Event", "Error duration", "Failed requests", "Result")
     cells = slice(None if verbose else 1)  # The confidence intervals are details.
-    second = find_far_more_harmful([row.impact for row in matrix.rows])
-    ordered = matrix.rows[:1] + sorted(matrix.rows[1:], key=lambda row: row.impact is not second)
+    ordered = matrix.rows
     rows = [
         (
             row.label,
@@ -348,7 +346,7 @@ def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSe
         )
         for row in ordered
     ]
-    min_rows = 2 if second else 0
+    min_rows = 0
     blocks = list_table(header, rows, () if verbose else (1, 2), min_rows)
     if not matrix.has_counts:
         header_and_rows = [(event, duration, end) for event, duration, _, end in (header, *rows)]

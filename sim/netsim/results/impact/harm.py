@@ -45,6 +45,7 @@ class Harm(NamedTuple):
         outages_ps: The start and end of each outage in the run.
         problem: Why the place is still badly served at the end, if it is.
         final_error_rate: The fraction that is not served at the end. None without any demand.
+        rate_per_s: The requests, calls or jobs that the place has in a second.
         losses: For requests, `failed` by cause and time.
         delay_s: The longest that a successful request took, if the event held requests up.
         slow_periods_ps: The start and end of each time in which responses were far slower.
@@ -60,6 +61,7 @@ class Harm(NamedTuple):
     delay_s: float = 0.0
     own_history: History | None = None
     slow_periods_ps: Sequence[tuple[int, int]] = ()
+    rate_per_s: float = 0.0
 
     @property
     def is_ongoing(self) -> bool:
@@ -86,6 +88,7 @@ def measure_work_harm(recovery: Recovery, index: int) -> Harm:
     else:
         outages_ps = own_history.list_outages_ps(start_ps, record.duration_ps)
     outage_s = sum(last_ps - first_ps for first_ps, last_ps in outages_ps) / PS_PER_S
+    settled_ps = get_swarm_recovery_time_ps(record.failovers[index])
     problem = None
     if record.cut_short_by != "steps":  # The event itself is still going on.
         problem = _find_remaining_problem(recovery, record.failovers[index], next_ps)
@@ -94,7 +97,8 @@ def measure_work_harm(recovery: Recovery, index: int) -> Harm:
         outage_s=outage_s,
         outages_ps=outages_ps,
         problem=problem,
-        final_error_rate=_measure_final_error_rate(recovery, index, losses, until_ps),
+        final_error_rate=recovery.measure_final_error_rate(settled_ps, until_ps),
+        rate_per_s=_measure_rate_per_s(recovery),
         losses=losses,
         delay_s=recovery.measure_delay_ps(start_ps, until_ps) / PS_PER_S,
         own_history=own_history,
@@ -102,26 +106,8 @@ def measure_work_harm(recovery: Recovery, index: int) -> Harm:
     )
 
 
-def _measure_final_error_rate(
-    recovery: Recovery, index: int, losses: Sequence[Loss], until_ps: int
-) -> float | None:
-    """Return the unusual error rate that is left once the services that can come back have."""
-    record = recovery.record
-    settled_ps = get_swarm_recovery_time_ps(record.failovers[index])
-    rate = recovery.measure_excess_error_rate(settled_ps, until_ps)
-    cause = record.outcomes[index].cause if index < len(record.outcomes) else None
-    if not rate or cause is None or cause.code != CauseCode.NO_SUITABLE_NODE:
-        return rate
-    running = {name for name, service in record.final_services.items() if service.nodes}
-    temporary = [x for x in losses if x.failure.cause.where in running and x.by_bucket.any()]
-    back_ps = max(
-        (int(np.flatnonzero(x.by_bucket)[-1]) * x.bucket_ps for x in temporary), default=0
-    )
-    is_back_late = (settled_ps + until_ps) // 2 < back_ps < until_ps - PS_PER_S
-    if not is_back_late:
-        return rate
-    # A few seconds without a failure do not show that the errors have ended.
-    return recovery.measure_excess_error_rate(back_ps, until_ps) or rate
+def _measure_rate_per_s(recovery: Recovery) -> float:
+    return float(recovery.history.demand.sum()) * PS_PER_S / max(1, recovery.record.duration_ps)
 
 
 def _list_outages_ps(

@@ -5,10 +5,12 @@ piles up, so `measure_client_impact` adds the harm of one run. `classify` then j
 event, together with what is known apart from them:
 
 1. The worst run gives the state: recovered, degraded or not recovered.
-2. A lasting outage, a missed threshold or a calculated overload can only make that state worse.
-3. If requests, jobs or calls keep failing, the event is named after them.
-4. Otherwise, a recovery is named by how much the runs prove, and any other state by its damage.
-5. Lost data, which no run shows, outranks all of that.
+2. A certain outage or a missed threshold can only make that state worse.
+3. Short of those, a run that was cut short says only that.
+4. If requests, jobs or calls keep failing, the event is named after them.
+5. Otherwise, a recovery is named by how much the runs prove, and any other state by its damage.
+   Without a run, nothing recovers.
+6. Lost data, which no run shows, outranks all of that.
 """
 
 from __future__ import annotations
@@ -335,7 +337,7 @@ def _classify_service(runs: Sequence[ClientImpact], known: Circumstances) -> End
     failing_kinds = _find_failing_place_kinds(runs)
     if known.is_outage or overload == "fail":
         failing_kinds.add("workload")
-    elif known.is_unfinished and not (worst and worst.state == "not_recovered"):
+    elif known.is_unfinished:
         return Ending(Outcome.UNFINISHED, None, cause)
     for meter in meters.METERS:
         if meter.failing_outcome and meter.place_kind in failing_kinds:
@@ -345,6 +347,7 @@ def _classify_service(runs: Sequence[ClientImpact], known: Circumstances) -> End
     may_be_overloaded = overload == "inconclusive"
     if worst is Outcome.RECOVERS:
         result = _classify_recovery(runs, known, may_be_overloaded=may_be_overloaded)
+        worst = Outcome.NOT_SIMULATED if known.method == "screened" else worst
     elif is_final and failing_kinds:
         result = Outcome.NO_RECOVERY
     else:
@@ -368,7 +371,7 @@ def _find_worst_outcome(
             return Outcome.MISSES_THRESHOLDS, cause
         return worst, cause
     if has_recovered and known.overload and not known.is_load_tested:
-        return Outcome.OVERLOADED, known.overload
+        return worst, known.overload
     return worst, cause
 
 
@@ -399,7 +402,7 @@ def _classify_recovery(
     if is_harmless and known.coverage == "none":
         return Outcome.NOT_TESTED
     if known.method == "screened":
-        return Outcome.SHOULD_RECOVER
+        return Outcome.NOT_SIMULATED
     if is_harmless and any(harm.delay_s for run in runs for harm in run.select("workload")):
         return Outcome.DELAYS_REQUESTS
     if not is_harmless or known.has_too_few_runs or known.method == "partial":
@@ -425,7 +428,7 @@ def _name_damage(
     if any(each.outcome.is_rolled_back for each in runs):
         return Outcome.ROLLED_BACK
     if known.overload and not known.checks_after:
-        return Outcome.MAY_BE_OVERLOADED if known.is_load_tested else Outcome.OVERLOADED
+        return Outcome.MAY_BE_OVERLOADED
     if cause and get_cause_kind(cause.code).outcome:
         return Outcome(get_cause_kind(cause.code).outcome)
     if any(each.status == "fail" for each in known.checks_after):

@@ -199,6 +199,25 @@ class Recovery:
             return None
         return max(0.0, half.error_rate - self.usual.error_rate)
 
+    def measure_final_error_rate(self, settled_ps: int, until_ps: int) -> float | None:
+        """Return the unusual error rate that is left at `until_ps`, or None without demand.
+
+        That of the second half of the time is more precise, unless some errors have ended in it.
+        """
+        half = self.measure_second_half(settled_ps, until_ps)
+        if not half.demand:
+            return None
+        final = self._measure_end(half, until_ps)
+        expected = half.error_rate * final.demand
+        has_changed = abs(final.unserved - expected) > MIN_SIGNIFICANT_Z_SCORE * math.sqrt(expected)
+        return max(0.0, (final if has_changed else half).error_rate - self.usual.error_rate)
+
+    def _measure_end(self, half: ServicePeriod, until_ps: int) -> ServicePeriod:
+        """Return the last part of a period that is long enough to be judged."""
+        enough_ps = round(half.duration_ps * RECOVERY_CHECK_WINDOW_MIN_REQUESTS / half.demand)
+        window_ps = min(half.duration_ps, max(RECOVERY_CHECK_WINDOW_PS, enough_ps))
+        return self._measure(until_ps - window_ps, until_ps)
+
     def measure_delay_ps(self, since_ps: int, until_ps: int) -> int:
         """Return the highest latency of the successes in a period if they were held up, or 0."""
         return 0
@@ -216,9 +235,7 @@ class Recovery:
         half = self.measure_second_half(settled_ps, until_ps)
         if not half.demand:
             return None
-        enough_ps = round(half.duration_ps * RECOVERY_CHECK_WINDOW_MIN_REQUESTS / half.demand)
-        window_ps = min(half.duration_ps, max(RECOVERY_CHECK_WINDOW_PS, enough_ps))
-        final = self._measure(until_ps - window_ps, until_ps)
+        final = self._measure_end(half, until_ps)
         problem = self.compare(final) or self._find_low_error_rate(final, half)
         if problem is None:
             return None
@@ -227,7 +244,7 @@ class Recovery:
             is_growing = final.waiting > midway.waiting
             cause = self._explain_wait(final.waiting, until_ps)
             return problem._replace(persists=is_growing, cause=cause)
-        end_of_window = self._measure(until_ps - window_ps // 2, until_ps)
+        end_of_window = self._measure(until_ps - final.duration_ps // 2, until_ps)
         persists = self.compare(end_of_window, z_score=0) is not None
         return problem._replace(persists=persists)
 

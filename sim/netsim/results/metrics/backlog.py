@@ -12,8 +12,8 @@ from netsim.core.criteria import MAX_BACKLOG_GROWTH_FRACTION, MIN_SIGNIFICANT_Z_
 from netsim.results.metrics.periods import Period
 from netsim.results.records.accounts import Account
 
-#: The examined time is divided into this many steps.
-STEP_COUNT = 8
+#: The examined time is divided into this many steps, whose means are from this many readings.
+STEP_COUNT, READINGS_PER_STEP = 8, 32
 
 
 class BacklogGrowth(NamedTuple):
@@ -65,3 +65,34 @@ def measure_backlog_growth(
         backlogs[:, -1] > backlogs[:, 0]
     )
     return BacklogGrowth(fraction, max(drift, MAX_BACKLOG_GROWTH_FRACTION), is_certain)
+
+
+class Rise(NamedTuple):
+    """How the work in progress changed within a period of one run.
+
+    Attributes:
+        arrivals: The work that started in the period.
+        mean: The mean in the second half, less that in the first quarter.
+        swing: The highest mean of any step, less the lowest.
+        late: The mean of the last step, less that of the step before the middle.
+    """
+
+    arrivals: float
+    mean: float
+    swing: float
+    late: float
+
+
+def measure_rise(accounts: Sequence[Account], period: Period) -> Rise:
+    """Measure how the work in progress at some places of one run changed in a period."""
+    times_ps = np.linspace(period.since_ps, period.until_ps, STEP_COUNT * READINGS_PER_STEP)
+    in_progress = np.zeros(len(times_ps))
+    arrivals = 0.0
+    for account in accounts:
+        in_progress += np.interp(times_ps, account.times_ps, account.in_progress)
+        arrivals += np.ptp(np.interp(times_ps, account.times_ps, account.started))
+    steps = in_progress.reshape(STEP_COUNT, -1).mean(axis=1)
+    middle = STEP_COUNT // 2
+    mean = steps[middle:].mean() - steps[: middle // 2].mean()
+    late = steps[-1] - steps[middle - 1]
+    return Rise(float(arrivals), float(mean), float(np.ptp(steps)), float(late))

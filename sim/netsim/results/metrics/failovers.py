@@ -173,12 +173,17 @@ def _count_joint_failures(
 def _summarize_harms(impacts: Sequence[ClientImpact]) -> Iterator[PlaceHarm]:
     for place, harms in group_by_key(x for run in impacts for x in run.harms.items()).items():
         if any(each.failed or each.outage_s or each.delay_s for each in harms):
+            ongoing = [each for each in harms if each.is_ongoing]
+            rates = [each.final_error_rate or 0.0 for each in ongoing]
+            per_s = sum(rate * each.rate_per_s for rate, each in zip(rates, ongoing, strict=True))
             yield PlaceHarm(
                 place=place,
                 failed=fmean(each.failed for each in harms),
                 outage_s=fmean(each.outage_s for each in harms),
                 delay_s=max(each.delay_s for each in harms),
-                is_ongoing=any(each.is_ongoing for each in harms),
+                is_ongoing=bool(ongoing),
+                final_error_rate=fmean(rates or [0.0]),
+                failing_per_s=per_s / len(harms),
             )
 
 

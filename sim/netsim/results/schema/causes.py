@@ -86,6 +86,10 @@ class PlaceHarm(ResultModel):
     """How long more than 1% were not served, or the longest disconnection of a session."""
     is_ongoing: bool
     """Whether they still failed at the end of any run."""
+    final_error_rate: RoundedFloat = 0.0
+    """The share that still failed at the end of those runs."""
+    failing_per_s: RoundedFloat = 0.0
+    """How many still failed in a second at the end, as a mean over all runs."""
     delay_s: RoundedFloat = 0.0
     """The longest that a successful request took in any run, if the event held requests up for
     seconds, as when retries outlast an outage. Otherwise 0."""

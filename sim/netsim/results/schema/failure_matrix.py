@@ -10,7 +10,7 @@ from netsim.core.stats.intervals import RoundedFloat
 from netsim.results.schema.base import ResultModel, SampledEstimate
 from netsim.results.schema.causes import ExplainedEvent
 from netsim.results.schema.other_work import OtherWork
-from netsim.results.schema.outcome import MATRIX_OUTCOMES_WORST_FIRST, MatrixOutcome, Outcome
+from netsim.results.schema.outcome import MatrixOutcome, Outcome
 from netsim.results.schema.thresholds import ThresholdResult
 
 MatrixMethod = Literal["simulated", "partial", "screened"]
@@ -22,6 +22,8 @@ ScreeningDoubt = Literal["outage", "utilization", "clients", "replacement"]
 #: In a comparison, a smaller impact counts as this many seconds of errors, or as the requests of
 #: that time.
 MIN_COMPARED_OUTAGE_S = 0.25
+#: Rows are ordered by the work that fails within this time after their event.
+LOSS_HORIZON_S = 1800
 #: One run leaves most thresholds undecided. Only those within this margin are in doubt.
 CLOSE_THRESHOLD_MARGIN = 0.1
 #: With these, the swarm is down or overloaded until someone acts.
@@ -128,6 +130,16 @@ class TypicalRun(ResultModel):
     """The failed requests in this run. Null unless the row was simulated."""
 
 
+class FailureCoverage(ResultModel):
+    """How many of the calls and workloads a simulated event has hit."""
+
+    calls: int
+    """Those whose destination an event of the matrix takes away, in whole or in part."""
+    simulated: int
+    """Those whose destination crashed or hung in a run, or one that is called alike. If the nodes
+    are unknown, an update counts."""
+
+
 class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     """A row of the failure matrix: a case, and its impact on clients.
 
@@ -153,7 +165,7 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     """The worst outcome of any run, as in `failovers`. `unaffected` means that the swarm recovered,
     `failed` rounds to 0 and no request was held up for seconds. A row that recovers is
     `degraded` if a threshold that held before the event no longer holds. `not_simulated` means that
-    too few requests reach the affected services, so the figures say nothing about their clients.
+    the row has no run and no certain damage, or that too few requests reach the affected services.
     Only a simulated row can be `unaffected`."""
     lost_data: tuple[str, ...] = ()
     """The data stores that restart without their data, or whose data is at risk from a second
@@ -169,6 +181,10 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     failed_async_calls: RoundedFloat = 0.0
     """The calls with `wait: false` that failed, beyond the usual ones, as a mean over the runs.
     No request waits for them, so `failed_requests` does not include them."""
+    projected_failures: RoundedFloat = 0.0
+    """The requests, calls and jobs that fail in the 30 minutes after the event, by which the rows
+    are ordered. Failures that last are extended to that time, and the steps of a partial row to all
+    steps. Without a run, it is a rough calculation. It is no prediction in either case."""
     typical_run: TypicalRun | None = None
     """The run that `phases` describes, and how to repeat it, or how to simulate any other row."""
     fails_threshold: bool = False
@@ -176,6 +192,8 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     is_ongoing: bool = False
     """Whether work still failed at the end of a run, or the event leaves an overload in which
     requests pile up. The figures are then lower bounds."""
+    ends_within_s: RoundedFloat | None = None
+    """If such work fails only on dead connections: when TCP gives them up at the latest."""
     may_be_overloaded: bool = False
     """Whether such an overload is possible, but the runs could not decide it."""
     has_hot_spot: bool = False
@@ -203,6 +221,8 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     @property
     def is_tested(self) -> bool:
         """Whether enough requests reach the affected services for the figures to mean something."""
+        if self.method == "screened":
+            return self.result is not Outcome.NOT_TESTED
         return self.outcome != "not_simulated"
 
     @property
@@ -218,7 +238,7 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     @property
     def has_lasting_damage(self) -> bool:
         """Whether the swarm or its clients end worse than they were."""
-        return self.is_tested and not self.has_recovered
+        return self.outcome in ("degraded", "not_recovered")
 
     @property
     def has_close_threshold(self) -> bool:
@@ -236,11 +256,6 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     def has_interval(self) -> bool:
         """Whether the ranges of its figures are confidence intervals."""
         return self.method == "simulated" and len(self.failed.samples) >= MIN_RUNS_FOR_T_INTERVAL
-
-    @property
-    def harm_to_clients(self) -> tuple[bool, float]:
-        """A sort key that grows with the failed work, whatever state the swarm is left in."""
-        return self.is_ongoing, self.failed.value or 0
 
     @property
     def harm(self) -> HarmLevel:
@@ -261,28 +276,7 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
         return self.is_tested and (self.screening is None or self.screening.requests_at_risk > 0)
 
     @property
-    def severity(self) -> tuple[int, int, bool, float, bool, float, float]:
-        """A sort key that grows with the harm. A screened row counts with what is certain."""
-        # If requests fail only for a while, their number matters more than the state of the swarm.
-        is_brief = self.harm is HarmLevel.BRIEF_OUTAGE
-        state = 0 if is_brief else -MATRIX_OUTCOMES_WORST_FIRST.index(self.outcome)
-        if self.method == "screened" and self.result is Outcome.MAY_BE_OVERLOADED:
-            state = -len(MATRIX_OUTCOMES_WORST_FIRST)  # Any lasting harm that was seen is worse.
-        # Errors that never end grow with the length of the run, so their rate is compared.
-        period_s = (self.observed_s or 1) if self.is_ongoing else 1
-        failed = (self.failed.value or 0.0) / period_s
-        tiebreak = self.errors_for_s.value or self.errors_for_s.high or 0.0
-        # Whether callers outlast an external service is not calculated.
-        if self.method == "screened" and self.screening and self.kind != "external":
-            tiebreak = self.screening.requests_at_risk
-            is_certain = is_brief and "outage" in self.screening.doubts
-            failed = self.screening.requests_at_risk if is_certain else 0.0
-        return (
-            -self.harm.rank,
-            state,
-            self.is_ongoing,
-            failed,
-            self.method != "screened",
-            tiebreak,
-            self.disconnected_s or 0.0,
-        )
+    def severity(self) -> tuple[bool, float, int, float]:
+        """A sort key that grows with what clients lose. Lost data comes first."""
+        loss = self.projected_failures
+        return bool(self.lost_data), loss, -self.harm.rank, self.disconnected_s or 0.0

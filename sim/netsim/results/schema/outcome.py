@@ -39,10 +39,15 @@ class Outcome(StrEnum):
     MAY_BE_OVERLOADED = auto()
     DELAYS_REQUESTS = auto()
     RECOVERS = auto()
-    SHOULD_RECOVER = auto()
     PARTLY_TESTED = auto()
     NO_IMPACT = auto()
     NOT_TESTED = auto()
+    NOT_SIMULATED = auto()
+
+    @classmethod
+    def _missing_(cls, value: object) -> Outcome | None:
+        """Read the name that older results have for a row without a run."""
+        return cls.NOT_SIMULATED if value == "should_recover" else None
 
     @property
     def state(self) -> RecoveryState:
@@ -59,12 +64,12 @@ class Outcome(StrEnum):
         That of its worst run is needed because jobs, for example, can be lost whether or not tasks
         are missing. It is None if all runs ended during the recovery.
         """
-        if self is Outcome.NOT_TESTED:
+        if self is Outcome.DATA_LOST and worst_run in (Outcome.RECOVERS, Outcome.NOT_SIMULATED):
+            return self.state
+        if self is Outcome.NOT_TESTED or worst_run is Outcome.NOT_SIMULATED:
             return "not_simulated"
         if self in (Outcome.NO_IMPACT, Outcome.PARTLY_TESTED):
             return "unaffected"
-        if self is Outcome.DATA_LOST and worst_run is Outcome.RECOVERS:
-            return self.state
         return worst_run.state if worst_run else "degraded"
 
 

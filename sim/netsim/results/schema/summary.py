@@ -13,7 +13,12 @@ from netsim.core.missing_parts import MissingPart
 from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.schema.availability import Availability
 from netsim.results.schema.base import ResultModel
-from netsim.results.schema.failure_matrix import FailureCase, FailureImpact, Imbalance
+from netsim.results.schema.failure_matrix import (
+    FailureCase,
+    FailureCoverage,
+    FailureImpact,
+    Imbalance,
+)
 from netsim.results.schema.other_work import OtherWork
 from netsim.results.schema.outcome import RecoveryState
 from netsim.results.schema.place import Place
@@ -172,7 +177,7 @@ class UnevenBalancing(ResultModel):
 
 
 class Capacity(ResultModel):
-    """The highest load that meets the thresholds while all nodes are up."""
+    """The highest load at which the thresholds hold and no backlog grows, with all nodes up."""
 
     factor: Estimate
     """As a multiple of the current load. The value is 0 if requests fail at any load. It is null if
@@ -182,14 +187,17 @@ class Capacity(ResultModel):
     passed_rps: RoundedFloat | None = None
     """The highest load that passed in the search. Null if none did."""
     failed_rps: RoundedFloat | None = None
-    """The lowest load that failed, or saturated a resource so that it cannot pass. Null if there
-    was none."""
+    """The lowest load that failed, in its runs or by the utilization law. It is never one that
+    stayed undecided. Null if there was none."""
+    saturated_rps: RoundedFloat | None = None
+    """The load from which a resource is full. Callers that avoid a full task can go beyond it.
+    Null if the thresholds fail first."""
     failed_check: ThresholdResult | None = None
     """The check that sets the limit, as measured at the lowest load at which it was missed."""
     low_end_reason: LowEndReason | None = None
-    """Why the interval begins below `passed_rps`. bursts: errors can come in rare bursts there.
-    deployment: an unlucky or new deployment misses a check. sampling: the pass was too close to the
-    limit to be sure of. rare: a lower load may only make the failure rarer."""
+    """Why the interval begins below `passed_rps`. bursts: a run at the next load collapsed in a
+    feedback loop. deployment: a run of an unlucky or new deployment missed a check. rare: a lower
+    load may only make the failure rarer. Only older results have sampling."""
     cause: Cause | None = None
     """The bottleneck. Null if none was found."""
     bottlenecks: tuple[BottleneckPart, ...] = ()
@@ -229,7 +237,7 @@ class CurvePoint(ResultModel):
     error_rate: RoundedFloat | None
     """Fraction of the requests that failed."""
     status: Status | None = None
-    """The verdict at this load. Null for a step of a rising load, which has none."""
+    """The verdict at this load. Null for a short run below a load that passed, which has none."""
     check_value: RoundedFloat | None = None
     """The value of capacity.failed_check at this load, if it has one."""
     utilization: RoundedFloat | None = None
@@ -484,9 +492,9 @@ class Summary(ResultModel):
     status of any threshold, or estimate if the load is assumed and no threshold was set."""
     load_status: LoadStatus = "unknown"
     """How the swarm handles the current load while all nodes are up. ok: it is sustained.
-    near_capacity: it is above 70% of the maximum. overloaded: it is above the maximum. failing:
-    requests fail, and not for lack of capacity. idle: there are no requests. unknown: it was not
-    simulated without faults."""
+    near_capacity: it is above 70% of the maximum, or a resource is full. overloaded: it is above
+    the maximum. failing: requests fail, and not for lack of capacity. idle: there are no requests.
+    unknown: it was not simulated without faults."""
     overload_reason: Message | None = None
     """Why the current load is not sustained."""
     workload: str | None = None
@@ -515,7 +523,8 @@ class Summary(ResultModel):
     fails_by_guess: bool = False
     """Whether the runs fail, but pass with other values within the ranges of the guesses."""
     failing_workloads: tuple[str, ...] = ()
-    """Workloads that fail at any load and are left out of the capacity."""
+    """Workloads that fail at any load. The max load and the matrix keep their load, and waive their
+    checks."""
     capacity: Capacity | None = None
     """Null if there was no capacity search, as when every CPU time on the path is assumed."""
     notes: tuple[Message, ...] = ()
@@ -543,7 +552,9 @@ class Summary(ResultModel):
     curve: tuple[CurvePoint, ...] = ()
     """Latency and errors by increasing load."""
     failure_matrix: tuple[FailureImpact, ...] = ()
-    """A row for each class of events, worst first. Empty if the matrix is off."""
+    """A row for each class of events, by what clients lose. Empty if the matrix is off."""
+    failure_coverage: FailureCoverage | None = None
+    """How many calls its runs have hit. Null without a matrix."""
     availability: dict[str, Availability] = {}
     """The availability of each workload. Empty without the matrix, or without rates of events."""
     spare_nodes: dict[str, int] = {}

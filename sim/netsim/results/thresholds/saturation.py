@@ -1,51 +1,126 @@
-"""The default checks that the load leaves every resource some spare capacity."""
+"""The default checks that no resource is overloaded."""
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from statistics import fmean
 
-from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL, SATURATED_UTILIZATION
+from netsim.core.criteria import (
+    MIN_RUNS_FOR_T_INTERVAL,
+    MIN_SIGNIFICANT_Z_SCORE,
+    SATURATED_UTILIZATION,
+)
 from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.network.demand import ResourceDemand, compute_demand, find_limiting_resources
 from netsim.network.model.entities import Model
-from netsim.network.model.names import find_owner
+from netsim.network.model.names import Owner, find_owner
+from netsim.results.metrics.backlog import measure_rise
 from netsim.results.metrics.cpu_credits import compute_cpu_credit_burn_ratios
-from netsim.results.metrics.periods import MIN_CALM_PERIOD_PS
+from netsim.results.metrics.periods import MIN_CALM_PERIOD_PS, Period
 from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS, Fullest
 from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.records.accounts import WORK_KINDS, Account
+from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.place import Place
-from netsim.results.schema.thresholds import USERS_CAPACITY_CHECK, ThresholdResult
+from netsim.results.schema.thresholds import USERS_CAPACITY_CHECK, Status, ThresholdResult
 from netsim.results.thresholds.verdict import (
     build_condition_verdict,
     compute_margin,
     judge_confidence_interval_against_limit,
     keep_worst,
 )
+from netsim.scenario.fan_out import get_fan_out
 from netsim.scenario.open_load import (
     keep_lasting_load,
     list_least_loaded_groups,
     split_endpoints_by_load,
 )
 
+#: A queue at its limit that serves n requests has a `Rise.mean` of at least this multiple of the
+#: root of n, and an overloaded one has more. Its length is 0.8 times the root of the requests so
+#: far (Iglehart and Whitt, Advances in Applied Probability 2, 1970), after a usual warm-up.
+CRITICAL_RISE = 0.31
+
 
 def judge_capacity(metrics: RunMetrics) -> list[ThresholdResult]:
-    """Check that open load keeps no CPU, CPU limit, worker pool, connection pool or link saturated.
+    """Check that open load overloads no CPU, CPU limit, worker pool, connection pool or link.
 
-    A run cannot tell a utilization just below 100% from a slight overload, so saturation is
-    inconclusive. The check fails if the utilization law proves the overload.
+    The check fails if the utilization law proves an overload. A resource that is full passes once
+    the runs show that no backlog builds up behind it. Its check then has a reason, and no margin.
     """
-    verdicts = keep_worst([*_judge_demand(metrics), *_judge_utilization(metrics)])
+    verdicts = list(_judge_demand(metrics))
+    for period, verdict in _judge_utilization(metrics):
+        is_full = verdict.status != "pass"
+        verdicts.append(_judge_full_resource(metrics, period, verdict) if is_full else verdict)
+    verdicts = keep_worst(verdicts)
     if metrics.paced_users and all(each.status == "pass" for each in verdicts):
         return keep_worst([*verdicts, *_judge_paced_users(metrics)])
     return verdicts
 
 
+def _judge_full_resource(
+    metrics: RunMetrics, period: Period, full: ThresholdResult
+) -> ThresholdResult:
+    """Decide whether work piles up behind a resource that is full, or may be.
+
+    Callers that reuse their connections avoid a full task, so it can stay full without a backlog.
+    The limit grows with the runs, and their noise falls, so longer runs decide any load but the
+    one at the limit itself.
+    """
+    owner = find_owner(metrics.model, full.resource or "")
+    rises = [measure_rise(_list_accounts(metrics, run, owner), period) for run in metrics.records]
+    arrivals = max(1.0, fmean(each.arrivals for each in rises))
+    share = (period.until_ps - period.since_ps) / metrics.model.scenario.duration
+    requests = min(arrivals, share * _count_requests(metrics, owner) or arrivals)
+    limit = CRITICAL_RISE * math.sqrt(requests)
+    rise = estimate_mean([each.mean for each in rises])
+    # Fewer runs have no interval. The swing of a queue at its limit is four times that rise.
+    has_interval = len(rises) >= MIN_RUNS_FOR_T_INTERVAL
+    highest = rise.high or 0.0 if has_interval else max(each.swing for each in rises)
+    # A hot spot can be in one run of many, where the mean would hide it.
+    has_outlier = max(each.mean for each in rises) > MIN_SIGNIFICANT_Z_SCORE * math.sqrt(requests)
+    growth = max(each.late for each in rises) / (MIN_SIGNIFICANT_Z_SCORE * math.sqrt(arrivals))
+
+    status: Status = "inconclusive"
+    if highest < limit and not has_outlier:
+        status = "pass"
+    elif growth > 1 and period.is_settled:
+        status = "fail"
+    margin = max(0.0, full.margin or 0.0)
+    if status == "fail" or (rise.value or 0.0) > limit:
+        margin = compute_margin(max(growth * limit, rise.value or 0.0), "<", limit)
+    reason = None
+    if status != "pass" or not margin:  # Otherwise, it was not full after all.
+        reason = message("implicit.saturated", resource=full.resource, status=status)
+    return full.model_copy(update={"status": status, "margin": margin, "reason": reason})
+
+
+def _list_accounts(metrics: RunMetrics, run: RunRecord, owner: Owner) -> list[Account]:
+    """Return the accounts of the work that can wait for a resource. The rest only adds noise."""
+    scenario = metrics.model.scenario
+
+    def may_wait(place: Place) -> bool:
+        if place.kind != "workload" or not owner.endpoint:
+            return place.kind in WORK_KINDS
+        return owner.endpoint in get_fan_out(scenario, place.name).requests_by_endpoint
+
+    return [run.accounts[place] for place in run.accounts if may_wait(place)]
+
+
+def _count_requests(metrics: RunMetrics, owner: Owner) -> float:
+    """Return the requests that the owner's task, or the tasks on its node, serve in a run."""
+    on_node = (task for task in metrics.model.tasks.values() if task.node is owner.node)
+    names = [f"{task.name}/workers" for task in ([owner.task] if owner.task else on_node)]
+    pools = (run.resources.get(name) for run in metrics.records for name in names)
+    return sum(pool.waits for pool in pools if pool) / len(metrics.records)
+
+
 def _judge_paced_users(metrics: RunMetrics) -> Iterator[ThresholdResult]:
     """Apply both tests to closed loops. They cannot overload a resource, so saturation fails."""
-    verdicts = [*_judge_utilization(metrics, metrics.paced_users)]
+    verdicts = [verdict for _, verdict in _judge_utilization(metrics, metrics.paced_users)]
     model = metrics.model
     # A CPU that elastic load shares is saturated by the users if they alone would overload it.
     wanted = compute_demand(model).rps_by_workload
@@ -139,7 +214,8 @@ def _find_relieved_services(metrics: RunMetrics, busiest_first: list[str]) -> se
 
 def _judge_utilization(
     metrics: RunMetrics, paced_users: Sequence[str] = ()
-) -> Iterator[ThresholdResult]:
+) -> Iterator[tuple[Period, ThresholdResult]]:
+    """Yield each calm period, with a verdict that is inconclusive if a resource may be full."""
     model = metrics.model
     resources = metrics.resources
     open_endpoints, elastic = split_endpoints_by_load(model.scenario, paced_users)
@@ -151,12 +227,13 @@ def _judge_utilization(
         names = [name for name in names if not _belongs_to(model, name, relieved)]
     if not open_endpoints - elastic:
         return
-    for since_ps, until_ps, _ in metrics.calm_periods:
+    for period in metrics.calm_periods:
+        since_ps, until_ps, _ = period
         if until_ps < min(MIN_CALM_PERIOD_PS, model.scenario.duration):
             continue
         if busiest := resources.find_fullest(names, since_ps, until_ps):
             is_whole_run = until_ps - since_ps == model.scenario.duration
-            yield _judge_fullest(metrics, names, busiest, is_whole_run=is_whole_run)
+            yield period, _judge_fullest(metrics, names, busiest, is_whole_run=is_whole_run)
 
 
 def _judge_fullest(
@@ -172,15 +249,9 @@ def _judge_fullest(
         # One resource can vary more between runs than the busiest does, which bounds it.
         bound = _estimate_utilization(metrics.resources.measure_busiest(names).samples).high
         high = min(high, bound or high)
-    reason = message(
-        "implicit.saturated", resource=name, utilization=mean, is_noisy=mean < SATURATED_UTILIZATION
-    )
     if mean < SATURATED_UTILIZATION <= max(hot_spots):
-        count = sum(each >= SATURATED_UTILIZATION for each in samples)
-        reason = message(
-            "implicit.saturated_in_some_runs", resource=name, count=count, runs=len(samples)
-        )
         high = mean = min(1.0, max(hot_spots))
+    reason = message("implicit.saturated", resource=name, status=None)
     verdict = build_condition_verdict(
         "capacity",
         "capacity",

@@ -103,6 +103,11 @@ class Accounting:
         *_, waiting = self._read_servers()
         return int(waiting.sum())
 
+    def count_busy_workers(self) -> int:
+        """Return the requests that hold a worker now, also if their client has given up."""
+        *_, in_progress, waiting = self._read_servers()
+        return int(in_progress.sum() - waiting.sum())
+
     def collect_accounts(self, since_ps: int = 0) -> dict[Place, Account]:
         """Return the account of each place since a reading. There are none in the warm-up."""
         if not self._readings:

@@ -6,23 +6,12 @@ from dataclasses import replace
 
 import pytest
 
-from netsim.analysis.experiment.budget import Share, spend
 from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.part import Part
 from netsim.analysis.failures.matrix import FailureMatrix
-from netsim.analysis.failures.runs import (
-    plan_final_state,
-    plan_first_run,
-    refine,
-    rule_out_rare_losses,
-)
-from netsim.analysis.failures.selection import (
-    list_by_priority,
-    simulate_all,
-    simulate_rows,
-    simulate_worst_row,
-)
-from netsim.analysis.failures.thresholds import decide_thresholds, estimate_thresholds_work_s
+from netsim.analysis.failures.queue import BATCH_SIZE, Reason, RunQueue, decide_thresholds
+from netsim.analysis.failures.runs import count_wanted_runs, plan_final_state, plan_first_run
+from netsim.analysis.failures.thresholds import estimate_thresholds_work_s
 from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.summary import Summary
 from tests.analysis.failures.scenarios import PINNED_DB
@@ -32,14 +21,13 @@ from tests.analysis.failures.scripted_matrix import (
     add_runs,
     find_series,
     make_base,
-    predict_utilization,
     screen,
 )
 from tests.analysis.failures.test_availability_rules import SWARM
 from tests.analysis.failures.test_row_rules import make_check
 from tests.results import made_up
 
-NO_BUDGET = {"matrix_s": 0, "minor_rows_s": 0, "cheap_step_s": 0}
+NO_BUDGET = {"minor_rows_s": 0, "cheap_step_s": 0}
 LOSSLESS = {"thresholds": "[failure_matrix.update.web.failed_requests <= 0]"}
 FEW_FAILURES = {"thresholds": "[failure_matrix.update.failed_requests < 1000]"}
 AVAILABLE = {
@@ -57,53 +45,71 @@ def list_statuses(matrix: FailureMatrix) -> list[str]:
     return [each.status for each in matrix.list_checks()]
 
 
-@pytest.mark.parametrize(("utilization", "fourth"), [(0.5, "web"), (0.95, "manager-1")])
-def test_worst_of_each_kind_comes_first_and_then_a_nearly_full_swarm(
-    utilization: float, fourth: str
-) -> None:
-    *others, last = screen().series
-
-    ordered = list_by_priority([*others, predict_utilization(last, utilization)])
-
-    targets = [each.case.description.target for each in ordered]
-    assert targets[:4] == ["worker-1", "all", "db", fourth]
+def list_first_runs(matrix: FailureMatrix) -> list[str]:
+    """Work through the queue, and return the target of each run."""
+    order = []
+    script = matrix.runner.script
+    matrix.runner.script = lambda case, k: order.append(case.description.target) or script(case, k)
+    RunQueue(matrix).work()
+    return order
 
 
-@pytest.mark.parametrize(
-    ("effort", "targets"),
-    [
-        ({"budget_s": 0}, "worker-1"),
-        ({"matrix_s": 50}, "worker-1 all db web"),
-        ({"minor_rows_s": 4.5}, "worker-1 all db web worker-2"),
-        ({"minor_rows_s": 50}, "worker-1 all db leader web worker-2 manager-1"),
-    ],
-)
-def test_rows_are_simulated_by_priority_and_the_worst_even_without_a_budget(
-    effort: dict[str, float], targets: str
-) -> None:
-    matrix = screen(**NO_BUDGET | effort)
-
-    simulate_worst_row(matrix)
-    simulate_rows(matrix)
-
-    assert count_runs(matrix) == dict.fromkeys(targets.split(), 1)
+def test_worst_row_is_simulated_even_without_a_budget() -> None:
+    assert list_first_runs(screen(budget_s=0)) == ["worker-1"]
 
 
-@pytest.mark.parametrize(("worst_s", "method"), [(1000, "simulated"), (20, "screened")])
-def test_worst_crash_gets_the_share_of_the_cures_if_they_cannot_use_it(
-    worst_s: float, method: str
-) -> None:
-    matrix = screen(budget_s=100, **NO_BUDGET)
-    worst = find_series(matrix, "all")
-    add_runs(worst, Errors(1000))
-    worst.work_s = worst_s
-    matrix.series.sort(key=lambda each: each is not worst)
+def test_every_call_and_kind_gets_a_run_before_the_minor_rows() -> None:
+    """The node of db also has a task of web, and is an entry node."""
+    matrix = screen(**NO_BUDGET)
 
-    with spend(Share.FAILURES):
-        matrix.runner.ledger.charge(75)
-        simulate_rows(matrix)
+    assert sorted(list_first_runs(matrix)) == ["all", "db", "worker-1"]
+    coverage = matrix.add_to(Summary()).failure_coverage
+    assert (coverage.calls, coverage.simulated) == (2, 2)
 
-    assert find_series(matrix, "worker-1").row.method == method
+
+def test_small_swarm_gets_a_run_of_every_row() -> None:
+    matrix = screen(cheap_step_s=0)
+
+    assert len(set(list_first_runs(matrix))) == len(matrix.series)
+
+
+def test_call_that_may_never_recover_comes_before_a_busier_one() -> None:
+    values = {"nodes.worker.count": "6"}
+    for name, nodes in {"kept": (3, 4), "busy": (5, 6)}.items():
+        others = ", ".join(f"node.hostname != worker-{k}" for k in range(1, 7) if k not in nodes)
+        placement = f"{{constraints: [node.role == worker, {others}]}}"
+        values[f"services.{name}"] = (
+            f"{{networks: [shop], endpoint_mode: dnsrr, placement: {placement}}}"
+        )
+    values["services.web.calls"] = (
+        "[{to: db, timeout: 1s}, {to: busy, timeout: 1s}, "
+        "{to: kept, share: 20%, timeout: 1s, dns: {once: true}}]"
+    )
+
+    order = list_first_runs(screen(values, **NO_BUDGET))
+
+    assert order.index("worker-3") < order.index("worker-5")
+    assert "kept" in order
+    assert "busy" not in order
+
+
+def test_row_without_a_run_does_not_reassure() -> None:
+    rows = screen().add_to(Summary()).failure_matrix
+
+    assert {row.outcome for row in rows} == {"not_simulated"}
+
+
+def test_rows_are_ordered_by_what_clients_lose_in_half_an_hour() -> None:
+    """At 200 req/s, 5% for good are 18,000 requests, and all of them for 40 s are 8,000."""
+    matrix = screen()
+    add_runs(find_series(matrix, "db"), Errors(40))
+    add_runs(find_series(matrix, "worker-2"), Errors(80, 0.05))
+    add_runs(find_series(matrix, "worker-1"), Errors(3, outcome=Outcome.FEWER_REPLICAS))
+
+    rows = [row for row, _ in matrix.list_rows() if row.method == "simulated"]
+
+    assert [row.target for row in rows] == ["worker-2", "db", "worker-1"]
+    assert [row.projected_failures for row in rows] == pytest.approx([18_000, 8000, 600], rel=0.01)
 
 
 @pytest.mark.parametrize(("budget_s", "method"), [(0, "screened"), (100, "simulated")])
@@ -113,7 +119,7 @@ def test_calculated_row_that_has_become_the_worst_needs_a_budget(
     matrix = screen(SWARM, budget_s=budget_s, **NO_BUDGET)
     add_runs(find_series(matrix, "worker-2"), Errors(3))
 
-    simulate_rows(matrix)
+    RunQueue(matrix).work()
 
     assert find_series(matrix, "worker-1").row.method == method
 
@@ -123,21 +129,21 @@ def test_full_effort_averages_rows_whatever_that_costs(level: str, runs: int) ->
     matrix = screen(level=level, **NO_BUDGET)
     del matrix.series[1:]
 
-    simulate_rows(matrix)
+    RunQueue(matrix).work()
 
     assert count_runs(matrix) == {"worker-1": runs}
 
 
-@pytest.mark.parametrize(("margin", "runs"), [(0.05, 3), (0.15, 1)])
-def test_row_is_repeated_if_a_threshold_is_near_its_limit_afterward(
+@pytest.mark.parametrize(("margin", "runs"), [(0.05, 2), (0.15, 1)])
+def test_row_is_repeated_while_a_threshold_is_near_its_limit_afterward(
     margin: float, runs: int
 ) -> None:
-    matrix = screen(**NO_BUDGET | {"matrix_s": 50})
+    matrix = screen(**NO_BUDGET | {"minor_rows_s": 50})
     del matrix.series[1:]
     check = make_check("new", "inconclusive").model_copy(update={"margin": margin})
     add_runs(matrix.series[0], Errors(3), after=[check])
 
-    simulate_rows(matrix)
+    RunQueue(matrix).work()
 
     assert count_runs(matrix) == {"worker-1": runs}
 
@@ -147,22 +153,23 @@ def test_rows_with_a_comparable_figure_are_averaged_all_or_none(
     max_work_s: float, runs: int
 ) -> None:
     """The update of web fails the requests of less than a quarter of a second."""
-    matrix = screen()
+    matrix = screen(cheap_step_s=max_work_s)
     for target, for_s in {"leader": 0.1, "db": 1, "web": 0.1}.items():
         add_runs(find_series(matrix, target), Errors(for_s)).work_s = 1
 
-    refine(matrix, matrix.series, max_work_s)
+    wanted = count_wanted_runs(matrix, matrix.series)
 
-    assert count_runs(matrix) == {"leader": runs, "db": runs, "web": 1}
+    targets = {series.row.target: total for series, total in wanted.items() if total > 1}
+    assert targets == ({"leader": runs, "db": runs} if runs > 1 else {})
 
 
 def test_update_is_repeated_only_while_it_has_failed_nothing() -> None:
-    matrix = screen(script=lambda *_: Errors())
+    matrix = screen(script=lambda *_: Errors(), cheap_step_s=0)
     cases = [add_runs(find_series(matrix, x), Errors(s)) for x, s in (("web", 0), ("db", 1))]
 
-    rule_out_rare_losses(matrix.runner, cases, 50)
+    wanted = count_wanted_runs(matrix, cases)
 
-    assert count_runs(matrix) == {"web": 3, "db": 1}
+    assert [wanted.get(series, 1) for series in cases] == [3, 1]
 
 
 @pytest.mark.parametrize(
@@ -170,8 +177,8 @@ def test_update_is_repeated_only_while_it_has_failed_nothing() -> None:
     [
         ("web", 5, False, "simulated"),
         ("web", 6, False, "partial"),
-        ("web", 65, True, "simulated"),
-        ("web", 66, True, "partial"),
+        ("web", 20, True, "simulated"),
+        ("web", 21, True, "partial"),
         ("worker-1", 66, False, "simulated"),
     ],
 )
@@ -194,7 +201,7 @@ def test_part_of_a_drain_is_followed_by_runs_of_the_placement_that_it_leaves() -
     assert plan_final_state(matrix.runner, drain) is None
     add_runs(drain, Errors(3), part=Part())
 
-    simulate_all(matrix, [drain])
+    RunQueue(matrix, [drain]).work(Reason.REQUIRED)
 
     placement = drain.final_state.metrics.model.placement
     assert {*placement["web"], *placement["db"]} == {"worker-1", "worker-2"}
@@ -393,19 +400,10 @@ def test_every_crash_of_the_leader_that_a_threshold_covers_is_listed() -> None:
     assert [row.equivalent for row in leaders] == [("manager-2",), ("manager-1", "manager-3")]
 
 
-def test_rows_get_their_budget_whatever_earlier_steps_have_cost() -> None:
-    matrix = screen(**NO_BUDGET | {"matrix_s": 4.5, "budget_s": 1000})
-    matrix.runner.ledger.charge(100)
-
-    simulate_rows(matrix)
-
-    assert count_runs(matrix).keys() == {"worker-1", "all", "db", "web"}
-
-
 def test_chosen_cases_all_get_a_run() -> None:
     matrix = screen(**NO_BUDGET)
 
-    simulate_all(matrix, [find_series(matrix, x) for x in ("web", "manager-1")])
+    RunQueue(matrix, [find_series(matrix, x) for x in ("web", "manager-1")]).work(Reason.REQUIRED)
 
     assert count_runs(matrix) == {"web": 1, "manager-1": 1}
 
@@ -433,3 +431,11 @@ def test_swarm_with_events_in_its_warm_up_gets_a_note_instead_of_rows() -> None:
         (),
         "matrix.warmup_events",
     )
+
+
+def test_thresholds_need_no_further_run_once_all_have_failed() -> None:
+    matrix = screen({"thresholds": "[failure_matrix.*.errors_for < 1s]"}, lambda *_: Errors(9))
+
+    decide_thresholds(matrix)
+
+    assert len(count_runs(matrix)) == BATCH_SIZE < len(matrix.series)

@@ -1,0 +1,84 @@
+"""Extends what the runs of a case saw to the time after them, and to the steps that they lack."""
+
+from __future__ import annotations
+
+from statistics import fmean
+from typing import TYPE_CHECKING
+
+from netsim.analysis.experiment.observation import CaseRun
+from netsim.core.cause import CauseCode
+from netsim.core.time_units import PS_PER_S
+from netsim.network.linux.tcp import load_tcp_constants
+from netsim.results.schema.failure_matrix import LOSS_HORIZON_S, FailureImpact
+from netsim.results.schema.outcome import Outcome
+from netsim.results.schema.place import Place
+
+if TYPE_CHECKING:
+    from netsim.analysis.failures.series import CaseSeries
+
+
+def find_end_of_hang_s(series: CaseSeries) -> float | None:
+    """Return when TCP ends the failures that remain, if they all come from dead connections."""
+    harms = (harm for run in series.runs for harm in run.impact.harms.values())
+    causes = (x.problem.cause for x in harms if x.problem and x.is_ongoing)
+    codes = {cause.code for cause in causes if cause}
+    if series.prediction.is_ongoing or codes != {CauseCode.DEAD_CONNECTION}:
+        return None
+    return load_tcp_constants().give_up_ps / PS_PER_S
+
+
+def project_failures(series: CaseSeries, row: FailureImpact) -> float:
+    """Return `FailureImpact.projected_failures`."""
+    prediction = series.prediction
+    if not series.figure_runs:
+        return prediction.failures if row.is_tested else 0.0
+    by_run = []
+    for run in series.figure_runs:
+        harms = run.impact.harms
+        shares = {place: find_lasting_share(series, row, run, place) for place in harms}
+        per_s = sum(share * harms[place].rate_per_s for place, share in shares.items())
+        rest_s = max(0.0, (row.ends_within_s or LOSS_HORIZON_S) - run.observed_s)
+        failed = sum(harm.failed for harm in harms.values()) + per_s * rest_s
+        all_work = LOSS_HORIZON_S * sum(harm.rate_per_s for harm in harms.values())
+        by_run.append(
+            max(failed, min(failed / _estimate_simulated_share(series, row, run), all_work))
+        )
+    # An outage can be too rare for a run to count, and certain all the same.
+    certain = prediction.lasting_rps * LOSS_HORIZON_S if row.is_ongoing else 0.0
+    return fmean(by_run) or certain
+
+
+def _estimate_simulated_share(series: CaseSeries, row: FailureImpact, run: CaseRun) -> float:
+    """Return the share of an event's harm that the steps of a run should have."""
+    if series.case.drained and (series.part or run.record.cut_short_by):
+        risks = series.screener.estimate_drain_risks(series.case)
+        simulated = sum(risks[node] for _, verb, node in run.case.steps if verb == "drain")
+        return simulated / sum(risks.values()) if simulated else 1.0
+    return row.simulated_fraction or 1.0
+
+
+def find_lasting_share(series: CaseSeries, row: FailureImpact, run: CaseRun, place: Place) -> float:
+    """Return the share of the work at a place that goes on failing after a run."""
+    harm = run.impact.harms[place]
+    screener = series.screener
+    if series.case.drained and row.result is Outcome.UNFINISHED:
+        return 0.0  # The next command may end the failures.
+    if place.kind != "workload":
+        return (harm.final_error_rate or 0.0) if harm.is_ongoing else 0.0
+    # A queue that keeps growing ends with every request waiting longer than its client does.
+    is_piling_up = row.is_ongoing and any(
+        x.place == place or (x.resource and screener.may_wait_for(place.name, x.resource))
+        for x in row.thresholds
+        if x.status == "fail"
+    )
+    if is_piling_up:
+        return 1.0
+    # Without a health check, even a few errors are those of a dead entry node, and never end.
+    is_unchecked = series.case.nodes and not screener.model.outside.load_balancer.healthcheck
+    if harm.is_ongoing or (row.is_ongoing and series.prediction.is_ongoing) or is_unchecked:
+        return harm.final_error_rate or 0.0
+    after = series.after.workloads.get(place.name) if series.after else None
+    if after and row.has_lasting_errors:
+        usual = series.calm.workloads[place.name].error_rate.value or 0.0
+        return max(0.0, (after.error_rate.value or 0.0) - usual)
+    return 0.0
