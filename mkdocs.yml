@@ -69,6 +69,7 @@ nav:
           - howto/replica-sets.md
       - Special networks:
           - howto/cloud.md
+          - howto/sites.md
           - howto/vpn.md
           - howto/firewall.md
           - howto/routes.md
@@ -106,6 +107,7 @@ nav:
           - validation/host-costs.md
           - validation/failover.md
           - validation/orchestration.md
+          - validation/wan.md
           - validation/clients.md
           - validation/stores.md
           - validation/capacity.md

@@ -144,8 +144,10 @@ SIMPLIFICATIONS = """\
   queue, and is too cheap for an idle one. Only in a bulk flow does an ACK cost as much as any other
   packet, in addition to `tcp.ack`, because the host profiles were fitted in that way.
 - Congestion control follows Linux's arithmetic, with windows in whole packets and a 4 ms jiffy.
-  It includes SACK, RACK, proportional rate reduction and `tcp_slow_start_after_idle`. Packets are
-  never reordered, and a delay alone causes no retransmission.
+  It includes SACK, RACK, proportional rate reduction and `tcp_slow_start_after_idle`. Only jitter
+  reorders packets. Neither that nor a delay alone causes a retransmission.
+- The retransmission timeout is the smoothed RTT plus its variation, which counts as at least
+  200 ms. A lost ACK or SYN-ACK inflates the next sample.
 - One tail loss probe is sent two round trips and two jiffies after the last packet or ACK, plus
   200 ms if only one packet is in flight. It carries new data, or else the first lost packet.
 - BBR is version 1 without policer detection. A sender that waits for a CPU counts as sending.

@@ -68,8 +68,8 @@ def test_speed_of_a_profile_scales_the_work_of_dockerd(tmp_path: Path) -> None:
         simulation.env.run(simulation.task_running("web"))
         return simulation.env.now
 
-    # The managers' part does not scale, so it cancels in the differences.
-    usual_s, half_s, quarter_s = map(measure_start_s, (1, 0.5, 0.25))
+    # The managers' part cancels in the differences, once each step outlasts their batch of 0.1 s.
+    usual_s, half_s, quarter_s = map(measure_start_s, (1 / 8, 1 / 16, 1 / 32))
 
     assert half_s > usual_s + 0.1
     assert quarter_s - half_s == pytest.approx(2 * (half_s - usual_s), rel=0.01)

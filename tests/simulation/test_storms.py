@@ -62,7 +62,7 @@ for seed in range(500):
 
 
 def test_storms_draw_every_kind_of_fault_and_operation_with_every_option() -> None:
-    storms = [generate_storm(seed) for seed in range(300)]
+    storms = [generate_storm(seed) for seed in range(500)]
     faults = [fault for each in storms for fault in each["faults"]]
     drawn = {(verb, key) for x in faults for verb in x.keys() & FAULT_KINDS.keys() for key in x}
     operations = {key for each in storms for step in each["operations"] for key in step}

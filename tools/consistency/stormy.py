@@ -13,6 +13,7 @@ from tools.consistency.scenarios import SESSION_CLIENTS, Generator, Keys, make_i
 
 #: Events start within the first time. The rates drop at the second, when nearly all have ended.
 STORM_S, CALM_FROM_S = 20, 35
+ONE_WAY_VALUES = True, "in"
 #: Most storms are short, which is cheap. The others outlast TIME_WAIT and the retries of a SYN.
 SHORT_DURATION_S, LONG_DURATION_S = 40, 180
 LONG_SHARE = 0.2
@@ -77,7 +78,7 @@ class StormGenerator(Generator):
         if len(self.nodes) > 1 and self.chance(0.25):
             racks = {"leaf_spine": {"label": "rack", "spines": 2}}
             self.scenario["fabric"] = self.pick(
-                racks, {"wan": {"label": "rack", "latency": "20ms"}}
+                racks, {"wan": {"label": "rack", "latency": "20ms"} | self.some(0.5, jitter="15ms")}
             )
         self.scenario["swarm"] = self.some(0.08, autolock=True, dispatcher_heartbeat="1s")
         if self.chance(0.08):
@@ -246,7 +247,7 @@ class StormGenerator(Generator):
         random_nodes = {"random": "manager", "mttr": "2s"}
         times = self.some(0.3, times=3)
         delay = self.some(0.5, delay="1s")
-        one_way = self.some(0.3, one_way=True)
+        one_way = self.some(0.3, one_way=self.pick(*ONE_WAY_VALUES))
         return {
             "crash": lambda: {"crash": node},
             "reboot": lambda: {"reboot": node},
@@ -274,7 +275,9 @@ class StormGenerator(Generator):
 
     def draw_link_down(self, node: str) -> Keys:
         """Draw the failure of a node's link, of one cable of its bond, or of an uplink."""
-        faults: list[Keys] = [{"link_down": node} | self.some(0.3, one_way=True)]
+        faults: list[Keys] = [
+            {"link_down": node} | self.some(0.3, one_way=self.pick(*ONE_WAY_VALUES))
+        ]
         if "bond" in self.scenario["nodes"]["manager"].get("nic", ()):
             faults.append({"link_down": "manager-1", "cable": 1})
         if "leaf_spine" in self.scenario.get("fabric", ()):
@@ -286,11 +289,13 @@ class StormGenerator(Generator):
     def draw_degradation(self) -> Keys:
         """Draw what is wrong with a link."""
         loss, delay = {"loss": self.pick("5%", "40%")}, {"delay": self.pick("50ms", "2s")}
-        return dict(self.pick(loss, delay, loss | delay, {"rate": "200kbit"}))
+        jitter = delay | {"jitter": "100ms"}
+        selective = loss | {"traffic": self.pick("vxlan", "esp", "gossip", "gossip_udp", "control")}
+        return dict(self.pick(loss, delay, loss | delay, jitter, selective, {"rate": "200kbit"}))
 
     def draw_traffic(self) -> str:
         """Draw a kind of traffic that a firewall can drop."""
-        return str(self.pick("vxlan", "vxlan", "esp", "gossip", "control", "icmp"))
+        return str(self.pick("vxlan", "vxlan", "esp", "gossip", "gossip_udp", "control", "icmp"))
 
     def draw_switch_down(self) -> Keys:
         """Draw the failure of all switches, of a leaf or of a spine."""

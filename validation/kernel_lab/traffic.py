@@ -203,7 +203,10 @@ class Traffic:
         sock.sendall(len(rest).to_bytes(4) + rest)
 
     def _read_response(self, sock: socket.socket) -> None:
+        deadline_s = monotonic() + (sock.gettimeout() or math.inf)
         _discard(sock, int.from_bytes(sock.recv(4)) if self._lognormal else self._response_bytes)
+        if monotonic() > deadline_s:  # A socket's timeout applies to each read.
+            raise TimeoutError
 
     def _request(self) -> None:
         began_s = monotonic()

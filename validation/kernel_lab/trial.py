@@ -79,14 +79,14 @@ def summarize(traffic: Traffic, duration_s: float) -> dict[str, float]:
     return metrics
 
 
-def measure(path: Path, seed: str) -> dict[str, float]:
+def measure(path: Path, seed: str, kind: type[Traffic] = Traffic) -> dict[str, float]:
     """Run a scenario, and return its metrics and how late the switch delivered the mean packet."""
     scenario = yaml.safe_load(path.read_text())
     topology = Topology(scenario, path.parent)
     switch = start_switch(topology, seed)
     topology.add_containers()
     specs = enumerate(scenario["load"].items(), 80)
-    workloads = {name: Traffic(topology, spec, port) for port, (name, spec) in specs}
+    workloads = {name: kind(topology, spec, port) for port, (name, spec) in specs}
     sleep(CARRIER_WAIT_S)
     start_s = monotonic() + parse_quantity(scenario["warmup"])
     end_s = start_s + parse_quantity(scenario["duration"])

@@ -77,6 +77,7 @@ class CauseCode(StrEnum):
 
     # Why tasks or nodes are missing.
     NO_MAJORITY = auto()
+    SLOW_WRITES = auto()
     NO_SUITABLE_NODE = auto()
     PORT_TAKEN = auto()
     NO_ADDRESS = auto()

@@ -78,6 +78,7 @@ partition: {remedies: [faster_active_check, active_check, proxy_retries, call_re
 
 # Missing tasks, nodes and data
 no_majority: {remedies: [spread, managers], outcome: no_quorum}
+slow_writes: {reason: no_change.slow_writes}
 no_suitable_node: {remedies: [stop_first, remove_constraints, replicas_per_node, cpu_reservation, memory_reservation,
   standby, nodes], reason: no_change.pinned, findings: [pinned-data, pinned-service, single-point.placement]}
 port_taken: {remedies: [stop_first, routing_mesh]}

@@ -509,6 +509,14 @@ limit:
     rests_on: []
     why: The kernel kills a task that uses more memory than its limit (exit code 137), and Swarm restarts it.
     fix: Raise resources.limits.memory.
+  distant-managers:
+    title: Managers are far apart
+    rests_on: [nodes]
+    harm: brief_outage
+    why: >-
+      The managers make one write at a time, and each takes at least two round trips when several are waiting. Replacing or updating
+      a task needs about ten. If a node's overlay address is written late, Docker rejects its task.
+    fix: Keep a majority of the managers close together, and run only workers at distant sites.
   manager.cores:
     title: Managers have too few CPUs
     rests_on: [nodes]

@@ -90,11 +90,13 @@ control_packet_bytes: {value: 200, unit: B on the wire, source: "typical size of
 queue_delay_step_s: {value: 0.01, unit: s, source: "assumed: queueing delays of control messages are rounded down to multiples of this, which is 2% of the probe timeout", confidence: low}
 min_link_fraction: {value: 0.01, unit: fraction of the link rate, source: "assumed: control traffic that uses less of a link is not passed to the data plane", confidence: low}
 pull_link_fraction: {value: 0.5, unit: fraction of the link rate, source: "assumed: a node's image pulls and its load each get half of a link that both saturate, like two long TCP transfers", confidence: low}
-stream_rto_s: {value: 0.2, unit: s, source: "TCP_RTO_MIN; doubled for each retransmission (RFC 6298)", confidence: high}
+instant_round_trip_s: {value: 0.004, unit: s, source: "simulation resolution: daemons with a shorter round trip and no loss exchange messages at once. It equals the mean time of a write to disk", confidence: high}
 stream_probe_s: {value: 0.5, unit: s, source: "TCP_RESOURCE_PROBE_INTERVAL in include/net/tcp.h: the retry interval when the local kernel cannot send", confidence: high}
 dial_backoff_max_s: {value: 8, unit: s, source: "SwarmKit manager/state/raft/transport/transport.go dial: grpc.WithBackoffMaxDelay. After a link outage of 45 to 55 s, the leader reconnected within 0.9 to 8.4 s in seven of eight trials, and after 47 s in one (tests/data/swarm/leader-with-tasks.jsonl)", confidence: medium}
 dial_jitter: {value: 0.2, unit: fraction, source: "gRPC's connection backoff protocol: jitter 0.2", confidence: high}
 raft_send_timeout_s: {value: 2, unit: s, source: "SwarmKit manager/state/raft/raft.go SendTimeout", confidence: high}
+raft_queue_messages: {value: 4096, unit: count, source: "SwarmKit manager/state/raft/transport/peer.go msgc: further messages to a peer are dropped", confidence: high}
+changes_per_write: {value: 200, unit: count, source: "SwarmKit manager/state/store/memory.go MaxChangesPerTransaction", confidence: high}
 bulk_sync_interval_s: {value: 30, unit: s, source: "Moby networkdb/cluster.go bulkSyncTables", confidence: high}
 bulk_sync_timeout_s: {value: 30, unit: s, source: "Moby networkdb/cluster.go bulkSyncNode: the wait for the peer's reply", confidence: high}
 rejoin_interval_s: {value: 60, unit: s, source: "Moby networkdb/networkdb.go rejoinClusterInterval: how often a node that sees no manager in the gossip cluster looks for one", confidence: high}

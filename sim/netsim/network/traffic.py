@@ -39,12 +39,37 @@ class TrafficKind:
 
 #: What a firewall rule for each value of a `block` fault's `traffic` drops. A node's firewall sees
 #: the VXLAN packets of an encrypted overlay again after they have been decrypted.
+#: `gossip_udp` leaves the port open for TCP, so it acts as a loss and not as a rule.
 TRAFFIC_BY_FIREWALL_RULE = {
     "vxlan": TrafficKind.OVERLAY,
     "esp": TrafficKind.ESP,
     "gossip": TrafficKind.GOSSIP,
     "control": TrafficKind.CONTROL,
     "icmp": TrafficKind.ICMP,
+}
+
+
+class LossClass:
+    """The classes of packets that a `link` fault with `traffic` tells apart, as array indices."""
+
+    OTHER, VXLAN, ESP, GOSSIP_UDP, GOSSIP_TCP, CONTROL = range(6)
+    COUNT = 6
+
+
+#: What a `link` fault loses for each value of its `traffic`.
+LOSS_CLASSES_BY_TRAFFIC = {
+    "vxlan": (LossClass.VXLAN, LossClass.ESP),
+    "esp": (LossClass.ESP,),
+    "gossip": (LossClass.GOSSIP_UDP, LossClass.GOSSIP_TCP),
+    "gossip_udp": (LossClass.GOSSIP_UDP,),
+    "control": (LossClass.CONTROL,),
+}
+#: The class of the connections of each `TrafficKind` that the control plane uses.
+LOSS_CLASS_BY_TRAFFIC_KIND = {
+    TrafficKind.VXLAN: LossClass.VXLAN,
+    TrafficKind.ESP: LossClass.ESP,
+    TrafficKind.GOSSIP: LossClass.GOSSIP_TCP,
+    TrafficKind.CONTROL: LossClass.CONTROL,
 }
 
 

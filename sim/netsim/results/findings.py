@@ -8,6 +8,11 @@ from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import Message, message
 from netsim.network.limits import PLACEMENT_RULES, Limit, check_limits
 from netsim.network.model.entities import Model
+from netsim.network.model.manager_distance import (
+    compute_majority_round_trips_s,
+    estimate_write_s,
+    get_max_round_trip_s,
+)
 from netsim.network.model.required_ports import list_required_ports
 from netsim.network.model.rescheduling import can_change_node
 from netsim.results.docker_releases import list_docker_bug_findings
@@ -36,6 +41,8 @@ _SCENARIO_SECTIONS_KEYED_BY_NAME = (
     "hypervisors",
     "replica_sets",
 )
+#: From this round trip between managers on, a real swarm took four times as long to scale.
+MIN_DISTANT_ROUND_TRIP_S = 0.1
 
 
 def collect_findings(
@@ -67,6 +74,7 @@ def collect_findings(
         *list_docker_bug_findings(model),
         *_list_firewall_findings(model),
         *_list_egress_findings(model),
+        *_list_distance_findings(model),
         *convert_warnings_to_findings(warnings, scenario),
         *measured,
     ]
@@ -123,6 +131,28 @@ def _list_firewall_findings(model: Model) -> list[Finding]:
         )
         for port in list_required_ports(model)
         if port.traffic == "esp" and scenario.underlay.vpn is None
+    ]
+
+
+def _list_distance_findings(model: Model) -> list[Finding]:
+    """Return a warning if a manager that can become the leader is far from a majority."""
+    round_trips_s = compute_majority_round_trips_s(model)
+    distant = [name for name, time_s in round_trips_s.items() if time_s >= MIN_DISTANT_ROUND_TRIP_S]
+    if not distant or not model.scenario.has_swarm:
+        return []
+    farthest = max(distant, key=round_trips_s.__getitem__)
+    round_trip_s = round_trips_s[farthest]
+    is_equal = min(round_trips_s.values()) == round_trip_s
+    max_s = get_max_round_trip_s()
+    detail = message(
+        "swarm.distant_managers",
+        leader=None if is_equal else farthest,
+        round_trip_s=round_trip_s,
+        write_s=estimate_write_s(round_trip_s) if round_trip_s < max_s else None,
+        max_round_trip_s=max_s,
+    )
+    return [
+        make_finding("distant-managers", model.scenario.get_location(("fabric", "wan")), detail)
     ]
 
 

@@ -26,7 +26,7 @@ def group_lost_nodes(scenario: Scenario) -> dict[str, set[str]]:
 
 
 def _list_lost_nodes(scenario: Scenario, fault: FaultSpec) -> list[str]:
-    is_total = fault.loss == 1 or fault.share == 1
+    is_total = (fault.loss == 1 and not fault.traffic) or fault.share == 1
     if fault.cable is not None or not (fault.kind.takes_nodes_away or is_total):
         return []
     if fault.partition:

@@ -18,6 +18,7 @@ from dataclasses import replace
 from functools import cache, lru_cache, partial
 from typing import Any
 
+import numpy as np
 import pytest
 
 from netsim.analysis.loading import loads
@@ -32,6 +33,8 @@ from netsim.network.model.swarm_constants import (
 from netsim.simulation.controlplane import swarm
 from netsim.simulation.controlplane.kv import cluster
 from netsim.simulation.controlplane.managers.store import StoredTask
+from netsim.simulation.controlplane.network import reachability
+from netsim.simulation.controlplane.network.underlay import Underlay
 from netsim.simulation.controlplane.random_streams import SwarmRandomStreams
 from netsim.simulation.controlplane.shared import context
 from netsim.simulation.controlplane.simulate import build_control_plane
@@ -72,6 +75,12 @@ def ps(seconds: float) -> int:
 def near(*times_s: float) -> Any:
     """Match a list of times, to within the 1 ms that the network can add to an exchange."""
     return pytest.approx(list(times_s), abs=1e-3)
+
+
+def get_extra_delay_ps(underlay: Underlay, src: int, dst: int) -> int:
+    """Return how much longer a packet takes than on an idle, healthy network."""
+    with np.errstate(over="ignore"):  # Outside compiled code, the flow hash warns.
+        return int(reachability.get_degradation_and_queue_delay_ps(underlay.arrays, src, dst))
 
 
 class FixedDraws(SwarmRandomStreams):

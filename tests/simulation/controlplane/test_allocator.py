@@ -267,5 +267,5 @@ def test_node_without_load_balancer_address_rejects_task_after_30_s() -> None:
     rejected = [at for event, at in events if event == "rejected"]
     assert rejected
     assert 31 < rejected[0] < 33
-    # The restart delay of each replacement overlaps with its wait for an address.
-    assert all(30 < b - a < 31 for a, b in pairwise(rejected))
+    # The end of its restart delay cancels each replacement's wait for the address.
+    assert all(5 < b - a < 6 for a, b in pairwise(rejected))

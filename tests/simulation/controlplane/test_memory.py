@@ -105,7 +105,6 @@ services:
     assert_contains_message(
         outcome.cause,
         "cause.node_memory",
-        node="worker-1",
         used_bytes=1200 * 2**20,
         memory_bytes=2**30,
     )

@@ -79,13 +79,13 @@ def test_messages_queued_during_link_failure_arrive_after_repair() -> None:
     transport.send(0, isolated, lambda: received.append(("inbound", cluster.env.now_ps / PS_PER_S)))
     cluster.env.run_until_ps(61 * PS_PER_S)
     assert not received
-    assert (isolated, 0) in transport.backlogs
-    assert (0, isolated) in transport.backlogs
+    assert transport.get_connection(isolated, 0).is_broken
+    assert transport.get_connection(0, isolated).is_broken
     cluster.env.run_until_ps(75 * PS_PER_S)
     received_s = dict(received)
     assert 61 < received_s["outbound"] < 61.6
     assert 61 < received_s["inbound"] < 71
-    assert not transport.backlogs
+    assert transport.is_connected(0, isolated)
 
 
 @pytest.mark.slow

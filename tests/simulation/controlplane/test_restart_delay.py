@@ -41,7 +41,8 @@ def test_task_is_not_replaced_before_its_restart_delay_ends() -> None:
             replication,
         ).values():
             gaps_ps = [b - a for a, b in zip(times, times[1:], strict=False)]
-            assert all(gap >= 5 * PS_PER_S for gap in gaps_ps)
+            # The delay begins with the write that creates the task, which takes milliseconds.
+            assert all(gap >= 4.95 * PS_PER_S for gap in gaps_ps)
             back_to_back_count += any(gap < 5.2 * PS_PER_S for gap in gaps_ps)
     assert back_to_back_count > 0
 

@@ -236,9 +236,9 @@ def test_quorum_track_script_makes_isolated_manager_release_vip() -> None:
     default = simulate_vip_moves(vrrp_scenario_yaml("", faults, "80s"), until_s=80)
     quorum = simulate_vip_moves(vrrp_scenario_yaml(settings, faults, "80s"), until_s=80)
     # The upstream router follows the latest announcement, which comes from the majority side.
-    assert (
-        [node for _, node in default] == [node for _, node in quorum] == ["manager-2", "manager-1"]
-    )
+    assert [node for _, node in default] == ["manager-2", "manager-1"]
+    # With the script, whichever manager first sees the new leader holds the address for a moment.
+    assert [node for _, node in quorum[-2:]] == ["manager-2", "manager-1"]
     # Without the script both sides have a master. With it, manager-1 must first find a leader.
     states = {}
     for name, scenario in {

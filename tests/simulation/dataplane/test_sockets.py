@@ -186,7 +186,7 @@ def test_later_data_reveals_a_loss_and_waits_for_its_repair(established: Socket)
 
 
 def test_lossy_link_delivers_each_message_once_and_in_order(established: Socket) -> None:
-    established.uplink.loss_probability = PROBABILITY_FIXED_POINT_SCALE // 10
+    established.uplink.impairment.loss_probability = PROBABILITY_FIXED_POINT_SCALE // 10
     owners = list(range(OWNER, OWNER + 10))
     for owner in owners:
         established.write(10_000, owner)

@@ -65,7 +65,7 @@ class FaultAndOperationMethods(ABC):
         node: str,
         *,
         duration_s: float | None = None,
-        one_way: bool = False,
+        one_way: bool | str = False,
         cable: int | None = None,
     ) -> None:
         """Take down a node's network link.
@@ -73,7 +73,7 @@ class FaultAndOperationMethods(ABC):
         Args:
             node: The node.
             duration_s: How long the link stays down.
-            one_way: Whether only outgoing packets are lost.
+            one_way: True to affect only outgoing packets, or "in" for only incoming ones.
             cable: Take down only this link of a bonded NIC, counting from 1.
         """
         self._inject("link_down", node, duration_s, one_way=one_way, cable=cable)
@@ -85,7 +85,7 @@ class FaultAndOperationMethods(ABC):
         duration_s: float | None = None,
         period_s: float | None = None,
         times: int | None = None,
-        one_way: bool = False,
+        one_way: bool | str = False,
     ) -> None:
         """Take a node's network link down and up repeatedly.
 
@@ -94,7 +94,7 @@ class FaultAndOperationMethods(ABC):
             duration_s: How long the link flaps.
             period_s: The length of one down-and-up cycle. The default is 2 s.
             times: The number of cycles. The default is as many as fit in `duration_s`, or 5.
-            one_way: Whether only outgoing packets are lost.
+            one_way: True to affect only outgoing packets, or "in" for only incoming ones.
         """
         self._inject("flap", node, duration_s, period_s=period_s, times=times, one_way=one_way)
 
@@ -105,8 +105,10 @@ class FaultAndOperationMethods(ABC):
         duration_s: float | None = None,
         loss: float | None = None,
         delay_s: float | None = None,
+        jitter_s: float | None = None,
         rate_bps: float | None = None,
-        one_way: bool = False,
+        traffic: str | None = None,
+        one_way: bool | str = False,
     ) -> None:
         """Degrade a node's network link, as `tc netem` does.
 
@@ -115,23 +117,38 @@ class FaultAndOperationMethods(ABC):
             duration_s: How long the link stays degraded.
             loss: The fraction of packets that are lost, from 0 to 1.
             delay_s: The added latency in each direction.
+            jitter_s: By how much the delay of each packet can be shorter or longer.
             rate_bps: The remaining bandwidth in bit/s.
-            one_way: Whether only outgoing packets are affected.
+            traffic: The only kind of traffic that is lost, as in `block`.
+            one_way: True to affect only outgoing packets, or "in" for only incoming ones.
         """
         self._inject(
-            "link", node, duration_s, loss=loss, delay_s=delay_s, rate_bps=rate_bps, one_way=one_way
+            "link",
+            node,
+            duration_s,
+            loss=loss,
+            delay_s=delay_s,
+            jitter_s=jitter_s,
+            rate_bps=rate_bps,
+            traffic=traffic,
+            one_way=one_way,
         )
 
     def block(
-        self, node: str, traffic: str, *, duration_s: float | None = None, one_way: bool = False
+        self,
+        node: str,
+        traffic: str,
+        *,
+        duration_s: float | None = None,
+        one_way: bool | str = False,
     ) -> None:
         """Let a node's firewall drop one kind of traffic.
 
         Args:
             node: The node.
-            traffic: "vxlan", "esp", "gossip", "control" or "icmp".
+            traffic: "vxlan", "esp", "gossip", "gossip_udp", "control" or "icmp".
             duration_s: How long the rule stays.
-            one_way: Whether only outgoing packets are dropped.
+            one_way: True to affect only outgoing packets, or "in" for only incoming ones.
         """
         self._inject("block", node, duration_s, traffic=traffic, one_way=one_way)
 

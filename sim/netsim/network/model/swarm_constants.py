@@ -104,11 +104,13 @@ class SwarmConstants:
     queue_delay_step_ps: int
     min_link_fraction: float
     pull_link_fraction: float
-    stream_rto_ps: int
+    instant_round_trip_ps: int
     stream_probe_ps: int
     dial_backoff_max_ps: int
     dial_jitter: float
     raft_send_timeout_ps: int
+    raft_queue_messages: int
+    changes_per_write: int
     bulk_sync_interval_ps: int
     bulk_sync_timeout_ps: int
     reconnect_interval_ps: int

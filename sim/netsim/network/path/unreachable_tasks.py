@@ -108,7 +108,8 @@ def _list_lasting_overlay_rules(model: Model) -> list[DropRule]:
         if fault.traffic in (None, "control", "gossip")
     }
     for fault in faults:
-        if fault.block and fault.for_ is None and fault.block not in abandoned:
+        is_rule = fault.traffic in TRAFFIC_BY_FIREWALL_RULE
+        if fault.block and is_rule and fault.for_ is None and fault.block not in abandoned:
             nodes = frozenset(n.index for n in find_nodes_targeted_by_fault(model, fault.block))
             traffic = TRAFFIC_BY_FIREWALL_RULE[str(fault.traffic)]
             rules.append(DropRule(traffic, nodes, frozenset(range(len(model.nodes)))))

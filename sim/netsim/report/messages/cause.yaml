@@ -51,6 +51,10 @@ needs_replica_slot: >-
 no_address: >-
   all {{ addresses | number }} addresses of network {{ network }} are in use
   {{- ' (tasks on a down node keep their addresses)' if held_by_down_node }}
+late_attachment: >-
+  {{ node }} got its overlay address too late. Docker rejected the task with
+  "node is missing network attachments, ip addresses may be exhausted"
+slow_writes: "the managers are a round trip of {{ round_trip_s | duration }} apart, so their writes back up"
 job_node_down: >-
   Swarm does not move job tasks, and {{ nodes | listed }}
   {{ 'is' if nodes | length == 1 else 'are' }} down

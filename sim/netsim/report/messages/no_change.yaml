@@ -16,6 +16,7 @@ external: No setting of Docker makes {{ where }} respond. Cache its responses, o
 degraded: Only a fallback in its callers keeps requests from failing while {{ where }} is degraded.
 no_image: Pull the images in advance, or run a registry mirror. netsim does not simulate either.
 by_hand: No setting repairs {{ where }}. An operator must restart or rejoin it.
+slow_writes: Keep a majority of the managers close together, with fast disks and links without loss.
 permanent_fault: The fault never ends. Give it a duration with "for".
 run_ended: The run ended before the recovery. Increase "duration".
 members: "{{ where }} needs enough members on other nodes. netsim does not move members, because they store data."

@@ -27,3 +27,8 @@ control_traffic_delayed: >-
 false_failures_ignored: >-
   The load would cause nodes to be marked down or tasks to fail their health checks. The effect was
   not simulated, because {{ key }} does not support changes to the swarm during a run.
+distant_managers: >-
+  {% if leader %}If {{ leader }} leads, it{% else %}The leader{% endif %} needs a round trip of
+  {{ round_trip_s | duration }} to reach a majority of the managers.
+  {% if write_s %}Each write then takes about {{ write_s | duration }}, and from {{ max_round_trip_s | duration }} on, writes back up.
+  {%- else %}From {{ max_round_trip_s | duration }} on, writes back up, and lost tasks may not be replaced for minutes.{% endif %}

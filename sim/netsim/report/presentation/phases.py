@@ -13,6 +13,7 @@ PHASE_LABELS: dict[PhaseKind, str] = {
     "detection": "failure detection",
     "election": "election",
     "stop": "stop of the old task",
+    "slow_writes": "slow writes of the managers",
     "scheduling": "wait for a node",
     "restart_delay": "restart delay",
     "image_pull": "image pull",
@@ -47,6 +48,8 @@ def add_longest_phase(sentence: str, event: ExplainedEvent | None) -> str:
         setting = f" (mostly {phase.setting})" if is_mixed else f" ({phase.setting})"
     if phase.kind == "election" and not phase.setting:
         setting = ", including any time without a quorum"
+    if phase.kind == "slow_writes":
+        setting = "; keep a majority of them close together"
     if phase.kind == "image_pull":
         setting += "; pulling it in advance avoids that"
     label = PHASE_LABELS[phase.kind]

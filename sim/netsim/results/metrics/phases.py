@@ -32,7 +32,11 @@ _WAITS: tuple[tuple[str, tuple[PhaseKind, ...], PhaseKind], ...] = (
     ("overload", get_args(PhaseKind), "backlog"),
     ("cpu cpu_limit threads workers backlog imbalance", (), "backlog"),
     ("no_entry_node missing_entry", ("fault",), "other"),
-    ("single_replica no_suitable_node missing_dependency", get_args(PhaseKind), "other"),
+    (
+        "single_replica slow_writes no_suitable_node missing_dependency",
+        get_args(PhaseKind),
+        "other",
+    ),
 )
 _WAITS_BY_CAUSE = {
     CauseCode(code): (steps, kind) for codes, steps, kind in _WAITS for code in codes.split()

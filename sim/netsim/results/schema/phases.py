@@ -13,6 +13,7 @@ PhaseKind = Literal[
     "detection",
     "election",
     "stop",
+    "slow_writes",
     "scheduling",
     "restart_delay",
     "image_pull",

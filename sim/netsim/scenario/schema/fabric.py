@@ -104,6 +104,12 @@ class Wan(SchemaModel):
         flow_engine=True,
         description="One-way latency between two sites, in addition to the switch latency.",
     )
+    jitter: DurationPs = declare_key(
+        Effect.STEADY,
+        default=0,
+        description="Each packet's latency between two sites varies uniformly by up to this much "
+        "in either direction.",
+    )
     between: dict[NonEmptyText, PositiveDurationPs] = declare_key(
         Effect.STEADY,
         flow_engine=True,

@@ -213,6 +213,13 @@ def _parse_flag(value: Any) -> bool:
     raise UnitError("WRONG_TYPE", "true or false", meant and f'write {meant} instead of "{value}"')
 
 
+def _parse_one_way(value: Any) -> bool | str:
+    if value == "in" or isinstance(value, bool):
+        return value  # type: ignore[no-any-return]
+    help = 'write true for outgoing packets, or "in" for incoming ones'
+    raise UnitError("BAD_VALUE", 'true, false or "in"', help)
+
+
 def _parse_restart_policy(value: Any) -> str:
     """Parse a policy of `docker run --restart`. YAML 1.1 reads an unquoted `no` as false."""
     if value is False:
@@ -376,6 +383,13 @@ ContainerRestartPolicy = Annotated[
     str, ValueParser(_parse_restart_policy, build_string_json_schema(_RESTART_POLICY_PATTERN))
 ]
 StrictBoolean = Annotated[bool, ValueParser(_parse_flag, {"type": "boolean"})]
+OneWay = Annotated[
+    bool | str,
+    ValueParser(
+        _parse_one_way,
+        build_any_of_json_schema({"type": "boolean"}, {"type": "string", "enum": ["in"]}),
+    ),
+]
 NonEmptyText = Annotated[str, ValueParser(parse_text, NONEMPTY_STRING_SCHEMA)]
 ThresholdText = Annotated[
     str,

@@ -25,6 +25,8 @@ def check_fault(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) 
         fault: The fault to check.
     """
     _check_options_belong_to_kind(collector, path, fault)
+    if fault.link and fault.traffic:
+        _check_selective_loss(collector, path, fault)
     target_path = (*path, fault.verb)
     if fault.silent and "silent" in fault.kind.options and not _names_fabric_part(collector, fault):
         text = "only a spine or an uplink can fail silently"
@@ -53,6 +55,19 @@ def _check_options_belong_to_kind(
                 f'the key "{option}" is not valid for fault type "{fault.verb}"',
                 f"remove it; it is valid only for fault type {valid}",
             )
+
+
+def _check_selective_loss(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) -> None:
+    """Check a `link` fault that names a kind of traffic."""
+    if fault.traffic == "icmp":
+        text, help = 'a "link" fault cannot single out ICMP', 'use "block" instead of "link"'
+        collector.report((*path, "traffic"), "BAD_VALUE", text, help)
+    if fault.loss is None:
+        text = 'a "link" fault with "traffic" needs a loss rate'
+        collector.report(path, "MISSING", text, 'add a key such as "loss: 5%"')
+    for key in sorted(fault.changed_fields & {"delay", "jitter", "rate"}):
+        text = f'"{key}" applies to all packets of a link, and cannot be limited by "traffic"'
+        collector.report((*path, key), "BAD_VALUE", text, 'move it to a second "link" fault')
 
 
 def _check_rules_of_kind(collector: ProblemCollector, path: PathTuple, fault: FaultSpec) -> None:

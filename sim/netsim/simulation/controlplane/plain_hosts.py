@@ -5,12 +5,12 @@ from __future__ import annotations
 import numpy as np
 
 from netsim.network.model.entities import Model
-from netsim.simulation.controlplane.managers.dispatcher import SessionTracker
+from netsim.simulation.controlplane.managers.dispatcher import NoAgents, SessionTracker
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.environment import PicosecondEnvironment
 
 
-class NoSessions:
+class NoSessions(NoAgents):
     """The `SessionTracker` of hosts that send no heartbeats."""
 
     def on_daemon_start(self, node: int) -> None:
@@ -21,10 +21,6 @@ class NoSessions:
 
     def on_daemon_resume(self, node: int) -> None:
         """Do nothing."""
-
-    def get_path_to_leader(self, node: int) -> tuple[int, ...]:
-        """Return no path, because there is no leader."""
-        return ()
 
     def is_connected(self, node: int) -> bool:
         """Return False, because there is no leader."""

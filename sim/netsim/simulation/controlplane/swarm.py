@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.messages import message
 from netsim.network.model.entities import Model
@@ -121,7 +123,9 @@ class SwarmCluster(SwarmComponent):
         self.agents.needs.replica_sets = self.replica_sets
 
     def _create_session_tracker(self) -> SessionTracker:
-        return Dispatcher(self.context, self.raft, self.on_node_down, self.on_node_ready)
+        return Dispatcher(
+            self.context, self.raft, self.on_node_down, self.on_node_ready, self.on_session_start
+        )
 
     def _register_initial_service_tasks(self, name: str) -> None:
         """Add a service to the store, with its initial tasks already running."""
@@ -215,15 +219,20 @@ class SwarmCluster(SwarmComponent):
                 self.tasks.set_observed_state(task, TaskState.ORPHANED)
 
     def on_node_ready(self, node: int) -> None:
-        """Mark a node Ready after it has registered, and reconcile its tasks with its agent."""
+        """Mark a node Ready after it has registered."""
         stored = self.store.nodes[node]
-        final_states = self.agents.final_states
         was_down = stored.state == "down"
         stored.state = "ready"
         if was_down:
             self.log("node ready", self.underlay.names[node])
             self.failovers.on_node_ready(node)
-        for task in stored.list_tasks():
+        self.on_node_update(node)
+
+    def on_session_start(self, node: int) -> None:
+        """Reconcile a node's tasks with its agent, which has a new session."""
+        final_states = self.agents.final_states
+        self.tasks.attachments.send_to_node(node)
+        for task in self.store.nodes[node].list_tasks():
             has_container = task in self.agents.containers[node]
             if not has_container and (task.state >= TaskState.RUNNING or task in final_states):
                 self.tasks.set_observed_state(task, final_states.get(task, TaskState.FAILED))
@@ -232,9 +241,8 @@ class SwarmCluster(SwarmComponent):
                 or task.state < TaskState.PREPARING
                 or task.desired_state <= TaskState.RUNNING
             ):
-                self.agents.handle_assignment(task)
+                self.sessions.send_to_agent(node, partial(self.agents.handle_assignment, task))
         self.failovers.on_node_registered(node)
-        self.on_node_update(node)
 
     def on_node_update(self, node: int) -> None:
         """Check the tasks of a node that has registered, become active or changed its role."""

@@ -171,6 +171,14 @@ class LinkState:
     delay_ps: int = 0
     rate_bps: int | None = None
     direction: str = "both"  # "both", "sends" or "receives".
+    jitter_ps: int = 0
+    vxlan_loss: float = 0.0  # Of unencrypted overlays, in addition to `loss`.
+    esp_loss: float = 0.0  # The same for encrypted overlays.
+
+    @property
+    def is_impaired(self) -> bool:
+        """Whether the link loses or delays any packets while it is up."""
+        return any((self.loss, self.delay_ps, self.jitter_ps, self.vxlan_loss, self.esp_loss))
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,7 +2,7 @@ netsim: 1
 start: cold
 duration: 12s
 warmup: 0s
-runs: 3
+runs: 12
 thresholds: []
 nodes:
   a:

@@ -152,7 +152,7 @@ def test_exit_code_decides_how_an_unhealthy_task_ends(exit_code, chance, event) 
     image = f"image: {{startup_time: 9s, shutdown_time: 1s, stop_exit_code: {exit_code}}}"
     check = "healthcheck: {interval: 1s, retries: 1}"
     lab = start(f"{image}, {check}", draws={"false start": chance}).run(4)
-    false_start_s = 0.15 if (exit_code, chance) == (0, 0.015) else 0
+    false_start_s = 0.2 if (exit_code, chance) == (0, 0.015) else 0
     assert lab.times_s(event) == near(PROCESS_S + 2 + EXIT_S + false_start_s)
 
 

@@ -185,7 +185,7 @@ def test_pending_global_task_competes_for_the_reservations_of_its_node(cpus, rej
     reserve = f"resources: {{reservations: {{cpus: {cpus}}}}}"
     lab = ExactSwarm(web("mode: global", ON_WORKER_1, reserve))
     lab.swarm.tasks.create_task(lab.swarm.store.services["web"], 1)
-    lab.swarm.enforcer.check_node(1)
+    lab.run(0.01).swarm.enforcer.check_node(1)
     assert len(lab.rows("rejected")) == rejected
 
 
@@ -363,10 +363,11 @@ def test_registering_agent_gets_its_assignments_and_reports_lost_containers(
     state, desired, result
 ) -> None:
     lab = ExactSwarm(web())
-    task = lab.swarm.tasks.create_task(lab.swarm.store.services["web"], 2)
+    task = lab.swarm.store.add_task(lab.swarm.store.services["web"], 2)
+    lab.swarm.allocator.allocate(task)
     task.node, task.state, task.desired_state = 2, state, desired
     lab.swarm.store.nodes[2].tasks.add(task)
-    lab.swarm.on_node_ready(2)
+    lab.swarm.on_session_start(2)
     lab.run(1)
     assert task.state == result
 

@@ -5,7 +5,13 @@ import pytest
 
 from netsim.core.time_units import PS_PER_US
 from netsim.simulation.controlplane.random_streams import SwarmRandomStreams
-from tests.simulation.controlplane.exact_swarms import ExactSwarm, FixedDraws, faults, near, ps
+from tests.simulation.controlplane.exact_swarms import (
+    ExactSwarm,
+    FixedDraws,
+    faults,
+    get_extra_delay_ps,
+    ps,
+)
 
 #: The manager and worker-1 share a rack. worker-2 is in another one, and worker-3 at another site.
 TOPOLOGY = """nodes:
@@ -52,7 +58,7 @@ def test_busy_daemons_at_both_ends_add_to_the_delay_of_degraded_links() -> None:
     underlay.daemon_delay_ps[:] = 1, 2, 4
     underlay.link_delay_ps[:] = [10, 20, 40], [100, 200, 400]
     underlay.recompute_delay_and_loss_flags()
-    assert [underlay.get_extra_delay_ps(1, node) for node in range(3)] == [123, 0, 426]
+    assert [get_extra_delay_ps(underlay, 1, node) for node in range(3)] == [123, 0, 426]
     assert (underlay.is_lossless, underlay.is_ideal) == (True, False)
 
 
@@ -88,36 +94,6 @@ def test_background_traffic_goes_to_a_nodes_link_or_is_split_between_uplinks() -
     assert [each.value for each in build(RACK_UP, 10, 0)] == [5, 5]
 
 
-@pytest.mark.parametrize(("losses", "delay_s"), [(0, 0), (1, 0.2), (3, 1.4), (20, 12.6)])
-def test_each_loss_doubles_the_retransmission_timeout(losses, delay_s) -> None:
-    lab = ExactSwarm(faults("at: 0s, link: worker-1, loss: 1%"), draws={"x loss": [0] * losses})
-    assert lab.run(0.1).swarm.context.tcp.draw_retransmission_delay_ps("x", 1, 0) == ps(delay_s)
-
-
-def test_timeout_includes_the_round_trip_and_a_syn_waits_1_s() -> None:
-    link = faults("at: 0s, link: worker-1, loss: 30%, delay: 100ms")
-    lab = ExactSwarm(link, draws={"x loss": [0, 1, 0], "y loss": [0.5, 0.5, 0.52], "z loss": [0]})
-    tcp = lab.run(0.1).swarm.context.tcp
-    assert [tcp.draw_round_trip_ps("x", 1, 0) / ps(1)] == near(2 * (0.1 + 0.4))
-    assert [tcp.draw_connect_ps("y", 1, 0) / ps(1)] == near(1 + 2 + 0.2)  # 51% of both ways fail.
-    assert tcp.draw_congestion_and_loss_delay_ps("z", 0, 0, 1, 2) == ps(0.1 + 0.4 + 0.1)
-
-
-def test_retransmission_succeeds_once_the_routes_have_converged() -> None:
-    lab = ExactSwarm(faults("at: 0s, link: worker-1, loss: 100%")).run(1)
-    lab.swarm.underlay.reroute_at_ps = ps(1.6)
-    assert lab.swarm.context.tcp.draw_retransmission_delay_ps("x", 1, 0) == ps(0.6)
-
-
-def test_connection_on_a_dead_path_is_replaced_after_5_s() -> None:
-    lab = ExactSwarm(workers=3)
-    lab.swarm.underlay.is_lossless = False
-    lab.swarm.underlay.get_loss_rate = lambda src, dst, port: float((src, dst, port) == (1, 2, 1))
-    draw = lab.swarm.context.tcp.draw_retransmission_delay_ps
-    delays_ps = [lab.run(at_s) and draw("x", 1, 2) for at_s in (1, 5.99, 6)]
-    assert delays_ps == [ps(12.6), ps(12.6), 0]
-
-
 def test_streams_are_reproducible_and_independent_of_each_other() -> None:
     first, second = SwarmRandomStreams(1, 0), SwarmRandomStreams(1, 0)
     second.uniform("b", "x")
@@ -144,7 +120,7 @@ def test_guests_of_a_hypervisor_share_its_uplink_only_toward_other_machines() ->
     underlay = ExactSwarm(host).swarm.underlay
     is_shared = underlay.transmitters.rates_bps == 1e9
     underlay.set_congestion(7 * is_shared.astype(np.int64), 0 * is_shared)
-    assert [underlay.get_extra_delay_ps(*pair) for pair in ((1, 0), (0, 2), (1, 2))] == [7, 7, 0]
+    assert [get_extra_delay_ps(underlay, *pair) for pair in ((1, 0), (0, 2), (1, 2))] == [7, 7, 0]
 
 
 def test_node_reaches_itself_while_it_has_power_and_others_unless_it_is_frozen() -> None:

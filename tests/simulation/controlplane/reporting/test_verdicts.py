@@ -161,7 +161,7 @@ def test_outcome_is_permanent_only_if_no_event_or_boot_is_to_come(lines, is_perm
 def test_state_is_not_final_while_a_healthy_node_is_about_to_register() -> None:
     lab = ExactSwarm(web(ON_WORKER_1), faults("at: 1s, link_down: worker-1, for: 12s"), boot_ps=0)
     assert collect_control_plane_results(lab.run(13.1).swarm)["final_services"] == {}
-    assert lab.run(14).milestone_s("node_back_s") == near(12.55)
+    assert lab.run(14).milestone_s("node_back_s") == near(12.7)
     assert [(x.steps[0].kind, x.is_blocking) for x in collect_repairs(lab.swarm)][0] == (
         "fault",
         False,

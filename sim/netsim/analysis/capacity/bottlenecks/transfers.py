@@ -180,8 +180,11 @@ def _iter_ceilings(model: Model, owner: str, transfer: Transfer) -> Iterator[_Ce
         text = message("bottleneck.flow_rate", rate_bps=rate_bps, setting=format_key_path(path))
         yield _Ceiling("flow_rate", rate_bps, text, dict.fromkeys(caps_bps))
 
-    faults = enumerate(model.scenario.faults)
-    losses: dict[PathTuple, float] = {("faults", i, "loss"): x.loss or 0.0 for i, x in faults}
+    losses: dict[PathTuple, float] = {
+        ("faults", index, "loss"): fault.loss or 0.0
+        for index, fault in enumerate(model.scenario.faults)
+        if fault.traffic in (None, "vxlan", "esp")
+    }
     if OUTSIDE_ENDPOINT in (transfer.sender, transfer.receiver):
         losses["outside", "loss"] = model.outside.loss
         load = model.scenario.load.get(owner)

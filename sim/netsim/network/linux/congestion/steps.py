@@ -7,7 +7,7 @@ is made unique.
 from __future__ import annotations
 
 from netsim.core.time_units import NEVER_PS
-from netsim.network.linux.congestion import bbr, cubic, reno
+from netsim.network.linux.congestion import bbr, cubic, reno, rtt
 from netsim.network.linux.congestion.bbr_model import (
     NO_RATE_SAMPLE,
     PACKETS_PER_FULL_SKB,
@@ -58,6 +58,7 @@ def init_congestion_state(
     flow.usage_until_ps = -NEVER_PS
     flow.last_sent_ps = -NEVER_PS
     flow.newest_acked_sent_ps = -NEVER_PS
+    flow.variation.round_end_ps = -NEVER_PS
     flow.random_key = random_key
     flow.next_send_ps = -NEVER_PS
     flow.delivered_packets_at_skb_send = NO_RATE_SAMPLE
@@ -76,7 +77,11 @@ def set_handshake_rtt(flow: CongestionState, rtt_ps: int) -> None:
 
 def has_history(flow: CongestionState) -> bool:
     """Return whether an idle sender must remember more than its window and its RTT."""
-    return flow.ssthresh != INFINITE_SSTHRESH or flow.algorithm == ALGORITHM_BBR
+    return (
+        flow.ssthresh != INFINITE_SSTHRESH
+        or flow.algorithm == ALGORITHM_BBR
+        or flow.variation.rttvar_ps > 0
+    )
 
 
 def get_send_window(flow: CongestionState) -> int:
@@ -223,8 +228,7 @@ def on_ack(
     """
     flow.newest_acked_sent_ps = max(flow.newest_acked_sent_ps, sent_ps)
     if rtt_ps >= 0:
-        srtt = flow.srtt_ps
-        flow.srtt_ps = max(srtt + ((rtt_ps - srtt) >> 3), 1) if srtt > 0 else max(rtt_ps, 1)
+        rtt.add_sample(flow, sent_ps, rtt_ps)
         if flow.min_rtt_ps == 0 or rtt_ps < flow.min_rtt_ps:
             flow.min_rtt_ps = max(rtt_ps, 1)
         if flow.algorithm == ALGORITHM_CUBIC:

@@ -73,6 +73,15 @@ class BbrState(Row, line=False):
     random_draw_count: int  # The number of random numbers drawn.
 
 
+class RttVariation(Row, line=False):
+    """How much the RTT varies. As in Linux, each value is four times a mean deviation."""
+
+    mdev_ps: int  # The moving average.
+    mdev_max_ps: int  # Its maximum in this round trip.
+    rttvar_ps: int  # The smoothed maximum, which is added to the timeout. 0: its minimum.
+    round_end_ps: int  # The round trip ends with the ACK of a packet sent after this time.
+
+
 class CongestionState(Row):
     """The congestion window of a sender, with its RTT estimate and recovery state."""
 
@@ -89,6 +98,7 @@ class CongestionState(Row):
     newest_acked_sent_ps: int  # When the newest acknowledged skb was sent.
     next_send_ps: int  # With pacing, the earliest time for the next skb.
     min_rtt_ps: int  # 0 if there is no sample.
+    variation: RttVariation
     cubic: CubicState  # A short message reads no further than its `growth_epoch_start_ps`.
     #: Packets acknowledged toward the next increment (snd_cwnd_cnt).
     acks_toward_cwnd_increment: int

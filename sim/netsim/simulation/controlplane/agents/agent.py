@@ -198,7 +198,7 @@ class Agents(SwarmComponent):
             self.networkdb.unpublish_task(task)
             if task.state <= TaskState.RUNNING:
                 state = self.final_states[task] = container.exit_state or TaskState.FAILED
-                self.env.process(self.tasks.report_status(task, state, node))
+                self.tasks.report_status(task, state, node)
 
     def _add_container(self, task: StoredTask) -> TaskContainer:
         assert task.node is not None
@@ -362,11 +362,14 @@ class Agents(SwarmComponent):
         """Manage a container's whole life: pull the image, start, watch, stop and remove it."""
         task = container.task
         if final_state := (yield from self._prepare_container(container)):
-            yield from self._remove_container_and_report(container, final_state)
+            self._remove_container_and_report(container, final_state)
             return
-        self.env.process(self.tasks.report_status(task, TaskState.READY, container.node))
+        self.tasks.report_status(task, TaskState.READY, container.node)
+        was_held = task.desired_state < TaskState.RUNNING
         while task.desired_state < TaskState.RUNNING:
             yield container.wait_for_change(self.env)
+        if was_held and task.desired_state == TaskState.RUNNING:
+            self.tasks.report_progress(task, container.node)
         if task.desired_state == TaskState.RUNNING:
             yield from self.bindings.rejoin_networks(task, container.node)
         if task.desired_state > TaskState.RUNNING:
@@ -375,7 +378,7 @@ class Agents(SwarmComponent):
         yield from self.cpus.start_container(container.node, self._count_overlay_networks(task))
         if not self.allocator.allocate_node_local_addresses(task):
             self.blockers.report_address_failure(task)
-            yield from self._remove_container_and_report(container, TaskState.FAILED)
+            self._remove_container_and_report(container, TaskState.FAILED)
             return
         container.is_alive = container.is_attached_to_networks = True
         task.times.started_ps = self.env.now_ps
@@ -391,7 +394,7 @@ class Agents(SwarmComponent):
         times.assigned_ps = times.assigned_ps or self.env.now_ps
         if container.task.has_service_binding:
             yield self.env.timeout_ps(self.constants.binding_drain_ps)
-        yield from self._remove_container_and_report(container, TaskState.SHUTDOWN)
+        self._remove_container_and_report(container, TaskState.SHUTDOWN)
 
     def _resume_lifecycle_after_live_restore(
         self, container: TaskContainer
@@ -425,12 +428,10 @@ class Agents(SwarmComponent):
         task = container.task
         node = container.node
         image = task.spec.image
-        deadline_ps = self.env.now_ps + self.constants.attach_timeout_ps
-        while self.allocator.is_load_balancer_awaiting_address(task):
-            if self.env.now_ps >= deadline_ps:
-                self.blockers.report_address_failure(task)
-                return TaskState.REJECTED
-            yield self.env.timeout_ps(self.constants.attach_poll_ps)
+        self.tasks.report_progress(task, node)
+        if not (yield from self._wait_for_node_attachments(container)):
+            self.blockers.report_missing_attachment(task)
+            return TaskState.REJECTED
         task.times.assigned_ps = self.env.now_ps
         if image.size and image.name not in self.images[node]:
             if not self.is_registry_up:
@@ -453,6 +454,28 @@ class Agents(SwarmComponent):
         yield from self.cpus.run_dockerd_operation(node, "create", self.constants.create_work_ps)
         return None
 
+    def _wait_for_node_attachments(
+        self, container: TaskContainer
+    ) -> Generator[simpy.Event, object, bool]:
+        """Wait until a node has its addresses on a task's networks, and return whether it has.
+
+        dockerd gives up after 30 s, or as soon as the managers change the task, as at the end of
+        its restart delay (waitNodeAttachments in Moby's container adapter).
+        """
+        task = container.task
+        desired_state = task.desired_state
+        deadline_ps = self.env.now_ps + self.constants.attach_timeout_ps
+        self.tasks.attachments.note_wait(task)
+        while self.tasks.attachments.is_missing(task):
+            if self.env.now_ps >= deadline_ps:
+                return False
+            assigned = container.wait_for_change(self.env)
+            yield self.env.timeout_ps(self.constants.attach_poll_ps)
+            is_canceled = assigned.triggered and task.desired_state != desired_state
+            if is_canceled and self.tasks.attachments.is_missing(task):
+                return False
+        return True
+
     def _supervise_container(
         self, container: TaskContainer, *, announce: bool = False
     ) -> SimpyProcessGenerator:
@@ -464,24 +487,22 @@ class Agents(SwarmComponent):
         if announce and container.is_serving and task.desired_state == TaskState.RUNNING:
             self.networkdb.publish_task(task)
             task.started_at_ps = self.env.now_ps
-            self.env.process(self.tasks.report_status(task, TaskState.RUNNING, container.node))
+            self.tasks.report_status(task, TaskState.RUNNING, container.node)
         while container.is_serving and task.desired_state <= TaskState.RUNNING:
             yield container.wait_for_change(self.env)
         if not container.is_alive:
             yield from self._clean_up_after_exit(container)
-            yield from self._remove_container_and_report(
-                container, container.exit_state or TaskState.SHUTDOWN
-            )
+            self._remove_container_and_report(container, container.exit_state or TaskState.SHUTDOWN)
         elif container.is_unhealthy:
             state = yield from self._drain_and_stop_container(container)
             if state == TaskState.COMPLETE and task.started_at_ps is None:
                 yield from self.tasks.report_false_start(task, container.node)
-            yield from self._remove_container_and_report(container, state)
+            self._remove_container_and_report(container, state)
         else:
             yield self.env.timeout_ps(self.constants.controller_retry_ps)
             yield from self._drain_and_stop_container(container)
             yield from self._remove_unused_networks(container)
-            yield from self._remove_container_and_report(container, TaskState.SHUTDOWN)
+            self._remove_container_and_report(container, TaskState.SHUTDOWN)
 
     def _clean_up_after_exit(self, container: TaskContainer) -> SimpyProcessGenerator:
         """Run dockerd's cleanup of an exited container, and withdraw its task from NetworkDB."""
@@ -548,16 +569,14 @@ class Agents(SwarmComponent):
             ):
                 yield from self.bindings.leave_network(container.node, network)
 
-    def _remove_container_and_report(
-        self, container: TaskContainer, state: TaskState
-    ) -> SimpyProcessGenerator:
+    def _remove_container_and_report(self, container: TaskContainer, state: TaskState) -> None:
         """Remove a container and report its task's final state."""
         task = container.task
         self.containers[container.node].pop(task, None)
         self.final_states[task] = state
         self.networkdb.unpublish_task(task)
         self._remove_sandbox(task)
-        yield from self.tasks.report_status(task, state, container.node)
+        self.tasks.report_status(task, state, container.node)
 
     def _remove_sandbox(self, task: StoredTask) -> None:
         """Delete a container's network namespace, after which its addresses stop responding."""

@@ -6,7 +6,6 @@ notice a silent failure or packet loss.
 
 from __future__ import annotations
 
-import math
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -21,8 +20,10 @@ from netsim.network.devices.switch import (
     fabric_port_name,
 )
 from netsim.network.model.fabric import nodes_by_rack
+from netsim.network.traffic import LossClass
 from netsim.scenario.fabric_parts import FabricLink, list_fabric_links
 from netsim.scenario.schema.fault_spec import FaultSpec
+from netsim.simulation.controlplane.faults.link_quality import combine_faults, list_directions
 from netsim.simulation.controlplane.network.reachability import DIRECTION_RX, DIRECTION_TX
 from netsim.simulation.controlplane.shared.context import SwarmComponent
 from netsim.simulation.controlplane.swarm import SwarmCluster
@@ -39,7 +40,7 @@ class FabricFaults(SwarmComponent):
         super().__init__(swarm.context)
         self._swarm = swarm
         self._links = list_fabric_links(self.scenario)
-        self._states: dict[tuple[FabricLink, int], LinkState] = {}
+        self._faults: dict[tuple[FabricLink, int], list[FaultSpec]] = {}
         self._down: set[FabricLink] = set()
         self._without_carrier: set[FabricLink] = set()
         self.underlay.fabric.hash_key = self.rng.derive_stream_key("fabric", "ecmp") >> 2
@@ -54,19 +55,15 @@ class FabricFaults(SwarmComponent):
         for (index, link), direction in product(
             enumerate(self._links), (DIRECTION_TX, DIRECTION_RX)
         ):
-            state = _combine(
-                [x for x in faults.get(link, ()) if direction == DIRECTION_TX or not x.one_way]
-            )
-            if state != self._states.get((link, direction), LinkState()):
-                self._states[link, direction] = state
-                underlay.fabric_loss_rate[direction, index] = state.loss if state.up else 1
-                underlay.fabric_delay_ps[direction, index] = state.delay_ps
-                self._send_state(link, direction, state)
+            affecting = [x for x in faults.get(link, ()) if direction in list_directions(x)]
+            if affecting != self._faults.get((link, direction), []):
+                self._faults[link, direction] = affecting
+                self._update_link(index, direction, affecting)
+        underlay.recompute_fault_flags()
         noticed = {link for link, fault in cuts if link.spine and not fault.silent}
         spec = self.scenario.fabric.leaf_spine
         if spec and noticed != self._without_carrier:
             self._without_carrier = noticed
-            underlay.reroute_at_ps = self.env.now_ps + spec.convergence
             self.env.call_later(spec.convergence, partial(self._reroute, noticed))
 
     def list_sides(self) -> list[tuple[str, str]]:
@@ -78,6 +75,25 @@ class FabricFaults(SwarmComponent):
             ("" if rack in connected else rack, site if FabricLink(site) in self._down else "")
             for rack, site in zones
         ]
+
+    def _update_link(self, index: int, direction: int, faults: Sequence[FaultSpec]) -> None:
+        underlay = self.underlay
+        quality = combine_faults(faults)
+        is_up = all(each.link for each in faults)
+        underlay.fabric_loss_rate[direction, index] = quality.loss if is_up else 1
+        underlay.fabric_selective_loss_rate[:, direction, index] = quality.selective_loss
+        underlay.fabric_delay_ps[direction, index] = quality.delay_ps
+        underlay.fabric_jitter_ps[direction, index] = quality.jitter_ps
+        state = LinkState(
+            is_up,
+            quality.loss,
+            quality.delay_ps,
+            min((each.rate for each in faults if each.rate), default=None),
+            jitter_ps=quality.jitter_ps,
+            vxlan_loss=quality.selective_loss[LossClass.VXLAN],
+            esp_loss=quality.selective_loss[LossClass.ESP],
+        )
+        self._send_state(self._links[index], direction, state)
 
     def _send_state(self, link: FabricLink, direction: int, state: LinkState) -> None:
         port = (DIRECTION_UPLINK, DIRECTION_DOWNLINK)[direction] + str(link.spine)
@@ -99,12 +115,3 @@ class FabricFaults(SwarmComponent):
                 )
         self.log("rerouted", "fabric")
         self._swarm.on_connectivity_change()
-
-
-def _combine(faults: Sequence[FaultSpec]) -> LinkState:
-    return LinkState(
-        all(each.link for each in faults),
-        1 - math.prod(1 - (each.loss or 0) for each in faults),
-        sum(each.delay or 0 for each in faults),
-        min((each.rate for each in faults if each.rate), default=None),
-    )

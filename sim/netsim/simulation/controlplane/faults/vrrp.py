@@ -370,7 +370,7 @@ class VrrpGroup(SwarmComponent):
         for receiver in self.instances:
             is_listening = receiver is not sender and receiver.state >= VrrpState.BACKUP
             if is_listening and self.underlay.can_deliver(sender.node, receiver.node, traffic=0):
-                loss_rate = self.underlay.get_loss_rate(sender.node, receiver.node)
+                loss_rate = self.underlay.get_loss_rate(sender.node, receiver.node, traffic=0)
                 if not loss_rate or self._generator.random() >= loss_rate:
                     self._receive_advertisement(receiver, sender.node, priority)
 

@@ -5,13 +5,14 @@ worker dials it: within a second if it had failed, and at a slow timer if it had
 (Moby networkdb/cluster.go, reconnectNode and rejoinClusterBootStrap). It has a new name by then, so
 they exchange only the lists of members, and the entries of tasks follow with the next bulk sync.
 
-A node that joins a network first does a bulk sync with each member in turn, and waits for those
-that do not answer (Moby networkdb/networkdb.go, JoinNetwork).
+A node that joins a network first does a bulk sync with each member in turn. Each side sends its
+entries over a new connection, so that takes three round trips (Moby networkdb, JoinNetwork).
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection
+from functools import partial
 
 import numpy as np
 import simpy
@@ -20,6 +21,7 @@ from netsim.network.traffic import TrafficKind
 from netsim.simulation.controlplane.gossip.loop import MembershipLoop
 from netsim.simulation.controlplane.gossip.views import MEMBER_SUSPECT, is_networkdb_peer
 from netsim.simulation.controlplane.network.reachability import Bools
+from netsim.simulation.controlplane.network.transport import Connection
 from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.environment import SimpyProcessGenerator
 
@@ -141,13 +143,13 @@ class ClusterJoins(SwarmComponent):
 
 
 class NetworkJoins(SwarmComponent):
-    """Makes a node that joins an overlay network wait for the members that are silent."""
+    """Makes a node that joins an overlay network wait for the members that are far or silent."""
 
     def __init__(self, context: SwarmContext, cluster: ClusterJoins) -> None:
         super().__init__(context)
         self.cluster = cluster
         self.members = cluster.members
-        self._joins: dict[tuple[int, str], simpy.Process] = {}  # Those that have had to wait.
+        self._joins: dict[tuple[int, str], simpy.Process] = {}
 
     def on_daemon_start(self, node: int) -> None:
         """Forget the joins of a node's previous dockerd."""
@@ -156,10 +158,9 @@ class NetworkJoins(SwarmComponent):
     def start(self, node: int, network: str, members: Collection[int]) -> None:
         """Start the bulk syncs of a node with the members of a network that it joins."""
         self.cluster.on_network_join(node)
-        if self.underlay.is_ideal and self.underlay.live.all():
+        if self.context.transport.is_instant_everywhere and self.underlay.live.all():
             return
-        if any(self._get_timeout_ps(node, member) for member in members):
-            self._joins[node, network] = self.env.process(self._sync(node, sorted(members)))
+        self._joins[node, network] = self.env.process(self._sync(node, sorted(members)))
 
     def wait(self, node: int, network: str) -> SimpyProcessGenerator:
         """Wait until a node has finished joining a network."""
@@ -168,32 +169,25 @@ class NetworkJoins(SwarmComponent):
             yield join
 
     def _sync(self, node: int, members: list[int]) -> SimpyProcessGenerator:
+        transport = self.context.transport
         for member in members:
-            deadline_ps = self.env.now_ps + self._get_timeout_ps(node, member)
-            retry_ps = self.constants.redial_ps
-            while self.env.now_ps < deadline_ps and self._is_silent(node, member):
-                yield self.env.timeout_ps(min(retry_ps, deadline_ps - self.env.now_ps))
-                if not self.underlay.paused[member]:  # SYNs back off.
-                    retry_ps *= 2
+            if member == node or transport.is_instant(node, member, TrafficKind.GOSSIP):
+                continue
+            if not self._is_known(node, member):
+                continue
+            connection = Connection(transport, node, member, TrafficKind.GOSSIP)
+            if not (yield from connection.connect(self.constants.stream_timeout_ps)):
+                continue
+            answered = self.env.event()
+            reply = Connection(transport, member, node, TrafficKind.GOSSIP)
+            connection.request(partial(self.env.process, self._answer(reply, answered)))
+            yield answered | self.env.timeout_ps(self.constants.bulk_sync_timeout_ps)
+            connection.close()
+            reply.close()
 
-    def _get_timeout_ps(self, node: int, member: int) -> int:
-        """Return how long a node would wait for a member now, if nothing changed."""
-        if not self._is_silent(node, member) or not self._is_known(node, member):
-            return 0
-        if self._has_path(node, member):  # The kernel accepts the connection for its dockerd.
-            return self.constants.bulk_sync_timeout_ps
-        return self.constants.stream_timeout_ps
-
-    def _is_silent(self, node: int, member: int) -> bool:
-        """Return whether a member neither answers nor refuses a connection."""
-        if member == node:
-            return False
-        return bool(self.underlay.paused[member]) or not self._has_path(node, member)
-
-    def _has_path(self, node: int, member: int) -> bool:
-        can_deliver = self.underlay.can_deliver
-        gossip = TrafficKind.GOSSIP
-        return can_deliver(node, member, gossip) and can_deliver(member, node, gossip)
+    def _answer(self, connection: Connection, answered: simpy.Event) -> SimpyProcessGenerator:
+        if (yield from connection.connect(self.constants.stream_timeout_ps)):
+            connection.request(answered.succeed)
 
     def _is_known(self, node: int, member: int) -> bool:
         """Return whether a node counts a member among its peers."""

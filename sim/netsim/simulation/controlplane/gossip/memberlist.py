@@ -16,7 +16,10 @@ from netsim.network.model.gossip_load import push_pull_interval_ps
 from netsim.network.model.swarm_constants import SwarmConstants
 from netsim.network.traffic import TrafficKind
 from netsim.simulation.controlplane.gossip import broadcasts, probes, push_pull, suspicion, views
-from netsim.simulation.controlplane.gossip.draws import draw_datagram_delivery_success
+from netsim.simulation.controlplane.gossip.draws import (
+    draw_datagram_delivery_success,
+    draw_one_way_delay_ps,
+)
 from netsim.simulation.controlplane.gossip.push_pull import dial_peer
 from netsim.simulation.controlplane.gossip.suspicion import mark_alive, refute_own_failure
 from netsim.simulation.controlplane.gossip.ticks import GossipTimerSchedule
@@ -29,7 +32,7 @@ from netsim.simulation.controlplane.gossip.views import (
     PICK_FROM_GOSSIP_TARGETS,
     UNKNOWN_INCARNATION,
 )
-from netsim.simulation.controlplane.network.reachability import Bools, get_one_way_delay_ps
+from netsim.simulation.controlplane.network.reachability import Bools
 from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 
 #: Result flags of `run_memberlist_step`. With the first, the step has done nothing.
@@ -63,7 +66,7 @@ def gossip_to_peers(state, node, now_ps):
     ):
         peer = state.randomly_picked_members[index]
         delay_ps = (
-            get_one_way_delay_ps(links, node, peer)
+            draw_one_way_delay_ps(links, rng, node, peer)
             if draw_datagram_delivery_success(links, rng, node, peer)
             else NEVER_PS
         )

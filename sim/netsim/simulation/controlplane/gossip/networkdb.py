@@ -19,12 +19,15 @@ from netsim.network.traffic import TrafficKind
 from netsim.simulation.controlplane.gossip import broadcasts, views
 from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
 from netsim.simulation.controlplane.gossip.broadcasts import BroadcastQueues, pad_with_zeros
-from netsim.simulation.controlplane.gossip.draws import draw_datagram_delivery_success
+from netsim.simulation.controlplane.gossip.draws import (
+    draw_datagram_delivery_success,
+    draw_one_way_delay_ps,
+)
 from netsim.simulation.controlplane.gossip.memberlist import Memberlist
 from netsim.simulation.controlplane.gossip.traffic import GossipTraffic
 from netsim.simulation.controlplane.gossip.views import NO_NODE, PICK_FROM_NETWORKDB_PEERS
 from netsim.simulation.controlplane.managers.store import StoredTask
-from netsim.simulation.controlplane.network.reachability import Bools, get_one_way_delay_ps
+from netsim.simulation.controlplane.network.reachability import Bools
 from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.environment import SimpyProcessGenerator
@@ -92,7 +95,7 @@ def gossip_updates(table, members, node, delivery_count, now_ps):
     for peer_index in range(peer_count):
         peer = members.randomly_picked_members[peer_index]
         broadcasts.count_sent_packet(queues, node, config.datagram_bytes, size)
-        delay_ps = get_one_way_delay_ps(members.links, node, peer)
+        delay_ps = draw_one_way_delay_ps(members.links, queues.rng, node, peer)
         for index in range(
             size if draw_datagram_delivery_success(members.links, queues.rng, node, peer) else 0
         ):

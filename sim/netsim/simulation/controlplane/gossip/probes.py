@@ -10,10 +10,13 @@ from __future__ import annotations
 import math
 
 from netsim.core.time_units import NEVER_PS
+from netsim.network.traffic import LossClass
 from netsim.simulation.controlplane.gossip.broadcasts import count_sent_packet
 from netsim.simulation.controlplane.gossip.draws import (
     draw_datagram_delivery_success,
     draw_integer_below,
+    draw_one_way_delay_ps,
+    draw_round_trip_ps,
     draw_uniform,
 )
 from netsim.simulation.controlplane.gossip.suspicion import (
@@ -32,8 +35,6 @@ from netsim.simulation.controlplane.gossip.views import (
 from netsim.simulation.controlplane.network.reachability import (
     can_connect,
     get_delivery_probability,
-    get_one_way_delay_ps,
-    get_round_trip_ps,
 )
 
 
@@ -114,7 +115,7 @@ def send_ping(state, node, target, now_ps):
     links = state.links
     rng = state.queues.rng
     ping_ps = (
-        get_one_way_delay_ps(links, node, target)
+        draw_one_way_delay_ps(links, rng, node, target)
         if draw_datagram_delivery_success(links, rng, node, target)
         else NEVER_PS
     )
@@ -127,7 +128,7 @@ def send_ping(state, node, target, now_ps):
     if ping_ps == NEVER_PS:
         return NEVER_PS
     is_acked = draw_datagram_delivery_success(links, rng, target, node)
-    rtt_ps = ping_ps + get_one_way_delay_ps(links, target, node) if is_acked else NEVER_PS
+    rtt_ps = ping_ps + draw_one_way_delay_ps(links, rng, target, node) if is_acked else NEVER_PS
     send_packet(state, target, node, 0, rtt_ps, now_ps)
     return rtt_ps
 
@@ -196,8 +197,9 @@ def send_indirect_pings(state, node, now_ps):
     probe = state.nodes[node].probe
     config = state.config
     links = state.links
+    rng = state.queues.rng
     count = pick_random_members(
-        state, state.queues.rng, node, PICK_FROM_ALIVE_MEMBERS, config.indirect_checks, now_ps
+        state, rng, node, PICK_FROM_ALIVE_MEMBERS, config.indirect_checks, now_ps
     )
     probe.missing_nack_count = int(count == 0)
     if count > 0:
@@ -206,12 +208,12 @@ def send_indirect_pings(state, node, now_ps):
         relay = state.randomly_picked_members[index]
         count_sent_packet(state.queues, relay, config.ping_bytes, 0)
         relay_responds = draw_round_trip_success(state, node, relay)
-        reply_ps = now_ps + get_round_trip_ps(links, node, relay)
+        reply_ps = now_ps + draw_round_trip_ps(links, rng, node, relay)
         if not relay_responds or reply_ps + config.probe_timeout_ps > probe.deadline_ps:
             probe.missing_nack_count += 1
         if relay_responds and draw_round_trip_success(state, relay, probe.target):
             probe.ack_arrival_ps = min(
-                probe.ack_arrival_ps, reply_ps + get_round_trip_ps(links, relay, probe.target)
+                probe.ack_arrival_ps, reply_ps + draw_round_trip_ps(links, rng, relay, probe.target)
             )
 
 
@@ -223,12 +225,12 @@ def try_tcp_ping(state, node, now_ps):
     probe = state.nodes[node].probe
     links = state.links
     target = probe.target
-    if (
-        not can_connect(links, node, target)
-        or now_ps + 2 * get_round_trip_ps(links, node, target) > probe.deadline_ps
-    ):
+    if not can_connect(links, node, target):
+        return False
+    connected_ps = now_ps + draw_round_trip_ps(links, state.queues.rng, node, target)
+    if connected_ps + draw_round_trip_ps(links, state.queues.rng, node, target) > probe.deadline_ps:
         return False
     port = abs(now_ps)  # Each ping has a new connection.
-    success = get_delivery_probability(links, node, target, port)
-    success *= get_delivery_probability(links, target, node, port)
+    success = get_delivery_probability(links, node, target, port, LossClass.GOSSIP_TCP)
+    success *= get_delivery_probability(links, target, node, port, LossClass.GOSSIP_TCP)
     return draw_uniform(state.queues.rng) < success * success

@@ -60,8 +60,12 @@ class KvCluster(SwarmCluster):
 
     def _create_session_tracker(self) -> KvDiscovery:
         return KvDiscovery(
-            self.context, self.raft, self.store_spec, self.on_node_down, self.on_node_ready
+            self.context, self.raft, self.store_spec, self.on_node_down, self._on_host_registered
         )
+
+    def _on_host_registered(self, node: int) -> None:
+        self.on_node_ready(node)
+        self.failovers.on_node_registered(node)
 
     def has_converged(self) -> bool:
         """Return whether all reachable hosts agree on members, names and addresses."""
@@ -205,7 +209,7 @@ class KvCluster(SwarmCluster):
                 )
                 self._refuse_operation(record, self.blockers.explain_lost_quorum() or unreachable)
                 return
-        yield from self.raft.commit()
+        yield from self.raft.replicate()
         leader = self.raft.leader_with_quorum
         yield env.timeout_ps(
             2 * self.underlay.get_delay_ps(node, node if leader is None else leader)

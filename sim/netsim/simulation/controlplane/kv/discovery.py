@@ -10,6 +10,7 @@ from collections.abc import Callable
 
 from netsim.scenario.schema.swarm import ClusterStore
 from netsim.simulation.controlplane.kv.constants import load_kv_constants
+from netsim.simulation.controlplane.managers.dispatcher import NoAgents
 from netsim.simulation.controlplane.managers.raft import RaftGroup
 from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.environment import SimpyProcessGenerator
@@ -17,7 +18,7 @@ from netsim.simulation.environment import SimpyProcessGenerator
 PINGS_PER_SESSION_TIMEOUT = 3
 
 
-class KvDiscovery(SwarmComponent):
+class KvDiscovery(SwarmComponent, NoAgents):
     """Tracks which hosts are alive by the expiring keys that they refresh in a key-value store."""
 
     def __init__(
@@ -68,14 +69,6 @@ class KvDiscovery(SwarmComponent):
         """Refresh a host's key-value store registration when its frozen virtual machine resumes."""
         self.on_daemon_start(node)
 
-    def get_path_to_leader(self, node: int) -> tuple[int, ...]:
-        """Return the route of a host's writes: the host itself and the key-value store's leader.
-
-        The result is empty if the store has no leader with a quorum.
-        """
-        leader = self.raft.leader_with_quorum
-        return () if leader is None else (node, leader)
-
     def is_connected(self, node: int) -> bool:
         """Return whether a host can reach a key-value store leader that has a quorum."""
         leader = self.raft.leader_with_quorum
@@ -87,7 +80,7 @@ class KvDiscovery(SwarmComponent):
         yield self.env.timeout_ps(first_delay_ps)
         while self._epochs[node] == epoch and self.underlay.is_daemon_active_in_swarm(node):
             if self.is_connected(node):
-                yield from self.raft.commit()
+                yield from self.raft.replicate()
                 self._expires_at_ps[node] = self.env.now_ps + self.ttl_ps
                 if self.store.nodes[node].state == "down":
                     self._on_node_ready(node)

@@ -10,7 +10,7 @@ manager/allocator/network.go, libnetwork cnmallocator).
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 from netsim.network.build import find_new_task_networks
 from netsim.network.drivers.ipam import AddressPool, address_to_int, int_to_address
@@ -34,6 +34,7 @@ class AddressAllocator(SwarmComponent):
         local_addresses: Each container's addresses on node-local networks.
         balancer_addresses: The address of each node's load balancer on each network.
         waiting_tasks: The tasks for which no address was free.
+        on_balancer_change: Receives each load balancer that has got or lost its address.
     """
 
     def __init__(self, context: SwarmContext) -> None:
@@ -48,6 +49,7 @@ class AddressAllocator(SwarmComponent):
             for node, address in network.load_balancer_ips.items()
         }
         self.waiting_tasks: list[StoredTask] = []
+        self.on_balancer_change: Callable[[LoadBalancerKey], None] = lambda key: None
         self._waiting_balancers: dict[LoadBalancerKey, None] = {}  # An ordered set.
         self._pools: dict[AddressPoolKey, AddressPool] = {}
         self._balancer_users: Counter[LoadBalancerKey] = Counter()
@@ -110,7 +112,7 @@ class AddressAllocator(SwarmComponent):
     def attach_node_to_task_networks(self, task: StoredTask) -> None:
         """Make sure that a scheduled task's node has a load balancer on the task's networks."""
         self._scheduled_tasks.add(task)
-        for key in self._list_load_balancer_keys(task):
+        for key in self.list_load_balancer_keys(task):
             self._balancer_users[key] += 1
             self._update_load_balancer_address(key)
 
@@ -119,7 +121,7 @@ class AddressAllocator(SwarmComponent):
 
         A node needs one address for its load balancer on each overlay network that it uses.
         """
-        return any(key in self._waiting_balancers for key in self._list_load_balancer_keys(task))
+        return any(key in self._waiting_balancers for key in self.list_load_balancer_keys(task))
 
     def release(self, task: StoredTask) -> list[StoredTask]:
         """Free the IP addresses that a task has on swarm networks.
@@ -133,7 +135,7 @@ class AddressAllocator(SwarmComponent):
         self._return_to_pools(self.swarm_addresses.pop(task))
         if task in self._scheduled_tasks:
             self._scheduled_tasks.remove(task)
-            for key in self._list_load_balancer_keys(task):
+            for key in self.list_load_balancer_keys(task):
                 self._balancer_users[key] -= 1
                 self._update_load_balancer_address(key)
         waiting, self.waiting_tasks = self.waiting_tasks, []
@@ -200,6 +202,7 @@ class AddressAllocator(SwarmComponent):
             self._waiting_balancers.pop(key, None)
             if key in self.balancer_addresses:
                 self._get_pool(key[0]).release(self.balancer_addresses.pop(key))
+                self.on_balancer_change(key)
         elif key not in self.balancer_addresses:
             address = self._get_pool(key[0]).allocate()
             if address is None:
@@ -207,8 +210,10 @@ class AddressAllocator(SwarmComponent):
             else:
                 self.balancer_addresses[key] = address
                 self._waiting_balancers.pop(key, None)
+                self.on_balancer_change(key)
 
-    def _list_load_balancer_keys(self, task: StoredTask) -> list[LoadBalancerKey]:
+    def list_load_balancer_keys(self, task: StoredTask) -> list[LoadBalancerKey]:
+        """Return the load balancers that a scheduled task needs on its node."""
         assert task.node is not None
         return [
             (net.name, task.node)

@@ -58,7 +58,7 @@ class JobOrchestrator(SwarmComponent):
     def _reconcile_after_exit(
         self, service: StoredService, job: JobIteration, task: StoredTask
     ) -> SimpyProcessGenerator:
-        yield from self.raft.commit()
+        yield from self.raft.commit("orchestrator")
         if task.desired_state > TaskState.RUNNING or job is not service.job:
             return
         # SwarmKit creates new tasks before it restarts failed ones. The slot of a task that is not

@@ -34,14 +34,15 @@ class Orchestrator(SwarmComponent):
 
         The task is restarted even if its slot has another one, as during a start-first update.
         """
-        yield from self.raft.commit()
+        write = self.raft.submit("orchestrator", [task])
+        yield write.done
         if task.desired_state > TaskState.RUNNING:
             return
         service = self.store.services[task.service]
         if service.spec.is_global and not self._wants_global_task(service, task.slot):
             self.tasks.shut_down_task(task)
         else:
-            self.restarts.restart(task)
+            self.restarts.restart(task, write.started_ps)
 
     def _wants_global_task(self, service: StoredService, node: int) -> bool:
         stored = self.store.nodes[node]
@@ -94,7 +95,8 @@ class Orchestrator(SwarmComponent):
 
         This replaces an outdated task at once, even if the update of its service is paused.
         """
-        yield from self.raft.commit()
+        if any(service.spec.is_global for service in self.store.services.values()):
+            yield from self.raft.commit("orchestrator")
         for service in self.store.services.values():
             if service.spec.mode == "global" and self._wants_global_task(service, node):
                 tasks = self.restarts.list_occupants(service, node)

@@ -1,40 +1,42 @@
-"""The gRPC connections that carry Raft messages, one for each direction between two managers.
+"""The gRPC connections between managers, one for each direction.
 
-A message that cannot be delivered stays in its connection and arrives once the connection works
-again, however late. The time to recover depends on the failure:
-
-- If the sender's own link is down, its kernel retries every 0.5 s (TCP_RESOURCE_PROBE_INTERVAL).
-- Otherwise TCP retransmits after 0.2 s with exponential backoff, or gRPC redials at least every
-  8 s (SwarmKit manager/state/raft/transport/transport.go, WithBackoffMaxDelay).
-
-A manager whose link comes back is therefore heard by the others before it hears them.
+SwarmKit sends each peer one Raft message at a time, and waits for the reply or for 2 s
+(manager/state/raft/transport/peer.go). A connection therefore carries one message per round trip,
+and the others queue up. The external key-value stores stream their messages without waiting.
 """
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable
+from functools import partial
 
+from netsim.simulation.controlplane.network.transport import Connection, Delivery
 from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.environment import SimpyProcessGenerator
 
-#: A message, represented by the function that handles it at the receiver.
-MessageDeliveryCallback = Callable[[], None]
-#: The capacity of a broken connection; enough for several minutes of vote requests.
-MAX_QUEUED_MESSAGES = 64
-
 
 class RaftTransport(SwarmComponent):
-    """Delivers messages between Raft peers.
+    """Delivers messages between Raft peers, and calls `on_timeout` if one is not answered.
 
     Attributes:
-        backlogs: The queued messages of each broken connection, by sender and receiver.
+        queues: The messages that wait for an earlier one, by sender and receiver.
         stopped_nodes: The nodes whose Raft has stopped, although dockerd may still be exiting.
     """
 
-    def __init__(self, context: SwarmContext) -> None:
+    def __init__(self, context: SwarmContext, on_timeout: Callable[[int, int], None]) -> None:
         super().__init__(context)
-        self.backlogs: dict[tuple[int, int], list[MessageDeliveryCallback]] = {}
+        self.queues: dict[tuple[int, int], deque[Delivery]] = {}
         self.stopped_nodes: set[int] = set()
+        self._on_timeout = on_timeout
+        self._connections: dict[tuple[int, int], Connection] = {}
+        self._is_streaming = self.scenario.cluster_store is not None
+
+    def get_connection(self, src: int, dst: int) -> Connection:
+        """Return the connection of a manager to another. It also forwards the agents' calls."""
+        if (src, dst) not in self._connections:
+            self._connections[src, dst] = Connection(self.context.transport, src, dst)
+        return self._connections[src, dst]
 
     def is_connected(self, src: int, dst: int) -> bool:
         """Return whether the connections between two managers work in both directions."""
@@ -42,8 +44,8 @@ class RaftTransport(SwarmComponent):
             return False
         return src == dst or (
             self.underlay.can_connect(src, dst)
-            and (src, dst) not in self.backlogs
-            and (dst, src) not in self.backlogs
+            and not self.get_connection(src, dst).is_broken
+            and not self.get_connection(dst, src).is_broken
         )
 
     def is_running(self, node: int) -> bool:
@@ -51,68 +53,47 @@ class RaftTransport(SwarmComponent):
         return node not in self.stopped_nodes and self.underlay.is_daemon_active_in_swarm(node)
 
     def reset_connections(self, node: int) -> None:
-        """Reset the Raft connections of a manager that has restarted.
+        """Drop all messages from and to a manager that has restarted.
 
-        All queued messages from that manager and to it are dropped.
+        It dials its peers at once. They dial it when their backoff is over.
         """
-        for src, dst in list(self.backlogs):
+        for (src, dst), connection in self._connections.items():
             if src == node:
-                del self.backlogs[src, dst]
+                connection.close()
             elif dst == node:
-                self.backlogs[src, dst].clear()
+                connection.requests.discard_messages()
+                connection.responses.reset()
+        self.queues = {pair: queue for pair, queue in self.queues.items() if node not in pair}
 
-    def send(self, src: int, dst: int, deliver: MessageDeliveryCallback) -> None:
-        """Send a Raft message from manager `src` to manager `dst`, and call `deliver` on arrival.
-
-        If the connection is broken, the message is queued until it works again. The message is
-        dropped if TCP retransmissions would take longer than the send timeout.
-        """
+    def send(self, src: int, dst: int, deliver: Delivery) -> None:
+        """Send a Raft message from manager `src` to `dst`, and call `deliver` on arrival."""
         if not self.is_running(src):
             return
-        retransmission_ps = self.context.tcp.draw_retransmission_delay_ps("raft", src, dst)
-        if (src, dst) in self.backlogs or not self._can_deliver(src, dst):
-            self._add_message_to_backlog(src, dst, deliver)
-        elif retransmission_ps <= self.constants.raft_send_timeout_ps:
-            self._deliver_after_network_delay(src, dst, retransmission_ps, deliver)
+        connection = self.get_connection(src, dst)
+        if (src, dst) in self.queues:
+            if len(self.queues[src, dst]) < self.constants.raft_queue_messages:
+                self.queues[src, dst].append(deliver)
+        elif self._is_streaming or connection.is_instant:
+            connection.request(partial(self._receive, dst, deliver))
+        else:
+            self.queues[src, dst] = deque([deliver])
+            self.env.process(self._send_one_at_a_time(connection, self.queues[src, dst]))
 
-    def _deliver_after_network_delay(
-        self, src: int, dst: int, extra_delay_ps: int, deliver: MessageDeliveryCallback
-    ) -> None:
-        def arrive() -> None:
-            if self._can_deliver(src, dst):
-                deliver()
-            else:
-                self._add_message_to_backlog(src, dst, deliver)
+    def _receive(self, node: int, deliver: Delivery) -> bool:
+        if self.is_running(node):
+            deliver()
+        return True
 
-        self.env.call_later(self.underlay.get_delay_ps(src, dst) + extra_delay_ps, arrive)
-
-    def _can_deliver(self, src: int, dst: int) -> bool:
-        return self.is_running(dst) and self.underlay.can_deliver(src, dst)
-
-    def _add_message_to_backlog(self, src: int, dst: int, deliver: MessageDeliveryCallback) -> None:
-        if (src, dst) not in self.backlogs:
-            self.backlogs[src, dst] = []
-            self.env.process(self._retry_until_backlog_is_sent(src, dst, self.backlogs[src, dst]))
-        if len(self.backlogs[src, dst]) < MAX_QUEUED_MESSAGES:
-            self.backlogs[src, dst].append(deliver)
-
-    def _retry_until_backlog_is_sent(
-        self, src: int, dst: int, backlog: list[MessageDeliveryCallback]
+    def _send_one_at_a_time(
+        self, connection: Connection, queue: deque[Delivery]
     ) -> SimpyProcessGenerator:
-        constants = self.constants
-        backoff_ps = constants.stream_rto_ps
-        while True:
-            has_carrier = self.underlay.has_carrier(src)
-            yield self.env.timeout_ps(backoff_ps if has_carrier else constants.stream_probe_ps)
-            if self.backlogs.get((src, dst)) is not backlog:
-                return  # The sender has restarted.
-            if self.is_running(src) and self._can_deliver(src, dst):
-                break
-            if has_carrier:
-                jitter = self.rng.uniform("raft", "dial", -1, 1) * constants.dial_jitter
-                backoff_ps = min(
-                    2 * backoff_ps, round(constants.dial_backoff_max_ps * (1 + jitter))
-                )
-        del self.backlogs[src, dst]
-        for deliver in backlog:
-            self._deliver_after_network_delay(src, dst, 0, deliver)
+        pair = connection.client, connection.server
+        timeout_ps = self.constants.raft_send_timeout_ps
+        while self.queues.get(pair) is queue:
+            if not queue or not self.is_running(connection.client):
+                del self.queues[pair]
+                return
+            receive = partial(self._receive, connection.server, queue.popleft())
+            is_answered = yield from self.context.transport.call([connection], receive, timeout_ps)
+            if not is_answered:
+                self._on_timeout(*pair)

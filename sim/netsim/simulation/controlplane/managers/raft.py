@@ -1,19 +1,22 @@
 """Raft as SwarmKit runs it: etcd's library with CheckQuorum, without PreVote, and 1 s ticks.
 
-The model covers elections and commit latency. All managers share one store, because every manager
-that can act on a commit has seen it. Of each log only the last position is kept, which is enough
-to deny votes to a candidate that is behind.
+This module has the elections, and `replication` the commits. All managers share one store, because
+every manager that can act on a commit has seen it. Of each log only the last position is kept,
+which is enough to deny votes to a candidate that is behind.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 
 from netsim.network.model.manager_costs import ManagerOperation
 from netsim.simulation.controlplane.managers.peer_links import RaftTransport
+from netsim.simulation.controlplane.managers.replication import LogReplication
 from netsim.simulation.controlplane.managers.snapshots import RaftSnapshots
+from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.controlplane.managers.work import ManagerWork
+from netsim.simulation.controlplane.managers.writes import Component, StoreWrites, Write
 from netsim.simulation.controlplane.network.reachability import Bools
 from netsim.simulation.controlplane.random_streams import ItemT, SwarmRandomStreams
 from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
@@ -39,6 +42,8 @@ class RaftPeer:
         timer_ticks: The progress of hashicorp/raft's heartbeat timer, which heartbeats do not
             reset. Used only without a leader lease.
         recently_active: The peers that have responded to this leader since its last quorum check.
+        synced_at_ps: When its log is on its disk.
+        replication: What it knows about the other logs, while it is the leader.
     """
 
     def __init__(self, group: RaftGroup, node: int) -> None:
@@ -53,6 +58,8 @@ class RaftPeer:
         self.votes_rejected: set[int] = set()
         self.leader: int | None = None
         self.recently_active: set[int] = set()
+        self.synced_at_ps = group.env.now_ps
+        self.replication: LogReplication | None = None
         self.elapsed_ticks = self.timeout_ticks = self.timer_ticks = 0
         self.reset_election_timeout()
         if not group.constants.lease_ticks:
@@ -82,12 +89,20 @@ class RaftPeer:
             peer for peer in group.peers.values() if peer.role == ROLE_LEADER
         ]
         self.reset_election_timeout()
+        self.stop_replication()
         if role == ROLE_LEADER:
+            self.replication = LogReplication(group, self)
             self.recently_active = {self.node}
             self.append_entry()
             group.announce_election(self)
         elif was_leader:
             group.announce_step_down()
+
+    def stop_replication(self) -> None:
+        """Give up the uncommitted entries of a peer that is no longer the leader."""
+        if self.replication is not None:
+            self.replication.abandon_proposals()
+            self.replication = None
 
     def append_entry(self) -> None:
         """Append an entry of the current term to the leader's own log."""
@@ -122,6 +137,7 @@ class RaftGroup(SwarmComponent):
     A leader is already elected when the simulation starts. Plain hosts have an empty group.
 
     Attributes:
+        writes: The queue of writes to SwarmKit's store.
         peers: The members, by node index.
         self_declared_leaders: The peers in the leader role. There can be several in a partition.
         leader_by_term: The node that won each term.
@@ -131,7 +147,8 @@ class RaftGroup(SwarmComponent):
 
     def __init__(self, context: SwarmContext, members: list[int]) -> None:
         super().__init__(context)
-        self.transport = RaftTransport(context)
+        self.transport = RaftTransport(context, self._on_send_timeout)
+        self.writes = StoreWrites(context, self.replicate)
         self.snapshots = RaftSnapshots(context)
         self.work = ManagerWork(context)
         self.peers: dict[int, RaftPeer] = {}
@@ -146,7 +163,12 @@ class RaftGroup(SwarmComponent):
         leader = draw_first_leader(self.rng, members)
         for peer in self.peers.values():
             peer.change_role(ROLE_FOLLOWER, 1, leader)
-        self.peers[leader].change_role(ROLE_LEADER, 1, leader)
+        first = self.peers[leader]
+        first.change_role(ROLE_LEADER, 1, leader)
+        assert first.replication is not None
+        for peer in self.peers.values():
+            peer.last_log = first.last_log
+            first.replication.match[peer.node] = first.last_log[1]
 
     def add_member(self, node: int) -> None:
         """Add a node to the Raft cluster of managers, as a follower whose log is up to date."""
@@ -238,6 +260,9 @@ class RaftGroup(SwarmComponent):
         """Notify the leader change callbacks that the manager `peer` has won a Raft election."""
         winner = self.leader_by_term.setdefault(peer.term, peer.node)
         assert winner == peer.node, f"term {peer.term} has two leaders"
+        for other in self.self_declared_leaders:
+            if other.replication and other.term < peer.term:
+                other.replication.abandon_proposals()
         self.charge("load", self.snapshots.count_stored_tasks())
         for callback in self.on_leader_change:
             callback(peer.node)
@@ -249,6 +274,7 @@ class RaftGroup(SwarmComponent):
                 callback(None)
 
     def _revoke_leadership(self, peer: RaftPeer) -> None:
+        peer.stop_replication()
         if peer in self.self_declared_leaders:
             self.self_declared_leaders.remove(peer)
             self.announce_step_down()
@@ -287,46 +313,59 @@ class RaftGroup(SwarmComponent):
             if self.underlay.can_connect(leader, node):
                 self.work.add(node, operation, count, is_leader=node == leader)
 
-    def commit(self) -> SimpyProcessGenerator:
+    def commit(
+        self, component: Component | None = None, tasks: Iterable[StoredTask] = ()
+    ) -> SimpyProcessGenerator:
+        """Wait until a change is in SwarmKit's store. See `submit` for the arguments."""
+        yield self.submit(component, tasks).done
+
+    def submit(self, component: Component | None, tasks: Iterable[StoredTask] = ()) -> Write:
+        """Queue a change, which `tasks` wait for. A `component` batches its changes."""
+        write = self.writes.submit(component)
+        self.note_wait(write, tasks)
+        return write
+
+    def note_wait(self, write: Write, tasks: Iterable[StoredTask]) -> None:
+        """Record in some tasks that they wait for a write, if the network slows that down."""
+        leader = None if self.context.transport.is_instant_everywhere else self.leader_with_quorum
+        if leader is None:
+            return
+        near = (self.transport.get_connection(leader, node).is_instant for node in self.peers)
+        if sum(near) < self.quorum_size:
+            for task in tasks:
+                task.times.remote_writes += (write.times,)
+
+    def get_majority_round_trip_ps(self, leader: int) -> int:
+        """Return the round trip from a leader to the farthest member of its nearest quorum."""
+        get_round_trip_ps = self.context.transport.get_round_trip_ps
+        members = self._list_replicating_members(leader)
+        return sorted(get_round_trip_ps(leader, node) for node in members)[self.quorum_size - 1]
+
+    def replicate(self) -> SimpyProcessGenerator:
         """Wait until one Raft log entry has been written to disk by the leader and a quorum.
 
-        Without a quorum this waits indefinitely, because SwarmKit's components retry. An isolated
-        leader still appends the entry to its own log, which matters in the next election.
+        Without a quorum this waits indefinitely, because the next leader makes the change again. An
+        isolated leader still appends the entry to its own log, which matters in the next election.
         """
-        is_appended = False
         while True:
-            leader = self.leader_with_quorum
-            if leader is None:
-                if not is_appended and self.leader is not None:
-                    self.peers[self.leader].append_entry()
-                    is_appended = True
+            replication = None if self.leader is None else self.peers[self.leader].replication
+            if replication is None:
                 yield self.env.timeout_ps(self.constants.raft_tick_ps // 10)
-                continue
-            ack_times_ps = sorted(
-                self.context.tcp.draw_round_trip_ps("append", leader, node)
-                + self._draw_write_ps(node)
-                for node in self._list_replicating_members(leader)
-                if node != leader
-            )
-            quorum_ps = ack_times_ps[self.quorum_size - 2] if self.quorum_size > 1 else 0
-            yield self.env.timeout_ps(max(1, self._draw_write_ps(leader), quorum_ps))
-            if self.leader_with_quorum == leader:
-                self._replicate_entry(self.peers[leader])
+            elif (yield replication.propose()):
                 return
 
-    def _replicate_entry(self, leader: RaftPeer) -> None:
-        leader.append_entry()
-        self.snapshots.on_entry_committed()
-        for peer in self.peers.values():
-            if peer.leader == leader.node and self.transport.is_connected(leader.node, peer.node):
-                peer.last_log = leader.last_log
+    def _on_send_timeout(self, src: int, dst: int) -> None:
+        replication = self.peers[src].replication if src in self.peers else None
+        if replication is not None:
+            replication.on_unreachable(dst)
 
-    def _draw_write_ps(self, node: int) -> int:
+    def draw_write_ps(self, node: int) -> int:
+        """Draw the time that a member needs to store an entry, after its queued CPU work."""
         fsync_ps = self.rng.exponential(self.underlay.names[node], "fsync", self.constants.fsync_ps)
         slowdown, delay_ps = self.disk_faults.get(node, (1.0, 0))
         return round(fsync_ps * slowdown) + delay_ps + self.work.get_backlog_ps(node)
 
-    def _send_raft_message(self, src: int, dst: int, handle: Callable[[RaftPeer], None]) -> None:
+    def send_message(self, src: int, dst: int, handle: Callable[[RaftPeer], None]) -> None:
         """Send a Raft message from manager `src` to manager `dst`.
 
         On arrival, `handle` is called with the receiver's Raft state, unless it has been demoted.
@@ -346,7 +385,7 @@ class RaftGroup(SwarmComponent):
         handle_at_receiver = partial(handle, sender.node, sender.term, sender.last_log)
         for node in self.peers:
             if node != sender.node:
-                self._send_raft_message(sender.node, node, handle_at_receiver)
+                self.send_message(sender.node, node, handle_at_receiver)
 
     def _has_quorum(self, nodes: set[int]) -> bool:
         return len(nodes & self.peers.keys()) >= self.quorum_size
@@ -371,21 +410,30 @@ class RaftGroup(SwarmComponent):
                 peer.change_role(ROLE_FOLLOWER, peer.term, None)
                 return
             peer.recently_active = {peer.node}
+        assert peer.replication is not None
+        peer.replication.commit_stored_entries()  # After a pause or a change of the quorum.
         self._broadcast_raft_message(peer, self._handle_heartbeat)
 
-    def _handle_heartbeat(self, leader: int, term: int, log: LogPosition, peer: RaftPeer) -> None:
+    def follow_leader(self, leader: int, term: int, peer: RaftPeer) -> bool:
+        """Let a peer hear from a leader, and return whether it accepts that leader's term."""
         if term < peer.term:  # With CheckQuorum, a stale leader is sent the newer term.
-            self._send_raft_message(peer.node, leader, partial(self._adopt_newer_term, peer.term))
-            return
+            self.send_message(peer.node, leader, partial(self._adopt_newer_term, peer.term))
+            return False
         if term > peer.term or peer.role != ROLE_FOLLOWER or peer.leader != leader:
             peer.change_role(ROLE_FOLLOWER, term, leader)
-        peer.elapsed_ticks, peer.last_log = 0, log
+        peer.elapsed_ticks = 0
+        return True
+
+    def _handle_heartbeat(self, leader: int, term: int, _: LogPosition, peer: RaftPeer) -> None:
+        if not self.follow_leader(leader, term, peer):
+            return
 
         def acknowledge(receiver: RaftPeer) -> None:
-            if receiver.role == ROLE_LEADER and receiver.term == term:
+            if receiver.replication is not None and receiver.term == term:
                 receiver.recently_active.add(peer.node)
+                receiver.replication.on_heartbeat_response(peer.node)
 
-        self._send_raft_message(peer.node, leader, acknowledge)
+        self.send_message(peer.node, leader, acknowledge)
 
     def _adopt_newer_term(self, term: int, peer: RaftPeer) -> None:
         if term > peer.term:
@@ -415,7 +463,7 @@ class RaftGroup(SwarmComponent):
         granted = peer.voted_for in (None, candidate) and log >= peer.last_log
         if granted:
             peer.voted_for, peer.elapsed_ticks = candidate, 0
-        self._send_raft_message(
+        self.send_message(
             peer.node, candidate, partial(self._count_vote, peer.node, term, granted=granted)
         )
 

@@ -26,8 +26,11 @@ class RestartSupervisor(SwarmComponent):
         self.tasks = tasks
         self.history: dict[tuple[str, int], tuple[int, list[int]]] = {}
 
-    def restart(self, task: StoredTask) -> StoredTask | None:
-        """Shut a task down, and return its successor, or None if the policy allows none."""
+    def restart(self, task: StoredTask, since_ps: int | None = None) -> StoredTask | None:
+        """Shut a task down, and return its successor, or None if the policy allows none.
+
+        The restart delay has run since `since_ps`, which is the start of the write that does this.
+        """
         service = self.store.services[task.service]
         key = (task.service, task.slot)
         task.has_succeeded = task.state == TaskState.COMPLETE
@@ -43,7 +46,10 @@ class RestartSupervisor(SwarmComponent):
         if self.store.is_on_drained_node(task):
             successor = self.tasks.create_task(service, task.slot, predecessor=task)
         else:
-            successor = self.tasks.create_task(service, task.slot, task.spec.restart_policy.delay)
+            delay_ps = task.spec.restart_policy.delay
+            if delay_ps and since_ps is not None:
+                delay_ps = max(1, delay_ps - (self.env.now_ps - since_ps))
+            successor = self.tasks.create_task(service, task.slot, delay_ps)
         successor.restarted_task = task
         return successor
 

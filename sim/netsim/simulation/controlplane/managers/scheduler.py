@@ -115,7 +115,7 @@ class TaskScheduler(SwarmComponent):
         yield self.env.timeout_ps(delay_ps)
         if trigger_count == self._trigger_count:
             self._debounce_start_ps = None
-            yield from self.raft.commit()
+            yield from self.raft.commit("scheduler", self.pending_tasks)
             self._schedule_pending_tasks()
 
     def _schedule_pending_tasks(self) -> None:

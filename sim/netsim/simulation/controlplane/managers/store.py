@@ -42,6 +42,14 @@ class UnmetNeed(NamedTuple):
 
 
 @dataclass(slots=True)
+class WriteTimes:
+    """When a write to the store was first asked for, and when it was committed, if it was."""
+
+    submitted_ps: int
+    committed_ps: int | None = None
+
+
+@dataclass(slots=True)
 class TaskTimes:
     """When a task reached each step of its life, or None. Only the reports use these times.
 
@@ -58,6 +66,7 @@ class TaskTimes:
         scaled_down_ps: Scaling down removed its slot.
         was_killed: Whether an orderly stop ended with SIGKILL.
         unmet_need: The last time that its start or its health check did not reach a service.
+        remote_writes: The writes that it waited for while a majority of the managers was not near.
     """
 
     created_ps: int | None = None
@@ -72,6 +81,7 @@ class TaskTimes:
     scaled_down_ps: int | None = None
     was_killed: bool = False
     unmet_need: UnmetNeed | None = None
+    remote_writes: tuple[WriteTimes, ...] = ()
 
 
 @dataclass(eq=False, slots=True)

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 
 import simpy
 
 from netsim.core.messages import message
 from netsim.simulation.controlplane.managers.dispatcher import SessionTracker
+from netsim.simulation.controlplane.managers.node_attachments import NodeAttachments
 from netsim.simulation.controlplane.managers.scheduler import TaskScheduler
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask, TaskState
 from netsim.simulation.controlplane.recovery.failover_timeline import FailoverTimeline
@@ -42,6 +44,7 @@ class TaskLifecycle(SwarmComponent):
         self.scheduler = scheduler
         self.raft = scheduler.raft
         self.allocator = scheduler.allocator
+        self.attachments = NodeAttachments(self.allocator, self.raft, sessions)
         self.blockers = blockers
         self.failovers = failovers
         self._on_assignment = on_assignment
@@ -73,7 +76,7 @@ class TaskLifecycle(SwarmComponent):
             task.desired_state = TaskState.READY
             self.delay_start(task, delay_ps, predecessor)
         if self.allocator.allocate(task):
-            self.scheduler.submit(task)
+            self.raft.submit("allocator", [task]).then(partial(self.scheduler.submit, task))
         else:
             self.blockers.report_waiting_for_address(task)
         return task
@@ -102,7 +105,7 @@ class TaskLifecycle(SwarmComponent):
             )
         if self.env.now_ps < start_at_ps:
             yield self.env.timeout_ps(start_at_ps - self.env.now_ps)
-        yield from self.raft.commit()
+        yield from self.raft.commit(tasks=[task])
         if task.start_delay is not self.env.active_process:
             return
         task.start_delay = None
@@ -125,9 +128,9 @@ class TaskLifecycle(SwarmComponent):
         self.scheduler.update_node_reservations(task)
         # The constraint enforcer rejects a task without stopping its container.
         may_have_container = task.state <= TaskState.RUNNING or task.state == TaskState.REJECTED
-        if task.state == TaskState.NEW:
+        if task.state == TaskState.NEW and task not in self.allocator.swarm_addresses:
             self.scheduler.release_addresses(task)
-        elif task.state == TaskState.PENDING:
+        elif task.state <= TaskState.PENDING:
             self.scheduler.reconsider(task)
         elif task.node is not None and may_have_container:
             self.send_assignment(task)
@@ -143,43 +146,31 @@ class TaskLifecycle(SwarmComponent):
         """Send a new or changed task to its agent, after the dispatcher's batching delay."""
         node = task.node
         assert node is not None
-
-        def deliver() -> None:
-            if self.sessions.is_connected(node):
-                self._on_assignment(task)
-            elif self.store.nodes[node].state != "down" and self.sessions.get_path_to_leader(node):
-                # TCP retransmits while the session lasts. A new session gets all assignments.
-                self.env.call_later(self.constants.redial_ps, deliver)
-
-        path = reversed(self.sessions.get_path_to_leader(node))
-        network_ps = (
-            self.underlay.base_delay_ps
-            + self.context.tcp.draw_congestion_and_loss_delay_ps("assignment", *path)
-        )
         wait_ps = self.constants.assignment_batch_ps + self.raft.work.get_backlog_ps(
             self.raft.leader
         )
-        self.env.call_later(wait_ps + network_ps, deliver)
+        deliver = partial(self._on_assignment, task)
+        self.env.call_later(wait_ps, partial(self.sessions.send_to_agent, node, deliver))
 
-    def report_status(self, task: StoredTask, state: TaskState, node: int) -> SimpyProcessGenerator:
+    def report_status(self, task: StoredTask, state: TaskState, node: int) -> None:
         """Report from the agent on `node` to the managers that a task has reached a new state.
 
-        The report waits until the agent is connected, and takes effect after a Raft commit.
+        The report waits until the agent is connected, and takes effect after a write.
         """
         if task.state >= state:
             return
-        while not self.sessions.is_connected(node):
-            yield self.env.timeout_ps(self.constants.raft_tick_ps)
-            if not self.underlay.is_daemon_up(node):
-                return
-        name = self.underlay.names[node]
-        path = self.sessions.get_path_to_leader(node)
-        batch_ps = self.rng.uniform(name, "status batch", 0, self.constants.status_batch_ps)
-        extra_ps = self.context.tcp.draw_congestion_and_loss_delay_ps("report", *path)
-        yield self.env.timeout_ps(max(1, round(batch_ps) + self.underlay.base_delay_ps + extra_ps))
-        self.raft.charge("report")
-        yield from self.raft.commit()
-        self.set_observed_state(task, state)
+
+        def receive() -> None:
+            self.raft.charge("report")
+            self.sessions.add_to_batch(partial(self.set_observed_state, task, state), [task])
+
+        self.sessions.send_report(node, task.id, receive)
+
+    def report_progress(self, task: StoredTask, node: int) -> None:
+        """Report that an agent prepares or starts a task. Only the write of that has an effect."""
+        self.sessions.send_report(
+            node, task.id, partial(self.sessions.add_to_batch, lambda: None, ())
+        )
 
     def report_false_start(self, task: StoredTask, node: int) -> SimpyProcessGenerator:
         """Report a task as running that has exited with code 0 without ever being healthy.
@@ -188,8 +179,8 @@ class TaskLifecycle(SwarmComponent):
         of the exit follows at once, and replaces this one unless a batch ends between the two.
         """
         if self.rng.uniform(task.name, "false start") < self.constants.false_start_probability:
-            yield from self.report_status(task, TaskState.RUNNING, node)
-            yield self.env.timeout_ps(self.constants.status_batch_ps)
+            self.report_status(task, TaskState.RUNNING, node)
+            yield self.env.timeout_ps(2 * self.constants.status_batch_ps)
 
     def set_observed_state(self, task: StoredTask, state: TaskState) -> None:
         """Set a task's state in the managers' store, and react if the task has started or ended.

@@ -50,7 +50,7 @@ class ServiceUpdater(SwarmComponent):
         # Requests that wait for a leader can resume in any order, but the newest one must win.
         service.replicas = replicas
         yield from self.raft.commit()
-        yield from self.raft.commit()  # The orchestrator's reaction.
+        yield from self.raft.commit("orchestrator")
         service.revise(_keep_job_concurrency(service), keeps_containers=True)
         service.update_state = None
         self._apply_change(service)
@@ -140,6 +140,7 @@ class ServiceUpdater(SwarmComponent):
             self._reconcile(service)
 
     def _supervise(self, rollout: Rollout) -> SimpyProcessGenerator:
+        yield from self.raft.commit()  # The service's update state.
         has_completed = yield from rollout.run()
         yield from self.raft.commit()
         if rollout.is_canceled:

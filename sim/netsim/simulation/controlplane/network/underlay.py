@@ -1,7 +1,7 @@
 """The physical network as control messages see it: power, links, loss, delay and partitions.
 
-Control messages do not pass through the data plane. A message is either lost or arrives after a
-fixed delay, plus the queueing delay that the latest sample of the data plane found.
+Control messages do not pass through the data plane. A message is either lost or arrives after the
+delay of its links, plus the queueing delay that the latest sample of the data plane found.
 """
 
 # mypy: disable-error-code="no-untyped-call"
@@ -16,7 +16,13 @@ from netsim.core.time_units import NEVER_PS
 from netsim.network.model.entities import Model
 from netsim.network.model.fabric import nodes_by_rack
 from netsim.network.path.blockages import list_permanent_drop_rules
-from netsim.network.traffic import DropRule, TrafficKind, encode_drop_rules_as_node_masks
+from netsim.network.traffic import (
+    LOSS_CLASS_BY_TRAFFIC_KIND,
+    DropRule,
+    LossClass,
+    TrafficKind,
+    encode_drop_rules_as_node_masks,
+)
 from netsim.scenario.fabric_parts import list_fabric_links, list_spines
 from netsim.simulation.controlplane.network import reachability
 from netsim.simulation.controlplane.network.reachability import Bools, FabricState, UnderlayArrays
@@ -47,19 +53,23 @@ class Underlay:
         tx_up: Whether the node's link can send.
         rx_up: Whether the node's link can receive.
         loss_rate: Packet loss, by direction (`DIRECTION_TX`, `DIRECTION_RX`) and node.
+        selective_loss_rate: Further loss, by `LossClass`, direction and node.
         link_delay_ps: Added delay, by direction and node.
+        link_jitter_ps: The largest deviation from that delay.
         rate_limit_bps: Reduced bandwidth, by direction and node; 0 means the NIC's full rate.
         rate_limit_end_ps: When the reduced bandwidth ends, by direction and node.
         fabric_loss_rate: Packet loss, by direction and entry of `list_fabric_links`.
         fabric_delay_ps: Added delay, by direction and entry of `list_fabric_links`.
+        fabric_selective_loss_rate: Like `selective_loss_rate`, for these links.
+        fabric_jitter_ps: Like `link_jitter_ps`, for these links.
         unused_spine_masks: For each rack, the spines that its routes avoid.
-        reroute_at_ps: When the routes have followed the latest failure or repair.
         is_rack_cut_off: Whether all uplinks of the node's rack are down.
         daemon_delay_ps: Time that a message waits for a busy dockerd.
         partition_side: Nodes with different values cannot reach each other.
         drop_rules: The traffic that firewalls, VPN outages and defects drop at the moment.
         queue_delay_ps: Time that a message waits behind data, by transmitter group.
         queue_drop_rate: Fraction of messages that find the queue full, by transmitter group.
+        longest_delay_ps: An upper limit of the one-way delay on an idle, healthy network.
         has_extra_delay: Whether any message is slower than on an idle network.
         is_lossless: Whether no message is lost at random.
         is_ideal: Whether all links are up and there is no extra delay, loss, partition or
@@ -80,13 +90,16 @@ class Underlay:
         self.tx_up, self.rx_up = np.ones((2, count), np.bool_)
         self.loss_rate = np.zeros((2, count))
         self.link_delay_ps = np.zeros((2, count), np.int64)
+        self.selective_loss_rate = np.zeros((LossClass.COUNT, 2, count))
+        self.link_jitter_ps = np.zeros((2, count), np.int64)
         self.rate_limit_bps = np.zeros((2, count), np.int64)
         self.rate_limit_end_ps = np.full((2, count), NEVER_PS)
         shape = 2, len(list_fabric_links(model.scenario))
         self.fabric_loss_rate = np.zeros(shape)
         self.fabric_delay_ps = np.zeros(shape, np.int64)
+        self.fabric_selective_loss_rate = np.zeros((LossClass.COUNT, *shape))
+        self.fabric_jitter_ps = np.zeros(shape, np.int64)
         self.unused_spine_masks = np.zeros(len(nodes_by_rack(model)) or 1, np.int64)
-        self.reroute_at_ps = -NEVER_PS
         self.is_rack_cut_off = np.zeros(count, np.bool_)
         self.daemon_delay_ps = np.zeros(count, np.int64)
         self.partition_side = np.zeros(count, np.int64)
@@ -96,11 +109,14 @@ class Underlay:
         self.queue_delay_ps = np.zeros(len(self.transmitters.resources), np.int64)
         self.queue_drop_rate = np.zeros(len(self.transmitters.resources))
         self.base_delay_ps = fabric.latency + HOST_STACK_DELAY_PS
+        wan_jitter_ps = fabric.wan.jitter if fabric.wan else 0
         self.fabric = FabricState.one(
             switch_up=True,
             base_delay_ps=self.base_delay_ps,
             cross_rack_delay_ps=2 * fabric.latency,
             spine_count=len(list_spines(model.scenario)),
+            has_jitter=wan_jitter_ps > 0,
+            wan_jitter_ps=wan_jitter_ps,
         )
         node_sites = [model.switch.site_of(node) for node in nodes]
         sites = dict.fromkeys(node_sites)
@@ -113,6 +129,8 @@ class Underlay:
             ]
             for a in sites
         ]
+        farthest_site_ps = max(map(max, wan_delay_ps)) + wan_jitter_ps
+        self.longest_delay_ps = self.base_delay_ps + 2 * fabric.latency + farthest_site_ps
         self.arrays = UnderlayArrays(
             self.fabric,
             self.powered,
@@ -134,6 +152,10 @@ class Underlay:
             self.fabric_loss_rate,
             self.fabric_delay_ps,
             self.unused_spine_masks,
+            self.selective_loss_rate,
+            self.fabric_selective_loss_rate,
+            self.link_jitter_ps,
+            self.fabric_jitter_ps,
         )
         self._is_congested, self.has_extra_delay = False, False
         self.is_lossless, self.is_ideal = True, True
@@ -193,15 +215,23 @@ class Underlay:
         """Recompute `has_extra_delay`, `is_lossless` and `is_ideal` after a link has changed."""
         self.has_extra_delay = self._is_congested or bool(
             np.count_nonzero(self.link_delay_ps)
+            or np.count_nonzero(self.link_jitter_ps)
             or np.count_nonzero(self.daemon_delay_ps)
             or self.fabric.has_faulty_links
         )
         self.is_lossless = not (
             np.count_nonzero(self.loss_rate)
+            or self.fabric.has_selective_loss
             or self.fabric.has_faulty_links
             or (self._is_congested and np.count_nonzero(self.queue_drop_rate))
         )
         self.is_ideal = self.is_lossless and not self.has_extra_delay and self._is_fully_connected()
+
+    def recompute_fault_flags(self) -> None:
+        """Note whether any link has jitter or selective loss, after a fault has changed that."""
+        self.fabric.has_selective_loss = bool(self.selective_loss_rate.any())
+        has_faults = self.link_jitter_ps.any() or self.fabric_jitter_ps.any()
+        self.fabric.has_jitter = bool(has_faults or self.fabric.wan_jitter_ps)
 
     def _is_fully_connected(self) -> bool:
         """Return whether no dead link, partition or firewall rule stops control messages."""
@@ -237,6 +267,10 @@ class Underlay:
             return False
         if self.is_ideal and self._live_list[src] and self._live_list[dst]:
             return True
+        if not self.is_lossless:
+            loss_class = LOSS_CLASS_BY_TRAFFIC_KIND.get(traffic, LossClass.OTHER)
+            if reachability.loses_all_packets(self.arrays, src, dst, loss_class):
+                return False
         return bool(reachability.can_deliver(self.arrays, src, dst))
 
     def can_connect(self, src: int, dst: int, traffic: int = TrafficKind.CONTROL) -> bool:
@@ -249,21 +283,23 @@ class Underlay:
             return is_live
         return self.can_deliver(src, dst, traffic) and self.can_deliver(dst, src, traffic)
 
-    def get_loss_rate(self, src: int, dst: int, port: int = 0) -> float:
+    def get_loss_rate(
+        self, src: int, dst: int, port: int = 0, traffic: int = TrafficKind.CONTROL
+    ) -> float:
         """Return the probability that a packet between two nodes is lost. `port` selects a path."""
         if self.is_lossless:
             return 0.0
-        return 1 - float(reachability.get_delivery_probability(self.arrays, src, dst, port))
-
-    def get_extra_delay_ps(self, src: int, dst: int) -> int:
-        """Return how much longer a packet takes than on an idle, healthy network."""
-        if not self.has_extra_delay:
-            return 0
-        return int(reachability.get_degradation_and_queue_delay_ps(self.arrays, src, dst))
+        loss_class = LOSS_CLASS_BY_TRAFFIC_KIND.get(traffic, LossClass.OTHER)
+        passing = reachability.get_delivery_probability(self.arrays, src, dst, port, loss_class)
+        return 1 - float(passing)
 
     def get_delay_ps(self, src: int, dst: int) -> int:
         """Return the total one-way delay between two nodes, which is at least 1 ps."""
         return int(reachability.get_one_way_delay_ps(self.arrays, src, dst))
+
+    def draw_jitter_ps(self, src: int, dst: int, key: int, count: int) -> int:
+        """Return a packet's deviation from `get_delay_ps`, for draw `count` of the stream `key`."""
+        return int(reachability.draw_jitter_ps(self.arrays, src, dst, key, count))
 
     def find_reachable_nodes(self, origin: int | None, traffic: int = TrafficKind.CONTROL) -> Bools:
         """Return a boolean mask of the live nodes that can exchange packets with node `origin`.

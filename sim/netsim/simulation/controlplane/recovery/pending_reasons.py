@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
+from netsim.network.model.manager_distance import get_max_round_trip_s
 from netsim.network.model.ranking import NodeRejectionReason, host_mode_ports
 from netsim.simulation.controlplane.managers.allocator import AddressAllocator
 from netsim.simulation.controlplane.managers.raft import RaftGroup
@@ -136,6 +137,16 @@ class MissingTaskCauseTracker(SwarmComponent):
         if cause := self._explain_no_address(task):
             self.last_failures[task.service] = TaskFailure(self.env.now_ps, task.id, cause)
 
+    def report_missing_attachment(self, task: StoredTask) -> None:
+        """Record that dockerd has rejected a task, because its node had no overlay address."""
+        if self.allocator.is_load_balancer_awaiting_address(task):
+            self.report_address_failure(task)
+            return
+        assert task.node is not None
+        reason = message("cause.late_attachment", node=self.underlay.names[task.node])
+        self.record_task_failure_cause(task, CauseCode.SLOW_WRITES, reason)
+        self._log_pending_cause_once(task.service, self.last_failures[task.service].cause)
+
     def report_forced_kill(self, task: StoredTask) -> None:
         """Record that a task needs longer to shut down than its stop grace period allows."""
         grace_s = task.spec.stop_grace_period / PS_PER_S
@@ -212,7 +223,18 @@ class MissingTaskCauseTracker(SwarmComponent):
             and (failure.is_never_restarted or failure.task_id > last_task_id)
         ):
             return failure.cause
-        return self._explain_stalled_job(service)
+        return self._explain_stalled_job(service) or self._explain_write_backlog()
+
+    def _explain_write_backlog(self) -> Cause | None:
+        """Explain that the managers are so far apart that each write is slower than the last."""
+        leader = self.raft.leader_with_quorum
+        if leader is None or not self.raft.writes.queue:
+            return None
+        round_trip_s = self.raft.get_majority_round_trip_ps(leader) / PS_PER_S
+        if round_trip_s < get_max_round_trip_s():
+            return None
+        reason = message("cause.slow_writes", round_trip_s=round_trip_s)
+        return Cause(code=CauseCode.SLOW_WRITES, where=self.context.raft_group, message=reason)
 
     def _explain_unschedulable(self, task: StoredTask) -> Cause | None:
         """Return why no node can take a pending task, or None if some node can."""

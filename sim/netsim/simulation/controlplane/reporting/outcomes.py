@@ -72,6 +72,8 @@ def is_swarm_changing(swarm: SwarmCluster) -> bool:
         return True
     if not swarm.failovers.has_unrecovered_failovers():
         return False
+    if swarm.raft.writes.queue and swarm.raft.leader_with_quorum is not None:
+        return True
     restless = {name for name, spec in swarm.scenario.services.items() if spec.exits_by_itself}
     for record in swarm.failovers.records:
         names = record.affected_services

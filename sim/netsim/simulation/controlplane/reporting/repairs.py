@@ -13,12 +13,16 @@ from netsim.core.time_units import PS_PER_S
 from netsim.results.records.recovery_steps import HEARTBEAT_SETTING, RecoveryStep, Repair
 from netsim.results.schema.phases import PhaseKind
 from netsim.scenario.fan_out import list_used_endpoints
-from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
+from netsim.simulation.controlplane.managers.store import StoredTask, TaskState, WriteTimes
 from netsim.simulation.controlplane.recovery.failover_timeline import FailoverRecord
 from netsim.simulation.controlplane.swarm import SwarmCluster
 
 #: A step's kind, its end (None if it has not ended), and the setting that controls it.
 _StepEnd = tuple[PhaseKind, int | None, str | None]
+#: The steps in which a task can wait for the managers, and not for a timer or its node.
+_STEPS_WITH_WRITES = ("detection", "scheduling", "start")
+#: A faster write counts as a part of its step, like the managers' batching delays of this length.
+MIN_SLOW_WRITE_PS = PS_PER_S // 10
 
 
 def collect_repairs(swarm: SwarmCluster) -> list[Repair]:
@@ -67,7 +71,7 @@ def _list_task_repairs(
 ) -> Iterator[Repair]:
     """Yield the steps from the loss of each task of a service until its successor was ready."""
     now_ps = swarm.env.now_ps
-    lost_ps = {task: task.times.lost_ps for task in tasks}
+    lost_ps = {task: _or_now(task.times.lost_ps, now_ps) for task in tasks}
     chains = {}
     previous = dict[int, StoredTask]()
     for task in tasks:
@@ -79,20 +83,23 @@ def _list_task_repairs(
             old = None  # Scaling down freed the slot, so there was no loss to detect.
         ends: list[_StepEnd] = []
         if old is not None:
-            lost_ps[old], ends = _trace_loss(swarm, old, since_ps)
-            since_ps = min(lost_ps[old] or now_ps, task.times.started_ps or now_ps)
+            old_lost_ps, ends = _trace_loss(swarm, old, since_ps)
+            lost_ps[old] = _or_now(old_lost_ps, now_ps)
+            since_ps = min(lost_ps[old], task.times.started_ps or now_ps)
         until_ps = task.times.lost_ps or task.ended_at_ps or now_ps
         if old and task.times.started_ps == since_ps:  # With start-first, the old task stops later.
             yield Repair(
-                _chain_steps(lost_ps[old] or now_ps, ends, now_ps),
+                _chain_steps(lost_ps[old], ends, now_ps),
                 is_blocking=False,
                 callee=service,
             )
             ends = []
         steps = _chain_steps(since_ps, [*ends, *_list_start_steps(task)], until_ps)
-        chains[task] = _mark_wait_for_need(task, steps, old)
+        steps = _mark_wait_for_need(task, steps, old)
+        writes = (*(old.times.remote_writes if old else ()), *task.times.remote_writes)
+        chains[task] = _split_off_slow_writes(steps, writes, now_ps)
     serving = [
-        (ready_ps, max(ready_ps, lost_ps[task] or now_ps))
+        (ready_ps, max(ready_ps, lost_ps[task]))
         for task in tasks
         if (ready_ps := _get_ready_ps(task)) is not None
     ]
@@ -106,6 +113,27 @@ def _list_task_repairs(
             group.was_waiting_for_member(task.times.ready_ps or end_ps) if group else is_alone
         )
         yield Repair(steps, is_blocking, group.name if group else service)
+
+
+def _or_now(at_ps: int | None, now_ps: int) -> int:
+    """Return the time of something that has happened, which can be 0, or else the present."""
+    return now_ps if at_ps is None else at_ps
+
+
+def _split_off_slow_writes(
+    steps: Sequence[RecoveryStep], writes: Sequence[WriteTimes], now_ps: int
+) -> tuple[RecoveryStep, ...]:
+    """Make steps of their own of the times in which a task waited for distant managers."""
+    periods = sorted((each.submitted_ps, each.committed_ps or now_ps) for each in writes)
+    slow = [(start, end) for start, end in periods if end - start >= MIN_SLOW_WRITE_PS]
+    parts: list[RecoveryStep] = []
+    for step in steps:
+        ends: list[_StepEnd] = []
+        if step.kind in _STEPS_WITH_WRITES:
+            for start_ps, end_ps in slow:
+                ends += [(step.kind, start_ps, step.setting), ("slow_writes", end_ps, None)]
+        parts += _chain_steps(step.start_ps, [*ends, (step.kind, None, step.setting)], step.end_ps)
+    return tuple(parts)
 
 
 def _trace_loss(

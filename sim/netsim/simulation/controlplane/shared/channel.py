@@ -8,6 +8,7 @@ import numpy as np
 
 from netsim.core.cause import Cause
 from netsim.network.build import TaskAddedDuringRun
+from netsim.network.traffic import LossClass
 from netsim.scenario.call_graph import get_call_graph
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
@@ -241,6 +242,9 @@ class CommandChannel:
                     int(underlay.link_delay_ps[row, node]),
                     int(underlay.rate_limit_bps[row, node]) or None,
                     direction,
+                    int(underlay.link_jitter_ps[row, node]),
+                    float(underlay.selective_loss_rate[LossClass.VXLAN, row, node]),
+                    float(underlay.selective_loss_rate[LossClass.ESP, row, node]),
                 )
                 previous = self._link_states.get((node, direction), LinkState(direction=direction))
                 if state != previous:

@@ -10,7 +10,7 @@ from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import SwarmConstants, get_dockerd_behavior
 from netsim.results.records.recovery_steps import Repair
 from netsim.simulation.controlplane.managers.store import SwarmStore
-from netsim.simulation.controlplane.network.tcp_delay import TcpDelayModel
+from netsim.simulation.controlplane.network.transport import Transport
 from netsim.simulation.controlplane.network.underlay import Underlay
 from netsim.simulation.controlplane.random_streams import SwarmRandomStreams
 from netsim.simulation.controlplane.shared.channel import CommandChannel
@@ -49,7 +49,7 @@ class SwarmContext:
         self.env = env
         self.rng = SwarmRandomStreams(seed, replication)
         self.underlay = Underlay(model)
-        self.tcp = TcpDelayModel(self.env, self.underlay, self.rng)
+        self.transport = Transport(self.env, self.underlay, self.rng, constants)
         self.engines = [get_dockerd_behavior(scenario.release(node.group)) for node in nodes]
         self.store = SwarmStore(model)
         self.channel = CommandChannel(self.env, self.underlay, scenario)

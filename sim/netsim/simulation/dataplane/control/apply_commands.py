@@ -28,6 +28,7 @@ from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose, derive
 from netsim.simulation.dataplane.randomness.random_streams import PROBABILITY_FIXED_POINT_SCALE
 from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.tables import NEVER, NO_FLOATING_VIP, VIP_UNASSIGNED, has_exited
+from netsim.simulation.dataplane.tables.hosts import LinkImpairment
 from netsim.simulation.dataplane.tables.ids import Ps
 from netsim.simulation.dataplane.tables.proxies import MAX_WAIT_PS
 
@@ -465,21 +466,36 @@ def sync_link_conditions_to_tables(plane: DataPlaneState, changed_node: str | No
         link.is_down = (
             node in conditions.down_nodes or not state.up or cable in conditions.unplugged_cables
         )
-        link.loss_probability = round(state.loss * PROBABILITY_FIXED_POINT_SCALE)
-        link.fault_delay_ps = Ps(state.delay_ps)
+        _store_impairment(link.impairment, state)
         link.has_partition_or_drop_rules = (
             is_switch_port and node in conditions.nodes and has_filter
         )
-        is_faulty = (
-            link.is_down or state.loss or link.fault_delay_ps or link.has_partition_or_drop_rules
-        )
+        is_impaired = state.is_impaired
         if resource in conditions.wan_ports:
             state = conditions.get_node_link_state(node, is_switch_port=True)
-            link.inbound_loss_probability = round(state.loss * PROBABILITY_FIXED_POINT_SCALE)
-            link.inbound_delay_ps = Ps(state.delay_ps)
-            is_faulty = is_faulty or state.loss or state.delay_ps
+            _store_impairment(link.inbound_impairment, state)
+            is_impaired = is_impaired or state.is_impaired or conditions.wan_jitter_ps > 0
+        is_faulty = link.is_down or is_impaired or link.has_partition_or_drop_rules
         (conditions.faulty_links.add if is_faulty else conditions.faulty_links.discard)(resource)
+        impaired = conditions.impaired_links
+        (impaired.add if is_impaired else impaired.discard)(resource)
+    for resource in conditions.wan_ports & memory.builder.link_ids.keys():
+        link = memory.run.links[memory.builder.link_ids[resource]]
+        link.is_wan = True
+        link.wan_jitter_ps = Ps(conditions.wan_jitter_ps)
     count_link_faults(plane)
+
+
+def _store_impairment(row: LinkImpairment, state: LinkState) -> None:
+    def combine(loss: float) -> int:
+        return round((state.loss + loss * (1 - state.loss)) * PROBABILITY_FIXED_POINT_SCALE)
+
+    row.is_active = state.is_impaired
+    row.delay_ps = Ps(state.delay_ps)
+    row.jitter_ps = Ps(state.jitter_ps)
+    row.loss_probability = combine(0)
+    row.vxlan_loss_probability = combine(state.vxlan_loss)
+    row.esp_loss_probability = combine(state.esp_loss)
 
 
 def count_link_faults(plane: DataPlaneState) -> None:
@@ -487,6 +503,9 @@ def count_link_faults(plane: DataPlaneState) -> None:
     memory = plane.memory
     run = memory.run
     run.lacks_peer_entries = bool(plane.incomplete_peer_entries)
+    run.impaired_link_count = (
+        len(plane.link_conditions.impaired_links) + run.outside.has_impaired_links
+    )
     run.link_fault_count = (
         len(plane.link_conditions.faulty_links)
         + run.lacks_peer_entries

@@ -25,6 +25,7 @@ class LinkConditions:
         self.partition_by_node: dict[str, int] = {}
         self.drop_rules = list_permanent_drop_rules(topology.model)
         self.faulty_links: set[str] = set()  # As of the last copy into the tables.
+        self.impaired_links: set[str] = set()  # Those of them with loss, delay or jitter.
         self.down_nodes: set[str] = set()
         self.unplugged_cables: set[tuple[str, int]] = set()  # Node and cable number.
         self.cpu_steal_ppm: dict[str, int] = {}  # By node.
@@ -43,6 +44,7 @@ class LinkConditions:
         switch = topology.model.switch
         sites = set(map(switch.site_of, self.nodes.values())) if switch.spec.wan else ()
         self.wan_ports = {fabric_port_name(site, DIRECTION_WAN) for site in sites}
+        self.wan_jitter_ps = switch.spec.wan.jitter if switch.spec.wan else 0
         self.nominal_rates_bps = {
             name: link.rate_bps for name, link in topology.resources.links.items()
         }

@@ -232,7 +232,7 @@ def compute_wire_delay_after_node_or_link_ps(
             return delay_ps if hop.link_or_node_id == node_id else UNSET
         if hop.context == StageExecutionContext.LINK:
             passed_id = select_link_id(run, skb_id, hop)
-            delay_ps += run.links[passed_id].fault_delay_ps
+            delay_ps += run.links[passed_id].impairment.delay_ps
             if passed_id == link_id:
                 return delay_ps
             # An idle link only passes on the packets that a slower one before it is still sending.

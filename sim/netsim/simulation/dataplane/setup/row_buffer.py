@@ -37,12 +37,13 @@ def encode_none_as_unset(limit: int | None) -> int:
 def get_field_paths(row_class: Any) -> dict[str, str]:
     """Return the path of each field by its own name, without that of the part that it is in.
 
-    The name of a linked queue stands for its head.
+    The name of a linked queue stands for its head. Fields of two parts that share a name keep their
+    paths.
     """
     paths = [path for path in row_class.SPANS if not path.endswith(".tail")]
-    by_name = {path.removesuffix(".head").split(".")[-1]: path for path in paths}
-    assert len(by_name) == len(paths), "the parts of a row must not share a field name"
-    return by_name
+    names = [path.removesuffix(".head").split(".")[-1] for path in paths]
+    pairs = zip(names, paths, strict=True)
+    return {name if names.count(name) == 1 else path: path for name, path in pairs}
 
 
 @cache

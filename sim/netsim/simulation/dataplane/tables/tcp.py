@@ -71,13 +71,15 @@ class TcpStream(Row):
     unacked_arrivals: LinkedQueueHeadAndTail
     undetected_losses: LinkedQueueHeadAndTail  # Entries: send time, segment ID, bytes.
     retransmit_queue: LinkedQueueHeadAndTail  # Entries: offset, bytes.
-    sacked_packets: int  # Acknowledged, and sent after the oldest undetected loss.
     lost_ack_sent_ps: Ps  # When the newest of the lost ACKs was sent.
+    duplicate_sent_ps: Ps  # The last needless retransmission whose timestamp the ACKs echo.
+    duplicate_arrived_ps: Ps
     last_probe_ps: Ps  # The last tail loss probe or timeout since the last ACK.
     repairing_probe_ps: Ps  # The last probe that repeated a lost packet.
     consecutive_rto_count: Int32  # Timeouts since the last ACK.
-    uncharged_ack_count: int  # See `tcp_receive.charge_ack_batch`.
-    prepaid_ack_count: int
+    sacked_packets: Int32  # Acknowledged, and sent after the oldest undetected loss.
+    uncharged_ack_count: Int32  # See `tcp_receive.charge_ack_batch`.
+    prepaid_ack_count: Int32
     ack_delay_ps: Ps  # 0: not known yet.
     is_bulk: Int8
     reader_thread_id: Id32[ThreadId]  # For a bulk flow.

@@ -10,6 +10,7 @@ from netsim.simulation.dataplane.handlers.application.attempt import (
     get_server_id,
     get_url_route_handler,
 )
+from netsim.simulation.dataplane.handlers.devices.impairments import get_loss_probability
 from netsim.simulation.dataplane.handlers.devices.routing import get_connection_routes
 from netsim.simulation.dataplane.handlers.devices.skb import get_hop
 from netsim.simulation.dataplane.handlers.engine.opcodes import DisconnectFlag, ServerSocketState
@@ -156,12 +157,12 @@ def find_slowest_link(
             count = max(1, hop.parallel_link_count) * (hop.context == StageExecutionContext.LINK)
             for link_id in LinkId.range(hop.link_or_node_id, hop.link_or_node_id + count):
                 link = run.links[link_id]
-                if link.loss_probability:
+                if get_loss_probability(link.impairment, hop):
                     return Reason.PACKET_LOSS, link_id
-                if link.fault_delay_ps > longest_ps:
+                if link.impairment.delay_ps > longest_ps:
                     reason = Reason.LINK_DELAY
                     place_id = link_id
-                    longest_ps = link.fault_delay_ps
+                    longest_ps = link.impairment.delay_ps
                 wait_ps = link.busy_until_ps - run.now_ps if link.backlog_skbs else Ps(0)
                 wait_ps += link.qdisc_bytes * link.byte_transmit_ps
                 if wait_ps > longest_ps:

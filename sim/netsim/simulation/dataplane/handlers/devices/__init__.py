@@ -11,6 +11,7 @@ look at the connection or stream of an skb, but it never runs a step of TCP.
    entries in its `namespaces` and a NAT port. `vip_outage` covers a VIP without backends.
    On the way to the internet, `nat_gateway` gives it another port.
 4. `routing` builds routes, and `route_cache` keeps them.
-5. `link_faults`, `peer_entries`, `wire_loss` and `path_mtu` lose packets.
+5. `link_faults`, `peer_entries`, `wire_loss` and `path_mtu` lose packets. `impairments` has a
+   faulty link's loss rate and jitter.
 6. `drops` and `delivered_traffic` record what was lost and what has arrived.
 """

@@ -12,6 +12,10 @@ from netsim.simulation.dataplane.handlers.devices.drops import (
     note_connection_drop,
     note_drop,
 )
+from netsim.simulation.dataplane.handlers.devices.impairments import (
+    draw_link_delay_ps,
+    get_loss_probability,
+)
 from netsim.simulation.dataplane.handlers.devices.link_queue import dequeue_transmitted_skbs
 from netsim.simulation.dataplane.handlers.devices.nic_tx import (
     count_fragments_per_packet,
@@ -208,7 +212,7 @@ def meets_fault(run: RunState, route_id: RouteId, flow_hash: int) -> int:
 def is_link_impaired(run: RunState, origin: NodeId, link_id: LinkId, hop: HopRow) -> bool:
     """Return whether a link may lose or delay packets from a node or, without one, from outside."""
     link = run.links[link_id]
-    if link.is_down or link.loss_probability or link.fault_delay_ps:
+    if link.is_down or link.impairment.is_active or link.wan_jitter_ps:
         return True
     if not link.is_switch_port or link.node_id == NULL_ROW_INDEX:
         return link_id == run.outside.port_id and run.outside.has_impaired_links != 0
@@ -266,7 +270,7 @@ def transmit_over_impaired_link(
     if is_inbound:
         maybe_reset_on_late_duplicate_packet(run, skb_id, link.node_id)
     first_out_ps = enqueue_at_link(run, skb_id, hop_id)
-    loss_probability = link.loss_probability
+    loss_probability = get_loss_probability(link.impairment, hop)
     lossy_link_id = link_id
     if first_out_ps == NEVER:
         return DropCause.RESOURCE
@@ -279,15 +283,19 @@ def transmit_over_impaired_link(
         first_out_ps = cross_client_link(run, skb, hop, first_out_ps, is_inbound=is_inbound)
         if first_out_ps == NEVER:
             return DropCause.RESOURCE
-    delay_ps = link.fault_delay_ps
+    delay_ps = draw_link_delay_ps(run, skb_id, link_id)
     wan_id = find_impaired_wan_link(run, link)
     origin = NULL_ROW_INDEX if wan_id < 0 else find_origin_node(run, skb_id)
     if origin >= 0 and run.nodes[origin].wan_link_id != wan_id:
-        wan = run.links[wan_id]
+        inbound = run.links[wan_id].inbound_impairment
         passing = 1 - loss_probability / PROBABILITY_FIXED_POINT_SCALE
-        delay_ps += wan.inbound_delay_ps
+        delay_ps += inbound.delay_ps
         lossy_link_id = lossy_link_id if loss_probability else wan_id
-        loss_probability += int(wan.inbound_loss_probability * passing)
+        loss_probability += int(get_loss_probability(inbound, hop) * passing)
+    add_elapsed_time_to_skb_latency(run, skb_id, LatencyComponent.WIRE, first_out_ps)
+    if delay_ps < 0 and skb.accounting:  # Jitter shortens the latency of the next hop.
+        run.skb_breakdowns[skb_id][LatencyComponent.WIRE] += delay_ps
+        skb.latency_recorded_until_ps += delay_ps
     first_out_ps += delay_ps
     skb.last_packet_arrival_ps += delay_ps
     add_elapsed_time_to_skb_latency(run, skb_id, LatencyComponent.WIRE, first_out_ps)
@@ -303,9 +311,7 @@ def find_impaired_wan_link(run: RunState, port: LinkTransmitQueue) -> LinkId:
     if not port.is_switch_port or port.node_id == NULL_ROW_INDEX:
         return NULL_ROW_INDEX
     wan_id = run.nodes[port.node_id].wan_link_id
-    if wan_id < 0 or not (
-        run.links[wan_id].inbound_loss_probability or run.links[wan_id].inbound_delay_ps
-    ):
+    if wan_id < 0 or not run.links[wan_id].inbound_impairment.is_active:
         return NULL_ROW_INDEX
     return wan_id
 
@@ -319,7 +325,8 @@ def is_stuck_on_dead_path(run: RunState, conn: ConnectionRow) -> bool:
             can_move = hop.hash_input == HashInput.SOCKET and hop.parallel_link_count > 1
             if hop.context == StageExecutionContext.LINK and not can_move:
                 link = run.links[select_flow_link_id(run, conn.flow_hash, route_id, hop)]
-                is_dead = link.is_down or link.loss_probability == PROBABILITY_FIXED_POINT_SCALE
+                loss_probability = get_loss_probability(link.impairment, hop)
+                is_dead = link.is_down or loss_probability == PROBABILITY_FIXED_POINT_SCALE
                 if is_dead and link.node_id == NULL_ROW_INDEX:
                     return True
     return False

@@ -220,6 +220,9 @@ def handle_syn(run: RunState, conn_id: ConnectionId, skb_id: SkbId) -> None:
     elif server_id != NULL_ROW_INDEX and listener.overflows_accept_queue(run, conn, server_id):
         handle_lost_syn(run, conn_id)
     else:
+        if not conn.handshake.was_answered:
+            conn.handshake.was_answered = 1
+            conn.handshake.answered_syn_ps = conn.handshake.syn_sent_at_ps
         listener.create_server_socket(run, conn, server_id)
         reply_id = create_handshake_skb(run, conn_id, PacketKind.SYN_ACK)
         copy_ints(run.skb_breakdowns[reply_id], run.skb_breakdowns[skb_id], COMPONENT_COUNT)
@@ -233,6 +236,8 @@ def handle_syn_ack(run: RunState, conn_id: ConnectionId, skb_id: SkbId) -> None:
         fail_handshake(run, conn_id, RequestOutcome.TIMEOUT)
     elif not conn.is_closed:
         record_handshake_rtt(conn, run.now_ps - conn.handshake.syn_sent_at_ps)
+        # A repeated SYN-ACK echoes the timestamp of the first SYN, which inflates this sample.
+        conn.client_socket.srtt_ps = run.now_ps - conn.handshake.answered_syn_ps
         charge_acks(run, conn, is_from_client=1, count=1)
         conn.last_used_ps = run.now_ps
         upcalls.connected(run, conn.handshake.owner_id, skb_id)

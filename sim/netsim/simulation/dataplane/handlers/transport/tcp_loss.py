@@ -71,14 +71,14 @@ def acknowledge_arrivals(run: RunState, stream: TcpStream, until_ps: Ps, ack_at_
         arrivals.head != NULL_ROW_INDEX and run.queue_entries[arrivals.head].first <= until_ps
     )
     while has_more:
-        arrived_ps, sent_ps, arrival = pop_linked_queue_front(run, arrivals)
+        _, sent_ps, arrival = pop_linked_queue_front(run, arrivals)
         has_more = (
             arrivals.head != NULL_ROW_INDEX and run.queue_entries[arrivals.head].first <= until_ps
         )
-        is_sample = not has_more and arrived_ps > stream.lost_ack_sent_ps
-        acknowledge_segment(
-            run, stream, arrival, sent_ps, ack_at_ps, ack_at_ps - sent_ps if is_sample else UNSET
-        )
+        # The ACK echoes the timestamp of the last copy. If ACKs were lost, the sample is too long.
+        is_echoed = sent_ps < stream.duplicate_sent_ps and stream.duplicate_arrived_ps <= until_ps
+        rtt_ps = ack_at_ps - (stream.duplicate_sent_ps if is_echoed else sent_ps)
+        acknowledge_segment(run, stream, arrival, sent_ps, ack_at_ps, UNSET if has_more else rtt_ps)
     return before - stream.in_flight_packets
 
 

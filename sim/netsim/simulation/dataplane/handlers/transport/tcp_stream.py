@@ -5,7 +5,7 @@ left its first slow start, so an idle connection is small.
 """
 
 from netsim.core.jit.records import NULL_ROW_INDEX, init_row
-from netsim.network.linux.congestion import steps
+from netsim.network.linux.congestion import rtt, steps
 from netsim.network.linux.flow_hash import PORT_HASH_MASK
 from netsim.simulation.dataplane.handlers.engine import upcalls
 from netsim.simulation.dataplane.handlers.engine.opcodes import ServerSocketState
@@ -19,6 +19,7 @@ from netsim.simulation.dataplane.randomness.keys import (
 from netsim.simulation.dataplane.tables import (
     NEVER,
     TCP,
+    CongestionState,
     ConnectionRow,
     Operation,
     RunState,
@@ -39,12 +40,14 @@ from netsim.simulation.dataplane.tables.ids import (
 DUPLICATE_SEGMENT = -1
 
 
-def compute_rto_ps(srtt_ps: Ps, backoff: int) -> Ps:
-    """Return the retransmission timeout after `backoff` consecutive timeouts.
+def compute_rto_ps(window: CongestionState, backoff: int) -> Ps:
+    """Return the retransmission timeout, which each of `backoff` timeouts in a row has doubled."""
+    return Ps(min(TCP.rto_max_ps, rtt.get_timeout_ps(window) << min(backoff, 12)))
 
-    `srtt_ps` is the smoothed round-trip time. Each timeout doubles the result, up to a maximum.
-    """
-    return Ps(min(TCP.rto_max_ps, (srtt_ps + TCP.rto_min_ps) << min(backoff, 12)))
+
+def compute_min_rto_ps(srtt_ps: Ps) -> Ps:
+    """Return the retransmission timeout of a socket whose round-trip time hardly varies."""
+    return Ps(min(TCP.rto_max_ps, srtt_ps + TCP.rto_min_ps))
 
 
 def get_sending_socket(run: RunState, stream: TcpStream) -> TcpSocket:
@@ -131,6 +134,8 @@ def restore_congestion_state(
     steps.set_handshake_rtt(window, conn.handshake_rtt_ps)
     window.srtt_ps = max(1, socket.srtt_ps)
     window.last_sent_ps = socket.last_sent_ps
+    if socket.last_sent_ps == -NEVER:
+        rtt.set_first_variation(window, socket.srtt_ps)
 
 
 def open_stream(run: RunState, conn_id: ConnectionId, key: int, *, is_server: bool) -> StreamId:
@@ -168,6 +173,7 @@ def open_stream(run: RunState, conn_id: ConnectionId, key: int, *, is_server: bo
         tsq_pending_skb_departures=NULL_ROW_INDEX,
         last_ack_at_ps=-NEVER,
         lost_ack_sent_ps=-NEVER,
+        duplicate_sent_ps=-NEVER,
         last_probe_ps=-NEVER,
         repairing_probe_ps=-NEVER,
         timer_at_ps=NEVER,

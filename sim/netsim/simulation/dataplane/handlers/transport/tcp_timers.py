@@ -105,8 +105,8 @@ def compute_timer_deadline_ps(run: RunState, stream: TcpStream) -> Ps:
     start_ps = max(find_oldest_loss_ps(run, stream), stream.last_probe_ps)
     if stream.in_flight_packets > 1:  # ACKs of earlier data restart the timeout.
         start_ps = max(start_ps, stream.last_ack_at_ps)
-    srtt_ps = Ps(run.congestion_states[stream.congestion_id].srtt_ps)
-    timeout_ps = start_ps + compute_rto_ps(srtt_ps, stream.consecutive_rto_count)
+    window = run.congestion_states[stream.congestion_id]
+    timeout_ps = start_ps + compute_rto_ps(window, stream.consecutive_rto_count)
     return min(timeout_ps, compute_probe_time_ps(run, stream))
 
 

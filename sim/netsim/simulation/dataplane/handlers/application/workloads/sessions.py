@@ -29,7 +29,7 @@ from netsim.simulation.dataplane.handlers.engine.draws import (
 )
 from netsim.simulation.dataplane.handlers.engine.opcodes import ServerSocketState
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
-from netsim.simulation.dataplane.handlers.transport.tcp_stream import compute_rto_ps
+from netsim.simulation.dataplane.handlers.transport.tcp_stream import compute_min_rto_ps
 from netsim.simulation.dataplane.randomness.keys import (
     RandomKeyPurpose,
     SimultaneousEventPriority,
@@ -437,8 +437,8 @@ def mark_session_broken(run: RunState, session_id: SessionId, conn_id: Connectio
         session.deadline_ps = last_data_ps + group.ping_interval_ps + group.ping_timeout_ps
         if group.client_sends_pings:
             session.next_ping_at_ps = last_data_ps + group.ping_interval_ps
-            session.ping_retransmit_interval_ps = compute_rto_ps(
-                run.connections[conn_id].handshake_rtt_ps, 0
+            session.ping_retransmit_interval_ps = compute_min_rto_ps(
+                run.connections[conn_id].handshake_rtt_ps
             )
     if is_behind_proxy:
         timeout_ps = min(
