@@ -1,0 +1,54 @@
+netsim: 1
+start: cold
+warmup: 10s
+duration: 70s
+swarm: {engine: 28.5.2}
+nodes:
+  manager:
+    role: manager
+    count: 3
+    labels:
+      site: [a, b, c]
+  worker:
+    count: 2
+    labels:
+      site: [d, e]
+fabric:
+  wan: {latency: 31ms}
+networks:
+  app: {attachable: true}
+services:
+  one:
+    image: {name: 'app:1', shutdown_time: 0s}
+    networks: [app]
+    endpoint_mode: dnsrr
+    work: {cpu: 50us}
+    placement:
+      constraints: [node.hostname == worker-2]
+  job:
+    image: {name: 'app:1', shutdown_time: 0s}
+    networks: [app]
+    endpoint_mode: dnsrr
+    work: {cpu: 50us}
+    replicas: 5
+containers:
+  near:
+    node: worker-1
+    networks: [app]
+load:
+  new:
+    from: near
+    to: one
+    rate: {constant: 5/s}
+    timeout: 2s
+  kept:
+    from: near
+    to: one
+    rate: {constant: 5/s}
+    timeout: 2s
+    connection: {pool: 12}
+faults: []
+operations:
+- at: 0s
+  update:
+    job: {force: true}

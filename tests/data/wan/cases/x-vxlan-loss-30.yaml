@@ -1,0 +1,20 @@
+netsim: 1
+description: Only VXLAN packets of worker-2 are lost, 30% in each direction.
+start: cold
+warmup: 10s
+duration: 100s
+swarm: {engine: 28.5.2}
+nodes:
+  manager: {role: manager, count: 3, labels: {site: [a, a, a]}}
+  worker: {count: 2, labels: {site: [a, b]}}
+fabric: {wan: {latency: 50ms}}
+networks: {app: {attachable: true}}
+services:
+  one: {image: {name: 'app:1', shutdown_time: 0s}, networks: [app], endpoint_mode: dnsrr, work: {cpu: 50us}, placement: {constraints: [node.hostname == worker-2]}}
+containers:
+  near: {node: worker-1, networks: [app]}
+load:
+  new: {from: near, to: one, rate: {constant: 5/s}, timeout: 2s}
+  kept: {from: near, to: one, rate: {constant: 5/s}, timeout: 2s, connection: {pool: 12}}
+faults:
+  - {at: 0s, link: b/wan, loss: 30%, traffic: vxlan}
