@@ -14,6 +14,7 @@ from netsim.analysis.experiment.runner import Runner
 from netsim.core import garbage
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RunRecord
+from netsim.scenario.schema.root import Scenario
 
 pytestmark = pytest.mark.slow
 
@@ -47,7 +48,7 @@ def swarm(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
 
 
 def count_large_objects() -> int:
-    return sum(type(each) in (Runner, Model, RunRecord) for each in gc.get_objects())
+    return sum(type(each) in (Runner, Scenario, Model, RunRecord) for each in gc.get_objects())
 
 
 @pytest.mark.parametrize("command", COMMANDS)
@@ -61,14 +62,14 @@ def test_repeated_calls_keep_no_runs_or_models(command: str, swarm: Path) -> Non
     assert counts[-1] <= counts[1]
 
 
-def test_sweep_keeps_no_runs_of_its_finished_points(swarm: Path) -> None:
+def test_sweep_keeps_no_runs_or_scenarios_of_its_finished_points(swarm: Path) -> None:
     path = swarm.with_name("sweep.yaml")
     vary = "{services.web.work.cpu: [1ms, 2ms, 3ms, 4ms, 5ms]}"
     path.write_text(f"sweep: {{scenario: swarm.yaml, runs: 2, vary: {vary}}}")
     counts = []
 
     def count(*_: object) -> None:
-        counts.append(sum(type(each) in (Runner, RunRecord) for each in gc.get_objects()))
+        counts.append(count_large_objects())
 
     netsim.sweep(path, cache=False, execution=HERE, on_point=count)
 

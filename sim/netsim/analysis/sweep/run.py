@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import os
+import pickle
+import zlib
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import partial
-from typing import Any
+from typing import Any, NamedTuple
 
 from netsim.analysis.experiment.models import describe_invalid_scenario
 from netsim.analysis.experiment.runner import Execution, open_executor
@@ -24,6 +26,7 @@ from netsim.analysis.sweep.sensitivity import (
 from netsim.analysis.sweep.spec import PointSettings, SweepSpec, apply_point, read_sweep_file
 from netsim.analysis.sweep.worker import reject_failed_point, simulate_point
 from netsim.core.errors import CrashError, EngineError, WorkerDiedError
+from netsim.core.garbage import collect_garbage_if_grown
 from netsim.core.interrupt import catch_first_ctrl_c
 from netsim.core.messages import message
 from netsim.results.schema.thresholds import Status
@@ -88,7 +91,7 @@ def sweep(
             spec.measure,
             until_decided=runs is None and sensitivity is None,
         )
-        loop.tasks[point.point] = scenario, settings
+        loop.tasks[point.point] = _Task.store(scenario, settings)
 
     result = loop.run(execution, Execution(jobs=1, cache=cache and execution.cache))
     if not result.is_complete:
@@ -97,6 +100,23 @@ def sweep(
         return result.model_copy(update={"answer": find_answer(result)})
     ranking = rank_parameters_by_influence(spec, sensitivity, positions, result)
     return result.model_copy(update={"sensitivity": ranking})
+
+
+class _Task(NamedTuple):
+    """A waiting point. It is packed, as a large scenario takes megabytes, and more once used."""
+
+    packed: bytes
+    settings: PointSettings
+
+    @classmethod
+    def store(cls, scenario: Scenario, settings: PointSettings) -> _Task:
+        """Return the task of a scenario, without a reference to it."""
+        return cls(zlib.compress(pickle.dumps(scenario), 1), settings)
+
+    def load(self) -> Scenario:
+        """Return a new copy of the scenario."""
+        scenario: Scenario = pickle.loads(zlib.decompress(self.packed))  # noqa: S301
+        return scenario
 
 
 class _SweepLoop:
@@ -109,7 +129,7 @@ class _SweepLoop:
     def __init__(
         self, planned: SweepData, progress: ProgressCallbacks, on_point: PointCallback | None
     ) -> None:
-        self.tasks: dict[int, tuple[Scenario, PointSettings]] = {}
+        self.tasks: dict[int, _Task] = {}
         self._planned = planned
         self._progress = progress
         self._on_point = on_point
@@ -136,21 +156,23 @@ class _SweepLoop:
         """Simulate the tasks until all are done, one fails with `fail_fast`, or Ctrl-C."""
         with catch_first_ctrl_c() as interrupt, open_executor(execution) as executor:
             if execution.is_automatic and executor.jobs > 1:
-                fit_executor_to_largest(executor, [scenario for scenario, _ in self.tasks.values()])
+                fit_executor_to_largest(executor, [task.load for task in self.tasks.values()])
             call: Callable[..., Any] = partial(
                 executor.call, stop=lambda: self._is_over or interrupt.is_set()
             )
 
-            def calculate(scenario: Scenario) -> float:
+            def calculate(task: _Task) -> float:
+                collect_garbage_if_grown()
                 with suppress(WorkerDiedError, CrashError):  # Its simulation reports that.
-                    return call(calculate_utilization, scenario) or 0.0
+                    return call(calculate_utilization, task.load()) or 0.0
                 return 0.0
 
             def simulate(item: tuple[int, Status | None]) -> None:
                 number, expected = item
                 point = self._planned.points[number]
-                scenario, settings = self.tasks[number]
-                settings = settings._replace(expected=expected)
+                task = self.tasks[number]
+                scenario = task.load()
+                settings = task.settings._replace(expected=expected)
                 try:
                     point = call(simulate_point, point, scenario, settings, in_worker) or point
                 except WorkerDiedError:
@@ -166,14 +188,13 @@ class _SweepLoop:
         has_failed = self._fail_fast and any(each.gate_status == "fail" for each in self._points)
         return result.model_copy(update={"interrupted": not (result.is_complete or has_failed)})
 
-    def _build_schedule(self, calculate: Callable[[list[Scenario]], list[float]]) -> Schedule:
-        tasks = self.tasks.values()
+    def _build_schedule(self, calculate: Callable[[list[_Task]], list[float]]) -> Schedule:
+        tasks = list(self.tasks.values())
         may_stop_early = any(settings.runs is None for _, settings in tasks)
         difficulties = place_points(self._planned) if may_stop_early else {}
         utilizations = dict.fromkeys(self.tasks, 0.0)
         if difficulties or self._fail_fast:
-            scenarios = [scenario for scenario, _ in tasks]
-            utilizations = dict(zip(self.tasks, calculate(scenarios), strict=True))
+            utilizations = dict(zip(self.tasks, calculate(tasks), strict=True))
         return Schedule(difficulties, utilizations, fail_fast=self._fail_fast)
 
 

@@ -110,18 +110,23 @@ def fit_executor(executor: Executor, model: Model) -> None:
     executor.call_time_s = cost.setup_time_s + cost.simulation_time_s
 
 
-def fit_executor_to_largest(executor: Executor, scenarios: Sequence[Scenario]) -> None:
-    """Limit the workers by the memory of the scenarios with the most nodes, tasks and requests."""
-    measures: list[Callable[[Scenario], float]] = [
-        lambda each: len(each.node_names()),
-        lambda each: sum(spec.replicas for spec in each.services.values()),
-        lambda each: each.duration * sum(get_peak_rates(each).values()),
-    ]
-    for measure in measures:
-        for scenario in sorted(scenarios, key=measure)[::-1]:
+def fit_executor_to_largest(executor: Executor, loaders: Sequence[Callable[[], Scenario]]) -> None:
+    """Limit the workers by the memory of the scenarios with the most nodes, tasks and requests.
+
+    Each of the `loaders` returns one scenario, so that they need not all be in memory.
+    """
+    for sizes in zip(*(_measure_sizes(load()) for load in loaders), strict=True):
+        for index in sorted(range(len(sizes)), key=sizes.__getitem__, reverse=True):
             with suppress(ScenarioError):  # Simulating it reports that.
-                fit_executor(executor, build_model(scenario))
+                fit_executor(executor, build_model(loaders[index]()))
                 break
+
+
+def _measure_sizes(scenario: Scenario) -> tuple[float, float, float]:
+    """Return figures that grow with the nodes, the tasks and the requests."""
+    tasks = sum(spec.replicas for spec in scenario.services.values())
+    requests = scenario.duration * sum(get_peak_rates(scenario).values())
+    return len(scenario.node_names()), tasks, requests
 
 
 def resolve_parallel_job_count(jobs: int) -> int:
