@@ -225,6 +225,9 @@ def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
         text = "jobs were lost"
     if event.promoted_s is not None and event.promoted_s.value is not None:
         text = f"new primary after {format_seconds(event.promoted_s.value)}, {text}"
+    # Without a recovery the cause says more, unless the managers are still writing.
+    is_writing = event.longest_phase is not None and event.longest_phase.kind == "slow_writes"
+    has_telling_phase = is_writing or event.outcome != "not_recovered"
     return EventRow(
         format_event(event, in_sentence=False),
         text,
@@ -232,7 +235,7 @@ def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
         format_mean_count(event.failed_requests) if result.workload_metrics else MISSING_VALUE_TEXT,
         add_longest_phase(
             f"After {refer_to_event(result, event)}, {describe_causes(event)}.",
-            None if event.outcome == "not_recovered" else event,
+            event if has_telling_phase else None,
         )
         if event.cause
         else "",
