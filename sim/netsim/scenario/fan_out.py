@@ -18,6 +18,7 @@ from netsim.scenario.call_graph import (
     find_reachable,
     get_call_graph,
 )
+from netsim.scenario.needs import iter_needs, list_providers
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import Target
@@ -216,9 +217,16 @@ def list_used_endpoints(scenario: Scenario) -> list[str]:
 
 
 def list_unreached_services(scenario: Scenario) -> list[str]:
-    """Return the services that neither send nor receive requests, nor back a used replica set."""
+    """Return the services that neither send nor receive requests, nor back one that does.
+
+    A service backs the other members of its replica set, and those whose health check needs it.
+    """
     senders = (load.from_.partition(".")[0] for load in scenario.workloads.values())
     involved = {*list_used_endpoints(scenario), *senders}
+    needs = [(name, need) for path, name, need in iter_needs(scenario) if "healthcheck" in path[2:]]
+    for _ in needs:  # A chain of checks has at most this many links.
+        needed = [need for name, need in needs if name in involved]
+        involved.update(*(list_providers(scenario, need) for need in needed))
     for spec in scenario.replica_sets.values():
         if not involved.isdisjoint(spec.members):
             involved |= {*spec.members, *spec.voting_services}

@@ -11,6 +11,7 @@ import pytest
 
 import netsim
 from netsim.results.schema.failovers import FailoverMetrics
+from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.problems import ScenarioError
 from tests.helpers import load_scenario_text
 from validation.swarm_lab.needs.__main__ import compare
@@ -95,6 +96,15 @@ def test_need_must_be_reachable(settings: dict[str, object], code: str, tmp_path
         load_scenario_text(SCENARIO_YAML, tmp_path, settings)
 
     assert [each.code for each in error.value.problems] == [code]
+
+
+@pytest.mark.parametrize(("settings", "unreached"), [({}, ["db"]), (CHECK, [])])
+def test_service_that_only_a_check_needs_matters_to_requests(
+    settings: dict[str, object], unreached: list[str], tmp_path: Path
+) -> None:
+    scenario = load_scenario_text(SCENARIO_YAML, tmp_path, settings)
+
+    assert list_unreached_services(scenario) == unreached
 
 
 @pytest.mark.slow

@@ -152,7 +152,7 @@ def _build_change(
         unit=unit,
         verdict=verdict,
         section="events",
-        target=None if has_target or row.kind == "drain" else row.target,
+        target=None if has_target or row.kind in ("drain", "cold_start") else row.target,
         runs=count_runs(pair),
         is_undecided=verdict == "unclear" and factor > LARGE_OUTAGE_FACTOR,
         deserves_runs=verdict == "unclear" and factor > NOTABLE_OUTAGE_FACTOR,

@@ -23,6 +23,7 @@ from netsim.results.schema.failure_matrix import ALL_NODES_TARGET, LEADER_TARGET
 from netsim.scenario.call_graph import iter_callers, list_called_externals
 from netsim.scenario.fabric_parts import list_spines
 from netsim.scenario.fan_out import list_used_endpoints
+from netsim.scenario.needs import iter_needs, list_providers
 from netsim.scenario.problems import format_key_path
 from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.scenario.safety import (
@@ -218,6 +219,17 @@ def list_drains(model: Model) -> list[Case]:
     first = min(task.node.index for name in services for task in model.services[name])
     row = FailureCase(kind="drain", target=ALL_NODES_TARGET, services=services)
     return [Case(row, ",".join(node.name for node in active if node.index >= first))]
+
+
+def list_cold_starts(model: Model) -> list[Case]:
+    """List the start of all tasks at once after a power cut, if one needs another service."""
+    scenario = model.scenario
+    if not any(list_providers(scenario, need) for _, _, need in iter_needs(scenario)):
+        return []
+    names = (name for name, tasks in model.services.items() if tasks)
+    services = tuple(sorted(name for name in names if not is_assumed_service(name)))
+    row = FailureCase(kind="cold_start", target=ALL_NODES_TARGET, services=services)
+    return [Case(row, ALL_NODES_TARGET)]
 
 
 def explain_lost_quorum(managers: Collection[str], down: Collection[str]) -> Message | None:

@@ -80,6 +80,8 @@ def _count_started_tasks(series: CaseSeries, part: Part | None) -> float:
     if case.description.kind == "update":
         batches = plan_batches(model, case.subject, part)
         return batches.size * batches.simulated
+    if case.is_cold_start:
+        return len(model.tasks)
     nodes = {*case.nodes, *(part.shorten(case) if part else case).drained}
     return sum(task.node.name in nodes for task in model.tasks.values())
 

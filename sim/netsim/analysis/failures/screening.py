@@ -19,7 +19,7 @@ from netsim.analysis.experiment.maintenance import (
     estimate_failover_s,
     estimate_replacement_s,
 )
-from netsim.analysis.experiment.observation import MIN_DRAIN_PATIENCE_S
+from netsim.analysis.experiment.observation import MIN_DRAIN_PATIENCE_S, estimate_cold_start_s
 from netsim.analysis.experiment.recovery_watch import PERMANENT_OUTAGE_OBSERVATION_S
 from netsim.analysis.experiment.run_length import estimate_settling_ps
 from netsim.analysis.failures.cases import explain_lost_quorum
@@ -184,6 +184,8 @@ class Screener:
             exposure = Exposure(self.traffic.rps.get(case.subject, 0.0) * time_s, time_s)
             screening = self._describe(exposure, PeakDemand(), [case.subject], ())
             return Prediction(screening, time_s)
+        if case.is_cold_start:
+            return self._predict_cold_start(case)
         if case.description.kind == "spine":
             return self._predict_spine_loss(case)
         if case.description.kind == "update":
@@ -300,6 +302,13 @@ class Screener:
         gone = {move.service for move in moves if not move.targets}
         gone &= self._required.intersection(case.services_only_on_this_node)
         return moves, max(causes, key=lambda cause: cause.where in gone, default=None)
+
+    def _predict_cold_start(self, case: Case) -> Prediction:
+        time_s = estimate_cold_start_s(self._scenario)
+        services = case.description.services
+        down = [name for name in services if name in self._required]
+        exposure = Exposure(self.load_rps * time_s, time_s)
+        return Prediction(self._describe(exposure, PeakDemand(), down, services), time_s)
 
     def _predict_spine_loss(self, case: Case) -> Prediction:
         spec = self._scenario.fabric.leaf_spine

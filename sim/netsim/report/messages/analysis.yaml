@@ -73,8 +73,10 @@ not_compared: >-
   The {{ "failure matrix" if is_matrix else "max load" }} was not compared, because only the
   {{ "first" if is_in_first else "second" }} result has one.
 lasting_failure: >-
-  After {{ {"update": "an update of", "drain": "a drain of", "service": "the loss of the node of"}.get(kind, "the loss of") }}
-  {{ {("node", "leader"): "the leader", ("drain", "all"): "each node"}.get((kind, target), target) }},
+  After {{ {"update": "an update of", "drain": "a drain of", "service": "the loss of the node of",
+  "cold_start": "a cold start of"}.get(kind, "the loss of") }}
+  {{ {("node", "leader"): "the leader", ("drain", "all"): "each node", ("cold_start", "all"): "all nodes"}
+  .get((kind, target), target) }},
   {{ "requests now keep failing" if is_ongoing else "the swarm no longer recovers fully" }}{{ ": " ~ cause if cause }}.
 threshold_fails: "This threshold is no longer met: {{ threshold }}."
 no_common_service: The two sides have no service in common, so they may be different applications.
@@ -84,8 +86,10 @@ unknown_inputs: >-
   Unknown: {{ unknowns | map("replace", "cpu", "CPU times") | list | listed }}. Figures that rest on assumed values
   are left out. A change without figures is the one with those values.
 row: >-
-  {{ {"update": "an update of", "drain": "a drain of", "external": "an outage of"}.get(kind, "the loss of") }}
-  {{ {("node", "leader"): "the leader", ("drain", "all"): "each node"}.get((kind, target), target) }}
+  {{ {"update": "an update of", "drain": "a drain of", "external": "an outage of", "cold_start": "a cold start of"}
+  .get(kind, "the loss of") }}
+  {{ {("node", "leader"): "the leader", ("drain", "all"): "each node", ("cold_start", "all"): "all nodes"}
+  .get((kind, target), target) }}
 rows_not_simulated: >-
   Only calculated on at least one side, so the failed requests were not compared: {{ rows | listed(limit=5) }}.
 rows_not_matched: "Not compared, because only the second side has them: {{ rows | listed(limit=5) }}."

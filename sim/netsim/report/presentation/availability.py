@@ -26,6 +26,7 @@ _PLURAL_BY_KIND = {
     "external": "external outages",
     "update": "updates",
     "drain": "drains",
+    "cold_start": "cold starts",
 }
 
 

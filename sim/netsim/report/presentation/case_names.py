@@ -21,6 +21,7 @@ _NOUN_BY_KIND = {
     "update": "update",
     "drain": "drain",
     "external": "outage",
+    "cold_start": "cold start",
 }
 
 
@@ -65,6 +66,8 @@ def _format_condition(case: FailureCase, *, in_past: bool) -> str:
         )
     if case.kind == "drain":
         return f"when each node {'was' if in_past else 'is'} drained in turn"
+    if case.kind == "cold_start":
+        return f"when all nodes {'returned' if in_past else 'return'} from a power cut"
     if case.kind == "external":
         start = f"when {case.target} hung" if in_past else f"if {case.target} hangs"
         return f"{start} for {case.duration_s} s"
@@ -78,6 +81,8 @@ def name_target(case: FailureCase) -> str:
     """Name the node, service or other part that an event hits."""
     if case.kind == "drain":
         return "each node"
+    if case.kind == "cold_start":
+        return "all nodes"
     if case.is_node_assumed:
         return _name_by_services(case)
     if case.target != LEADER_TARGET:
@@ -103,6 +108,8 @@ def label_class(case: FailureCase) -> str:
         return f"{case.target} hangs"
     if case.kind == "drain":
         return "each node is drained in turn"
+    if case.kind == "cold_start":
+        return "all nodes return from a power cut"
     if case.kind == "spine":
         count = 1 + len(case.equivalent)
         return f"one of {count} spines is lost" if case.equivalent else "the only spine is lost"

@@ -196,7 +196,7 @@ def label_metric(change: MetricChange) -> str:
 def _name_event(change: MetricChange, case: str) -> str:
     if change.target is None:
         kind, _, target = case.replace("external.", "outage.").partition(".")
-        return f"in an {kind} of {target}" if target else "in a drain"
+        return f"in an {kind} of {target}" if target else f"in a {kind.replace('_', ' ')}"
     if change.runs is None:
         return f"of {change.target} if its node fails"
     return f"if {'the ' if change.target == LEADER_TARGET else ''}{change.target} fails"

@@ -16,7 +16,7 @@ from netsim.results.schema.thresholds import ThresholdResult
 MatrixMethod = Literal["simulated", "partial", "screened"]
 #: The target of the case in which the Raft leader crashes.
 LEADER_TARGET = "leader"
-#: The target of the case in which every node is drained in turn.
+#: The target of the case in which every node is drained in turn, or loses power.
 ALL_NODES_TARGET = "all"
 ScreeningDoubt = Literal["outage", "utilization", "clients", "replacement"]
 #: In a comparison, a smaller impact counts as this many seconds of errors, or as the requests of
@@ -57,12 +57,13 @@ class UnluckyPlacement(ResultModel):
 class FailureCase(ResultModel):
     """A class of events, such as the crash of one of several similar nodes."""
 
-    kind: Literal["node", "zone", "update", "drain", "external", "spine"]
+    kind: Literal["node", "zone", "update", "drain", "external", "spine", "cold_start"]
     """Whether a node or all nodes of a zone crash, a service is updated, every node is drained in
-    turn, an external service stops answering, or a spine is lost."""
+    turn, an external service stops answering, a spine is lost, or every node loses power and
+    returns. The figures of such a cold start count from the return of the first node."""
     target: str
-    """The node, `leader`, the zone as `LABEL=VALUE`, the service, the spine, or `all` for a drain.
-    A manager that is named crashes as a follower."""
+    """The node, `leader`, the zone as `LABEL=VALUE`, the service, the spine, or `all` for a drain
+    or a cold start. A manager that is named crashes as a follower."""
     equivalent: tuple[str, ...] = ()
     """The other nodes, zones or spines of the class. For `leader`: its managers."""
     duration_s: int = 0
@@ -276,7 +277,13 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
         return self.is_tested and (self.screening is None or self.screening.requests_at_risk > 0)
 
     @property
+    def ranked_failures(self) -> float:
+        """`projected_failures`, but below all others for a cold start whose outage ends."""
+        is_lasting = self.is_ongoing or self.has_lasting_damage
+        return self.projected_failures if is_lasting or self.kind != "cold_start" else -1.0
+
+    @property
     def severity(self) -> tuple[bool, float, int, float]:
         """A sort key that grows with what clients lose. Lost data comes first."""
-        loss = self.projected_failures
+        loss = self.ranked_failures
         return bool(self.lost_data), loss, -self.harm.rank, self.disconnected_s or 0.0

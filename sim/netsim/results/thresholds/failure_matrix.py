@@ -152,6 +152,8 @@ def does_threshold_cover_case(threshold: Threshold, case: FailureCase) -> bool:
     """Return whether a threshold on the failure matrix applies to a case."""
     if case.target in threshold.accepted:
         return False
+    if case.kind == "cold_start" and threshold.case_kind != case.kind:
+        return False  # A limit for single failures cannot hold when everything is down.
     return fnmatchcase(case.kind, threshold.case_kind) and threshold_covers_node_or_service(
         threshold, (case.target, *case.equivalent)
     )
