@@ -125,7 +125,7 @@ def test_screening_counts_the_links_of_the_survivors() -> None:
     """Four NICs of 1 Gbit/s are left for 4.16 Gbit/s of payload, and 6% to 11% more of headers."""
     model = build_model(netsim.load("rack-links-large.yaml"))
     prediction = Screener(model, compute_demand(model)).predict(list_zone_failures(model)[0])
-    assert prediction.outcome.state != "recovered"
+    assert prediction.overload is not None
     assert 1.06 < prediction.screening.utilization / 1.04 < 1.11
 
 

@@ -28,26 +28,26 @@ services:
 load: {users: {from: outside, to: 'web:80', rate: 700/s}}
 thresholds: [users.latency.p99 < 110ms]
 """
-#: Each of two connections brings half a CPU of work to a random task.
+#: Each of two connections brings 60% of a CPU of work to a random task.
 COLLISIONS = """netsim: 1
 duration: 3s
 swarm: {engine: '29.10', firewall_backend: nftables}
 nodes: {n: {role: manager, cores: 8}}
 services: {web: {replicas: 4, ports: ['80:80'], work: {cpu: {constant: 10ms}, threads: 1}}}
 load:
-  a: &a {from: outside, to: 'web:80', rate: {constant: 50/s}, connection: {streams: 100}}
+  a: &a {from: outside, to: 'web:80', rate: {constant: 60/s}, connection: {streams: 100}}
   b: *a
 """
 
 
-def test_task_that_is_full_in_some_runs_does_not_pass(tmp_path: Path) -> None:
+def test_task_that_is_overloaded_in_some_runs_does_not_pass(tmp_path: Path) -> None:
+    """A quarter of the runs have a collision."""
     scenario = load_scenario_text(COLLISIONS, tmp_path, {"runs": 16})
 
     result = netsim.run(scenario, effort="verdict")
 
     (check,) = (each for each in result.thresholds if each.kind == "capacity")
-    assert check.status == "inconclusive"
-    assert 0 < check.reason.params["count"] <= 16 / 2  # A quarter of the runs have a collision.
+    assert check.status == "fail"
 
 
 @pytest.mark.full

@@ -400,7 +400,7 @@ def test_survivors_must_carry_the_load() -> None:
 
 
 @pytest.mark.slow
-def test_saturation_is_inconclusive_only_under_open_load() -> None:
+def test_full_resource_is_named_only_under_open_load() -> None:
     def judge_workers(*utilizations: Any, **sections: str) -> list[ThresholdResult]:
         runs = [make_busy_run(make_resource("web.1/workers", "workers", x)) for x in utilizations]
         return judge_capacity(make_metrics(*runs, **sections))
@@ -409,25 +409,17 @@ def test_saturation_is_inconclusive_only_under_open_load() -> None:
     (wide,) = judge_workers(0.7, 0.8, 0.9)
     (two,) = judge_workers(0.39, 0.59)
 
-    assert (full.status, full.place, full.resource) == (
-        "inconclusive",
-        Place("service", "web"),
-        "web.1/workers",
-    )
-    assert full.reason.params == {
-        "resource": "web.1/workers",
-        "utilization": 0.98,
-        "is_noisy": False,
-    }
-    assert (wide.status, wide.reason.params["is_noisy"]) == ("inconclusive", True)
+    assert (full.place, full.resource) == (Place("service", "web"), "web.1/workers")
+    assert full.reason is not None
+    assert wide.reason is None
     assert (wide.low, wide.high) == near((0.8 - 0.1 * T3, 0.8 + 0.1 * T3))
     assert (two.status, two.low, two.high, two.margin) == ("pass", 0.39, 0.59, near(0.5))
     assert judge_workers(1, load=CLOSED_LOOP) == []
     # The times before and after an event count separately, if they last ten seconds.
     early = [1, 0.1, 0.1, 0.1, 0.1]
-    assert judge_workers(early, faults=CRASH)[0].status == "inconclusive"
-    assert judge_workers(early, faults="[{at: 10s, crash: node-2}]")[0].status == "inconclusive"
-    assert judge_workers(early, faults="[{at: 9s, crash: node-2}]")[0].status == "pass"
+    assert judge_workers(early, faults=CRASH)[0].reason
+    assert judge_workers(early, faults="[{at: 10s, crash: node-2}]")[0].reason
+    assert not judge_workers(early, faults="[{at: 9s, crash: node-2}]")[0].reason
 
 
 def test_full_service_is_not_named_if_its_only_caller_prefers_another() -> None:

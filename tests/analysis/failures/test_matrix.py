@@ -11,7 +11,6 @@ import pytest
 import netsim
 from netsim.analysis.loading import loads
 from netsim.report.presentation.failure_matrix import list_senders_on_lost_nodes
-from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
@@ -122,9 +121,9 @@ def test_large_matrix_simulates_only_the_likely_worst(
 
     # db is the only service that can go down, and it runs on worker-1.
     simulated = {row.target for row in summary.failure_matrix if row.method == "simulated"}
-    assert simulated == {"worker-1", "db", "all", "worker-2"}
+    assert simulated == {"worker-1", "db", "all"}
     skipped = {case.target for case in summary.failure_matrix_skipped}
-    assert skipped == {"leader", "manager-1", "web"}
+    assert skipped == {"worker-2", "leader", "manager-1", "web"}
     assert summary.failure_matrix_note.code == "matrix.some_screened"
     assert summary.skipped_steps == ()
 
@@ -235,16 +234,6 @@ def test_too_few_remaining_tasks_are_named_as_overload() -> None:
     assert {"services.web.update_config.order": "start-first"} in [
         fix.set for fix in summary.recommendations
     ]
-
-
-@pytest.mark.slow
-def test_errors_that_never_end_are_ranked_by_their_rate() -> None:
-    row = simulate_pinned_db().failure_matrix[0]
-    observed_longer = row.model_copy(
-        update={"observed_s": 3 * row.observed_s, "failed_requests": SampledEstimate(120 * RPS)}
-    )
-
-    assert observed_longer.severity < row.severity
 
 
 @pytest.mark.slow

@@ -89,11 +89,12 @@ def test_pinned_service_is_lost_with_its_node_and_its_zone() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("rate", "outcome"), [(30, "recovered"), (36, "degraded")])
-def test_smallest_zone_gets_half_of_the_load_when_another_is_lost(rate: int, outcome: str) -> None:
+@pytest.mark.parametrize("rate", [30, 36])
+def test_smallest_zone_gets_half_of_the_load_when_another_is_lost(rate: int) -> None:
     zone = predict({"load.users.rate": f"{rate}/s"})["zone=b"]
 
-    assert (zone.outcome.state, zone.screening.busiest_resource) == (outcome, "app-3/cpu")
+    assert zone.screening.busiest_resource == "app-3/cpu"
+    assert (zone.overload is not None) == (rate * 0.060 / 2 > 1)
     # The kernel adds about 1%.
     assert zone.screening.utilization == pytest.approx(rate * 0.060 / 2, rel=0.03)
 

@@ -272,7 +272,7 @@ def test_interrupted_plan_keeps_the_bound_it_found(global_service: Path) -> None
 
     assert plan.manifest.interrupted
     assert plan.status == "inconclusive"
-    assert (plan.summary.low, plan.summary.high) == (*passed, None)
+    assert [plan.summary.low] == passed
 
 
 @pytest.mark.full

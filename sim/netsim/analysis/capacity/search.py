@@ -35,6 +35,8 @@ MIN_FRACTION_OF_GUESS = 1 / 32
 TOLERANCE = 0.12
 #: However heavy a swarm is, the search covers loads up to this multiple of the current one.
 MAX_COSTLY_LOAD = 8
+#: It also goes on to a load that must fail, if that is at most this many times as high.
+MAX_FACTOR_TO_BOUND = 4
 
 
 @dataclass
@@ -160,7 +162,8 @@ def _find_highest_load(tester: LoadTester) -> float:
         if peak.length
     ]
     highest = max(MAX_COSTLY_LOAD * tester.first_load, min(MAX_LOAD_FACTOR, *affordable))
-    return min(highest, tester.bound.factor)
+    bound = tester.bound.factor
+    return bound if bound <= MAX_FACTOR_TO_BOUND * highest else highest
 
 
 def _list_min_loads(tester: LoadTester) -> list[float]:
