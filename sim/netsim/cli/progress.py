@@ -18,7 +18,6 @@ from netsim.cli.errors import print_stderr
 from netsim.core.formatting import format_number
 
 if TYPE_CHECKING:
-    from netsim.analysis.first_estimate import FirstEstimate
     from netsim.analysis.plan.result import PlanPoint
     from netsim.analysis.progress import ProgressCallbacks
     from netsim.results.result import ResultData
@@ -120,32 +119,31 @@ def show_progress(
     from netsim.analysis.progress import ProgressCallbacks
     from netsim.report.text.estimate import render_estimate
 
-    def print_above_bar(text: str, *, err: bool = False) -> None:
+    def print_above_bar(text: str) -> None:
         if live is not None:
             live.stop()  # Erases the bar, which is drawn again below the text.
-        typer.echo(text, err=err)
+        typer.echo(text)
         if live is not None:
             live.start()
 
     def print_partial(result: ResultData) -> None:
         if render_partial is None:
             return
+        if result.summary.capacity:
+            estimates.clear()  # The max load replaces it.
         if text := render_partial(result):
             print_above_bar(text)
 
-    def print_estimate(estimate: FirstEstimate) -> None:
-        print_above_bar(render_estimate(estimate) + "\n", err=True)
-
     live = None
+    estimates = list[str]()
     callbacks = ProgressCallbacks(
         on_compile=None if quiet else CompileProgress(),
         on_partial_result=render_partial and print_partial,
-        on_estimate=None if quiet or not render_partial else print_estimate,
     )
     if quiet or not is_interactive():
         yield callbacks
         return
-    from rich.console import Console
+    from rich.console import Console, Group
     from rich.live import Live
     from rich.progress_bar import ProgressBar
     from rich.table import Table
@@ -153,25 +151,26 @@ def show_progress(
     estimator = TimeLeftEstimator()
     steps = ["thresholds"]
 
-    def build_line() -> Table:
+    def build_lines() -> Group:
         done = estimator.fraction_done
         remaining_s = estimator.estimate_remaining_s()
         time_left = f"about {timedelta(seconds=math.ceil(remaining_s))} left" if remaining_s else ""
         line = Table.grid(padding=(0, 1))
         label = LABEL_BY_STEP.get(steps[-1], "Testing changes")
         line.add_row(label, ProgressBar(1.0, done, width=30), f"{done:4.0%}", time_left)
-        return line
+        return Group(*estimates, line)
 
-    console = Console(stderr=True)
+    console = Console(stderr=True, markup=False, highlight=False)
     live = Live(
         console=console,
         transient=True,
-        get_renderable=build_line,
+        get_renderable=build_lines,
         refresh_per_second=1 / REFRESH_INTERVAL_S,
     )
     with live:
         yield replace(
             callbacks,
+            on_estimate=render_partial and (lambda each: estimates.append(render_estimate(each))),
             on_progress=estimator.update,
             on_forecast=estimator.set_forecast,
             on_step=steps.append,

@@ -283,3 +283,28 @@ changes:
     at_least: {fabric.buffer: 12MiB, fabric.leaf_spine.buffer: 12MiB, fabric.wan.buffer: 12MiB}
     side_effects: [change.buffers_are_fixed]
     manual: hosts
+
+# What a key of a scenario is in the real system, by a pattern in which * stands for any text. The
+# first match counts. {name} is the second part of the key, and {key} is the rest. Other keys describe
+# an application, and the title of their change says what it must do.
+real_settings:
+  services.*.replicas: &deploy "{name}: deploy.{key}: {value}"
+  services.*.endpoint_mode: *deploy
+  services.*.placement.*: *deploy
+  services.*.resources.*: *deploy
+  services.*.restart_policy*: *deploy
+  services.*.update_config.*: *deploy
+  services.*.healthcheck.needs: "{name}: change healthcheck.test"
+  services.*.healthcheck*: &service "{name}: {key}: {value}"
+  services.*.stop_grace_period: *service
+  services.*.ulimits.*: *service
+  services.*.image.shutdown_time: "{name}: handle SIGTERM in the application, and run it as PID 1 or with init: true"
+  services.*.active_check*: "{name}: check inter and fall (HAProxy), or the labels loadbalancer.healthcheck.* (Traefik)"
+  services.*.passive_check*: "{name}: max_fails and fail_timeout (nginx), or max_fails and fail_duration (Caddy)"
+  services.*.algorithm: "{name}: least_conn (nginx, Caddy), or balance leastconn (HAProxy)"
+  services.*.discovery: "{name}: providers.swarm.refreshSeconds (Traefik), or valid= of the resolver (nginx)"
+  swarm.dispatcher_heartbeat: docker swarm update --dispatcher-heartbeat {value}
+  networks.*.subnet: "networks.{name}.ipam.config: [{{subnet: {value}}}]"
+  nodes.*.userland_proxy: '"userland-proxy": {value} in daemon.json on the {name} nodes'
+  nodes.*.nic.ring: ethtool -G NIC rx {value} on the {name} nodes
+  nodes.*.nic.qdisc: tc qdisc replace dev NIC root {value} on the {name} nodes

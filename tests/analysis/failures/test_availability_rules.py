@@ -120,6 +120,16 @@ def test_event_without_a_run_leaves_only_an_upper_bound() -> None:
     assert 1 - 2e-5 < found.high < 1
 
 
+def test_service_that_must_start_again_counts_without_a_run() -> None:
+    """Db needs 45 s to start, of which a request can wait for one."""
+    matrix = screen(SWARM | {"services.db.image": "{startup_time: 45s}"})
+
+    found = weigh(find_series(matrix, "db"))
+
+    assert [event.downtime_s for event in found.events] == near([44])
+    assert (found.value, found.low) == (None, 0)
+
+
 def test_partial_event_is_named_and_leaves_only_an_upper_bound() -> None:
     found = weigh(add_runs(get("web"), Errors(2), part=Part()))
 

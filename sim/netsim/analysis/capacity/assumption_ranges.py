@@ -87,7 +87,8 @@ def estimate_capacity_range(
     refine = partial(_simulate_to_refine_max_load, runner, peak)
     variable = [each for each in peak.scenario.assumptions if each.low != each.high]
     capacity = search.factor.value
-    if not capacity or not (variable or _may_run_out_of_ports(scenario, capacity)):
+    closing = _list_callers_short_of_ports(scenario, capacity) if capacity else ()
+    if not capacity or not (variable or closing):
         return None, {}
     before = predict_max_utilization(scenario)
 
@@ -147,7 +148,7 @@ def estimate_capacity_range(
     # The report shows the range in place of the confidence interval, so it must not be narrower.
     interval = search.compute_rps(load_rps)
     ends = interval.low or rps, interval.high or rps, *lows, *highs
-    return CapacityRange(low=min(ends), high=max(ends)), dict(ranked)
+    return CapacityRange(low=min(ends), high=max(ends), closing_callers=closing), dict(ranked)
 
 
 def list_assumed_inputs(scenario: Scenario, effects: MaxRpsRangeByAssumption) -> list[AssumedInput]:
@@ -273,17 +274,19 @@ def _decide_closing_races(scenario: Scenario, share: float) -> Scenario:
     return transform_endpoints(scenario, lambda _, spec: transform_calls(spec, decide))
 
 
-def _may_run_out_of_ports(scenario: Scenario, factor: float) -> bool:
-    """Return whether ports limit `factor` times the load if a caller wins all races to close."""
-    if not any(0 < call.time_wait_share < 1 for _, _, call in iter_endpoint_calls(scenario)):
-        return False
-    limits = check_ephemeral_port_exhaustion(
-        build_model(_decide_closing_races(scenario, 1), audit=True)
-    )
-    return any(
-        limit.key_path[0] != "load" and limit.max and limit.used * factor > limit.max
-        for limit in limits
-    )
+def _list_callers_short_of_ports(scenario: Scenario, factor: float) -> tuple[str, ...]:
+    """Return the callers whose ports limit `factor` times the load if they always close first."""
+    calls = iter_endpoint_calls(scenario)
+    racing = {caller for _, caller, call in calls if 0 < call.time_wait_share < 1}
+    if not racing:
+        return ()
+    model = build_model(_decide_closing_races(scenario, 1), audit=True)
+    short = {
+        str(limit.key_path[1])
+        for limit in check_ephemeral_port_exhaustion(model)
+        if limit.key_path[0] != "load" and limit.max and limit.used * factor > limit.max
+    }
+    return tuple(sorted(short & racing or short))
 
 
 def _add_pools_to_avoid_port_exhaustion(scenario: Scenario) -> Scenario:

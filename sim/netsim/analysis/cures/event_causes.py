@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from netsim.analysis.capacity.diagnosis import MIN_CAUSE_SHARE, Diagnosis
-from netsim.analysis.cures.change import ScenarioChange
+from netsim.analysis.cures.change import ScenarioChange, join_changes
 from netsim.analysis.cures.remedies import propose_changes, propose_remedy
 from netsim.analysis.cures.remedies.phases import propose_shorter_time
 from netsim.core.cause import Cause, get_cause_kind, has_trait
@@ -22,6 +22,8 @@ from netsim.scenario.schema.root import Scenario
 #: A shorter phase cannot save the share that a cure must. A time without a remedy of its own, such
 #: as that of a program's start, is hard to change, so it must be most of the outage.
 MIN_PHASE_SHARE, MIN_OTHER_PHASE_SHARE = 1 / 3, 2 / 3
+#: Phases from this share on can save enough together.
+MIN_JOINED_PHASE_SHARE = 0.1
 
 
 def choose_cause_to_fix(event: FailoverMetrics | FailureImpact) -> Cause | None:
@@ -57,21 +59,29 @@ def iter_event_causes(causes: Iterable[tuple[str, str]]) -> Iterator[tuple[str, 
 
 
 def propose_shorter_phases(scenario: Scenario, event: ExplainedEvent) -> Iterator[ScenarioChange]:
-    """Yield changes that shorten the setting behind each long phase of an outage."""
+    """Yield changes that shorten the setting behind each long phase, and then those of several."""
     times_s = sum_by_key((x.setting, x.end_s - x.start_s) for x in event.phases)
-    long = [x for x in times_s if times_s[x] >= MIN_PHASE_SHARE * sum(times_s.values())]
+    total_s = sum(times_s.values())
     longest = event.longest_phase.setting if event.longest_phase else None
-    for setting in filter(None, dict.fromkeys((longest, *long))):
+    boldest = []
+    for setting in filter(None, dict.fromkeys((longest, *times_s))):
+        share = times_s.get(setting, 0) / (total_s or 1)
         path = parse_key_path(setting)
         cause = Diagnosis(scenario, setting)
         if path[0] in ("services", "replica_sets"):
             cause = Diagnosis(scenario, format_key_path(path[2:]), str(path[1]))
-        if get_cause_kind(cause.code).remedies:
-            # Of two values for the same keys, the bolder one is left for a further step.
-            by_keys = group_by_key((frozenset(x.cli_overrides), x) for x in propose_changes(cause))
-            yield from (changes[0] for changes in by_keys.values())
-        elif times_s.get(setting, 0) >= MIN_OTHER_PHASE_SHARE * sum(times_s.values()):
-            yield from propose_shorter_time(scenario, path)
+        if not get_cause_kind(cause.code).remedies:
+            if share >= MIN_OTHER_PHASE_SHARE:
+                yield from propose_shorter_time(scenario, path)
+        elif setting == longest or share >= MIN_JOINED_PHASE_SHARE:
+            proposed = [each for each in propose_changes(cause) if each.is_allowed(scenario)]
+            boldest += proposed[-1:]
+            if setting == longest or share >= MIN_PHASE_SHARE:
+                # Of two values for the same keys, the bolder one is left for a further step.
+                by_keys = group_by_key((frozenset(x.cli_overrides), x) for x in proposed)
+                yield from (changes[0] for changes in by_keys.values())
+    if boldest[1:]:
+        yield join_changes(boldest)
 
 
 def propose_fixes_of_warnings(

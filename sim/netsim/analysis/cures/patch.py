@@ -95,6 +95,11 @@ class Patcher:
         """Return the edits of the files for those of the changes that are not manual."""
         return FilePatch(self.texts, self.edit(changes).texts)
 
+    def edits_stack(self, changes: Sequence[ScenarioChange]) -> bool:
+        """Return whether the changes alter a stack file."""
+        edited = self.edit(changes).texts
+        return any(edited[x] != self.texts[x] for x in edited if x != self._scenario_file)
+
     def list_raised_versions(self, changes: Sequence[ScenarioChange]) -> list[tuple[str, str]]:
         """Return the old and the new `version` of the stack files in which the edits raise it."""
         pairs = []
@@ -196,17 +201,20 @@ class Patcher:
 
 
 def describe_edits(scenario: Scenario, change: ScenarioChange) -> dict[str, Any]:
-    """Return the fields `diff` and `manual_steps` of the recommendation for a change."""
+    """Return the fields on the edited files of the recommendation for a change."""
     parts = manual = change.split()
     diff = ""
+    edits_stack = False
     if scenario.source and os.path.isfile(scenario.source):
         if not all(part.is_manual for part in parts):
             patcher = Patcher(scenario)
             diff = patcher.build_patch(parts).format_excerpt()
             manual = patcher.edit(parts).manual
+            edits_stack = patcher.edits_stack(parts)
     else:
         manual = tuple(part for part in parts if part.is_manual)
-    return {"diff": diff, "manual_steps": tuple(part.title for part in manual)}
+    steps = tuple(part.title for part in manual)
+    return {"diff": diff, "edits_stack": edits_stack, "manual_steps": steps}
 
 
 def convert_overrides_to_changes(

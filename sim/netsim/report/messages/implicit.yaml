@@ -24,7 +24,7 @@ forwards: "{{ proxy }} calls its upstreams"
 policy: the result holds with any balancing policy
 # Listed only if the capacity search contradicts the runs.
 peak: the peak load can be sustained
-draw: an unlucky deployment passes too
+draw: the thresholds hold in every deployment
 keeps_data: '{{ service }} keeps its data'
 lossless: the swarm recovers, and no request, call or job fails
 feasible: the swarm can be deployed and has the resources for its load

@@ -463,7 +463,7 @@ fix_too_few_copies: >-
 separate_brokers: >-
   The {{ tasks | number }} tasks of {{ service }} do not replicate, so each is a broker of its own. A consumer gets only
   the messages of the task that it is connected to, and the others can wait forever.
-fix_separate_brokers: Run one task of {{ service }}, or use its own replication.
+fix_separate_brokers: Run one task of {{ service }}. If its tasks form a cluster, model that as one task on shared storage.
 single_entry_node: >-
   All external traffic enters through {{ node }}. If it fails, clients cannot reach any service.
 single_switch: One switch connects all {{ nodes | number }} nodes and is a single point of failure.

@@ -2,7 +2,7 @@
 one_task: >-
   {{ where }} is down until it runs again.
   {%- if storage == "local" %} It stores data, so it needs a standby.
-  {%- elif storage is none %} If it stores data, it needs a standby.{% endif %}
+  {%- else %} Only a standby, or a second replica, avoids that.{% endif %}
 pinned: >-
   {{ where }} cannot run on any other node.
   {% if storage == "local" %}It stores data, so it needs a standby with automatic failover.

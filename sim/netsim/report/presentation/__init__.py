@@ -18,6 +18,7 @@ from netsim.report.presentation.failure_matrix import describe_failure_matrix
 from netsim.report.presentation.findings import describe_request_path, list_findings, list_risks
 from netsim.report.presentation.recommendations import (
     describe_data_advice,
+    has_unsolved_first,
     list_advice_notes,
     list_recommendations,
     list_untested_cures,
@@ -90,6 +91,7 @@ def build_run_view(result: ResultData) -> RunView:
         cost_note=COST_NOTE,
         untested_cures=list_untested_cures(result),
         advice_notes=list_advice_notes(result),
+        has_unsolved_first=has_unsolved_first(result),
         recommendations=list_recommendations(result),
         assumptions=[capacity.describe_assumption(each) for each in summary.estimates],
         assumption_notes=[

@@ -43,7 +43,6 @@ MIN_HIGH_TO_LOW_RATIO_TO_SHOW_RANGE = 1.25
 MAX_NETWORK_RANGES_SHOWN = 8
 MAX_SLOWDOWNS_PER_KIND = 2
 MAX_SERVICE_LIMITS = 3
-MAX_UTILIZATION_FAR_FROM_LIMIT = 0.3
 MEASURED_OVERLOAD_MESSAGE_CODES = ("overload.threshold", "overload.errors")
 _SATURATED_TEXT = "the bottleneck is saturated, so requests queue up"
 _QUEUEING_TEXT = "requests queue up and latency keeps rising"
@@ -55,9 +54,8 @@ _EXCESS_TEXT_BY_LIMIT_CODE = {
     "implicit.piles_up": _QUEUEING_TEXT,
 }
 _LOW_END_REASONS = {
-    "bursts": "at {}, errors can come in bursts that few runs show",
-    "deployment": "at {}, an unlucky or a fresh deployment can miss a threshold",
-    "sampling": "{} passed so narrowly that other runs may not",
+    "bursts": "a run has collapsed in a way that could sustain itself down to that load",
+    "deployment": "some deployments miss a threshold above that load",
 }
 _METHOD_NOTE_CODES = ("summary.coarse_search", "summary.at_peak")
 # The effect of exceeding a limit that is calculated, because trials are too short to reach it.
@@ -100,7 +98,6 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
         return KeyFigure("Max load", "not searched", "(--effort verdict)" if is_skipped else "")
     factor = summary.capacity.factor.value
     rps = summary.capacity.rps
-    spread = summary.range_per_s
     value = format_max_load(rps, choose_max_load_significant_digits(summary))
     if factor is None and not rps.low:
         return KeyFigure("Max load", value, "no simulated load clearly passed")
@@ -109,30 +106,23 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
     if factor == 0:
         return KeyFigure("Max load", value, "even the lowest load does not pass")
     headroom = _describe_headroom(result, summary.capacity, summary.load_rps)
-    uncertainty = ""
-    if spread is not None and spread.low != spread.high:
-        possible = format_rps_range(spread.low, spread.high, 2)
-        uncertainty = f"{possible}, depending on the assumed values"
-    else:
-        uncertainty = _describe_tested_loads(summary.capacity)
-    detail = ", ".join(filter(None, (uncertainty, headroom)))
+    interval = _format_interval(summary)
+    detail = ", ".join(filter(None, (interval and f"({interval})", headroom)))
     prefix = "about " if summary.estimates else ""
     return KeyFigure("Max load", prefix + value, detail)
 
 
-def _describe_tested_loads(capacity: Capacity) -> str:
-    """Return a phrase such as `passes at 240, fails at 269 req/s`."""
-    # Near a collapse, the max load is estimated below a load whose short runs have passed.
-    is_brief = (capacity.rps.value or math.inf) < 0.99 * (capacity.passed_rps or 0)
-    passes = "passes for a while" if is_brief else "passes"
-    passed = capacity.passed_rps and f"{passes} at {format_rps(capacity.passed_rps)}"
-    check = capacity.failed_check
-    is_saturation = check and check.kind == "capacity" and check.status != "fail"
-    verb = "saturates" if is_saturation else "fails"
-    failed = capacity.failed_rps and f"{verb} at {format_rps(capacity.failed_rps)}"
-    if passed and failed:
-        return f"{passed.removesuffix(' req/s')}, {failed}"
-    return passed or failed or ""
+def _format_interval(summary: Summary) -> str:
+    """Return the one range of the max load, such as `290 to 335`, or "" if it has none."""
+    assert summary.capacity is not None
+    spread = summary.range_per_s
+    if spread is not None and spread.low != spread.high:
+        ends = format_rps_range(spread.low, spread.high, 2).removesuffix(" req/s")
+        return f"{ends}, depending on the assumptions" if summary.estimates else ends
+    rps = summary.capacity.rps
+    if not (rps.low and rps.high):
+        return f"at least {format_rps(rps.low)}" if rps.low else ""
+    return format_rps_range(rps.low, rps.high).removesuffix(" req/s")
 
 
 def _describe_headroom(result: ResultData, capacity: Capacity, load_rps: float) -> str:
@@ -140,7 +130,7 @@ def _describe_headroom(result: ResultData, capacity: Capacity, load_rps: float) 
     summary = result.summary
     factor = capacity.factor.value or 0.0
     if summary.failing_workloads:
-        return f"without {_quote_all(summary.failing_workloads)}"
+        return f"apart from the errors of {_quote_all(summary.failing_workloads)}"
     if summary.is_load_assumed or (factor > 1 and list_failed_without_events(result)):
         return ""
     if not math.isclose(capacity.rps.value or 0.0, factor * load_rps, rel_tol=0.1):
@@ -185,9 +175,9 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
     if summary.capacity is not None and summary.capacity.cause is not None:
         utilization = summary.capacity.utilization
         detail = f"{format_percent(utilization, 2)} utilized {load}" if utilization else ""
-        is_far = utilization and utilization < MAX_UTILIZATION_FAR_FROM_LIMIT
-        if is_far and not summary.is_load_assumed:
-            detail = f"{detail}, and the first to reach its limit"
+        full_rps = summary.capacity.saturated_rps
+        if detail and full_rps and full_rps < (summary.capacity.rps.low or 0):
+            detail = f"{detail}, full from {format_rps(full_rps)}"
         if utilization and utilization > 1:
             detail = f"{format_percent(utilization - 1, 2)} over capacity {load}"
         name = summary.capacity.cause.message
@@ -370,10 +360,16 @@ def _iter_max_load_notes(result: ResultData, capacity: Capacity) -> Iterator[str
         yield "The bottlenecks appear at about the same load, so you need to fix each of them."
     if not capacity.factor.value:
         return
-    if capacity.low_end_reason in _LOW_END_REASONS and capacity.rps.low:
-        low, passed = format_rps(capacity.rps.low), format_rps(capacity.passed_rps)
-        if low != passed:
-            yield f"Plan with {low}: {_LOW_END_REASONS[capacity.low_end_reason].format(passed)}."
+    spread = result.summary.range_per_s
+    if spread and spread.closing_callers:
+        names = join_with_conjunction(spread.closing_callers, limit=3)
+        yield Essential(
+            f"The low end applies if {names} closes its upstream connections first, and runs out "
+            "of ports. Keep-alive prevents that."
+        )
+    elif capacity.low_end_reason in _LOW_END_REASONS and capacity.rps.low and not spread:
+        reason = _LOW_END_REASONS[capacity.low_end_reason]
+        yield Essential(f"The range starts at {format_rps(capacity.rps.low)}, because {reason}.")
     if effect := _describe_excess_load(capacity):
         sentence = _state_effect("Above the max load", effect)
         is_obvious = effect in (_SATURATED_TEXT, _QUEUEING_TEXT)

@@ -69,3 +69,9 @@ def describe_failures_without_event(result: ResultData) -> str | None:
     named = _select_named([each for each in result.summary.causes if each.share])
     causes = [each for each in named if (each.code, each.where) not in of_events]
     return f"Requests failed because {_join_with_shares(causes)}." if causes else None
+
+
+def name_main_cause(event: ExplainedEvent, *, is_lasting: bool) -> str:
+    """Return one clause: what keeps requests failing, or else what failed most of them."""
+    cause = (is_lasting and event.outcome_cause) or event.cause or event.outcome_cause
+    return render(cause.message) if cause else ""

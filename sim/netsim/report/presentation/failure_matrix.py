@@ -20,7 +20,7 @@ from netsim.report.presentation.case_names import (
     label_class,
     name_target,
 )
-from netsim.report.presentation.causes import describe_causes
+from netsim.report.presentation.causes import describe_causes, name_main_cause
 from netsim.report.presentation.events import WORK_NOUNS, describe_job_and_session_effects
 from netsim.report.presentation.matrix_figures import (
     count_failures,
@@ -30,7 +30,7 @@ from netsim.report.presentation.matrix_figures import (
     is_lower_bound,
     name_work,
 )
-from netsim.report.presentation.phases import add_longest_phase
+from netsim.report.presentation.phases import add_longest_phase, list_longest_phases
 from netsim.report.presentation.phrases import format_seconds, to_sentence
 from netsim.report.presentation.placement import (
     describe_placement_after_drains,
@@ -77,7 +77,7 @@ _TEXT_AND_TONE_BY_OUTCOME: dict[Outcome, tuple[str, Tone]] = {
     Outcome.MISSES_THRESHOLDS: ("misses its thresholds", "warning"),
     Outcome.FEWER_REPLICAS: ("recovers with tasks missing", "warning"),
     Outcome.DEGRADED: ("stays degraded", "warning"),
-    Outcome.UNFINISHED: ("has not settled when the run is cut short", "warning"),
+    Outcome.UNFINISHED: ("run was cut short", "warning"),
     Outcome.MAY_BE_OVERLOADED: ("may be overloaded", "warning"),
     Outcome.DELAYS_REQUESTS: ("delays requests", "neutral"),
     Outcome.RECOVERS: ("recovers", "neutral"),
@@ -169,7 +169,9 @@ def _describe_harm(result: ResultData, row: FailureImpact) -> str:
         if others:
             return f"{format_failure_condition(row, in_past=True)}, {others}"
     is_said = effects and row.result == Outcome.LOSES_JOBS and name_work(row) != "requests"
-    if tone in ("warning", "bad") and not is_said:
+    if row.result == Outcome.UNFINISHED:
+        effects.append("the swarm has not settled when the run ends")
+    elif tone in ("warning", "bad") and not is_said:
         is_unfinished = row.result in (Outcome.STUCK, Outcome.ROLLED_BACK)
         subject = "update" if is_unfinished or outcome == _HOT_SPOT_TEXT else "swarm"
         effects.append(f"the {subject} {outcome.removeprefix('update ')}")
@@ -437,11 +439,11 @@ def describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
     return text, tone
 
 
-def _describe_screening(row: FailureImpact) -> str:
-    """Return a sentence on what screening has found in a case that was not simulated, or ""."""
+def _list_screening_clauses(row: FailureImpact) -> list[str]:
+    """Return what screening has found in a case that was not simulated."""
     found = row.screening
-    if row.method == "simulated" or found is None:
-        return ""
+    if found is None:
+        return []
     clauses = [render(row.cause.message)] if row.cause else []
     if found.services_down and not row.is_ongoing and row.kind != "external":
         names = join_with_conjunction(found.services_down, limit=MAX_NODES_NAMED)
@@ -451,7 +453,7 @@ def _describe_screening(row: FailureImpact) -> str:
     if "utilization" in found.doubts and not (row.cause and row.cause.code == "overload"):
         name = render(resource_label(found.busiest_resource or "busiest resource"))
         clauses.append(f"the {name} will be about {found.utilization:.0%} utilized")
-    return to_sentence(f"{format_failure_condition(row)}, {'; '.join(clauses)}") if clauses else ""
+    return clauses
 
 
 def _blames_assumed_proxy(row: FailureImpact) -> bool:
@@ -466,7 +468,8 @@ def _describe_cause(row: FailureImpact) -> str:
     if _blames_assumed_proxy(row):
         return ""
     if row.method == "screened":
-        return _describe_screening(row)
+        clauses = "; ".join(_list_screening_clauses(row))
+        return clauses and to_sentence(f"{format_failure_condition(row)}, {clauses}")
     if row.cause is None:
         return ""
     text = describe_causes(row)
@@ -479,6 +482,25 @@ def _describe_cause(row: FailureImpact) -> str:
             sentence += " With start-first, a new task must start before an old one stops."
         return sentence
     return to_sentence(f"{format_failure_condition(row, in_past=True)}, {text}")
+
+
+def _summarize_cause(result: ResultData, row: FailureImpact) -> str:
+    """Return the short line that explains a row on the screen, or ""."""
+    if row.lost_data:
+        return describe_lost_data(row).partition(", ")[2]
+    if row.method == "screened":
+        return "; ".join(_list_screening_clauses(row))
+    if _blames_assumed_proxy(row):
+        return ""
+    cause = name_main_cause(row, is_lasting=row.has_lasting_errors or not row.failed.value)
+    is_the_outage = row.cause and row.cause.code == CauseCode.DEGRADED_TASK and not row.is_ongoing
+    if not cause or (row.kind == "external" and is_the_outage):
+        return ""
+    if row.result == Outcome.UNFINISHED:
+        share = format_lasting_share(row, result.workload_metrics)
+        return f"{cause}; {share} of requests still failed at the end" if share else cause
+    phases = [] if row.is_ongoing else list_longest_phases(row)
+    return f"{cause} ({', '.join(phases)})" if phases else cause
 
 
 def _list_effects(row: FailureImpact) -> Iterator[str]:
@@ -519,6 +541,7 @@ def _describe_row(
         failed_requests=failed,
         result=outcome,
         cause=add_longest_phase(_describe_cause(row), None if has_no_phase else row),
+        short_cause=_summarize_cause(result, row),
         tone=tone,
         impact=row,
         reproduction=_describe_reproduction(result, row),

@@ -58,7 +58,7 @@ def format_lasting_share(row: FailureImpact, workloads: Mapping[str, WorkloadMet
     sent = {name: each.sent for name, each in workloads.items()}
     failing = (harm for harm in row.harms if harm.place.kind == "workload")
     failed = sum(harm.final_error_rate * sent.get(harm.place.name, 0) for harm in failing)
-    if not (row.is_ongoing and failed):
+    if not (failed and (row.is_ongoing or row.result == Outcome.UNFINISHED)):
         return ""
     return format_percent(failed / sum(sent.values()), 1)
 
@@ -81,7 +81,7 @@ def format_error_duration(row: FailureImpact) -> ImpactFigure:
 
 def format_failures(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]) -> ImpactFigure:
     """Return how much work fails, such as `4,800` or, if the errors do not end, `33%`."""
-    if share := format_lasting_share(row, workloads):
+    if row.is_ongoing and (share := format_lasting_share(row, workloads)):
         return ImpactFigure(share, "")
     if _has_unobserved_overload(row):
         return _NO_FIGURE if row.method == "screened" else ImpactFigure("rising", "")

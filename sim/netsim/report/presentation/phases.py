@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from netsim.core.grouping import sum_by_key
 from netsim.report.presentation.phrases import format_seconds
 from netsim.results.records.recovery_steps import BALANCER_CHECK_SETTING, HEARTBEAT_SETTING
 from netsim.results.schema.causes import ExplainedEvent
@@ -33,6 +34,19 @@ DETECTOR_BY_SETTING = {
 }
 #: A shorter phase is not worth changing a setting for.
 MIN_NAMED_PHASE_S = 0.5
+MAX_NAMED_PHASES = 2
+#: The cause says more than these phases.
+_UNNAMED_PHASES = ("fault", "backlog", "unrecovered", "other")
+
+
+def list_longest_phases(event: ExplainedEvent) -> list[str]:
+    """Return phrases such as `failure detection 12 s`, the longest first."""
+    times_s = sum_by_key((each.kind, each.end_s - each.start_s) for each in event.phases)
+    if longest := event.longest_phase:  # It is a mean, and the others are from one run.
+        times_s[longest.kind] = longest.duration_s
+    named = [x for x in times_s if x not in _UNNAMED_PHASES and times_s[x] >= MIN_NAMED_PHASE_S]
+    named.sort(key=times_s.__getitem__, reverse=True)
+    return [f"{PHASE_LABELS[x]} {format_seconds(times_s[x])}" for x in named[:MAX_NAMED_PHASES]]
 
 
 def add_longest_phase(sentence: str, event: ExplainedEvent | None) -> str:
@@ -40,7 +54,7 @@ def add_longest_phase(sentence: str, event: ExplainedEvent | None) -> str:
     phase = event.longest_phase if event else None
     if not (sentence and event and phase and phase.duration_s >= MIN_NAMED_PHASE_S):
         return sentence
-    if phase.kind in ("fault", "backlog", "unrecovered", "other"):  # The cause says more.
+    if phase.kind in _UNNAMED_PHASES:
         return sentence
     is_mixed = any(x.kind == phase.kind and x.setting != phase.setting for x in event.phases)
     setting = ""

@@ -27,6 +27,7 @@ from netsim.report.presentation.failure_matrix import describe_outcome
 from netsim.report.presentation.findings import list_findings
 from netsim.report.presentation.parts import PART_BY_STEP, describe_missing_parts
 from netsim.report.presentation.phrases import format_max_load, round_to_two_digits, to_sentence
+from netsim.report.presentation.real_settings import list_real_settings
 from netsim.report.presentation.view import (
     RecommendationEffect,
     RecommendationView,
@@ -75,6 +76,12 @@ def describe_data_advice(result: ResultData) -> str:
         ways = "use a named volume on a pinned node, shared storage or replication"
         steps.append(f"keep the data of {names}: {ways}")
     return f"First, {', and '.join(steps)}." if steps else ""
+
+
+def has_unsolved_first(result: ResultData) -> bool:
+    """Return whether the first of `list_advice_notes` explains the worst simulated problem."""
+    first = next((x for x in result.summary.problems if x.cures or x.reason), None)
+    return first is not None and first.reason is not None
 
 
 def list_advice_notes(result: ResultData) -> list[str]:
@@ -162,7 +169,7 @@ def describe_recommendation(
         notes.append(f"Both counts cover the first {period}.")
     if recommendation.runs is not None:
         notes.append(f"This change was tested in only {format_count(recommendation.runs, 'run')}.")
-    if recommendation.manual_steps and recommendation.diff:
+    if recommendation.manual_steps and recommendation.edits_stack:
         steps = join_with_conjunction([render(step) for step in recommendation.manual_steps])
         notes.append(f"Not in the diff: {steps}.")
     effects = [
@@ -175,6 +182,7 @@ def describe_recommendation(
             effect = effects[index]
             effects[index] = effect._replace(label=effect.label.replace(condition, ""))
     title = to_sentence(render(recommendation.title))
+    settings = [] if recommendation.edits_stack else list_real_settings(recommendation.set)
     return RecommendationView(
         title,
         " ".join(notes),
@@ -183,6 +191,7 @@ def describe_recommendation(
         _format_command(result, recommendation.set),
         recommendation.diff,
         bool(recommendation.manual_steps),
+        tuple(each for each in settings if each not in title),
     )
 
 

@@ -247,11 +247,8 @@ def _describe_checks(result: ResultData) -> Verdict:
     total = format_count(len(shown), "threshold")
     problem = next(_iter_run_problem_sentences(result), None)
     warning = problem or describe_worst_case(result)
-    capacity = result.summary.capacity
     if list_failed_without_events(result) and not problem:  # The worst case is not the reason.
-        is_unlucky = any(each.kind == "draw" for each in shown)  # The low end accounts for that.
-        has_room = capacity and (capacity.factor.value or 0) > 1 and not is_unlucky
-        warning = "The max load does not account for that." if has_room else None
+        warning = None
     deciding = _name_deciding_threshold(result)
     if result.status == "fail":
         sentence = f"{counts['fail']} of {total} failed{deciding}."

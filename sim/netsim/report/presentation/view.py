@@ -133,6 +133,7 @@ class FailureMatrixRow(NamedTuple):
         impact: The measurements, for the row's timeline.
         reproduction: None if the scenario did not come from a file.
         other_effects: A sentence on the effect on jobs and sessions, or an empty string.
+        short_cause: The main cause as a clause, for a line below the row, or an empty string.
     """
 
     label: str
@@ -145,6 +146,7 @@ class FailureMatrixRow(NamedTuple):
     impact: FailureImpact
     reproduction: Reproduction | None
     other_effects: str = ""
+    short_cause: str = ""
 
 
 class FailureMatrixView(NamedTuple):
@@ -235,6 +237,7 @@ class RecommendationView(NamedTuple):
         command: The complete command with these options; only `flags` without a scenario file.
         diff: The lines that it changes in the user's files, or an empty string.
         is_manual: Whether a part of the change is not in `diff`.
+        steps: What to set in the real system, unless `diff` shows that in a stack file.
     """
 
     title: str
@@ -244,6 +247,7 @@ class RecommendationView(NamedTuple):
     command: str
     diff: str = ""
     is_manual: bool = False
+    steps: tuple[str, ...] = ()
 
 
 class AssumptionRow(NamedTuple):
@@ -349,6 +353,7 @@ class RunView(NamedTuple):
         cost_note: How they were calculated.
         untested_cures: The changes whose simulation did not fit the budget.
         advice_notes: Why the verdict or the worst failure has no recommendation.
+        has_unsolved_first: Whether the first of these notes is on the worst problem.
         recommendations: The simulated changes, those for the largest harm first.
         assumptions: The assumed inputs, the most influential first.
         assumption_notes: Sentences on assumptions that are not values, such as an added proxy.
@@ -383,6 +388,7 @@ class RunView(NamedTuple):
     cost_note: str
     untested_cures: list[UntestedCureView]
     advice_notes: list[str]
+    has_unsolved_first: bool
     recommendations: list[RecommendationView]
     assumptions: list[AssumptionRow]
     assumption_notes: list[str]

@@ -1,4 +1,4 @@
-"""The estimate that `netsim run` prints before it simulates."""
+"""The estimate that `netsim run` shows with its progress, until it has the max load."""
 
 from __future__ import annotations
 

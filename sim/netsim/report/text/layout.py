@@ -7,6 +7,7 @@ import re
 import shutil
 import textwrap
 from collections.abc import Collection, Sequence
+from itertools import zip_longest
 
 INDENT_COLUMNS = 2
 COLUMN_GAP = "   "
@@ -46,7 +47,10 @@ def wrap(text: str, prefix: str = " " * INDENT_COLUMNS) -> str:
 
 
 def format_table(
-    rows: Sequence[Sequence[str]], right: Collection[int] = (), indent: int = INDENT_COLUMNS
+    rows: Sequence[Sequence[str]],
+    right: Collection[int] = (),
+    indent: int = INDENT_COLUMNS,
+    notes: Sequence[str] = (),
 ) -> str:
     """Align cells in columns. The last column wraps if it is left-aligned and too long.
 
@@ -56,6 +60,7 @@ def format_table(
         rows: Rows of equal length, including the header if there is one.
         right: Indexes of the right-aligned columns.
         indent: Number of spaces before each row.
+        notes: A line below each of the first rows, unless it is empty.
 
     Returns:
         The table without a final newline; an empty string if there are no rows.
@@ -68,7 +73,7 @@ def format_table(
     if 0 < excess < len(widths) or (excess > 0 and room < MIN_WRAPPED_COLUMNS):
         gap = COLUMN_GAP[1:]
     lines = []
-    for row in rows:
+    for row, note in zip_longest(rows, notes[: len(rows)]):
         *cells, last = (
             cell.rjust(width) if index in right else cell.ljust(width)
             for index, (cell, width) in enumerate(zip(row, widths, strict=True))
@@ -82,6 +87,8 @@ def format_table(
             lines += [prefix.rstrip(), wrap(last, " " * (indent + 2 * INDENT_COLUMNS))]
         else:
             lines.append(wrap(last, prefix))
+        if note:
+            lines.append(wrap(note, " " * (indent + INDENT_COLUMNS)))
     return "\n".join(lines)
 
 
@@ -90,6 +97,7 @@ def format_titled_table(
     rows: Sequence[Sequence[str]],
     right: Collection[int] = (),
     indent: int = INDENT_COLUMNS,
+    notes: Sequence[str] = (),
 ) -> str:
     """Align cells below their titles, as `format_table` does, with one line for each row.
 
@@ -107,7 +115,8 @@ def format_titled_table(
         if _count_columns(part, aligned, indent, MIN_WRAPPED_COLUMNS) <= get_output_width():
             break
         del kept[-2]
-    first = format_table(*_select_columns(lines, right, kept), indent)
+    below = [*[""] * len(header), *notes]
+    first = format_table(*_select_columns(lines, right, kept), indent, below)
     if len(kept) == count:
         return first
     moved = [0, *(index for index in range(count) if index not in kept)]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import textwrap
 from collections.abc import Collection, Sequence
+from itertools import chain, repeat
 
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.messages import render
@@ -58,7 +59,11 @@ def render_run_markdown(result: ResultData) -> str:
 def _format_block(block: SectionContentBlock) -> str:
     if isinstance(block, TextTable):
         header = block.header or [""] * len(block.rows[0])
-        return format_markdown_table(header, block.rows, block.right)
+        if not any(block.notes):
+            return format_markdown_table(header, block.rows, block.right)
+        notes = chain(block.notes, repeat(""))
+        rows = [(*row, note) for row, note in zip(block.rows, notes, strict=False)]
+        return format_markdown_table((*header, "Cause"), rows, block.right)
     if isinstance(block, UnwrappedCommandText):
         return f"`{' '.join(block.text.replace('`', '').split())}`"
     if isinstance(block, DiffText):

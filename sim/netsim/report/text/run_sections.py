@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from itertools import pairwise
 
 from netsim.core.formatting import (
     MISSING_VALUE_TEXT,
@@ -172,7 +173,7 @@ def _list_all_sections(result: ResultData, view: RunView, *, verbose: bool) -> l
         sections.append(build_ceilings_section(view.unknowns, rank))
     # On a full screen, what fails and its cure matter more than what was assumed.
     has_failures = any(row.impact.failed.value for row in view.matrix.rows)
-    rank = Rank.SUPPORTING if view.unknowns or view.risks or has_failures else Rank.MAIN
+    rank = Rank.SUPPORTING if view.unknowns or view.risks or has_failures else Rank.SECONDARY
     sections.append(
         TextSection("Defaults", "assumed, and they may matter", [*view.default_notes], rank)
     )
@@ -212,18 +213,20 @@ def _build_recommendations_section(view: RunView, *, verbose: bool) -> TextSecti
     scope = "simulated" if view.recommendations else ""
     # If inputs are unknown, the risks at the top of the report already say this.
     if not view.data_advice or view.unknowns:
-        return TextSection("Recommendations", scope, blocks)
+        kept = 1 + view.has_unsolved_first
+        return TextSection("Recommendations", scope, blocks, min_paragraphs=kept)
     return TextSection("Recommendations", "", [view.data_advice, *blocks], min_paragraphs=2)
 
 
 def _build_findings_section(view: RunView, *, verbose: bool) -> TextSection:
-    """Return the findings that are not listed as risks. Those on lost data are never cut."""
+    """Return the findings that are not listed as risks. Those on lost data are cut last."""
     risks = {row.problem for row in view.risks}
     rows = [x for x in view.findings if x.problem not in risks and (verbose or not view.unknowns)]
     losses = len({row.code for row in rows if row.harm is HarmLevel.DATA_LOSS})
     is_main = losses or any(row.severity == "error" for row in rows)
     blocks = list(_list_findings(rows, verbose=verbose))
-    return TextSection("Findings", "", blocks, Rank.MAIN if is_main else Rank.SUPPORTING, losses)
+    rank = Rank.SECONDARY if is_main else Rank.SUPPORTING
+    return TextSection("Findings", "", blocks, rank, losses)
 
 
 def _build_thresholds_section(result: ResultData, view: RunView) -> TextSection:
@@ -329,47 +332,52 @@ def _build_events_section(events: EventsView) -> TextSection:
     return TextSection("Events in the scenario", events.scope, [*blocks, *events.notes])
 
 
-#: A calculated row among this many first ones comes with the command that simulates it.
-MAX_ROWS_WITH_COMMAND = 3
+#: The screen always has this many rows of the matrix, each with its cause.
+WORST_ROWS = 3
 
 
 def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSection:
-    header = ("Event", "Error duration", "Failed requests", "Result")
-    cells = slice(None if verbose else 1)  # The confidence intervals are details.
-    ordered = matrix.rows
-    rows = [
-        (
-            row.label,
-            " ".join(row.errors_for[cells]),
-            " ".join(row.failed_requests[cells]),
-            row.result,
-        )
-        for row in ordered
-    ]
-    min_rows = 0
-    blocks = list_table(header, rows, () if verbose else (1, 2), min_rows)
-    if not matrix.has_counts:
-        header_and_rows = [(event, duration, end) for event, duration, _, end in (header, *rows)]
-        blocks = list_table(
-            header_and_rows[0], header_and_rows[1:], () if verbose else (1,), min_rows
-        )
-    causes = [row.cause for row in matrix.rows if row.cause]
-    # Each kind of result is explained by its worst row, and further causes are details.
-    by_result = group_by_key((row.impact.result, row.cause) for row in matrix.rows if row.cause)
-    main = [texts[0] for texts in by_result.values()]
-    main[:1] = map(Essential, main[:1])
-    effects = [row.other_effects for row in matrix.rows if row.other_effects]
-    blocks += dict.fromkeys([*main[:2], *matrix.notes, *effects, *main, *map(Detail, causes)])
-    if not verbose:
+    rows = matrix.rows if verbose else _drop_repeats(matrix.rows)
+    table = _build_matrix_table(rows, has_counts=matrix.has_counts, verbose=verbose)
+    blocks: list[SectionContentBlock] = [table] if rows else []
+    effects = [row.other_effects for row in rows if row.other_effects]
+    if verbose:
+        blocks += dict.fromkeys(row.cause for row in rows if row.cause)
+    blocks += dict.fromkeys([*matrix.notes, *effects])
+    if verbose:
+        alike = [(row.label, row.equivalent) for row in rows if row.equivalent]
+        blocks += list_table(("Event", "Also stands for"), alike)
+        blocks += _list_reproductions(rows)
+    else:
         # The command of a drain names every node, and is left to the details.
-        shown = (row for row in ordered[:MAX_ROWS_WITH_COMMAND] if row.impact.kind != "drain")
+        shown = (row for row in rows[:WORST_ROWS] if row.impact.kind != "drain")
         calculated = [row for row in shown if row.impact.method == "screened"]
         blocks += _list_reproductions(calculated[:1])
-        return TextSection("Failure matrix", matrix.scope, blocks)
-    alike = [(row.label, row.equivalent) for row in matrix.rows if row.equivalent]
-    blocks += list_table(("Event", "Also stands for"), alike)
-    blocks += _list_reproductions(matrix.rows)
     return TextSection("Failure matrix", matrix.scope, blocks)
+
+
+def _drop_repeats(rows: Sequence[FailureMatrixRow]) -> list[FailureMatrixRow]:
+    """Keep one row for the loss of a zone, if it ends alike with and without the leader."""
+    by_event = group_by_key(((x.impact.kind, x.impact.target, x.result), x) for x in rows)
+    repeats = {id(x) for key, same in by_event.items() if key[0] == "zone" for x in same[1:]}
+    return [row for row in rows if id(row) not in repeats]
+
+
+def _build_matrix_table(
+    rows: Sequence[FailureMatrixRow], *, has_counts: bool, verbose: bool
+) -> TextTable:
+    parts = slice(None if verbose else 1)  # The confidence intervals are details.
+    lines = [("Event", "Error duration", "Failed requests", "Result")]
+    lines += (
+        (x.label, " ".join(x.errors_for[parts]), " ".join(x.failed_requests[parts]), x.result)
+        for x in rows
+    )
+    header, *cells = lines if has_counts else [(*line[:2], line[3]) for line in lines]
+    if verbose:
+        return TextTable(header, cells)
+    causes = [row.short_cause for row in rows[:WORST_ROWS]]
+    notes = ["(as above)" if x and x == above else x for above, x in pairwise(["", *causes])]
+    return TextTable(header, cells, range(1, len(header) - 1), WORST_ROWS, notes=notes)
 
 
 def _list_reproductions(rows: Sequence[FailureMatrixRow]) -> Iterator[ListEntry]:
@@ -398,7 +406,7 @@ def _build_availability_section(view: RunView, *, verbose: bool) -> TextSection:
             )
             blocks += list_table(header, [(*x[:3], format_percent(x.share, 2)) for x in each.rows])
     blocks += view.availability_notes
-    rank = Rank.MAIN if rows else Rank.SUPPORTING
+    rank = Rank.SECONDARY if rows else Rank.SUPPORTING
     return TextSection("Availability", "overlapping failures are left out", blocks, rank)
 
 
@@ -417,6 +425,9 @@ def _list_recovery_milestones(result: ResultData) -> Iterator[SectionContentBloc
 
 
 def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[SectionContentBlock]:
+    # If the worst problem has no recommendation, the reason comes before those for lesser ones.
+    leading = int(view.has_unsolved_first)
+    yield from map(Essential, view.advice_notes[:leading])
     for number, each in enumerate(view.recommendations, 1):
         details: list[str | UnwrappedCommandText | DiffText] = []
         if each.note:
@@ -429,14 +440,15 @@ def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[SectionCo
             details += effects
         elif effects:
             details.append("; ".join(effects))
-        if each.diff:
+        details += each.steps
+        if each.diff and (verbose or not each.steps):
             details.append(DiffText(each.diff, each.flags))
-        if verbose or each.is_manual or not each.diff:
+        if verbose or each.is_manual or each.steps or not each.diff:
             details.append(UnwrappedCommandText(each.flags))
         yield ListEntry(f"{number}.", each.title, details)
     for cure in view.untested_cures:
         yield ListEntry("", cure.text, [UnwrappedCommandText(cure.command)])
-    yield from map(Essential, view.advice_notes)
+    yield from map(Essential, view.advice_notes[leading:])
 
 
 def _list_findings(

@@ -20,6 +20,7 @@ _CUTS: tuple[tuple[Rank, Length | None], ...] = (
     (Rank.MAIN, BRIEFER),
     (Rank.SUPPORTING, None),
     (Rank.MAIN, MINIMAL),
+    (Rank.SECONDARY, None),
 )
 _ELLIPSIS = "  ... (more with -v)"
 
@@ -46,7 +47,8 @@ def fit_sections(
     earlier: list[tuple[str, str, int]] = []
     for section, length in _iter_cuts(sections):
         limit = wanted_lines - spare_lines if length in LENGTHS else wanted_lines
-        if count_lines(texts) <= (max_lines if length is MINIMAL else limit):
+        is_last_resort = length is MINIMAL or (not length and section.rank is Rank.SECONDARY)
+        if count_lines(texts) <= (max_lines if is_last_resort else limit):
             break
         if texts[section.title]:
             earlier.append((section.title, texts[section.title], limit))

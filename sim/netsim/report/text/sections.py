@@ -13,7 +13,8 @@ from netsim.scenario.assumptions import Unknown
 class TextTable(NamedTuple):
     """Rows of cells, of which a short report shows at least `min_rows` and at most `max_rows`.
 
-    `right` has the indexes of the right-aligned columns.
+    `right` has the indexes of the right-aligned columns. `notes` has a line for each of the first
+    rows, which is shown below it unless it is empty.
     """
 
     header: Sequence[str]
@@ -21,6 +22,7 @@ class TextTable(NamedTuple):
     right: Collection[int] = ()
     min_rows: int = 0
     max_rows: int | None = None
+    notes: Sequence[str] = ()
 
 
 class UnwrappedCommandText(NamedTuple):
@@ -91,6 +93,7 @@ class Rank(IntEnum):
 
     BACKGROUND = auto()
     SUPPORTING = auto()
+    SECONDARY = auto()
     MAIN = auto()
 
 

@@ -293,7 +293,7 @@ def _format_block(block: SectionContentBlock, indent: int = INDENT_COLUMNS) -> s
     margin = " " * indent
     if isinstance(block, TextTable):
         if block.header and block.rows:
-            return format_titled_table(block.header, block.rows, block.right, indent)
+            return format_titled_table(block.header, block.rows, block.right, indent, block.notes)
         return format_table(block.rows, block.right, indent)
     if isinstance(block, UnwrappedCommandText):
         return textwrap.indent(block.text, margin)

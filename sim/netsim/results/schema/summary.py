@@ -70,6 +70,9 @@ class CapacityRange(ResultModel):
     """In the worst case."""
     high: RoundedFloat
     """In the best case."""
+    closing_callers: tuple[str, ...] = ()
+    """The callers that run out of ports in the worst case, in which they close every connection
+    before the callee does."""
 
 
 class ResourceLimit(ResultModel):
@@ -282,6 +285,8 @@ class Recommendation(ResultModel):
     """The change as values for --set, by path."""
     diff: str = ""
     """The lines that it changes in the stack and scenario files, as a diff without context."""
+    edits_stack: bool = False
+    """Whether `diff` changes a stack file, and not only the scenario."""
     manual_steps: tuple[Message, ...] = ()
     """The parts of the change that `diff` lacks, such as a setting of the application."""
     before: Performance
