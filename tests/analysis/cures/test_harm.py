@@ -174,8 +174,8 @@ def test_queue_in_an_event_may_be_due_to_missing_tasks() -> None:
 @pytest.mark.parametrize(
     ("times_s", "expected"),
     [
-        ({"restart_policy.delay": 60, "stop_grace_period": 10}, ["5s"]),
-        ({"restart_policy.delay": 60, "stop_grace_period": 40}, ["5s", "3s"]),
+        ({"restart_policy.delay": 60, "stop_grace_period": 10}, ["5s", "1s", "3s"]),
+        ({"restart_policy.delay": 60, "stop_grace_period": 40}, ["5s", "3s", "1s", "3s"]),
         ({"image.startup_time": 30, "stop_grace_period": 10}, ["10s"]),
         ({"image.startup_time": 30, "image.size": 20}, []),
     ],
