@@ -29,6 +29,7 @@ from tools.consistency import (  # noqa: F401 (importing a module registers its 
     given_values,
     interventions,
     key_order,
+    knobs,
     large_failover,
     limits,
     max_load,
