@@ -907,10 +907,10 @@ simulation:
     why: A recovery, an update or a backlog was still in progress when the runs ended, or they drew too few large messages.
     fix: Increase `duration` to see the figures of the whole event.
   saturated:
-    title: Load exceeds capacity
+    title: A resource is full
     messages: [run_warning.saturated]
-    why: A resource is busy all the time and its queue keeps growing, so latency and errors depend on the length of the run.
-    fix: Add capacity to the named resource, or reduce the load.
+    why: No backlog grows, because callers turn to other tasks. But the resource has no reserve, and its requests are the slowest.
+    fix: Spread the load more evenly, or add capacity to the named resource.
   short-warmup:
     title: Warm-up is too short
     messages: [run_warning.short_warmup, run_warning.tables_partly_filled]
