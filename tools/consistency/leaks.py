@@ -101,6 +101,7 @@ class _Audit:
             for queue in _list_rows(self.run.message_queues)
             if queue.depth >= queue.max_depth and queue.blocked_publishers.head != NULL_ROW_INDEX
         }
+        self.blocked_servers |= set(filter(self._awaits_exit, memory.builder.server_ids.values()))
         self.buckets = {
             bucket_id: self.run.limit_buckets[bucket_id] for bucket_id in self._iter_bucket_ids()
         }
@@ -120,6 +121,15 @@ class _Audit:
             self.blocked_clients |= clients
             self.blocked_servers |= {self.run.clients[key].server_id for key in clients}
             self.blocked_servers.discard(NULL_ROW_INDEX)
+
+    def _awaits_exit(self, server_id: int) -> bool:
+        """Return whether a task has served its last request. Only the control plane ends it."""
+        server = self.run.servers[server_id]
+        if not server.has_life_cycle:
+            return False
+        cycle = self.run.life_cycles[server.life_cycle_id]
+        used = (self.run.processes[cycle.first_process_id + x] for x in range(cycle.used_count))
+        return bool(cycle.exits) and any(x.requests_left <= 0 and not x.busy_count for x in used)
 
     def _iter_bucket_ids(self) -> Iterator[int]:
         for chain in _list_rows(self.run.limit_chains):
