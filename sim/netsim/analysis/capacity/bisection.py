@@ -134,7 +134,15 @@ class _Search:
 
     def get_bracket(self) -> tuple[float | None, float | None]:
         failing = next(iter(self.list_points("fail")), None)
-        passing = (x for x in self.list_points("pass")[::-1] if self.is_easier(x, failing))
+        # Among many points near a limit, one passes by chance. It does not outweigh an easier one
+        # that is beyond the limit, even if that is undecided.
+        missed = (
+            x
+            for x in self.list_points("inconclusive", "fail")
+            if x == failing or min(self.verdicts[x].margins.values(), default=0) < 0
+        )
+        first_miss = next(missed, None)
+        passing = (x for x in self.list_points("pass")[::-1] if self.is_easier(x, first_miss))
         return next(passing, None), failing
 
     def is_in_bracket(self, x: float) -> bool:

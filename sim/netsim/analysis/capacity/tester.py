@@ -22,6 +22,7 @@ from netsim.analysis.experiment.judging import reject
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import MIN_RUNS_FOR_VERDICT, StoppingRule
 from netsim.core.messages import Message, message
+from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.scenario.problems import ScenarioError
 
 #: Runs grow by at most this factor to have the same number of requests at a lower load.
@@ -95,7 +96,7 @@ class LoadTester:
         evidence = self.evidence[load]
         verdict = to_point_verdict(evidence)
         # A search with single runs gives no interval, so their values are enough for it.
-        return verdict if self.rule.runs == 1 else verdict._replace(status=evidence.status)
+        return verdict if self.rule.runs == 1 else verdict._replace(status=_judge(evidence))
 
     def _fit_rule(self, load: float) -> StoppingRule:
         """Return the rule with the runs that fit. Costly runs vary little."""
@@ -157,3 +158,19 @@ class LoadTester:
             if trial and trial.busiest_resource:
                 return message("overload.saturated", resource=trial.busiest_resource.description)
         return message("overload.saturated", resource="swarm")
+
+
+def _judge(evidence: Evidence) -> Status:
+    """Return the status of a load, apart from thresholds that only lack requests or runs.
+
+    Those would leave every load undecided, however far it is from the limit.
+    """
+    if evidence.status != "inconclusive":
+        return evidence.status
+    undecided = (each for each in evidence.checks if each.status == "inconclusive")
+    return "pass" if all(map(_only_lacks_data, undecided)) else "inconclusive"
+
+
+def _only_lacks_data(check: ThresholdResult) -> bool:
+    has_interval = check.low is not None and check.high is not None
+    return check.kind in ("latency", "errors") and not has_interval and (check.margin or 0) >= 0
