@@ -51,14 +51,14 @@ def test_docstring_examples_give_the_documented_output(
 
 @pytest.mark.slow
 def test_every_public_exception_derives_from_netsim_error() -> None:
-    """Private exceptions are caught inside their module, and Ctrl-C is not an error."""
+    """Private exceptions are caught inside their module, and a `BaseException` is no error."""
     offenders = []
     for path in PACKAGE.rglob("*.py"):
         source = path.read_text(encoding="utf-8")
         parts = path.relative_to(PACKAGE.parent).with_suffix("").parts
         for name in re.findall(r"^class ([A-Z]\w*)\([^)]*(?:Error|Exception)\b", source, re.M):
             exception = getattr(import_module(".".join(parts)), name)
-            if not issubclass(exception, netsim.NetsimError):
+            if issubclass(exception, Exception) and not issubclass(exception, netsim.NetsimError):
                 offenders.append(name)
 
     assert offenders == []

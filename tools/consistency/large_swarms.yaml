@@ -90,10 +90,13 @@ left_out:
     internal ingress ipv6 parent mode icc options: The one network must be a plain overlay.
   ServiceSpec:
     software_options unmodeled_options proxy_options extension: They only select other keys.
-  Image: {}
+  Image:
+    needs if_unavailable max_wait: The storms draw them, and start tasks far more often.
   WorkSpec:
     blocking reclaim_at receive_buffer: They describe one program, and presets set them.
+    spare_workers recycle: They act within one task, so its swarm's size changes nothing.
   CallSpec:
+    backups: The storms draw them, and lose backends far more often.
     distinct_choices shared_counts approximates max_backends: They describe one proxy, and presets set them.
   QueueSpec:
     ack redeliver: They describe one job library, and presets set them.

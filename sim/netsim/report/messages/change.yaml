@@ -1,5 +1,5 @@
 # Titles of recommendations: instructions that start in lower case and have no final period.
-all: "{{ steps | listed }}"
+all: "{{ steps[:2] | listed }}{% for step in steps[2:] %}. Also {{ step }}{% endfor %}"
 cores: >-
   give each {{ group | node }} {{ new }} CPUs instead of {{ old }}
 machine: >-
