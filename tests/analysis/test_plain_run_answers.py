@@ -120,3 +120,13 @@ def test_gate_compares_rows_with_lasting_errors() -> None:
     )
 
     assert any(each.metric.startswith("failure_matrix.") for each in comparison.regressions)
+
+
+def test_hang_ends_once_health_checks_have_killed_the_stuck_tasks() -> None:
+    """The provider never answers the calls that it got while it hung."""
+    scenario = netsim.load(FILES / "stuck-workers.yaml")
+
+    rows = netsim.run(scenario, effort="verdict", failure_matrix=True).summary.failure_matrix
+
+    hang = next(row for row in rows if row.kind == "external")
+    assert (hang.outcome, hang.is_ongoing) == ("recovered", False)

@@ -75,6 +75,20 @@ def test_slow_answer_fails_a_check_only_after_its_timeout(
 
 
 @pytest.mark.slow
+def test_missing_need_is_the_cause_although_the_start_is_too_slow_to_ask(tmp_path: Path) -> None:
+    settings = {
+        "faults": "[{at: 1s, kill: api}]",
+        "services.db.replicas": "0",
+        "services.api.image.startup_time": "60s",
+        "services.api.healthcheck": "{interval: 1s, retries: 2}",
+    }
+
+    event = simulate(tmp_path, settings)
+
+    assert event.outcome_cause.code == "missing_dependency"
+
+
+@pytest.mark.slow
 def test_services_that_wait_for_each_other_never_return(tmp_path: Path) -> None:
     waits = {f"services.{x}.image.if_unavailable": "wait" for x in ("api", "db")}
 

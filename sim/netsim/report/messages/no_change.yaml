@@ -5,7 +5,7 @@ one_task: >-
   {%- else %} Only a standby, or a second replica, avoids that.{% endif %}
 pinned: >-
   {{ where }} cannot run on any other node.
-  {% if storage == "local" %}It stores data, so it needs a standby with automatic failover.
+  {% if storage == "local" %}It stores data, so it needs a standby with automatic failover (see replica_sets).
   {%- elif storage is none %}If it stores data, it needs a standby with automatic failover.
   {%- elif storage == "replicated" %}Keep it there, with its data. It is a member of a cluster, but netsim sends it all
   the calls. If its clients use the other members too, they need not fail.

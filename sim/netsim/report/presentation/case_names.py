@@ -28,7 +28,7 @@ _NOUN_BY_KIND = {
 def format_failure_case_name(case: FailureCase) -> str:
     """Name a simulated failure or update in a list: `the crash of worker-1`."""
     name = f"the {_NOUN_BY_KIND[case.kind]} of {name_target(case)}"
-    return f"{name} with the leader" if case.kind == "zone" and case.has_leader else name
+    return f"{name} with the swarm leader" if case.kind == "zone" and case.has_leader else name
 
 
 def format_failure_condition(case: FailureCase, *, in_past: bool = False) -> str:
@@ -73,7 +73,7 @@ def _format_condition(case: FailureCase, *, in_past: bool) -> str:
         return f"{start} for {case.duration_s} s"
     if case.kind in ("zone", "spine"):
         start = f"when {case.target} was lost" if in_past else f"if {case.target} is lost"
-        return f"{start} with the leader" if case.has_leader else start
+        return f"{start} with the swarm leader" if case.has_leader else start
     return f"when {name_target(case)} crashed" if in_past else f"if {name_target(case)} crashes"
 
 
@@ -116,7 +116,7 @@ def label_class(case: FailureCase) -> str:
     if case.kind == "zone":
         others = [name.partition("=")[2] for name in case.equivalent]
         names = join_with_conjunction([case.target, *others], "or", limit=MAX_NODES_NAMED)
-        return f"{names} is lost with the leader" if case.has_leader else f"{names} is lost"
+        return f"{names} is lost with the swarm leader" if case.has_leader else f"{names} is lost"
     if case.target == LEADER_TARGET or case.is_node_assumed or not case.equivalent:
         return f"{name_target(case)} crashes"
     return f"one of {len(case.equivalent) + 1} nodes like {case.target} crashes"

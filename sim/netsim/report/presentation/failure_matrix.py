@@ -20,7 +20,7 @@ from netsim.report.presentation.case_names import (
     label_class,
     name_target,
 )
-from netsim.report.presentation.causes import describe_causes, name_main_cause
+from netsim.report.presentation.causes import describe_causes, keep_first_sentence, name_main_cause
 from netsim.report.presentation.events import WORK_NOUNS, describe_job_and_session_effects
 from netsim.report.presentation.matrix_figures import (
     count_failures,
@@ -370,7 +370,7 @@ def _describe_scope(rows: Sequence[FailureImpact], coverage: FailureCoverage | N
         parts.append(f"{simulated:,} of {len(rows):,} events simulated")
         if coverage and coverage.calls:
             parts[-1] += (
-                f", which hit {coverage.simulated:,} of {format_count(coverage.calls, 'call')}"
+                f", covering {coverage.simulated:,} of {format_count(coverage.calls, 'call')}"
             )
     return "; ".join(parts)
 
@@ -489,7 +489,7 @@ def _summarize_cause(result: ResultData, row: FailureImpact) -> str:
     if row.lost_data:
         return describe_lost_data(row).partition(", ")[2]
     if row.method == "screened":
-        return "; ".join(_list_screening_clauses(row))
+        return "; ".join(map(keep_first_sentence, _list_screening_clauses(row)[:2]))
     if _blames_assumed_proxy(row):
         return ""
     cause = name_main_cause(row, is_lasting=row.has_lasting_errors or not row.failed.value)

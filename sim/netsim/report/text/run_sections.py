@@ -358,7 +358,7 @@ def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSe
 
 def _drop_repeats(rows: Sequence[FailureMatrixRow]) -> list[FailureMatrixRow]:
     """Keep one row for the loss of a zone, if it ends alike with and without the leader."""
-    by_event = group_by_key(((x.impact.kind, x.impact.target, x.result), x) for x in rows)
+    by_event = group_by_key(((x.impact.kind, x.impact.target, x.impact.result), x) for x in rows)
     repeats = {id(x) for key, same in by_event.items() if key[0] == "zone" for x in same[1:]}
     return [row for row in rows if id(row) not in repeats]
 

@@ -10,6 +10,15 @@
   menu.append(new Option("All calls", ""), ...keys.map((key) => new Option(key.replace(":", ": "), key)));
   frame.before(menu);
 
+  // A phone has no room for the map, so it gets the calls as a list.
+  const list = create("ul", { className: "call-list" });
+  for (const { dataset } of calls) {
+    const [from, to] = [dataset.from, dataset.to].map((key) => boxes.get(key).dataset.name);
+    const textContent = [`${from} → ${to}`, dataset.rate, dataset.errors].filter(Boolean).join(" · ");
+    list.append(create("li", { textContent, className: dataset.errors ? "toned fail" : "" }));
+  }
+  frame.after(list);
+
   function listCalls(title, own, end) {
     const line = create("p");
     line.append(create("b", { textContent: `${title} ` }), own.length ? "" : "none");

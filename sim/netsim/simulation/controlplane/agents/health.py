@@ -85,8 +85,17 @@ class HealthMonitor(SwarmComponent):
             work_ps = self.constants.check_work_ps
             self.channel.record_node_event(CommandKind.DOCKERD_WORK, container.node, work_ps)
             failures += self.env.now_ps - start_ps >= check.start_period
+        lacks_need = lacks_need or self._would_miss_need(container, check.timeout)
         reason = None if lacks_need else self._explain_failed_start(process, start_ps)
         self._on_unhealthy(container, reason)
+
+    def _would_miss_need(self, container: TaskContainer, timeout_ps: int) -> bool:
+        """Return whether a start that is too slow would fail anyway, once it asked for a need."""
+        task = container.task
+        miss = self.needs.find_miss(task, task.spec.image.needs, timeout_ps)
+        if miss:
+            task.times.unmet_need = UnmetNeed(miss.need, "image", self.env.now_ps)
+        return miss is not None
 
     def _explain_failed_start(self, process: MainProcess, start_ps: int) -> Message:
         if process.spec.image.fails_after is not None:
