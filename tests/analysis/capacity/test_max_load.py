@@ -87,7 +87,8 @@ def test_memory_limits_the_load_at_the_peak_of_concurrent_requests() -> None:
     """At 70 req/s, a 21st concurrent request comes every 8 minutes and costs about 5 s, or 1%."""
     capacity = search("memory")
 
-    assert 60 < capacity.rps.low < 70 < capacity.rps.high < 85
+    # Such rare errors leave the loads around that undecided.
+    assert 0.8 * 70 < capacity.rps.low < 70 < capacity.rps.high < 1.3 * 70
     assert capacity.cause.code == "memory"
 
 

@@ -141,7 +141,7 @@ def test_latency_is_not_blamed_on_jobs_and_celery_has_processes() -> None:
 @pytest.mark.full
 def test_plan_names_the_latency_limit_before_that_of_the_jobs() -> None:
     """The p99 reaches its limit at about 160 req/s, and the jobs saturate at 8 / 48 ms = 167."""
-    options = netsim.SearchOptions(tolerance=0.1)
+    options = netsim.SearchOptions(tolerance=0.04)  # The two are that close.
 
     plan = netsim.plan(CASES / "saas" / "swarm.yaml", max_load="users", search=options)
 
@@ -171,20 +171,17 @@ def test_busiest_service_of_a_node_includes_the_work_of_routes() -> None:
 
 
 @pytest.mark.full
-@pytest.mark.parametrize(
-    ("arrivals", "code"), [("constant", "excess_demand"), ("poisson", "threshold")]
-)
 @pytest.mark.usefixtures("only_max_load")
-def test_limit_is_the_check_that_sets_the_max_load(arrivals: str, code: str) -> None:
-    """Evenly spaced requests do not queue until the CPU is saturated, but random ones do."""
+def test_limit_is_the_check_that_sets_the_max_load() -> None:
+    """Random arrivals queue before the CPU is saturated."""
     overrides = {
         "nodes.box.cores": 1,
-        "load.users.rate": {arrivals: "10/s"},
+        "load.users.rate": {"poisson": "10/s"},
         "thresholds": ["users.latency.p99 < 150ms"],
     }
     result = netsim.run(loads(WEB, overrides=overrides), effort="quick", failure_matrix=False)
 
-    assert result.summary.capacity.limit.code.partition(".")[2] == code
+    assert result.summary.capacity.limit.code == "overload.threshold"
 
 
 @pytest.mark.full

@@ -77,8 +77,9 @@ def test_slow_answer_fails_a_check_only_after_its_timeout(
 @pytest.mark.slow
 def test_missing_need_is_the_cause_although_the_start_is_too_slow_to_ask(tmp_path: Path) -> None:
     settings = {
-        "faults": "[{at: 1s, kill: api}]",
+        "faults": "[{at: 1s, kill_task: api.1}]",
         "services.db.replicas": "0",
+        "services.api.image.needs": "[db]",
         "services.api.image.startup_time": "60s",
         "services.api.healthcheck": "{interval: 1s, retries: 2}",
     }

@@ -46,7 +46,7 @@ class Reason(IntEnum):
     HARM = 1
     #: Screening has a doubt, a threshold is close, or the row is shown or has a failure rate.
     DOUBT = 2
-    #: No event of its kind has a run.
+    #: No event of its kind has a run, or the state that its first steps lead to has none.
     NEW_KIND = 3
     #: It hits calls that no run has hit.
     NEW_CALLS = 4
@@ -149,7 +149,7 @@ class RunQueue:
         if runs < required.get(series, 0):
             yield _Entry(Reason.REQUIRED, -1 - runs, series, plan_plain_run(runner, series))
         if final_state := plan_final_state(runner, series):
-            reason = Reason.REQUIRED if series in self._asked else Reason.DOUBT
+            reason = Reason.REQUIRED if series in self._asked else Reason.NEW_KIND
             yield _Entry(reason, 0, series, final_state)
         if 0 < runs < RUNS_TO_AVERAGE and series.row.has_close_threshold:
             yield _Entry(Reason.DOUBT, -runs, series, plan_plain_run(runner, series))

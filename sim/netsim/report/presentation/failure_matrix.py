@@ -554,7 +554,8 @@ def _format_figures(result: ResultData, row: FailureImpact) -> tuple[ImpactFigur
     failed = format_failures(row, result.workload_metrics)
     is_drain_that_ends = row.kind == "drain" and not row.is_ongoing
     if is_drain_that_ends and list_services_that_await_activation(result.summary.failure_matrix):
-        return ImpactFigure("while drained", ""), ImpactFigure(f"e.g. {failed.value}", "")
+        example = failed if row.steps else ImpactFigure(f"e.g. {failed.value}", "")
+        return ImpactFigure("while drained", ""), example
     return format_error_duration(row), failed
 
 

@@ -99,7 +99,7 @@ def format_failures(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]
     if nouns not in ("request", "requests"):
         text += " " + nouns.replace("background ", "").replace("asynchronous ", "")
     if row.steps:
-        text += f", in {format_steps(row)}"
+        return ImpactFigure(text, f"(in {format_steps(row)})")
     return figure._replace(value=text)
 
 
