@@ -194,7 +194,8 @@ def check_swarm(text: str) -> Iterator[Observation]:
     run_steps(answer, MATRIX_STEPS)
     rows = answer.build_summary().failure_matrix[:COMPARED_ROWS]
     for row, (_, series) in zip(rows, answer.screen_matrix().list_rows(), strict=False):
-        yield from compare_row(row, simulate_long_run(text, row, series))
+        if row.outcome != "not_simulated":  # Otherwise, it claims nothing.
+            yield from compare_row(row, simulate_long_run(text, row, series))
 
 
 def compare_row(row: FailureImpact, long: LongRun) -> Iterator[Observation]:

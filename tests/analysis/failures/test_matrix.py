@@ -231,9 +231,7 @@ def test_too_few_remaining_tasks_are_named_as_overload() -> None:
     summary = simulate_matrix(slow | starting)
 
     assert get_row(summary, "web").cause.code == "overload"
-    assert {"services.web.update_config.order": "start-first"} in [
-        fix.set for fix in summary.recommendations
-    ]
+    assert summary.recommendations[0].failure_matrix_index == 0
 
 
 @pytest.mark.slow

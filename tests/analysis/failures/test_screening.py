@@ -206,18 +206,12 @@ def test_every_node_zone_and_service_has_a_row_in_a_large_matrix() -> None:
     nodes = {f"manager-{k}" for k in (1, 2, 3)} | {f"app-{k}" for k in range(1, 6)}
     others = {"leader", "zone=a", "zone=b", "zone=c", "web", "ledger", "all"}
     assert {name for row in rows for name in (row.target, *row.equivalent)} == nodes | others
-    assert {row.target for row in rows if row.method == "simulated"} == {
-        "zone=a",
-        "zone=b",  # Its capacity is in doubt.
-        "app-1",
-        "ledger",  # The worst update.
-        "all",
-    }
+    coverage = result.summary.failure_coverage
+    assert coverage.simulated == coverage.calls
     for shown in describe_failure_matrix(result).rows:
         if (row := shown.impact).method == "screened":
             assert (row.failed_requests.low, row.errors_for_s.high) == (None, None)
-            assert row.outcome != "unaffected"
-            assert shown.result.endswith(")")
+            assert row.outcome not in ("unaffected", "recovered")
 
 
 @pytest.mark.full

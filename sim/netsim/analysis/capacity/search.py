@@ -33,6 +33,8 @@ from netsim.results.thresholds import work_kinds
 MIN_FRACTION_OF_GUESS = 1 / 32
 #: The usual relative width of the max load's interval.
 TOLERANCE = 0.12
+#: The search starts at no more than this multiple of the load that fills the busiest resource.
+MAX_GAIN_FROM_BALANCING = 1.5
 #: However heavy a swarm is, the search covers loads up to this multiple of the current one.
 MAX_COSTLY_LOAD = 8
 #: It also goes on to a load that must fail, if that is at most this many times as high.
@@ -136,7 +138,10 @@ def _calculate_max_load(evidence: Evidence) -> float:
     peak = evidence.experiment
     if not evidence.metrics or peak.scaled_share != 1 or peak.system.is_autoscaled:
         return math.inf
-    return compute_demand(evidence.metrics.model).max_load_factor
+    # The calculation can miss a hot spot, such as the uplink of one rack.
+    utilization = evidence.metrics.bottleneck.utilization.value
+    measured = MAX_GAIN_FROM_BALANCING / utilization if utilization else math.inf
+    return min(measured, compute_demand(evidence.metrics.model).max_load_factor)
 
 
 def _build_space(

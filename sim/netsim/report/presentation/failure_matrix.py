@@ -62,6 +62,8 @@ MAX_ROW_LABEL_LENGTH = 49
 # Two crashes are shown as one unless their numbers of failed requests differ by this factor.
 MAX_SIMILAR_IMPACT_RATIO = 1.2
 MAX_SKIPPED_CASES_NAMED = 4
+#: After a longer cause, the phases would make a sentence that is hard to read.
+MAX_WORDS_BEFORE_PHASES = 16
 # A row that stands for this many further nodes is labeled by their number.
 MIN_NODES_COUNTED = 5
 MAX_EQUIVALENT_NODES_NAMED = 12
@@ -499,7 +501,8 @@ def _summarize_cause(result: ResultData, row: FailureImpact) -> str:
     if row.result == Outcome.UNFINISHED:
         share = format_lasting_share(row, result.workload_metrics)
         return f"{cause}; {share} of requests still failed at the end" if share else cause
-    phases = [] if row.is_ongoing else list_longest_phases(row)
+    is_long = len(cause.split()) > MAX_WORDS_BEFORE_PHASES
+    phases = [] if row.is_ongoing or is_long else list_longest_phases(row)
     return f"{cause} ({', '.join(phases)})" if phases else cause
 
 
