@@ -21,6 +21,7 @@ from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
 from netsim.analysis.experiment.judging import reject
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import MIN_RUNS_FOR_VERDICT, StoppingRule
+from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
 from netsim.core.messages import Message, message
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.scenario.problems import ScenarioError
@@ -127,7 +128,7 @@ class LoadTester:
         evidence = self.evidence[load]
         if self.rule.runs == 1 or not evidence.metrics:
             return True
-        if evidence.runs < min(MIN_RUNS_FOR_VERDICT, self._fit_rule(load).runs):
+        if evidence.runs < min(MIN_RUNS_FOR_T_INTERVAL, self._fit_rule(load).runs):
             return False
         if evidence.status == "fail":
             return True
