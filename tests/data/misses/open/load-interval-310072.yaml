@@ -1,7 +1,7 @@
 # claim: load-interval
 # seed: 310072
 # why:
-#   run --load passes at the low end of the max load: In a third of the deployments, both pooled connections lead to one task, which five runs can miss.
+#   run --load passes at the low end of the max load: In a third of the deployments, both pooled connections lead to one task, which the one run of that draw can pass by chance.
 netsim: 1
 name: generated-310072
 duration: 60s
