@@ -60,7 +60,7 @@ def test_partial_figure_is_a_lower_bound() -> None:
 
     row = row.model_copy(update={"steps": (3, 500)})
 
-    assert format_failures(row, {}).value == "at least 2,600, in 3 of 500 steps"
+    assert format_failures(row, {}) == ("at least 2,600", "(in 3 of 500 steps)")
     assert format_error_duration(row).value == "at least 8 s"
 
 
