@@ -46,8 +46,7 @@ def test_task_that_is_overloaded_in_some_runs_does_not_pass(tmp_path: Path) -> N
 
     result = netsim.run(scenario, effort="verdict")
 
-    (check,) = (each for each in result.thresholds if each.kind == "capacity")
-    assert check.status == "fail"
+    assert {each.kind for each in result.thresholds if each.status != "pass"} == {"backlog"}
 
 
 @pytest.mark.full

@@ -405,13 +405,13 @@ def test_search_does_not_go_far_beyond_port_exhaustion() -> None:
 
 
 def test_curve_omits_loads_that_are_too_expensive_to_simulate(monkeypatch) -> None:
-    # The search may always try twice the current load.
+    # The search still tests a load near its bound.
     monkeypatch.setattr(run_length, "MAX_EVENTS", 1.0)
 
     summary = summarize_at(20, NEW_CONNECTION_PER_CALL)
 
     assert summary.capacity.rps.value == pytest.approx(470, rel=0.05)
-    assert [point.factor for point in summary.curve] == [1, 2]
+    assert [point.load_rps for point in summary.curve] == pytest.approx([20, 420], rel=0.1)
 
 
 @pytest.mark.full

@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from statistics import fmean
-from typing import TYPE_CHECKING
+from typing import Protocol
 
+from netsim.analysis.experiment.case import Case
+from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.observation import CaseRun
+from netsim.analysis.experiment.part import Part
+from netsim.analysis.failures.screening import Prediction, Screener
 from netsim.core.cause import CauseCode
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.tcp import load_tcp_constants
@@ -13,11 +18,33 @@ from netsim.results.schema.failure_matrix import LOSS_HORIZON_S, FailureImpact
 from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.place import Place
 
-if TYPE_CHECKING:
-    from netsim.analysis.failures.series import CaseSeries
+
+class CaseEvidence(Protocol):
+    """What is known of one case. `CaseSeries` describes the members."""
+
+    case: Case
+    calm: Evidence
+    screener: Screener
+    prediction: Prediction
+
+    @property
+    def figure_runs(self) -> Sequence[CaseRun]:
+        """The runs behind its figures."""
+
+    @property
+    def runs(self) -> Sequence[CaseRun]:
+        """The runs of the whole event."""
+
+    @property
+    def part(self) -> Part | None:
+        """The simulated steps, if those are not all."""
+
+    @property
+    def after(self) -> Evidence | None:
+        """The evidence of the state that the event leaves."""
 
 
-def find_end_of_hang_s(series: CaseSeries) -> float | None:
+def find_end_of_hang_s(series: CaseEvidence) -> float | None:
     """Return when TCP ends the failures that remain, if they all come from dead connections."""
     harms = (harm for run in series.runs for harm in run.impact.harms.values())
     causes = (x.problem.cause for x in harms if x.problem and x.is_ongoing)
@@ -27,7 +54,7 @@ def find_end_of_hang_s(series: CaseSeries) -> float | None:
     return load_tcp_constants().give_up_ps / PS_PER_S
 
 
-def project_failures(series: CaseSeries, row: FailureImpact) -> float:
+def project_failures(series: CaseEvidence, row: FailureImpact) -> float:
     """Return `FailureImpact.projected_failures`."""
     prediction = series.prediction
     if not series.figure_runs:
@@ -48,7 +75,7 @@ def project_failures(series: CaseSeries, row: FailureImpact) -> float:
     return fmean(by_run) or certain
 
 
-def _estimate_simulated_share(series: CaseSeries, row: FailureImpact, run: CaseRun) -> float:
+def _estimate_simulated_share(series: CaseEvidence, row: FailureImpact, run: CaseRun) -> float:
     """Return the share of an event's harm that the steps of a run should have."""
     if series.case.drained and (series.part or run.record.cut_short_by):
         risks = series.screener.estimate_drain_risks(series.case)
@@ -57,7 +84,9 @@ def _estimate_simulated_share(series: CaseSeries, row: FailureImpact, run: CaseR
     return row.simulated_fraction or 1.0
 
 
-def find_lasting_share(series: CaseSeries, row: FailureImpact, run: CaseRun, place: Place) -> float:
+def find_lasting_share(
+    series: CaseEvidence, row: FailureImpact, run: CaseRun, place: Place
+) -> float:
     """Return the share of the work at a place that goes on failing after a run."""
     harm = run.impact.harms[place]
     screener = series.screener

@@ -235,7 +235,7 @@ slower_detection: Swarm then also takes longer to replace a task that really han
 healthcheck_test: The check must fail until the task can serve requests.
 needs_engine_25: start_interval needs Docker 25 or later, on the nodes and in the CLI.
 ignores_sigterm: "{{ names | listed(limit=3) }} is killed anyway, so a longer wait only delays its replacement."
-false_node_failures: A short network outage then moves tasks sooner, away from any local data.
+false_node_failures: "Risk: a short network outage then moves tasks, away from any local data."
 not_enough: This may not be enough for the current load. `netsim fix` searches further.
 next_problem: >-
   Next problem: "{{ threshold }}" is still missed

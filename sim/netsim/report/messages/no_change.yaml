@@ -5,7 +5,7 @@ one_task: >-
   {%- else %} Only a standby, or a second replica, avoids that.{% endif %}
 pinned: >-
   {{ where }} cannot run on any other node.
-  {% if storage == "local" %}It stores data, so it needs a standby with automatic failover (see replica_sets).
+  {% if storage == "local" %}It stores data, so it needs a standby with automatic failover (replica_sets in a scenario).
   {%- elif storage is none %}If it stores data, it needs a standby with automatic failover.
   {%- elif storage == "replicated" %}Keep it there, with its data. It is a member of a cluster, but netsim sends it all
   the calls. If its clients use the other members too, they need not fail.
@@ -31,7 +31,7 @@ none_helped: >-
   {%- else %}netsim has no change that it could try for this.{% endif %}
 finding: '{{ fix }} That is the fix for "{{ finding | finding_title }}". No simulation has confirmed it.'
 exits: No setting of Docker keeps the process of {{ where }} from exiting. Fix its image or its configuration.
-undetected: Requests that are sent to a lost node before that is noticed fail, unless their clients retry them.
+undetected: Until the loss is noticed, requests to that node fail. Only retries in the clients avoid that.
 only_node: >-
   There is no other node that could take over.{% if stores %} Before you add one, pin {{ stores | listed(limit=3) }} to this node
   by its hostname: on another node, a data store starts empty.{% elif risk %} Before you add one, remove

@@ -26,7 +26,7 @@ def describe_placement_after_drains(imbalance: Imbalance | None) -> str:
     if not crowding:
         return ""
     clauses = join_with_conjunction([*_iter_empty_places(imbalance), *crowding])
-    return f"Swarm does not rebalance after the drains: {clauses}."
+    return f"After the drains, {clauses}. Swarm does not rebalance."
 
 
 def describe_final_state(summary: Summary) -> str:

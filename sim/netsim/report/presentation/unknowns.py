@@ -70,7 +70,7 @@ def _name(unknowns: Sequence[Unknown]) -> str:
 
 def _describe_scope(summary: Summary) -> str:
     pronoun = "it" if summary.unknowns == ("load",) else "them"
-    return f"This shows what holds without {pronoun}, or names its condition."
+    return f"Results that depend on {pronoun} are left out or marked."
 
 
 def name_assumed(summary: Summary) -> str:

@@ -95,9 +95,9 @@ def _list_task_repairs(
             )
             ends = []
         steps = _chain_steps(since_ps, [*ends, *_list_start_steps(task)], until_ps)
-        steps = _mark_wait_for_need(task, steps, old)
         writes = (*(old.times.remote_writes if old else ()), *task.times.remote_writes)
-        chains[task] = _split_off_slow_writes(steps, writes, now_ps)
+        steps = _split_off_slow_writes(steps, writes, now_ps)
+        chains[task] = _mark_wait_for_need(task, steps, old)
     serving = [
         (ready_ps, max(ready_ps, lost_ps[task]))
         for task in tasks
