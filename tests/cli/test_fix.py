@@ -10,7 +10,6 @@ import pytest
 
 import netsim
 from netsim.analysis.capacity.assumption_ranges import describe_guess
-from netsim.analysis.cures.patch import Patcher
 from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
@@ -20,6 +19,7 @@ from netsim.analysis.fix.goals import iter_event_goals
 from netsim.analysis.fix.result import Alternative, FixData, GoalFigures, GoalResult
 from netsim.analysis.fix.run import check_against_matrix, warn_of_unchecked_starts
 from netsim.analysis.loading import loads
+from netsim.analysis.recommend.patch import Patcher
 from netsim.report.text.fix import render_fix_text
 from netsim.scenario.goals import Goals
 from tests.cli.helpers import invoke, invoke_json

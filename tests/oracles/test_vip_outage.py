@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.cures.remedies.callers import propose_retries_until_restarted
+from netsim.analysis.recommend.proposals.callers import propose_retries_until_restarted
 from validation.swarm_lab.recordings import read_trials
 from validation.swarm_lab.tables import DATA_DIR
 

@@ -9,7 +9,7 @@ import pytest
 from jinja2 import meta
 
 import netsim
-from netsim.analysis.cures.catalog import load_change_catalog
+from netsim.analysis.recommend.catalog import load_change_catalog
 from netsim.core.cause import load_cause_kinds
 from netsim.core.messages import message
 from netsim.report.messages import create_environment, load_catalog, render

@@ -53,7 +53,7 @@ def test_limit_with_a_cure_replaces_an_uncertain_all_clear(
     summary = {"capacity": make_capacity(factor), "load_status": "ok", "result": "pass"}
     result = make_result(summary).model_copy(update={"findings": (warning,)})
 
-    notes = " ".join(build_run_view(result).advice_notes)
+    notes = " ".join(build_run_view(result).recommendation_notes)
 
     assert ("sufficient" in notes) == is_certain
     assert (render(fix) in notes) != is_certain

@@ -31,7 +31,7 @@ from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.place import Place
 from netsim.results.schema.thresholds import CheckKind, Status, ThresholdResult
 from netsim.results.thresholds import work_kinds
-from netsim.results.thresholds.accounts import is_error_burst, judge_backlog, judge_calm_errors
+from netsim.results.thresholds.accounts import is_error_burst, judge_backlog, judge_no_fault_errors
 from netsim.results.thresholds.evaluate import evaluate_thresholds
 from netsim.results.thresholds.implicit import evaluate_implicit_thresholds
 from netsim.results.thresholds.judge import select_reported
@@ -502,7 +502,7 @@ def test_burst_of_failed_jobs_is_excused_only_before_an_event() -> None:
             )
             for x in (0, 0, burst)
         ]
-        return judge_calm_errors(MAIL, make_metrics(*runs, faults=CRASH))[0].status
+        return judge_no_fault_errors(MAIL, make_metrics(*runs, faults=CRASH))[0].status
 
     assert [judge_runs(20), judge_runs(21), judge_runs(100)] == ["inconclusive", "pass", "fail"]
 

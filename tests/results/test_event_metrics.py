@@ -19,7 +19,7 @@ from netsim.results.metrics.failovers import (
     is_superseded,
     summarize_event,
 )
-from netsim.results.metrics.periods import list_calm_periods
+from netsim.results.metrics.periods import list_no_fault_periods
 from netsim.results.metrics.phases import find_longest_phase, find_typical_run, measure_phases
 from netsim.results.metrics.run_metrics import RunMetrics, compute_run_metrics
 from netsim.results.records.failures import Mechanism
@@ -191,9 +191,9 @@ def test_calm_periods_are_before_the_first_event_and_ten_seconds_after_the_last(
     def list_periods(fault: str, recovered_s: int, **fields: Any) -> list[tuple[Any, ...]]:
         scenario = make_model(faults=f"[{{{fault}, crash: node-2}}]").scenario
         run = make_run(failovers=[make_event(scenario.faults[0].at / S, recovered_s)], **fields)
-        return [(a / S, b / S, x) for a, b, x in list_calm_periods(scenario, [run])]
+        return [(a / S, b / S, x) for a, b, x in list_no_fault_periods(scenario, [run])]
 
-    assert list_calm_periods(make_model().scenario, [make_run()]) == [(0, 100 * S, True)]
+    assert list_no_fault_periods(make_model().scenario, [make_run()]) == [(0, 100 * S, True)]
     assert list_periods("at: 20s", 70) == [(0, 20, True), (90, 100, True)]
     assert list_periods("at: 20s", 71) == [(0, 20, True), (0, 100, False)]
     assert list_periods("at: 20s", 5, outcomes=[RecoveryOutcome(None)])[1] == (25, 100, False)

@@ -362,10 +362,10 @@ def test_sessions_fail_if_over_one_percent_stay_disconnected() -> None:
 
 def test_sessions_are_explained_by_their_worst_problem() -> None:
     def explain(**fields: Any) -> Any:
-        calm = SessionDisconnections(
+        no_fault = SessionDisconnections(
             "chat", [1], [], {}, 0, 0, 0, has_stopped=False, session_count=100
         )
-        return explain_session_disconnections(calm._replace(**fields))
+        return explain_session_disconnections(no_fault._replace(**fields))
 
     assert explain(permanent=1, has_stopped=True).code == "sessions_closed"
     assert explain(permanent=1).message.params["delay_s"] is None
@@ -378,11 +378,13 @@ def test_sessions_are_explained_by_their_worst_problem() -> None:
 
 
 def test_impact_on_sessions_is_a_mean_over_runs() -> None:
-    calm = SessionDisconnections("chat", [], [], {}, 0, 0, 0, has_stopped=False, session_count=100)
-    short = calm._replace(lengths_s=[1, 2], attempts_by_bucket={3: 10}, ongoing=2)
-    long = calm._replace(workload="feed", lengths_s=[9], attempts_by_bucket={3: 4}, ongoing=3)
+    no_fault = SessionDisconnections(
+        "chat", [], [], {}, 0, 0, 0, has_stopped=False, session_count=100
+    )
+    short = no_fault._replace(lengths_s=[1, 2], attempts_by_bucket={3: 10}, ongoing=2)
+    long = no_fault._replace(workload="feed", lengths_s=[9], attempts_by_bucket={3: 4}, ongoing=3)
 
-    impact = summarize_fault_impact_on_sessions([[short, long], [calm]])
+    impact = summarize_fault_impact_on_sessions([[short, long], [no_fault]])
 
     assert impact.model_dump(exclude={"cause"}) == {
         "disconnections": 1.5,
@@ -392,7 +394,7 @@ def test_impact_on_sessions_is_a_mean_over_runs() -> None:
         "still_disconnected": 2.5,
     }
     assert impact.cause.where == "feed"
-    assert summarize_fault_impact_on_sessions([[calm]]) is None
+    assert summarize_fault_impact_on_sessions([[no_fault]]) is None
 
 
 def test_jobs_are_explained_if_they_are_lost_or_wait_for_over_a_minute() -> None:

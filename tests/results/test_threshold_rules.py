@@ -21,7 +21,7 @@ from netsim.results.records.run_record import (
 )
 from netsim.results.schema.availability import Availability
 from netsim.results.schema.base import SampledEstimate
-from netsim.results.schema.failure_matrix import FailureImpact, Screening, UnluckyPlacement
+from netsim.results.schema.failure_matrix import FailureImpact, PlacementSample, Screening
 from netsim.results.schema.other_work import JobImpact, SessionImpact
 from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.summary import Summary
@@ -566,9 +566,9 @@ def test_unfinished_row_can_fail_a_threshold_but_not_pass_it() -> None:
 
 
 def test_threshold_on_an_unlucky_row_has_its_chance() -> None:
-    unlucky = UnluckyPlacement(draw=3, chance=0.07, service="web", lost=2, tasks=2)
+    sample = PlacementSample(draw=3, chance=0.07, service="web", lost=2, tasks=2)
 
-    assert judge_rows("node.errors_for < 4s", make_row(unlucky=unlucky)).chance == 0.07
+    assert judge_rows("node.errors_for < 4s", make_row(unlucky=sample)).chance == 0.07
 
 
 def test_threshold_without_rows_has_the_note_of_the_matrix_as_its_reason() -> None:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.analysis.cures.change import ScenarioChange
 from netsim.analysis.loading import loads
+from netsim.analysis.recommend.change import ScenarioChange
 from netsim.core.messages import message
 from netsim.scenario.clients import find_idle_races
 from netsim.scenario.overrides import Overrides

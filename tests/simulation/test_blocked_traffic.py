@@ -10,8 +10,8 @@ import pytest
 from scipy.stats import kstest
 
 import netsim
-from netsim.analysis.cures.remedies.nodes import propose_unblocking_traffic
 from netsim.analysis.loading import loads
+from netsim.analysis.recommend.proposals.nodes import propose_unblocking_traffic
 from netsim.network.build import build_model
 from netsim.network.path.unreachable_tasks import list_unreachable_tasks
 from netsim.simulation.controlplane.simulate import collect_failovers

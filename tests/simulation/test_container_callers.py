@@ -10,8 +10,8 @@ import pytest
 import yaml
 
 import netsim
-from netsim.analysis.cures.remedies.callers import propose_call_timeouts
-from netsim.analysis.cures.remedies.discovery import propose_faster_polling
+from netsim.analysis.recommend.proposals.callers import propose_call_timeouts
+from netsim.analysis.recommend.proposals.discovery import propose_faster_polling
 
 #: The image of a caller, and the keys of its call.
 CALLERS: list[tuple[str, dict[str, Any]]] = [

@@ -12,12 +12,12 @@ from netsim.network.linux.ipvs.dispatch import SCHEDULER_NAMES
 from tools.consistency.scenarios import SESSION_CLIENTS, Generator, Keys, make_impatient
 
 #: Events start within the first time. The rates drop at the second, when nearly all have ended.
-STORM_S, CALM_FROM_S = 20, 35
+STORM_S, NO_FAULT_FROM_S = 20, 35
 ONE_WAY_VALUES = True, "in"
 #: Most storms are short, which is cheap. The others outlast TIME_WAIT and the retries of a SYN.
 SHORT_DURATION_S, LONG_DURATION_S = 40, 180
 LONG_SHARE = 0.2
-STORM_RPS, CALM_RPS = 5, 0.4
+STORM_RPS, NO_FAULT_RPS = 5, 0.4
 
 
 def generate_storm(seed: int) -> Keys:
@@ -122,8 +122,10 @@ class StormGenerator(Generator):
 
     def draw_rate(self, share: float = 1.0) -> Keys:
         """Draw a rate that drops when the storm is over."""
-        high, low = f"{share * STORM_RPS:g}/s", f"{CALM_RPS}/s"
-        return {"poisson": [["0s", high], [f"{CALM_FROM_S}s", high], [f"{CALM_FROM_S}s", low]]}
+        high, low = f"{share * STORM_RPS:g}/s", f"{NO_FAULT_RPS}/s"
+        return {
+            "poisson": [["0s", high], [f"{NO_FAULT_FROM_S}s", high], [f"{NO_FAULT_FROM_S}s", low]]
+        }
 
     def add_load(self) -> None:
         """Add the users, and sometimes sessions, a second workload or a transfer."""

@@ -149,8 +149,8 @@ class CauseKind(NamedTuple):
     Attributes:
         order: Its position. Of two limits, the earlier one can be the cause of the later one.
         traits: What it has in common with other causes.
-        remedies: The most promising first. Each is a function in `analysis.cures.remedies`, or the
-            row change.NAME of `data/changes.yaml`.
+        proposals: The most promising first. Each is a function in `analysis.recommend.proposals`,
+            or the row change.NAME of `data/changes.yaml`.
         reason: The message that explains why no remedy is safe and helps.
         findings: The codes of the findings that predict it without a simulation.
         outcome: How an event ends that leaves it behind, if that has a special name.
@@ -160,7 +160,7 @@ class CauseKind(NamedTuple):
 
     order: int = -1
     traits: Sequence[Trait] = ()
-    remedies: Sequence[str] = ()
+    proposals: Sequence[str] = ()
     reason: str = ""
     findings: Sequence[str] = ()
     outcome: str = ""

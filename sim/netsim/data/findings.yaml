@@ -11,7 +11,7 @@
 #   stands_in_for  Another code. This one is reported only while that one is left out.
 #   why       What happens, and when.
 #   fix       What to do. It is used for findings that have no more specific fix.
-#   remedies  The same as changes, named as in causes.yaml. They are tried for an event that hits its subjects.
+#   proposals The same as changes, named as in causes.yaml. They are tried for an event that hits its subjects.
 #   quotes_repeats  Findings about several services are merged. With this, each keeps its own text.
 #   messages  For simulation warnings: the codes of the messages that the engines emit.
 
@@ -241,7 +241,7 @@ stack:
     harm: brief_outage
     why: Without a health check, a task receives traffic as soon as its process starts, and Swarm stops the old task before the new one can serve. netsim cannot see a health check that is part of the image.
     fix: Add a healthcheck, unless the image has one.
-    remedies: [enable_healthcheck, healthcheck]
+    proposals: [enable_healthcheck, healthcheck]
   missing-start-period:
     title: Slow startup without start_period
     short: "If it starts slowly, {} is killed as unhealthy: set start_period"
@@ -597,7 +597,7 @@ risk:
       Failed health checks count once start_period is over. If a task is still starting after the last retry, Swarm replaces it
       with one that fails in the same way. A CPU limit below 1 makes the startup longer.
     fix: Raise start_period, or the CPU limit.
-    remedies: [start_period]
+    proposals: [start_period]
   restart-attempts:
     title: Stays down after max_attempts restarts
     short: "{} can stay down after max_attempts restarts: remove that limit"
@@ -605,7 +605,7 @@ risk:
     harm: lasting_outage
     why: Swarm counts each drain and each lost node toward max_attempts. A replica without attempts left stays down until the service is updated.
     fix: Remove restart_policy.max_attempts, or allow several attempts within a window.
-    remedies: [restart_policy]
+    proposals: [restart_policy]
   start-needs-service:
     title: Stays down if it starts before a service that it needs
     short: "{} can stay down if it starts before a service that it needs"
@@ -616,7 +616,7 @@ risk:
       Swarm ignores depends_on, and a name resolves only once a task is healthy. Each failed start uses up one of
       max_attempts, so a database that returns a little later finds the application down for good.
     fix: Use the restart condition any without max_attempts, or let the entrypoint wait without a limit.
-    remedies: [restart_policy, wait_for_needs]
+    proposals: [restart_policy, wait_for_needs]
   check-needs-service:
     title: Health check asks another service
     short: "{} is stopped while another service is away: use a local health check"
@@ -627,7 +627,7 @@ risk:
       Swarm stops a task whose check fails, whatever the reason. All replicas then stop together, even for requests
       that do not need the other service, and return only after it.
     fix: Let the health check test only the task itself.
-    remedies: [local_check]
+    proposals: [local_check]
   request-limit-exits:
     title: A limit of requests ends the container
     short: "{} exits after its limit of requests: remove that limit"
@@ -638,7 +638,7 @@ risk:
       With a single worker, uvicorn has no parent process, so --limit-max-requests ends the container with code 0.
       Replicas that share the load evenly exit at about the same time, and the restart condition on-failure replaces none.
     fix: Remove the limit, or run several workers below a parent process.
-    remedies: [no_recycling]
+    proposals: [no_recycling]
   crash-loop:
     title: Service is in a crash loop
     short: "{} is in a crash loop"
@@ -656,7 +656,7 @@ risk:
       usually exits with code 0. Its task is then complete, and the restart condition on-failure does not replace it. If your
       program exits with another code on the stop signal, say so with `image.stop_exit_code`.
     fix: Use the restart condition any, which is the default.
-    remedies: [restart_policy]
+    proposals: [restart_policy]
   update-ignores-failures:
     title: A broken release can stop all tasks
     short: "A broken release can stop all tasks of {}"
@@ -667,7 +667,7 @@ risk:
       beside it. If failures do not stop the update, it completes and then runs again. This time it finds a task of the new
       release in each slot, keeps that, and stops the old one.
     fix: Set update_config.failure_action to rollback or pause, with a max_failure_ratio below 1.
-    remedies: [rollback]
+    proposals: [rollback]
   update-stuck:
     title: Start-first update can never finish
     harm: lasting_outage
@@ -676,14 +676,14 @@ risk:
       under max_replicas_per_node. If no node that meets the constraints has room for one more task, the new task stays pending
       and Swarm waits forever. The old version keeps running. This is an error if netsim knows your nodes.
     fix: Use the order stop-first, or make room for one more task.
-    remedies: [stop_first]
+    proposals: [stop_first]
   addresses.update:
     title: Update runs out of IP addresses
     rests_on: []
     harm: lasting_outage
     why: During a start-first update, each new task needs an address while the old task still has one.
     fix: Give the network a larger subnet.
-    remedies: [subnet]
+    proposals: [subnet]
   addresses.scale:
     title: Scaling runs out of IP addresses
     rests_on: []
@@ -696,7 +696,7 @@ risk:
     harm: lasting_outage
     why: Tasks on a failed node keep their addresses, so their replacements need new ones.
     fix: Give the network a larger subnet.
-    remedies: [subnet]
+    proposals: [subnet]
   fdb:
     title: Many VXLAN forwarding entries
     why: Each node keeps an entry for every remote task on its overlay networks. Users have reported stale entries in very large tables.
@@ -779,31 +779,31 @@ risk:
     harm: none
     why: A request that crosses the server's FIN gets a reset. Many clients repeat a GET, but a POST fails, and a proxy answers it with status 502.
     fix: Make the server's keep-alive timeout (`work.keepalive_timeout`) longer than the caller's idle timeout (`connection.idle`).
-    remedies: [server_keepalive, idle]
+    proposals: [server_keepalive, idle]
   single-point.addresses:
     title: No spare IP addresses for a node failure
     harm: lasting_outage
     why: Tasks on a failed node keep their addresses, and the subnet has too few left for their replacements.
     fix: Give the network a larger subnet.
-    remedies: [subnet]
+    proposals: [subnet]
   single-point.entry:
     title: One node receives all traffic
     harm: lasting_outage
     why: Clients cannot reach any service while that node is down, even if all tasks run elsewhere.
     fix: Put a load balancer or a floating IP address in front of several nodes.
-    remedies: [entry_nodes]
+    proposals: [entry_nodes]
   single-point.managers:
     title: One manager failure loses the quorum
     short: "If one manager fails, the swarm loses its quorum and replaces no task"
     why: Raft needs a majority of the managers. Without it, running tasks continue, but Swarm cannot replace or update any.
     fix: Run 3 or 5 managers.
-    remedies: [managers]
+    proposals: [managers]
   single-point.placement:
     title: Tasks have no fallback node
     harm: lasting_outage
     why: If their node fails, no other node meets the constraints and has room for the tasks, so they stay pending.
     fix: Add a node that can run the service. If the service has local data, replicate that first.
-    remedies: [replicas_per_node, remove_constraints]
+    proposals: [replicas_per_node, remove_constraints]
   single-point.replica-set:
     title: Replica set depends on one node
     harm: lasting_outage
@@ -820,7 +820,7 @@ risk:
     harm: brief_outage
     why: All tasks of the service are on one node, so it is down from that node's failure until Swarm has rescheduled it.
     fix: Run replicas of a stateless service on at least two nodes. Use the software's own replication for a data store.
-    remedies: [second_replica]
+    proposals: [second_replica]
   single-point.store:
     title: Key-value store has no redundancy
     why: Without a quorum in the store, no container can join or leave an overlay network.
@@ -848,7 +848,7 @@ risk:
     harm: brief_outage
     why: Swarm spreads tasks over nodes, not racks, unless the service has a placement preference.
     fix: Add a placement preference on the label that names the rack.
-    remedies: [spread]
+    proposals: [spread]
   single-point.site-quorum:
     title: One site holds the quorum
     why: So many managers share a site that its failure leaves no majority. Two sites cannot avoid this.
@@ -858,7 +858,7 @@ risk:
     harm: brief_outage
     why: Swarm spreads tasks over nodes, not sites, unless the service has a placement preference.
     fix: Add a placement preference on the label that names the site.
-    remedies: [spread]
+    proposals: [spread]
 
 known_issue:
   newer-engine:

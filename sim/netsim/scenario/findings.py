@@ -89,7 +89,7 @@ class FindingKind(NamedTuple):
     short: str = ""
     stands_in_for: str | None = None
     qualifies_verdict: bool = False
-    remedies: Sequence[str] = ()
+    proposals: Sequence[str] = ()
 
     def applies(self, unknowns: Collection[Unknown]) -> bool:
         """Return whether such a finding is reported while these inputs are only assumed."""
@@ -214,8 +214,8 @@ class Finding(BaseModel):
             return self.remedy
         examples = []
         for same in self._group_by_statement():
-            remedies = dict.fromkeys(each.remedy for each in same if each.remedy)
-            for first, *others in group_by_key((each.code, each) for each in remedies).values():
+            proposals = dict.fromkeys(each.remedy for each in same if each.remedy)
+            for first, *others in group_by_key((each.code, each) for each in proposals).values():
                 examples.append(message("merged.fix", example=first) if others else first)
         return message("merged.sentences", sentences=list(dict.fromkeys(examples)))
 

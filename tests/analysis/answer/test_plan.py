@@ -132,7 +132,7 @@ def test_answer_without_a_budget_has_a_max_load_the_worst_row_and_an_untested_cu
     assert any(each.untested_cure for each in result.summary.problems)
     worst, *others = result.summary.failure_matrix
     assert (worst.method, {row.method for row in others}) == ("simulated", {"screened"})
-    notes = build_run_view(result).advice_notes
+    notes = build_run_view(result).recommendation_notes
     assert sum("--effort full" in note for note in notes) == 1
 
 

@@ -45,7 +45,7 @@ SCALING = "[{at: 40s, scale: {web: 3}}]"
 
 
 @cache
-def make_calm_trial(keys: str = "") -> Trial:
+def make_no_fault_trial(keys: str = "") -> Trial:
     return make_trial(make_web(keys))
 
 
@@ -85,7 +85,7 @@ def estimate(
     kind: str = "latency",
     bound: LoadBound | None = None,
 ) -> tuple[float | None, ...]:
-    trial = make_calm_trial()
+    trial = make_no_fault_trial()
     evidence = {passing: judge(trial, make_check(0.5))}
     evidence[failing or 9] = judge(trial, make_check(-0.5, kind))
     peaks = [mock.Mock(scaled_share=1)]
@@ -119,7 +119,7 @@ def make_max_load(passed: Evidence, low: float = 2) -> MaxLoad:
 
 
 @pytest.mark.parametrize(
-    ("typical", "unlucky", "margin_now", "holds_up_to"),
+    ("typical", "sample", "margin_now", "holds_up_to"),
     [
         (9, 9, 0.5, 2),
         (9, 1.7, 0.5, 1.7),
@@ -129,20 +129,22 @@ def make_max_load(passed: Evidence, low: float = 2) -> MaxLoad:
     ],
 )
 def test_low_end_falls_until_the_typical_and_the_unlucky_draw_pass(
-    typical: float, unlucky: float, margin_now: float, holds_up_to: float
+    typical: float, sample: float, margin_now: float, holds_up_to: float
 ) -> None:
-    trial = make_calm_trial()
+    trial = make_no_fault_trial()
 
     def decide(experiment: Experiment, _: object, limit: float = typical) -> Evidence:
         check = make_check(0.5 if experiment.load_factor < limit else -0.5)
         return Evidence(experiment, [check], trial.metrics)
 
-    def iter_unlucky(experiment: Experiment, _: object) -> Iterator[Evidence]:
-        yield decide(replace(experiment, draw=mock.Mock()), None, unlucky)
+    def iter_worst_samples(experiment: Experiment, _: object) -> Iterator[Evidence]:
+        yield decide(replace(experiment, draw=mock.Mock()), None, sample)
 
     brief = Experiment(make_web(duration="10s").scenario)
     found = make_max_load(decide(brief, None))
-    runner = mock.Mock(decide=decide, iter_unlucky=iter_unlucky, is_over_budget=lambda: False)
+    runner = mock.Mock(
+        decide=decide, iter_worst_samples=iter_worst_samples, is_over_budget=lambda: False
+    )
     evidence = {2.4: judge(trial, make_check(-0.5))}
     tester = LoadTester(runner, [mock.Mock(scaled_share=1)], mock.Mock(), evidence=evidence)
 

@@ -15,11 +15,11 @@ import netsim
 from netsim.analysis.capacity import interval, root_cause
 from netsim.analysis.capacity.result import MaxLoad
 from netsim.analysis.capacity.search import LoadSearch
-from netsim.analysis.cures.goals import NPlus
-from netsim.analysis.cures.patch import Patcher
 from netsim.analysis.experiment.stopping import LOAD, StoppingRule
 from netsim.analysis.fix.fixer import Fixer
 from netsim.analysis.plan.planner import CapacityPlanner
+from netsim.analysis.recommend.goals import NPlus
+from netsim.analysis.recommend.patch import Patcher
 from netsim.results.metrics.backlog import measure_backlog_growth
 from netsim.results.metrics.periods import Period
 from netsim.scenario.goals import Goals

@@ -13,15 +13,15 @@ from netsim.analysis.capacity.bottlenecks.base import BottleneckCandidate
 from netsim.analysis.capacity.diagnosis import Diagnosis
 from netsim.analysis.capacity.root_cause import find_resource_behind_worst_check
 from netsim.analysis.capacity.trial import get_trial
-from netsim.analysis.cures.remedies import propose_together
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.loading import loads
+from netsim.analysis.recommend.proposals import propose_together
 from netsim.report.html.network_map import NetworkMap
 from netsim.report.messages import render
 from netsim.report.text.plan import render_plan_text
 from netsim.report.text.terminal import render_run
-from tests.analysis.cures.remedies import relieve
 from tests.analysis.experiments import decide
+from tests.analysis.recommend.proposals import relieve
 
 CASES = Path(__file__).parents[2] / "data" / "slowdowns"
 WEB = """netsim: 1

@@ -13,8 +13,8 @@ from netsim.analysis.capacity.trial import get_trial
 from netsim.analysis.experiment import run_length
 from netsim.analysis.loading import loads
 from netsim.results.schema.summary import Summary
-from tests.analysis.cures.remedies import list_client_changes, relieve
 from tests.analysis.experiments import decide, set_effort
+from tests.analysis.recommend.proposals import list_client_changes, relieve
 
 pytestmark = pytest.mark.slow
 

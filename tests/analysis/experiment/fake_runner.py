@@ -67,7 +67,7 @@ class FakeRunner(Runner):
         self.check = (half_width, metric)
         self.asked = list[Experiment]()
 
-    def iter_unlucky(self, typical: Experiment, runs: int) -> Iterator[Evidence]:
+    def iter_worst_samples(self, typical: Experiment, runs: int) -> Iterator[Evidence]:
         return iter(())
 
     def decide(self, experiment: Experiment, rule: StoppingRule | None = None) -> Evidence:

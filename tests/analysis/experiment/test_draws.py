@@ -155,9 +155,9 @@ def test_two_tasks_share_a_zone_in_the_unlucky_placement_only(form: dict[str, st
 def test_pass_of_the_typical_placement_is_not_enough() -> None:
     result = netsim.run(loads(PAIR), effort="verdict")
 
-    own, unlucky = result.thresholds
-    assert (own.status, unlucky.kind, unlucky.status) == ("pass", "draw", "fail")
-    repeated = loads(PAIR, overrides={"draw": str(unlucky.reason.params["draw"])})
+    own, sample = result.thresholds
+    assert (own.status, sample.kind, sample.status) == ("pass", "draw", "fail")
+    repeated = loads(PAIR, overrides={"draw": str(sample.reason.params["draw"])})
     assert netsim.run(repeated, effort="verdict").thresholds[0].status == "fail"
 
 
@@ -172,9 +172,9 @@ def test_low_end_of_the_max_load_holds_in_the_unlucky_placement() -> None:
 def test_choice_that_five_runs_miss_fails_and_can_be_repeated() -> None:
     result = netsim.run(read("resolve-once"), seed=4, effort="verdict")
 
-    own, unlucky = result.thresholds
-    assert (own.status, unlucky.kind, unlucky.status) == ("pass", "draw", "fail")
-    options = {"first_run": unlucky.reason.params["run"], "runs": 1, "effort": "verdict"}
+    own, sample = result.thresholds
+    assert (own.status, sample.kind, sample.status) == ("pass", "draw", "fail")
+    options = {"first_run": sample.reason.params["run"], "runs": 1, "effort": "verdict"}
     assert netsim.run(read("resolve-once"), seed=4, **options).status == "fail"
 
 

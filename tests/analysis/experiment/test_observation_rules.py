@@ -150,11 +150,11 @@ class MadeUpRun:
         model = build_model(make_scenario(OPEN_LOAD))
         run: Any = SimpleNamespace(env=env, data_plane=plane, model=model, scenario=model.scenario)
         run.cut_short_by = run.window = None
-        calm = made_up.make_busy_run()
+        no_fault = made_up.make_busy_run()
 
         def open_window(*_: object) -> object:
             until_ps = env.now_ps + 10 * S
-            return SimpleNamespace(since_ps=env.now_ps, until_ps=until_ps, collect=lambda: calm)
+            return SimpleNamespace(since_ps=env.now_ps, until_ps=until_ps, collect=lambda: no_fault)
 
         def judge(*_: object) -> list[Any]:
             ratio = self.p99_over_limit(env.now)
@@ -174,7 +174,7 @@ class MadeUpRun:
             recovery_watch, "count_dead_connections", lambda _: {"web": self.dead(env.now)}
         )
         monkeypatch.setattr(RecoveryWatch, "_is_swarm_busy", lambda *_: env.now < self.settles_s)
-        usual = {each.place: each for each in list_recoveries(calm)}
+        usual = {each.place: each for each in list_recoveries(no_fault)}
         schedule = Schedule(1, 30, 500, 0, 0, patience_s=100, outage_s=60, quiet_s=10, window_s=10)
         watch = RecoveryWatch(usual, judge, schedule, self.max_work_s)
         while True:

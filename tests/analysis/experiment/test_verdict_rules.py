@@ -19,7 +19,7 @@ from netsim.analysis.experiment.peak_rules import choose_peak_base
 from netsim.analysis.experiment.rare_errors import bound_error_rates, count_runs_for_error_limits
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import Stopping, StoppingRule
-from netsim.analysis.experiment.unlucky import is_drawn, iter_unlucky
+from netsim.analysis.experiment.worst_samples import is_drawn, iter_worst_samples
 from netsim.core.messages import message
 from netsim.network.model.entities import Model
 from netsim.results.schema.outcome import Outcome
@@ -114,12 +114,12 @@ def test_peak_starts_with_the_result_of_the_operations_if_that_is_certain(
 
 @pytest.mark.parametrize(("value", "statuses"), [(0.95, []), (1.05, ["fail"])])
 def test_one_run_of_an_unlucky_draw_decides_by_its_value(value: float, statuses: list[str]) -> None:
-    unlucky = BASE.with_draw(Draw(7, 0.04, message("draw.busy_node", utilization=1.0), run=2))
-    verdict = [make_evidence(BASE, 3, 0, metric="healthy"), make_evidence(unlucky, 1, value, 0.1)]
+    sample = BASE.with_draw(Draw(7, 0.04, message("draw.busy_node", utilization=1.0), run=2))
+    verdict = [make_evidence(BASE, 3, 0, metric="healthy"), make_evidence(sample, 1, value, 0.1)]
 
     checks = list_reported_checks(verdict, Summary())
 
-    assert (unlucky.system.draw, unlucky.first_run) == (7, 2)
+    assert (sample.system.draw, sample.first_run) == (7, 2)
     assert [each.status for each in checks] == statuses
     for check in checks:
         params = check.reason.params
@@ -209,11 +209,11 @@ def test_unlucky_draw_is_reported_with_the_options_that_repeat_it() -> None:
 
     def list_draws(run: int | None, value: float) -> list[tuple[object, ...]]:
         draw = Draw(7, 0.06, message("implicit.draw"), run)
-        unlucky = make_evidence(BASE.with_draw(draw), 4, value, 0.2)
-        assert unlucky.experiment.first_run == (run or 0)
+        sample = make_evidence(BASE.with_draw(draw), 4, value, 0.2)
+        assert sample.experiment.first_run == (run or 0)
         return [
             (x.status, x.chance, *map(x.reason.params.get, ("is_final", "draw", "run")))
-            for x in list_reported_checks([typical, unlucky], Summary())
+            for x in list_reported_checks([typical, sample], Summary())
             if x.kind == "draw"
         ]
 
@@ -247,7 +247,7 @@ def test_placement_with_all_tasks_on_lost_nodes_is_simulated(verb: str) -> None:
         faults=f"[{{at: 20s, {verb}: zone=c}}]",
     )
 
-    (evidence,) = iter_unlucky(
+    (evidence,) = iter_worst_samples(
         lambda experiment, rule: make_evidence(experiment, rule.runs, 0.5),
         Experiment(model.scenario),
         model,

@@ -72,7 +72,7 @@ def load_timed_shop(values: dict[str, str]) -> Scenario:
     return loads(SHOP, overrides=Overrides(set=TIMED | changed, add=added))
 
 
-def run_without_advice(overrides: dict[str, Any] | None = None) -> Trial:
+def run_without_recommendations(overrides: dict[str, Any] | None = None) -> Trial:
     scenario = loads(SHOP, overrides=overrides or {})
     model = build_model(scenario)
     return Trial(scenario, model, [simulate(scenario, model, 1, 0)])

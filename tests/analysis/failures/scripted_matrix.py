@@ -58,13 +58,13 @@ class ScriptedRunner(Runner):
     """Takes each run of an event from `script`, by its case and index. It costs 1 s of work."""
 
     script: Callable[[Case, int], Errors] = staticmethod(lambda *_: Errors(3))
-    calm: RunRecord | None = None
+    no_fault: RunRecord | None = None
 
     def decide(self, experiment: Experiment, rule: StoppingRule | None = None) -> Evidence:
         self.runs += 1
         self.ledger.charge(1)
         if not isinstance(experiment.event, Event):
-            record = self.calm or made_up.make_busy_run()
+            record = self.no_fault or made_up.make_busy_run()
             return judge_runs(experiment, self.models.get(experiment.build()), [record])
         indexes = range(rule.runs if rule else 1)
         runs = [make_case_run(experiment, self.script(experiment.case, k), k) for k in indexes]

@@ -15,7 +15,12 @@ from netsim.report.presentation.failure_matrix import describe_failure_matrix
 from netsim.results.impact.health_checks import list_unhealthy_services
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.simulation.run import simulate
-from tests.analysis.failures.scenarios import RPS, SHOP, run_without_advice, simulate_matrix
+from tests.analysis.failures.scenarios import (
+    RPS,
+    SHOP,
+    run_without_recommendations,
+    simulate_matrix,
+)
 from tests.analysis.failures.test_steady_state import observe
 
 EXAMPLES = Path(__file__).parent / "examples"
@@ -161,7 +166,7 @@ def test_kills_during_the_outage_do_not_count_against_the_time_after_it() -> Non
         "services.web.calls[0].timeout": "5s",
         "services.web.healthcheck": "{interval: 1s, timeout: 1s, retries: 2}",
     }
-    before = run_without_advice(changes)
+    before = run_without_recommendations(changes)
     run = observe(before.model.tasks["db.1"].node.name, changes)
 
     (peak,) = Runner().list_peaks(Experiment(before.scenario))

@@ -12,7 +12,7 @@ from netsim.analysis.failures.availability import compute_availability
 from netsim.analysis.failures.series import CaseSeries
 from netsim.core.messages import message
 from netsim.results.schema.availability import Availability
-from netsim.results.schema.failure_matrix import UnluckyPlacement
+from netsim.results.schema.failure_matrix import PlacementSample
 from netsim.results.schema.outcome import Outcome
 from netsim.results.thresholds.verdict import build_condition_verdict
 from netsim.scenario.schema.availability import AvailabilitySpec
@@ -95,7 +95,7 @@ def test_events_add_up_worst_first_and_their_errors_add_in_quadrature() -> None:
 def test_usual_errors_lower_the_availability() -> None:
     series = add_runs(get("web"), Errors(2))
     metrics = made_up.make_metrics(made_up.make_run(made_up.make_outage(0, 100, 0.02)))
-    series.calm = replace(series.calm, metrics=metrics)
+    series.no_fault = replace(series.no_fault, metrics=metrics)
 
     found = weigh(series)
 
@@ -145,8 +145,8 @@ def test_update_of_a_service_without_requests_costs_nothing() -> None:
 
 def test_unlucky_placement_does_not_count() -> None:
     crash = get("worker-2")
-    unlucky = UnluckyPlacement(draw=3, chance=0.05, service="web", lost=2, tasks=3)
-    row = crash.case.description.model_copy(update={"unlucky": unlucky})
+    sample = PlacementSample(draw=3, chance=0.05, service="web", lost=2, tasks=3)
+    row = crash.case.description.model_copy(update={"unlucky": sample})
     crash.case = replace(crash.case, description=row)
 
     assert weigh(get("admin"), crash).value == 1

@@ -13,7 +13,7 @@ from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.simulation.run import simulate
-from tests.analysis.failures.scenarios import SHOP, run_without_advice
+from tests.analysis.failures.scenarios import SHOP, run_without_recommendations
 from tests.results.made_up import make_run
 
 
@@ -38,7 +38,7 @@ def test_nodes_with_the_same_role_and_tasks_are_one_case() -> None:
 
 
 def test_pairs_cover_every_combination_of_classes() -> None:
-    run = run_without_advice()
+    run = run_without_recommendations()
 
     cases = list_node_failures(run.model, run.records[0], 2, with_followers=False)
 
@@ -72,7 +72,7 @@ def test_cases_that_take_down_a_whole_service_come_first() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("target", ["leader", "manager-1"])
 def test_election_follows_only_the_crash_of_the_leader(target: str) -> None:
-    run = run_without_advice()
+    run = run_without_recommendations()
     (case,) = (c for c in list_cases(run.model, run.records[0]) if c.description.target == target)
     unloaded = run.scenario.model_copy(update={"load": {}, "duration": 40 * PS_PER_S})
     scenario = case.add_to(unloaded, PS_PER_S)

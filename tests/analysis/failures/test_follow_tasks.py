@@ -27,9 +27,9 @@ load: {users: {from: outside, to: "web:80", rate: 20/s}}
 
 
 def test_crash_does_not_move_to_the_node_of_another_pinned_service() -> None:
-    calm = Runner().decide(Experiment(loads(SWARM)))
+    no_fault = Runner().decide(Experiment(loads(SWARM)))
     row = FailureCase(kind="node", target="worker-3", services=("api", "web"))
 
-    followed = find_same_case(Case(row, "worker-3"), calm.metrics.model, calm.records[0])
+    followed = find_same_case(Case(row, "worker-3"), no_fault.metrics.model, no_fault.records[0])
 
     assert followed.subject in ("worker-2", "worker-3")

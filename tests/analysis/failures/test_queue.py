@@ -316,7 +316,7 @@ def test_swarm_that_fails_over_5_percent_with_all_nodes_up_gets_no_rows(
     share: float, rows: list[str]
 ) -> None:
     runner = ScriptedRunner()
-    runner.calm = made_up.make_run(made_up.make_outage(0, 100, share))
+    runner.no_fault = made_up.make_run(made_up.make_outage(0, 100, share))
     base = make_base({})
 
     matrix = FailureMatrix(runner, base, runner.decide(base), only_updates=True)
@@ -337,7 +337,7 @@ def test_costly_update_leaves_out_the_workloads_that_share_no_service() -> None:
     runner = ScriptedRunner(effort=Effort(cheap_runs_s=0))
     base = make_base(values)
     workloads = dict.fromkeys(base.system.load, made_up.make_steady_requests())
-    runner.calm = made_up.make_busy_run(workloads=workloads)
+    runner.no_fault = made_up.make_busy_run(workloads=workloads)
 
     matrix = FailureMatrix(runner, base, runner.decide(base), only_updates=True)
 
@@ -356,7 +356,7 @@ def test_each_case_is_screened_at_the_peak_at_which_it_is_worst() -> None:
     runner = ScriptedRunner()
     base = make_base(values)
     workloads = dict.fromkeys(base.system.load, made_up.make_steady_requests())
-    runner.calm = made_up.make_busy_run(workloads=workloads)
+    runner.no_fault = made_up.make_busy_run(workloads=workloads)
 
     matrix = FailureMatrix(runner, base, runner.decide(base), only_updates=True)
 
@@ -368,11 +368,11 @@ def test_each_case_is_screened_at_the_peak_at_which_it_is_worst() -> None:
 def test_overload_with_all_nodes_up_leaves_no_rows_but_a_missed_latency_does(
     kind: str, monkeypatch: pytest.MonkeyPatch, *, has_rows: bool
 ) -> None:
-    calm = screen().series[0].calm
-    failing = replace(calm, checks=[make_check("old", "fail", kind)])
+    no_fault = screen().series[0].no_fault
+    failing = replace(no_fault, checks=[make_check("old", "fail", kind)])
     monkeypatch.setattr("netsim.analysis.failures.series.judge_as", lambda *_: failing)
 
-    matrix = FailureMatrix(ScriptedRunner(), screen().base, calm, only_updates=True)
+    matrix = FailureMatrix(ScriptedRunner(), screen().base, no_fault, only_updates=True)
 
     assert bool(matrix.series) == has_rows
 

@@ -120,15 +120,15 @@ def test_uneven_balancing_before_a_crash_scales_the_calculated_peak(
     series = get("worker-2")
     series = predict_utilization(series, growth * series.screener.peaks.peak_before)
     run = made_up.make_busy_run(made_up.make_resource("node-1/cpu0", "cpu", 0.6))
-    series.calm = replace(series.calm, metrics=made_up.make_metrics(run))
+    series.no_fault = replace(series.no_fault, metrics=made_up.make_metrics(run))
 
     assert series.is_nearly_full == is_full
 
 
 def test_row_has_only_the_checks_that_held_before_the_event() -> None:
     series = get("worker-2")
-    series.calm = replace(
-        series.calm, checks=[make_check("old", "fail"), make_check("new", "pass")]
+    series.no_fault = replace(
+        series.no_fault, checks=[make_check("old", "fail"), make_check("new", "pass")]
     )
     after = [make_check("old", "fail"), make_check("new", "fail"), make_check("x", "fail", "data")]
 
@@ -248,7 +248,9 @@ def test_update_that_starts_a_second_writer_loses_data() -> None:
 def test_check_that_had_no_value_before_the_event_is_not_blamed_on_it() -> None:
     series = get("worker-2")
     unmeasured = make_check("own", "inconclusive").model_copy(update={"implicit": None})
-    series.calm = replace(series.calm, checks=[unmeasured, make_check("default", "inconclusive")])
+    series.no_fault = replace(
+        series.no_fault, checks=[unmeasured, make_check("default", "inconclusive")]
+    )
     after = [make_check("own", "fail"), make_check("default", "fail")]
 
     row = add_runs(series, Errors(3), after=after).row

@@ -104,7 +104,7 @@ def test_errors_that_remain_after_a_crash_count_beyond_the_usual_ones() -> None:
 
     crash = simulate_crash("worker-2")
     series = replace(
-        crash, calm=with_errors(0.01), during=replace(crash.during, tail=with_errors(0.11))
+        crash, no_fault=with_errors(0.01), during=replace(crash.during, tail=with_errors(0.11))
     )
     series.row = crash.row.model_copy(
         update={"thresholds": (make_check("few errors", "fail", "errors"),)}

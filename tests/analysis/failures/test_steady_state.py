@@ -17,7 +17,7 @@ from netsim.report.presentation import build_run_view
 from tests.analysis.failures.scenarios import (
     PINNED_DB,
     RPS,
-    run_without_advice,
+    run_without_recommendations,
     simulate_matrix,
 )
 
@@ -34,7 +34,7 @@ POLLED_DB = {
 
 
 def observe(target: str, overrides: dict[str, Any]) -> CaseRun:
-    run = run_without_advice(overrides)
+    run = run_without_recommendations(overrides)
     cases = list_cases(run.model, run.records[0]) + list_drains(run.model)
     (case,) = (each for each in cases if each.description.target == target)
     (peak,) = Runner().list_peaks(Experiment(run.scenario))

@@ -10,9 +10,6 @@ from unittest.mock import Mock, patch
 import pytest
 
 import netsim
-from netsim.analysis.cures.harm import EventImpact
-from netsim.analysis.cures.search import Goal
-from netsim.analysis.cures.violations import Violations
 from netsim.analysis.experiment.case import Case
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
@@ -26,6 +23,9 @@ from netsim.analysis.fix.goals import (
 )
 from netsim.analysis.fix.result import Alternative, GoalFigures, GoalName, GoalResult
 from netsim.analysis.fix.run import check_against_matrix, warn_of_unchecked_starts
+from netsim.analysis.recommend.harm import EventImpact
+from netsim.analysis.recommend.search import Goal
+from netsim.analysis.recommend.violations import Violations
 from netsim.core.errors import EngineError, Interrupted
 from netsim.core.messages import message
 from netsim.network.build import build_model
@@ -36,7 +36,7 @@ from netsim.scenario.goals import Goals
 from netsim.scenario.guesses import list_guesses
 from netsim.scenario.schema.root import Scenario
 from tests.analysis.capacity.trials import judge, make_trial
-from tests.analysis.cures.small_swarm import make_swarm, write_swarm
+from tests.analysis.recommend.small_swarm import make_swarm, write_swarm
 from tests.results.made_up import make_cause
 
 Fix = Callable[..., Any]

@@ -8,7 +8,6 @@ from typing import Any
 import pytest
 
 import netsim
-from netsim.analysis.cures.goals import NPlus
 from netsim.analysis.loading import loads
 from netsim.analysis.plan.catalog import MachineType, load_machine_types
 from netsim.analysis.plan.cheapest import (
@@ -17,6 +16,7 @@ from netsim.analysis.plan.cheapest import (
     compute_cpu_limited_load_factor,
 )
 from netsim.analysis.plan.result import PlanCandidate, PlanPoint
+from netsim.analysis.recommend.goals import NPlus
 from netsim.core.errors import EngineError
 from netsim.network.build import build_model
 from netsim.report.html.plan_page import build_cost_vs_max_load_chart

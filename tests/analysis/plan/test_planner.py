@@ -11,9 +11,6 @@ from unittest.mock import Mock, patch
 
 import pytest
 
-from netsim.analysis.cures.change import change_node_count
-from netsim.analysis.cures.goals import NPlus
-from netsim.analysis.cures.violations import Violations
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Event, Experiment
 from netsim.analysis.experiment.judging import reject
@@ -24,6 +21,9 @@ from netsim.analysis.plan.deficits import CapacityDeficit, InconclusiveMonth
 from netsim.analysis.plan.forecast import Forecaster, _cap
 from netsim.analysis.plan.planner import CapacityPlanner, SearchOptions
 from netsim.analysis.plan.result import Growth, PlanSummary, add_months
+from netsim.analysis.recommend.change import change_node_count
+from netsim.analysis.recommend.goals import NPlus
+from netsim.analysis.recommend.violations import Violations
 from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate
 from netsim.network.build import build_model

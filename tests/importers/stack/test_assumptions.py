@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.cures.change import ScenarioChange
-from netsim.analysis.cures.remedies.services import propose_second_replica
+from netsim.analysis.recommend.change import ScenarioChange
+from netsim.analysis.recommend.proposals.services import propose_second_replica
 from netsim.cli.main import main
 from netsim.core.messages import message
 from netsim.network.build import build_model

@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 import netsim
-from netsim.analysis.cures.patch import Patcher, convert_overrides_to_changes
+from netsim.analysis.recommend.patch import Patcher, convert_overrides_to_changes
 from netsim.network.drivers.registry import get_network_driver
 from netsim.scenario.schema.networks import NetworkSpec
 from tests.helpers import SECOND_PS

@@ -8,8 +8,8 @@ import pytest
 
 import netsim
 from netsim.analysis.capacity.diagnosis import Diagnosis
-from netsim.analysis.cures.catalog import explain_lack_of_remedy
-from netsim.analysis.cures.remedies import propose_changes
+from netsim.analysis.recommend.catalog import explain_lack_of_change
+from netsim.analysis.recommend.proposals import propose_changes
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.calls import iter_calls
 from tests.importers.stack.helpers import write_services
@@ -65,7 +65,7 @@ def test_reason_for_a_pinned_service_knows_its_data(
 ) -> None:
     scenario = netsim.load(write_services(tmp_path, f"a: {{image: {image}}}"))
 
-    reason = explain_lack_of_remedy(scenario, [("no_suitable_node", "a")])
+    reason = explain_lack_of_change(scenario, [("no_suitable_node", "a")])
 
     assert reason.params["storage"] == storage
 

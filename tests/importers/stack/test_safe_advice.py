@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.cures.change import ScenarioChange
-from netsim.analysis.cures.search import Attempt
+from netsim.analysis.recommend.change import ScenarioChange
+from netsim.analysis.recommend.search import Attempt
 from netsim.scenario.safety import can_leave_data_behind
-from tests.analysis.cures.remedies import propose
+from tests.analysis.recommend.proposals import propose
 from tests.importers.stack.helpers import list_entry_points, write_services
 
 VOLUMES = """volumes:

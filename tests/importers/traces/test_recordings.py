@@ -29,7 +29,7 @@ SHOP_CALLS = {
     "payment/shop.Payment/Charge": {},
     "mailer/send": {"postgresql": 1},
 }
-CALM = "calm.otlp.jsonl"
+NO_FAULT = "calm.otlp.jsonl"
 
 
 def slow(name: str) -> object:
@@ -44,7 +44,10 @@ def count_shop_calls(name: str) -> dict[str, dict[str, float]]:
 @pytest.mark.full
 @pytest.mark.parametrize(
     "name",
-    [CALM, *map(slow, ["calm.otlp.pb", "calm.jaeger.json", "calm.zipkin.json", "skewed.otlp.pb"])],
+    [
+        NO_FAULT,
+        *map(slow, ["calm.otlp.pb", "calm.jaeger.json", "calm.zipkin.json", "skewed.otlp.pb"]),
+    ],
 )
 def test_calls_per_request_are_exact(name: str) -> None:
     assert count_shop_calls(name) == SHOP_CALLS
@@ -81,7 +84,7 @@ def test_dropped_spans_are_reported_and_add_no_external_load() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", [CALM, slow("calm.jaeger.json")])
+@pytest.mark.parametrize("name", [NO_FAULT, slow("calm.jaeger.json")])
 def test_complete_traces_report_only_sampling_and_retries(name: str) -> None:
     imported = import_recording(name)
 
@@ -90,7 +93,7 @@ def test_complete_traces_report_only_sampling_and_retries(name: str) -> None:
     assert imported.draft.load["users"]["rate"] == "2.929/s"
 
 
-@pytest.mark.parametrize("name", [CALM, slow("skewed.otlp.pb")])
+@pytest.mark.parametrize("name", [NO_FAULT, slow("skewed.otlp.pb")])
 def test_scenario_has_the_order_and_kind_of_each_call(name: str) -> None:
     imported = import_recording(name)
     cache = {"to": "redis/web/item/{id}"}
@@ -117,7 +120,7 @@ def test_scenario_has_the_order_and_kind_of_each_call(name: str) -> None:
 
 
 def test_calls_that_time_out_without_failing_their_request_are_optional() -> None:
-    web = loads(import_recording(CALM).to_yaml()[0]).services["web"]
+    web = loads(import_recording(NO_FAULT).to_yaml()[0]).services["web"]
     (report,) = [each for each in list_route_handlers(web) if each.route == "/report/{id}"]
 
     assert report.share == 0.05
@@ -129,9 +132,9 @@ def test_calls_that_time_out_without_failing_their_request_are_optional() -> Non
 @pytest.mark.parametrize(
     ("name", "service", "route", "handler_ms"),
     [
-        (CALM, "price", "/viewed/{id}", 151.0),
-        (CALM, "payment", "/shop.Payment/Charge", 48.2),
-        (CALM, "stock", "/audit/{id}", 333.2 - 27.3),  # Its spans are cut off after 106 ms.
+        (NO_FAULT, "price", "/viewed/{id}", 151.0),
+        (NO_FAULT, "payment", "/shop.Payment/Charge", 48.2),
+        (NO_FAULT, "stock", "/audit/{id}", 333.2 - 27.3),  # Its spans are cut off after 106 ms.
         ("queue.otlp.pb", "account", "/badge/{id}", 89.1),  # Its callers wait for 865 ms.
     ],
 )
@@ -198,7 +201,7 @@ def test_hotrod_runs_with_the_latency_of_an_idle_system() -> None:
 
 
 def test_output_has_no_addresses_queries_or_ids() -> None:
-    imported = import_recording(CALM)
+    imported = import_recording(NO_FAULT)
     text = imported.to_yaml()[0] + str(imported.to_dict())
 
     for value in ("127.0", "18432", "pg_sleep", "SELECT", "6001", "node-1", "count:0"):

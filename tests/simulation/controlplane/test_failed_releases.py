@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from netsim.analysis.cures.remedies.services import propose_unlimited_restarts
+from netsim.analysis.recommend.proposals.services import propose_unlimited_restarts
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits import check_limits
 from netsim.simulation.controlplane.reporting.repairs import collect_repairs

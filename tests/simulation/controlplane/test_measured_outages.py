@@ -80,7 +80,7 @@ def test_more_workers_find_the_only_manager_sooner(
     workers: int, recorded_s: list[int], tmp_path: Path
 ) -> None:
     """These workers had joined 20 s and 6 s apart. The scenario sends 5 req/s."""
-    text = (REPO_ROOT / "tests/analysis/cures/cases/only-manager.yaml").read_text()
+    text = (REPO_ROOT / "tests/analysis/recommend/cases/only-manager.yaml").read_text()
     text = text.replace("count: 7", f"count: {workers}")
     records = [simulate_with_load(text, tmp_path, number) for number in range(24)]
     failed = [len(failed_request_times_s(each.workloads["users"].log)) for each in records]

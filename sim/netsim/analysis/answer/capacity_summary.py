@@ -19,10 +19,10 @@ from netsim.analysis.capacity.root_cause import (
     find_root_cause,
 )
 from netsim.analysis.capacity.trial import get_trial
-from netsim.analysis.cures.recommendations import CapacityLimit
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.rates import compute_load_rps
 from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.recommend.load import CapacityLimit
 from netsim.core.messages import Message, message
 from netsim.results.schema.summary import Capacity, LoadStatus, Summary
 from netsim.scenario.peaks import has_constant_load

@@ -16,7 +16,6 @@ from netsim.analysis.answer.step import Step
 from netsim.analysis.answer.verdict_summary import describe_load
 from netsim.analysis.capacity.explain import list_failing_workloads
 from netsim.analysis.capacity.search import TOLERANCE, LoadSearch
-from netsim.analysis.cures.recommendations import CapacityLimit
 from netsim.analysis.experiment.budget import FRACTIONS, Share
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
@@ -24,6 +23,7 @@ from netsim.analysis.experiment.rates import has_only_users_without_think_time
 from netsim.analysis.experiment.run_length import EXPENSIVE_EVENTS
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import LOAD
+from netsim.analysis.recommend.load import CapacityLimit
 from netsim.results.schema.summary import Summary
 from netsim.results.thresholds import work_kinds
 

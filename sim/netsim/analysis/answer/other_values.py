@@ -63,7 +63,7 @@ def _run(answer: Answer) -> None:
 
 OTHER_VALUES = Step(
     name="other_values",
-    share=Share.CURES,
+    share=Share.RECOMMENDATIONS,
     is_needed=lambda answer: bool(_plan_trials(answer)),
     estimate_work_s=lambda answer: sum(trial.work_s for trial in _plan_trials(answer)),
     run=_run,

@@ -6,21 +6,21 @@ import math
 from collections.abc import Iterator, Sequence
 from functools import partial
 
-from netsim.analysis.answer.cures import Search, seek_cures
 from netsim.analysis.answer.max_load import MAX_LOAD, estimate_trial_work_s
+from netsim.analysis.answer.recommendations import Search, seek_recommendations
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
-from netsim.analysis.cures.catalog import explain_lack_of_remedy
-from netsim.analysis.cures.matrix_fixes import (
+from netsim.analysis.experiment.budget import Share
+from netsim.analysis.recommend.catalog import explain_lack_of_change
+from netsim.analysis.recommend.load import CapacityLimit, iter_headroom_recommendations
+from netsim.analysis.recommend.matrix_rows import (
     RowProblem,
-    estimate_fix_work_s,
-    explain_lack_of_fix,
-    iter_row_fixes,
+    estimate_search_work_s,
+    explain_unchanged_row,
+    iter_row_recommendations,
     list_row_problems,
     propose_row_changes,
 )
-from netsim.analysis.cures.recommendations import CapacityLimit, iter_headroom_fixes
-from netsim.analysis.experiment.budget import Share
 from netsim.core.criteria import BUSY_UTILIZATION, MIN_FAR_WORSE_RATIO
 from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import Message
@@ -35,7 +35,7 @@ def _list_rows(answer: Answer) -> list[RowProblem]:
         return []
     # While users suffer with all nodes up, that comes first, and its cure changes every row.
     _, worst = answer.matrix.list_rows()[0]
-    return [] if worst.calm.for_users.status == "fail" else list_row_problems(answer.matrix)
+    return [] if worst.no_fault.for_users.status == "fail" else list_row_problems(answer.matrix)
 
 
 def _is_wanted(row: RowProblem, tried: Sequence[RowProblem], max_outages: int) -> bool:
@@ -58,20 +58,20 @@ def _iter_rows(answer: Answer) -> Iterator[Search]:
     runner = answer.runner
     effort = answer.effort
     tried = list[RowProblem]()
-    max_cured = None
+    max_improved = None
     is_explained = False
     further_s = math.inf if effort.is_thorough else effort.cheap_step_s
     for row in _list_rows(answer):
-        if not _is_wanted(row, tried, effort.max_rows_with_fixes):
+        if not _is_wanted(row, tried, effort.max_rows_with_recommendations):
             continue
-        is_major = max_cured is None or row.failed > MIN_FAR_WORSE_RATIO * max_cured
+        is_major = max_improved is None or row.failed > MIN_FAR_WORSE_RATIO * max_improved
         runs = runner.runs
         started_s = runner.work_s
         yield Search(
             row.describe(),
-            partial(iter_row_fixes, runner, row),
-            (lambda _: None) if is_explained else partial(explain_lack_of_fix, row),
-            estimate_fix_work_s(runner, row),
+            partial(iter_row_recommendations, runner, row),
+            (lambda _: None) if is_explained else partial(explain_unchanged_row, row),
+            estimate_search_work_s(runner, row),
             max_work_s=math.inf if is_major else further_s,
             propose=partial(propose_row_changes, runner, row),
         )
@@ -82,23 +82,25 @@ def _iter_rows(answer: Answer) -> Iterator[Search]:
         if runner.runs > runs or answer.summary.problems[-1].untested_cure:
             tried.append(row)
         if answer.summary.problems[-1].cures:
-            max_cured = max(max_cured or 0.0, row.failed)
+            max_improved = max(max_improved or 0.0, row.failed)
 
 
 def _iter_limits(answer: Answer) -> Iterator[Search]:
     """Yield a search for each max load that is too close to the load."""
     summary = answer.summary
     limits = [] if summary.fails_by_guess else _list_tight_limits(answer)
-    has_row_cure = any(fix.goal == "failure_matrix" for fix in summary.recommendations)
+    has_row_recommendation = any(
+        recommendation.goal == "failure_matrix" for recommendation in summary.recommendations
+    )
     is_urgent = any(each.found.sustained * BUSY_UTILIZATION < 1 for each in limits)
-    if has_row_cure and not (is_urgent or answer.effort.is_thorough):
+    if has_row_recommendation and not (is_urgent or answer.effort.is_thorough):
         return
 
     def explain(tried: Sequence[Message]) -> Message | None:
         has_advice = summary.recommendations or summary.open_problems or summary.skipped_steps
         if has_advice or not tried or answer.original.status == "pass":
             return None
-        return explain_lack_of_remedy(answer.base.scenario, (), tried)
+        return explain_lack_of_change(answer.base.scenario, (), tried)
 
     for limit in limits:
         suspect = limit.suspects[0]
@@ -109,7 +111,7 @@ def _iter_limits(answer: Answer) -> Iterator[Search]:
                 cause=suspect.cause_code,
                 subjects=(suspect.owner_name,),
             ),
-            partial(iter_headroom_fixes, answer.runner, answer.verdict, limit),
+            partial(iter_headroom_recommendations, answer.runner, answer.verdict, limit),
             explain,
             # A change needs another search for the max load.
             min(answer.max_load_work_s, MAX_LOAD.estimate_work_s(answer)),
@@ -134,7 +136,9 @@ def _lacks_room_for_lost_zone(answer: Answer, limit: CapacityLimit) -> bool:
     """Return whether a swarm that is spread over racks or zones is too small without one."""
     if answer.matrix is None or limit is not answer.limits[-1]:
         return False
-    if any(fix.goal != "failure_matrix" for fix in answer.summary.recommendations):
+    if any(
+        recommendation.goal != "failure_matrix" for recommendation in answer.summary.recommendations
+    ):
         return False
     growth = []
     for series in answer.matrix.series:
@@ -145,13 +149,13 @@ def _lacks_room_for_lost_zone(answer: Answer, limit: CapacityLimit) -> bool:
 
 
 def _run(answer: Answer) -> None:
-    seek_cures(answer, _iter_rows(answer))
-    seek_cures(answer, _iter_limits(answer))
+    seek_recommendations(answer, _iter_rows(answer))
+    seek_recommendations(answer, _iter_limits(answer))
 
 
 POSSIBLE_PROBLEMS = Step(
     name="failure_fix",
-    share=Share.CURES,
+    share=Share.RECOMMENDATIONS,
     is_needed=lambda answer: answer.matrix is not None or bool(answer.limits),
     estimate_work_s=lambda answer: USUAL_TRIALS * estimate_trial_work_s(answer),
     run=_run,

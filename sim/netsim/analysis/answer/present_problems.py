@@ -5,28 +5,28 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from functools import partial
 
-from netsim.analysis.answer.cures import Search, seek_cures
+from netsim.analysis.answer.recommendations import Search, seek_recommendations
 from netsim.analysis.answer.state import Answer, add_causes
 from netsim.analysis.answer.step import Step
 from netsim.analysis.capacity.root_cause import find_cause_of_failure
-from netsim.analysis.cures.catalog import explain_lack_of_remedy
-from netsim.analysis.cures.final_state import judge_final_state, try_forced_update
-from netsim.analysis.cures.harm import (
+from netsim.analysis.experiment.budget import Share
+from netsim.analysis.recommend.catalog import explain_lack_of_change
+from netsim.analysis.recommend.final_state import judge_final_state, try_forced_update
+from netsim.analysis.recommend.harm import (
     EventImpact,
     find_harmful_faults_and_operations,
     is_overload,
-    iter_event_fixes,
+    iter_event_recommendations,
 )
-from netsim.analysis.cures.recommendations import CapacityLimit, iter_verdict_fixes
-from netsim.analysis.cures.retry_storm import find_retry_storm, may_have_retry_storm
-from netsim.analysis.cures.violations import (
+from netsim.analysis.recommend.load import CapacityLimit, iter_verdict_recommendations
+from netsim.analysis.recommend.retry_storm import find_retry_storm, may_have_retry_storm
+from netsim.analysis.recommend.violations import (
     Misses,
     list_causes_to_fix,
     list_exhausted,
     list_failed_findings,
 )
-from netsim.analysis.cures.worth import is_about_requests, is_worth_recommending
-from netsim.analysis.experiment.budget import Share
+from netsim.analysis.recommend.worth import is_about_requests, is_worth_recommending
 from netsim.core.cause import Cause, has_trait
 from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import Message, message
@@ -65,9 +65,14 @@ def _iter_final_state(answer: Answer) -> Iterator[Search]:
     missed = tuple(filter(is_missed, state.checks))
     if state.runs and missed:
         answer.update(missed_in_final_state=missed)
-        fix = try_forced_update(answer.runner, answer.original, state, answer.summary.workload)
+        recommendation = try_forced_update(
+            answer.runner, answer.original, state, answer.summary.workload
+        )
         yield Search(
-            _describe("final_state", ()), lambda _: [fix] if fix else [], lambda _: None, 0
+            _describe("final_state", ()),
+            lambda _: [recommendation] if recommendation else [],
+            lambda _: None,
+            0,
         )
 
 
@@ -103,8 +108,10 @@ def _iter_verdict(answer: Answer) -> Iterator[Search]:
     causes = [*list_causes_to_fix(original)[:1], *of_requests[:1]]
     yield Search(
         _describe("thresholds", summary.causes),
-        partial(iter_verdict_fixes, answer.runner, answer.verdict, summary.workload, limit),
-        partial(explain_lack_of_remedy, answer.base.scenario, causes),
+        partial(
+            iter_verdict_recommendations, answer.runner, answer.verdict, summary.workload, limit
+        ),
+        partial(explain_lack_of_change, answer.base.scenario, causes),
         work_s,
         propose=limit.propose_changes if limit else Misses(answer.verdict).propose_changes,
         untested=_quote_fix_of_finding(answer),
@@ -136,15 +143,19 @@ def _iter_events(answer: Answer) -> Iterator[Search]:
     workload = answer.summary.workload
     work_s = answer.run_size.work_s
     on_clients = (each.client_change for each in answer.summary.problems if each.client_change)
-    fixes = [*answer.summary.recommendations, *on_clients]
-    cured = [each.failover_index for each in fixes if each.goal != "final_state"]
+    recommendations = [*answer.summary.recommendations, *on_clients]
+    cured = [each.failover_index for each in recommendations if each.goal != "final_state"]
     storm = None
     if may_have_retry_storm(original) and answer.fits("event_fixes", work_s):
         storm = find_retry_storm(runner, original, workload)
     if storm:
-        cause, fix = storm
+        cause, recommendation = storm
         answer.summary = add_causes(answer.summary, [cause])
-        helpful = [fix] if is_worth_recommending(fix.before, fix.after) else []
+        helpful = (
+            [recommendation]
+            if is_worth_recommending(recommendation.before, recommendation.after)
+            else []
+        )
         yield Search(_describe("fault", [cause]), lambda _: helpful, lambda _: None, 0)
     for cause, index in find_harmful_faults_and_operations(original).items():
         if storm and is_overload(cause):
@@ -158,16 +169,16 @@ def _iter_events(answer: Answer) -> Iterator[Search]:
         harm = HarmLevel.BRIEF_OUTAGE if is_brief else HarmLevel.LASTING_OUTAGE
         yield Search(
             _describe("fault", [cause]).model_copy(update={"failover_index": index, "harm": harm}),
-            partial(iter_event_fixes, runner, original, cause, index, workload=workload),
-            partial(explain_lack_of_remedy, answer.base.scenario, [(cause.code, cause.where)]),
+            partial(iter_event_recommendations, runner, original, cause, index, workload=workload),
+            partial(explain_lack_of_change, answer.base.scenario, [(cause.code, cause.where)]),
             work_s,
             propose=EventImpact(runner, original, index, cause).propose_changes,
         )
 
 
 def _run(answer: Answer) -> None:
-    seek_cures(answer, _iter_verdict(answer))
-    seek_cures(answer, _iter_events(answer))
+    seek_recommendations(answer, _iter_verdict(answer))
+    seek_recommendations(answer, _iter_events(answer))
 
 
 def _is_needed(answer: Answer) -> bool:
@@ -178,14 +189,14 @@ def _is_needed(answer: Answer) -> bool:
 
 FINAL_STATE = Step(
     name="event_fixes",
-    share=Share.CURES,
+    share=Share.RECOMMENDATIONS,
     is_needed=_is_final_state_in_doubt,
     estimate_work_s=_estimate_work_s,
-    run=lambda answer: seek_cures(answer, _iter_final_state(answer)),
+    run=lambda answer: seek_recommendations(answer, _iter_final_state(answer)),
 )
 PRESENT_PROBLEMS = Step(
     name="cure",
-    share=Share.CURES,
+    share=Share.RECOMMENDATIONS,
     is_needed=_is_needed,
     estimate_work_s=_estimate_work_s,
     run=_run,

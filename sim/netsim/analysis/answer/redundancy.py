@@ -5,10 +5,10 @@ from __future__ import annotations
 from netsim.analysis.answer.figures import WORST_ROW
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
-from netsim.analysis.cures.goals import NPlus, explain_outcome, iter_n_plus, list_nodes_down
 from netsim.analysis.experiment.budget import Share
 from netsim.analysis.experiment.evidence import find_worst, take_until_failure
 from netsim.analysis.experiment.stopping import SPARES
+from netsim.analysis.recommend.goals import NPlus, explain_outcome, iter_n_plus, list_nodes_down
 from netsim.core.messages import message
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.verdict import build_verdict

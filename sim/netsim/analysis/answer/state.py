@@ -6,7 +6,6 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 
 from netsim.analysis.answer.defaults.table import DefaultUse, describe_uses, find_in_matrix
-from netsim.analysis.cures.recommendations import CapacityLimit
 from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
@@ -14,6 +13,7 @@ from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import PROBE, StoppingRule
 from netsim.analysis.failures.matrix import FailureMatrix
 from netsim.analysis.failures.thresholds import has_matrix_thresholds
+from netsim.analysis.recommend.load import CapacityLimit
 from netsim.core.cause import Cause
 from netsim.core.missing_parts import contain_errors
 from netsim.results.schema.failure_matrix import FailureImpact
@@ -123,13 +123,13 @@ class Answer:
         self.skip(name)
         return False
 
-    def recommend(self, fix: Recommendation) -> int:
+    def recommend(self, recommendation: Recommendation) -> int:
         """Add a recommendation unless an earlier one includes its changes, and return its index."""
         fixes = self.summary.recommendations
         for index, other in enumerate(fixes):
-            if fix.set.items() <= other.set.items():
+            if recommendation.set.items() <= other.set.items():
                 return index
-        self.update(recommendations=(*fixes, fix))
+        self.update(recommendations=(*fixes, recommendation))
         return len(fixes)
 
 

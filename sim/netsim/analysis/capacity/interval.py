@@ -23,7 +23,7 @@ from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.run_length import RunPeriod
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.slow_reactions import find_feedback_period_ps
-from netsim.analysis.experiment.stopping import UNLUCKY
+from netsim.analysis.experiment.stopping import WORST_SAMPLE
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.stats.intervals import Estimate
 from netsim.results.schema.thresholds import combine_statuses
@@ -145,5 +145,5 @@ def _iter_deployments(runner: Runner, passed: Evidence, load: float) -> Iterator
     own = experiment.system
     if passed.scenario.duration > MAX_SIMILAR_LENGTH_RATIO * own.duration:
         experiment = replace(experiment, period=RunPeriod(own.warmup_ps, own.duration))
-        yield runner.decide(experiment, UNLUCKY)
-    yield from runner.iter_unlucky(experiment, UNLUCKY.runs)
+        yield runner.decide(experiment, WORST_SAMPLE)
+    yield from runner.iter_worst_samples(experiment, WORST_SAMPLE.runs)

@@ -20,7 +20,7 @@ class Share(IntEnum):
     VERDICT = 0
     MAX_LOAD = 1
     FAILURES = 2
-    CURES = 3
+    RECOMMENDATIONS = 3
 
 
 #: The fraction of the budget for each part.
@@ -53,7 +53,7 @@ class Ledger:
     @property
     def _share(self) -> Share:
         share = _current.get()
-        return Share.CURES if share is None else share
+        return Share.RECOMMENDATIONS if share is None else share
 
     @property
     def work_s(self) -> float:

@@ -34,8 +34,8 @@ class Effort:
         lossless_events: If the runs of an update would have more events, each batch counts as one.
         max_suspects: The resources that are tested as the bottleneck.
         max_recommendations: The alternative changes for a failed verdict, and for headroom.
-        max_rows_with_fixes: The rows of the failure matrix for which changes are tried, apart from
-            the worst update.
+        max_rows_with_recommendations: The rows of the failure matrix for which changes are tried,
+            apart from the worst update.
         screened_tasks: Screening calculates surviving swarms until they have had this many tasks.
         ranked_tasks: The same for the ranking of limits, where nodes count too.
     """
@@ -52,7 +52,7 @@ class Effort:
     lossless_events: float = 10e6
     max_suspects: int = 3
     max_recommendations: int = 1
-    max_rows_with_fixes: int = 2
+    max_rows_with_recommendations: int = 2
     screened_tasks: int = 30_000
     ranked_tasks: int = 3_000
 
@@ -82,7 +82,7 @@ EFFORTS: dict[str, Effort] = {
         rare_cases_s=100,
         max_suspects=8,
         max_recommendations=4,
-        max_rows_with_fixes=6,
+        max_rows_with_recommendations=6,
         screened_tasks=300_000,
     ),
 }

@@ -182,8 +182,8 @@ def list_reported_checks(
     checks.sort(key=lambda check: len(texts) if check.implicit else texts.index(check.text))
     reported = select_reported(checks)
     statuses = [original.status]
-    unlucky = [each for each in verdict if each.experiment.draw]
-    for others, build in ((select_peaks(verdict), _build_peak_check), (unlucky, _build_draw_check)):
+    sample = [each for each in verdict if each.experiment.draw]
+    for others, build in ((select_peaks(verdict), _build_peak_check), (sample, _build_draw_check)):
         worst = find_worst(others) if others else None
         if worst is None or worst.worst_check is None:
             continue
@@ -225,25 +225,23 @@ def _build_peak_check(peak: Evidence, worst_check: ThresholdResult) -> Threshold
     )
 
 
-def _build_draw_check(unlucky: Evidence, worst_check: ThresholdResult) -> ThresholdResult:
+def _build_draw_check(sample: Evidence, worst_check: ThresholdResult) -> ThresholdResult:
     """Return the check that says what fails in an unlucky deployment, and how to repeat that."""
-    draw = unlucky.experiment.draw
+    draw = sample.experiment.draw
     assert draw is not None
-    status = unlucky.status
+    status = sample.status
     reason = message(
         "draw.fails",
         chance=draw.chance,
         cause=draw.reason,
-        reason=unlucky.reason,
+        reason=sample.reason,
         threshold=worst_check.text,
         is_final=status == "fail",
         draw=draw.draw,
         run=None if draw.run is None else draw.run + 1,
     )
     condition = message("implicit.draw")
-    check = build_condition_verdict(
-        "draw", "draw", condition, reason, status, margin=unlucky.margin
-    )
+    check = build_condition_verdict("draw", "draw", condition, reason, status, margin=sample.margin)
     return check.model_copy(update={"chance": draw.chance})
 
 

@@ -267,7 +267,7 @@ EVENT = StoppingRule(1, 8)
 #: The state after each crash that a threshold on the redundancy tolerates.
 SPARES = StoppingRule(4, 40, may_extend=True, may_shorten=True)
 #: An unlucky placement.
-UNLUCKY = StoppingRule(1, 4, trusts_one_pass=True, may_shrink=True)
+WORST_SAMPLE = StoppingRule(1, 4, trusts_one_pass=True, may_shrink=True)
 #: The hot spot that an update leaves.
 HOT_SPOT = StoppingRule(1, 3, trusts_one_pass=True)
 

@@ -13,7 +13,7 @@ from netsim.scenario.load_factor import list_request_workloads
 from netsim.simulation.runner.work import RunSize, measure_run
 
 #: Hundreds of cases can share a screener, and this takes time for each of hundreds of workloads.
-_CALM_RUNS = WeakKeyDictionary[Screener, tuple[RunSize, float]]()
+_NO_FAULT_RUNS = WeakKeyDictionary[Screener, tuple[RunSize, float]]()
 
 
 def list_unrelated_workloads(series: CaseSeries) -> tuple[str, ...]:
@@ -48,7 +48,7 @@ def estimate_work_s(series: CaseSeries, part: Part | None = None) -> float:
     """Return the expected work of one run of a case, or of a part of it."""
     model = series.screener.model
     event_s = estimate_event_s(model, series.case, part) if part else series.prediction.duration_s
-    size, watched_s = _measure_calm_run(series)
+    size, watched_s = _measure_no_fault_run(series)
     length_s = series.screener.settling_s + event_s + watched_s
     requests = series.screener.traffic.requests_by_workload
     left_out = sum(requests.get(name, 0.0) for name in series.case.left_out)
@@ -62,16 +62,16 @@ def estimate_work_s(series: CaseSeries, part: Part | None = None) -> float:
     return size.work_s
 
 
-def _measure_calm_run(series: CaseSeries) -> tuple[RunSize, float]:
+def _measure_no_fault_run(series: CaseSeries) -> tuple[RunSize, float]:
     """Return the size of the pilot, and the seconds for which a run goes on after any event."""
     screener = series.screener
-    if screener not in _CALM_RUNS:
+    if screener not in _NO_FAULT_RUNS:
         scenario = screener.model.scenario
         pilot = series.peak.pilot
         _, window_s = choose_window_s(scenario, pilot)
         watched_s = window_s + estimate_longest_pool_cycle_s(scenario, pilot)
-        _CALM_RUNS[screener] = measure_run(screener.model, pilot), watched_s
-    return _CALM_RUNS[screener]
+        _NO_FAULT_RUNS[screener] = measure_run(screener.model, pilot), watched_s
+    return _NO_FAULT_RUNS[screener]
 
 
 def _count_started_tasks(series: CaseSeries, part: Part | None) -> float:

@@ -23,7 +23,7 @@ class CaseEvidence(Protocol):
     """What is known of one case. `CaseSeries` describes the members."""
 
     case: Case
-    calm: Evidence
+    no_fault: Evidence
     screener: Screener
     prediction: Prediction
 
@@ -108,6 +108,6 @@ def find_lasting_share(
         return harm.final_error_rate or 0.0
     after = series.after.workloads.get(place.name) if series.after else None
     if after and row.has_lasting_errors:
-        usual = series.calm.workloads[place.name].error_rate.value or 0.0
+        usual = series.no_fault.workloads[place.name].error_rate.value or 0.0
         return max(0.0, (after.error_rate.value or 0.0) - usual)
     return 0.0

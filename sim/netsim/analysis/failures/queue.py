@@ -191,7 +191,7 @@ class RunQueue:
         if entry.reason >= Reason.WORST:
             return runner.can_afford(work_s)
         # A recommendation has to repeat the first row, which may take more than its own share.
-        lack_s = worst.work_s - FRACTIONS[Share.CURES] * effort.budget_s
+        lack_s = worst.work_s - FRACTIONS[Share.RECOMMENDATIONS] * effort.budget_s
         reserve_s = lack_s if 0 < lack_s <= runner.left_s else 0.0
         limit_s = math.inf
         if entry.reason is Reason.PRECISION:

@@ -10,7 +10,7 @@ from dataclasses import replace
 
 from netsim.analysis.experiment.case import Case, list_managers
 from netsim.analysis.experiment.experiment import Event, Experiment
-from netsim.analysis.experiment.unlucky import is_drawn
+from netsim.analysis.experiment.worst_samples import is_drawn
 from netsim.analysis.failures.cases import (
     explain_lost_quorum,
     list_drains,
@@ -21,7 +21,7 @@ from netsim.network.demand.draws import find_exposed_placement
 from netsim.network.model.entities import Model
 from netsim.network.model.fabric import group_nodes_by_zone
 from netsim.results.records.run_record import RunRecord
-from netsim.results.schema.failure_matrix import FailureCase, UnluckyPlacement
+from netsim.results.schema.failure_matrix import FailureCase, PlacementSample
 from netsim.results.thresholds.failure_matrix import does_threshold_cover_case
 from netsim.scenario.thresholds import parse_thresholds
 from netsim.simulation.runner.models import ModelCache
@@ -39,13 +39,13 @@ def resolve_event(models: ModelCache, experiment: Experiment, service: str = "")
         return experiment
     typical = replace(experiment, event="none")
     row = event.case.description
-    case = find_unlucky_case(models, typical, row) if row.unlucky else None
+    case = find_sampled_case(models, typical, row) if row.unlucky else None
     case = case or find_same_case(event.case, models.get(typical.loaded), typical.pilot, service)
     after = event.after and replace(event.after, case=case)
     return replace(experiment, event=replace(event, case=case, after=after))
 
 
-def find_unlucky_case(models: ModelCache, peak: Experiment, like: FailureCase) -> Case | None:
+def find_sampled_case(models: ModelCache, peak: Experiment, like: FailureCase) -> Case | None:
     """Return the worst loss of a zone or node in an unlucky placement, if that is clearly worse.
 
     Without a threshold on events that are `like` it, only the outage of a whole service counts.
@@ -64,7 +64,7 @@ def find_unlucky_case(models: ModelCache, peak: Experiment, like: FailureCase) -
     model = models.get(peak.with_values({("draw",): exposed.draw}).loaded)
     cases = list_zone_failures(model) if like.kind == "zone" else _list_crashes(model, peak, *lost)
     case = max((x for x in cases if set(x.nodes) == lost), key=lambda each: each.has_leader)
-    row = case.description.model_copy(update={"unlucky": UnluckyPlacement(**values)})
+    row = case.description.model_copy(update={"unlucky": PlacementSample(**values)})
     return replace(case, description=row)
 
 

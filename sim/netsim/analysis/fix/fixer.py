@@ -14,13 +14,6 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from typing import Any
 
-from netsim.analysis.cures.change import ScenarioChange, add_change, join_changes
-from netsim.analysis.cures.goals import iter_thresholds
-from netsim.analysis.cures.harm import EventImpact
-from netsim.analysis.cures.patch import Patcher
-from netsim.analysis.cures.rebalancing import list_rebalancing_notes
-from netsim.analysis.cures.search import MAX_STEPS, Changes, ChangeSearch, Goal
-from netsim.analysis.cures.violations import Violations
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
@@ -40,6 +33,13 @@ from netsim.analysis.fix.goals import (
     iter_setting_goals,
 )
 from netsim.analysis.fix.result import FixChange, GoalFigures, GoalName, ManualStep
+from netsim.analysis.recommend.change import ScenarioChange, add_change, join_changes
+from netsim.analysis.recommend.goals import iter_thresholds
+from netsim.analysis.recommend.harm import EventImpact
+from netsim.analysis.recommend.patch import Patcher
+from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
+from netsim.analysis.recommend.search import MAX_STEPS, Changes, ChangeSearch, Goal
+from netsim.analysis.recommend.violations import Violations
 from netsim.core.messages import Message, message
 from netsim.scenario.goals import Goals
 from netsim.scenario.guesses import Choice

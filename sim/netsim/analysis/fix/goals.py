@@ -8,19 +8,6 @@ from functools import partial
 from typing import Any
 
 from netsim.analysis.capacity.explain import explain_failure
-from netsim.analysis.cures.change import ScenarioChange
-from netsim.analysis.cures.goals import (
-    NPlus,
-    explain_outcome,
-    iter_n_plus,
-    list_measured_checks,
-    list_nodes_down,
-    must_survive_spine,
-)
-from netsim.analysis.cures.harm import EventImpact
-from netsim.analysis.cures.remedies.network import list_unreachable_callees
-from netsim.analysis.cures.search import Assessment, Goal
-from netsim.analysis.cures.violations import Violations, list_causes_to_fix
 from netsim.analysis.experiment.case import Case
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.experiment import Experiment
@@ -31,6 +18,19 @@ from netsim.analysis.failures.resolving import resolve_event
 from netsim.analysis.failures.series import CaseSeries, screen_cases
 from netsim.analysis.failures.zero_failure import count_lossless_runs
 from netsim.analysis.fix.result import GoalFigures, GoalKind, GoalName
+from netsim.analysis.recommend.change import ScenarioChange
+from netsim.analysis.recommend.goals import (
+    NPlus,
+    explain_outcome,
+    iter_n_plus,
+    list_measured_checks,
+    list_nodes_down,
+    must_survive_spine,
+)
+from netsim.analysis.recommend.harm import EventImpact
+from netsim.analysis.recommend.proposals.network import list_unreachable_callees
+from netsim.analysis.recommend.search import Assessment, Goal
+from netsim.analysis.recommend.violations import Violations, list_causes_to_fix
 from netsim.core.messages import Message, message
 from netsim.network.limits.restart_policies import (
     can_drains_use_up_restarts,

@@ -10,8 +10,6 @@ from contextlib import suppress
 from netsim.analysis.answer.plan import simulate_matrix
 from netsim.analysis.capacity.assumption_ranges import describe_guesses
 from netsim.analysis.capacity.bottlenecks.base import TARGET_UTILIZATION
-from netsim.analysis.cures.goals import list_redundancy_caveats
-from netsim.analysis.cures.patch import Patcher
 from netsim.analysis.experiment.effort import SEARCH_EFFORT
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.judging import judge_matrix
@@ -31,6 +29,8 @@ from netsim.analysis.fix.result import (
 )
 from netsim.analysis.loading import InputFiles, list_input_files, load
 from netsim.analysis.progress import ProgressCallbacks
+from netsim.analysis.recommend.goals import list_redundancy_caveats
+from netsim.analysis.recommend.patch import Patcher
 from netsim.analysis.result_base import get_hostnames, require_known_name
 from netsim.core.errors import EngineError, Interrupted
 from netsim.core.file_patch import FilePatch
@@ -206,11 +206,11 @@ def _describe_goal(fixer: Fixer, aim: Aim) -> GoalResult:
         before=before,
         after=after,
         alternatives=tuple(alternatives),
-        remedy=_suggest_remedy(aim.name, after, patched) if after.status == "fail" else None,
+        remedy=_suggest_change(aim.name, after, patched) if after.status == "fail" else None,
     )
 
 
-def _suggest_remedy(goal: GoalName, after: GoalFigures, scenario: Scenario) -> Message | None:
+def _suggest_change(goal: GoalName, after: GoalFigures, scenario: Scenario) -> Message | None:
     names = [goal.target] if goal.kind == "update" else after.services
     for name in names:
         if name not in scenario.services:

@@ -17,12 +17,12 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
-from netsim.analysis.cures.goals import NPlus
-from netsim.analysis.cures.memory_budget import compute_memory_shortages
 from netsim.analysis.experiment.models import describe_invalid_scenario
 from netsim.analysis.plan.catalog import MachineType
 from netsim.analysis.plan.result import PlanCandidate, PlanPoint
 from netsim.analysis.plan.variants import lacks_nodes, resize_group
+from netsim.analysis.recommend.goals import NPlus
+from netsim.analysis.recommend.memory_budget import compute_memory_shortages
 from netsim.core.messages import Message, message
 from netsim.core.prices import HOURS_PER_MONTH
 from netsim.network.build import build_model

@@ -6,11 +6,11 @@ import math
 from collections.abc import Iterator, Sequence
 
 from netsim.analysis.capacity.trial import get_trial
-from netsim.analysis.cures.change import ScenarioChange, can_scale, change_replicas
-from netsim.analysis.cures.violations import Violations
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.improvement import is_larger
 from netsim.analysis.experiment.judging import check_deployment
+from netsim.analysis.recommend.change import ScenarioChange, can_scale, change_replicas
+from netsim.analysis.recommend.violations import Violations
 from netsim.network.model.entities import Model
 
 

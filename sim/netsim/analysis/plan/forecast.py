@@ -33,11 +33,6 @@ from netsim.analysis.capacity.root_cause import (
 )
 from netsim.analysis.capacity.search import TOLERANCE, LoadSearch
 from netsim.analysis.capacity.trial import get_trial
-from netsim.analysis.cures.change import join_changes
-from netsim.analysis.cures.gain import CHANGE_TOLERANCE
-from netsim.analysis.cures.goals import iter_n_plus, iter_thresholds, verify
-from netsim.analysis.cures.rebalancing import list_rebalancing_notes
-from netsim.analysis.cures.search import MAX_STEPS, Changes, ChangeSearch, Goal
 from netsim.analysis.experiment.evidence import Evidence, find_worst, take_until_failure
 from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
 from netsim.analysis.experiment.improvement import MIN_CHANGE_FACTOR
@@ -50,6 +45,11 @@ from netsim.analysis.failures.cases import explain_unsupported
 from netsim.analysis.plan.deficits import CapacityDeficit, InconclusiveMonth
 from netsim.analysis.plan.planner import DEFAULT_TOLERANCE, CapacityPlanner
 from netsim.analysis.plan.result import Forecast, ForecastStep, Growth, Runway, add_months
+from netsim.analysis.recommend.change import join_changes
+from netsim.analysis.recommend.gain import CHANGE_TOLERANCE
+from netsim.analysis.recommend.goals import iter_n_plus, iter_thresholds, verify
+from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
+from netsim.analysis.recommend.search import MAX_STEPS, Changes, ChangeSearch, Goal
 from netsim.core.errors import EngineError
 from netsim.core.messages import message
 from netsim.core.prices import HOURS_PER_MONTH

@@ -20,7 +20,14 @@ from netsim.analysis.capacity.root_cause import find_resource_behind_worst_check
 from netsim.analysis.capacity.search import LoadSearch
 from netsim.analysis.capacity.slowdowns import explain_slowdowns
 from netsim.analysis.capacity.trial import get_trial
-from netsim.analysis.cures.goals import (
+from netsim.analysis.experiment.evidence import Evidence, find_worst
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.judging import reject
+from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.experiment.stopping import LOAD, Stopping, StoppingRule
+from netsim.analysis.plan.result import PlanPoint, PlanStatus, PlanSummary
+from netsim.analysis.plan.variants import resize_group
+from netsim.analysis.recommend.goals import (
     NPlus,
     explain_outcome,
     find_damage,
@@ -30,13 +37,6 @@ from netsim.analysis.cures.goals import (
     verify,
     verify_matrix,
 )
-from netsim.analysis.experiment.evidence import Evidence, find_worst
-from netsim.analysis.experiment.experiment import Experiment
-from netsim.analysis.experiment.judging import reject
-from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.experiment.stopping import LOAD, Stopping, StoppingRule
-from netsim.analysis.plan.result import PlanPoint, PlanStatus, PlanSummary
-from netsim.analysis.plan.variants import resize_group
 from netsim.analysis.result_base import get_hostnames
 from netsim.core.cause import Cause
 from netsim.core.errors import EngineError, Interrupted

@@ -11,10 +11,6 @@ from dataclasses import dataclass, field, replace
 from datetime import date
 
 from netsim.analysis.capacity.search import TOLERANCE
-from netsim.analysis.cures.change import ScenarioChange
-from netsim.analysis.cures.goals import NPlus, list_redundancy_caveats, must_survive_spine
-from netsim.analysis.cures.patch import describe_edits
-from netsim.analysis.cures.rebalancing import list_rebalancing_notes
 from netsim.analysis.experiment.effort import SEARCH_EFFORT
 from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
 from netsim.analysis.experiment.models import own_invalid_variants
@@ -44,6 +40,10 @@ from netsim.analysis.plan.sizing import size_services
 from netsim.analysis.plan.thresholds import expand_thresholds
 from netsim.analysis.plan.variants import add_nodes, lacks_nodes, resize_group
 from netsim.analysis.progress import ProgressCallbacks
+from netsim.analysis.recommend.change import ScenarioChange
+from netsim.analysis.recommend.goals import NPlus, list_redundancy_caveats, must_survive_spine
+from netsim.analysis.recommend.patch import describe_edits
+from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
 from netsim.analysis.result_base import get_hostnames, require_known_name
 from netsim.core.errors import EngineError, Interrupted
 from netsim.core.interrupt import stop_promptly

@@ -6,15 +6,15 @@ import math
 from collections.abc import Mapping, Sequence
 from functools import partial
 
-from netsim.analysis.cures.change import ScenarioChange, join_changes
-from netsim.analysis.cures.goals import iter_thresholds
-from netsim.analysis.cures.search import MAX_STEPS, Changes, ChangeSearch, Goal
-from netsim.analysis.cures.violations import Violations
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import PATCH
 from netsim.analysis.plan.catalog import MachineType
 from netsim.analysis.plan.variants import add_nodes
+from netsim.analysis.recommend.change import ScenarioChange, join_changes
+from netsim.analysis.recommend.goals import iter_thresholds
+from netsim.analysis.recommend.search import MAX_STEPS, Changes, ChangeSearch, Goal
+from netsim.analysis.recommend.violations import Violations
 
 #: The services are sized on nodes with this many times the CPUs that their work needs.
 AMPLE_CPU_FACTOR = 3

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 
-from netsim.analysis.cures.change import list_labels_of_grown_group
+from netsim.analysis.recommend.change import list_labels_of_grown_group
 from netsim.core.messages import Message
 from netsim.scenario.node_removal import (
     choose_nodes_to_remove,

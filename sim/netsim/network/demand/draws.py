@@ -127,7 +127,7 @@ def _is_clearly_busier(utilization: float, usual: float) -> bool:
     return has_more_work and MIN_IDLE_RATIO * (1 - utilization) <= 1 - usual
 
 
-def _pick_unlucky(scores: Mapping[int, float]) -> int:
+def _pick_worst_sample(scores: Mapping[int, float]) -> int:
     """Return the draw at the 95th percentile."""
     worst_first = sorted(scores, key=lambda draw: -scores[draw])
     return worst_first[math.ceil(LIKELY_SHARE * len(scores)) - 1]
@@ -150,7 +150,7 @@ def find_busy_placement(model: Model) -> BusyPlacement | None:
     found = []
     for names in group_by_key(varying).values():
         peaks = {draw: max(each.get(x, 0.0) for x in names) for draw, each in samples.items()}
-        draw = _pick_unlucky(peaks)
+        draw = _pick_worst_sample(peaks)
         if _is_clearly_busier(peaks[draw], max(usual.get(x, 0.0) for x in names)):
             chance = fmean(round(each - peaks[draw], 9) >= 0 for each in peaks.values())
             found.append(BusyPlacement(draw, chance, peaks[draw]))
@@ -199,7 +199,7 @@ def find_exposed_placement(
     shares = {draw: _share_by_group(each, rps, groups_by_node) for draw, each in samples.items()}
     for min_share in (1.0,) if only_outages else (1.0, 0.0):
         scores = {draw: _find_worst_group(each, rps, min_share)[0] for draw, each in shares.items()}
-        draw = _pick_unlucky(scores)
+        draw = _pick_worst_sample(scores)
         if scores[draw] > MIN_EXPOSURE_RATIO * _find_worst_group(usual, rps, min_share)[0]:
             _, group = _find_worst_group(shares[draw], rps, min_share)
             own = shares[draw][group]

@@ -19,9 +19,9 @@ from netsim.report.presentation.findings import describe_request_path, list_find
 from netsim.report.presentation.recommendations import (
     describe_data_advice,
     has_unsolved_first,
-    list_advice_notes,
+    list_recommendation_notes,
     list_recommendations,
-    list_untested_cures,
+    list_untested_changes,
 )
 from netsim.report.presentation.sizing import describe_sizing
 from netsim.report.presentation.unknowns import describe_unknowns
@@ -89,8 +89,8 @@ def build_run_view(result: ResultData) -> RunView:
         availability_notes=list(list_availability_notes(result)),
         costs=list_cost_rows(result),
         cost_note=COST_NOTE,
-        untested_cures=list_untested_cures(result),
-        advice_notes=list_advice_notes(result),
+        untested_changes=list_untested_changes(result),
+        recommendation_notes=list_recommendation_notes(result),
         has_unsolved_first=has_unsolved_first(result),
         recommendations=list_recommendations(result),
         assumptions=[capacity.describe_assumption(each) for each in summary.estimates],

@@ -8,7 +8,7 @@ from netsim.core.formatting import (
 from netsim.results.schema.failure_matrix import (
     LEADER_TARGET,
     FailureCase,
-    UnluckyPlacement,
+    PlacementSample,
 )
 
 MAX_NODES_NAMED = 3
@@ -45,7 +45,7 @@ def format_failure_condition(case: FailureCase, *, in_past: bool = False) -> str
     )
 
 
-def _name_tasks(found: UnluckyPlacement) -> str:
+def _name_tasks(found: PlacementSample) -> str:
     count = f"{found.lost} of the {found.tasks}"
     if found.lost == found.tasks:
         count = "both" if found.tasks == 2 else f"all {found.tasks}"

@@ -31,7 +31,7 @@ from netsim.report.presentation.real_settings import list_real_settings
 from netsim.report.presentation.view import (
     RecommendationEffect,
     RecommendationView,
-    UntestedCureView,
+    UntestedChangeView,
 )
 from netsim.results.impact.outcome import is_missed
 from netsim.results.result import ResultData
@@ -55,11 +55,11 @@ _JOB_AND_SESSION_EFFECT_FORMATS: tuple[tuple[str, str, str, Callable[[float], st
 
 def list_recommendations(result: ResultData) -> list[RecommendationView]:
     """Describe the recommended changes, those for the worst problems first."""
-    fixes = result.summary.recommendations
+    recommendations = result.summary.recommendations
     order = dict.fromkeys(
-        [*(i for x in result.summary.problems for i in x.cures), *range(len(fixes))]
+        [*(i for x in result.summary.problems for i in x.cures), *range(len(recommendations))]
     )
-    return [describe_recommendation(result, fixes[index]) for index in order]
+    return [describe_recommendation(result, recommendations[index]) for index in order]
 
 
 def describe_data_advice(result: ResultData) -> str:
@@ -79,12 +79,12 @@ def describe_data_advice(result: ResultData) -> str:
 
 
 def has_unsolved_first(result: ResultData) -> bool:
-    """Return whether the first of `list_advice_notes` explains the worst simulated problem."""
+    """Return whether the first of `list_recommendation_notes` is about the worst problem."""
     first = next((x for x in result.summary.problems if x.cures or x.reason), None)
     return first is not None and first.reason is not None
 
 
-def list_advice_notes(result: ResultData) -> list[str]:
+def list_recommendation_notes(result: ResultData) -> list[str]:
     """Say why the verdict or the worst failure has no recommendation, or that none is needed."""
     texts = []
     first_by_reason = {each.reason: each for each in reversed(result.summary.problems)}
@@ -131,8 +131,10 @@ def _describe_sufficient_capacity(result: ResultData) -> list[str]:
 def _has_unsolved_goal(result: ResultData) -> bool:
     """Return whether a threshold on crashes or updates fails, and no recommendation is for it."""
     failed = {check.kind for check in result.thresholds if check.status == "fail"}
-    has_row_fix = any(fix.goal == "failure_matrix" for fix in result.summary.recommendations)
-    return "redundancy" in failed or ("failure_matrix" in failed and not has_row_fix)
+    has_row_recommendation = any(
+        fix.goal == "failure_matrix" for fix in result.summary.recommendations
+    )
+    return "redundancy" in failed or ("failure_matrix" in failed and not has_row_recommendation)
 
 
 def _describe_skipped_steps(result: ResultData) -> list[str]:
@@ -208,9 +210,9 @@ def _format_command(result: ResultData, overrides: Mapping[str, str]) -> str:
     return command.model_copy(update={"set": {**command.set, **overrides}}).format_for_shell()
 
 
-def list_untested_cures(result: ResultData) -> list[UntestedCureView]:
+def list_untested_changes(result: ResultData) -> list[UntestedChangeView]:
     """Describe the changes whose simulation did not fit the budget, each once."""
-    views: dict[str, UntestedCureView] = {}
+    views: dict[str, UntestedChangeView] = {}
     for problem in result.summary.problems:
         cure = problem.untested_cure
         if cure is None:
@@ -221,7 +223,7 @@ def list_untested_cures(result: ResultData) -> list[UntestedCureView]:
             condition = f", {format_failure_condition(row)}"
         command = _format_command(result, cure.set)
         text = f"Untested{condition}: {render(cure.title)}. To test it:"
-        views.setdefault(command, UntestedCureView(text, command))
+        views.setdefault(command, UntestedChangeView(text, command))
     return list(views.values())
 
 

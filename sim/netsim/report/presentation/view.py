@@ -219,7 +219,7 @@ class RecommendationEffect(NamedTuple):
     is_trade_off: bool = False
 
 
-class UntestedCureView(NamedTuple):
+class UntestedChangeView(NamedTuple):
     """A change that was not simulated, and the command that tests it."""
 
     text: str
@@ -351,8 +351,8 @@ class RunView(NamedTuple):
         availability_notes: What it leaves out.
         costs: The item, amount and monthly cost of each part of the bill, if traffic has a price.
         cost_note: How they were calculated.
-        untested_cures: The changes whose simulation did not fit the budget.
-        advice_notes: Why the verdict or the worst failure has no recommendation.
+        untested_changes: The changes whose simulation did not fit the budget.
+        recommendation_notes: Why the verdict or the worst failure has no recommendation.
         has_unsolved_first: Whether the first of these notes is on the worst problem.
         recommendations: The simulated changes, those for the largest harm first.
         assumptions: The assumed inputs, the most influential first.
@@ -386,8 +386,8 @@ class RunView(NamedTuple):
     availability_notes: list[str]
     costs: list[tuple[str, str, str]]
     cost_note: str
-    untested_cures: list[UntestedCureView]
-    advice_notes: list[str]
+    untested_changes: list[UntestedChangeView]
+    recommendation_notes: list[str]
     has_unsolved_first: bool
     recommendations: list[RecommendationView]
     assumptions: list[AssumptionRow]

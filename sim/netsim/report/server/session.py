@@ -11,13 +11,13 @@ from typing import Any, Literal, NamedTuple
 
 from pydantic import BaseModel, ConfigDict
 
-from netsim.analysis.cures.patch import Patcher, convert_overrides_to_changes
 from netsim.analysis.experiment.runner import Execution
 from netsim.analysis.loading import load
 from netsim.analysis.plan.planner import SearchOptions
 from netsim.analysis.plan.result import PlanQuestion
 from netsim.analysis.plan.search import plan
 from netsim.analysis.progress import ProgressCallbacks
+from netsim.analysis.recommend.patch import Patcher, convert_overrides_to_changes
 from netsim.analysis.run import run
 from netsim.analysis.what_if.controls import build_overrides, list_adjustable_settings
 from netsim.analysis.what_if.stages import Action, add_what_if_fault_or_operation, simulate_preview

@@ -427,7 +427,7 @@ def _list_recovery_milestones(result: ResultData) -> Iterator[SectionContentBloc
 def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[SectionContentBlock]:
     # If the worst problem has no recommendation, the reason comes before those for lesser ones.
     leading = int(view.has_unsolved_first)
-    yield from map(Essential, view.advice_notes[:leading])
+    yield from map(Essential, view.recommendation_notes[:leading])
     for number, each in enumerate(view.recommendations, 1):
         details: list[str | UnwrappedCommandText | DiffText] = []
         if each.note:
@@ -446,9 +446,9 @@ def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[SectionCo
         if verbose or each.is_manual or each.steps or not each.diff:
             details.append(UnwrappedCommandText(each.flags))
         yield ListEntry(f"{number}.", each.title, details)
-    for cure in view.untested_cures:
+    for cure in view.untested_changes:
         yield ListEntry("", cure.text, [UnwrappedCommandText(cure.command)])
-    yield from map(Essential, view.advice_notes[leading:])
+    yield from map(Essential, view.recommendation_notes[leading:])
 
 
 def _list_findings(

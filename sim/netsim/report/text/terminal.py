@@ -56,7 +56,7 @@ LINES_FOR_FEW_SECTIONS = 35
 LINES_AFTER_RUNS = (10, 16)
 LINES_WITH_CAPACITY = (19, 26)
 #: A failure matrix that is printed early leaves this many lines for the recommendations.
-LINES_FOR_CURES = 9
+LINES_FOR_RECOMMENDATIONS = 9
 #: The lines above the verdict for a warning that does not fit next to it.
 MAX_WARNING_LINES = 3
 MAX_OPTION_LINES = 5
@@ -154,7 +154,7 @@ def _render_parts(
     closing_lines = 1 + len(next_step.splitlines()) + len(verdict.splitlines())
     if not is_final:
         sections = [x for x in sections if x.title not in ("Recommendations", RISKS_TITLE)]
-        closing_lines += LINES_FOR_CURES + RISK_LINES_WITH_INPUTS[0] * bool(view.risks)
+        closing_lines += LINES_FOR_RECOMMENDATIONS + RISK_LINES_WITH_INPUTS[0] * bool(view.risks)
     parts = {"Header": header if verbose else break_long_lines(header), **shown}
     if verbose:
         parts = {each.title: _format_section(each) for each in sections} | parts

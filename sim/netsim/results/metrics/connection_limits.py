@@ -49,7 +49,7 @@ def add_measured_connects(model: Model, records: Sequence[RunRecord]) -> Model:
     A table that takes minutes to fill is judged by that rate, because a run ends before it is full.
     Runs with events are left out: the connections that these break are replaced only once.
     """
-    calm = [each for each in records if not each.failovers]
+    no_fault = [each for each in records if not each.failovers]
     policies = defaultdict[tuple[str, ...], list[ConnectionPolicy]](list)
     for name, load in model.scenario.load.items():
         policies[name,].append(load.connection)
@@ -57,7 +57,7 @@ def add_measured_connects(model: Model, records: Sequence[RunRecord]) -> Model:
         policies[call.source, call.callee_label].append(call.spec.connection)
     usage = group_by_key(
         ((place.caller, place.name) if place.caller else (place.name,), each)
-        for record in calm
+        for record in no_fault
         for place, each in record.connections.items()
     )
     shares: dict[tuple[str, ...], float] = {}

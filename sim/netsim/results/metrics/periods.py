@@ -12,7 +12,7 @@ from netsim.results.records.run_record import RunRecord
 from netsim.scenario.schema.root import Scenario
 
 #: Gossip, load balancers and TCP need a few seconds to follow a change of the swarm.
-MIN_CALM_PERIOD_PS = 10 * PS_PER_S
+MIN_NO_FAULT_PERIOD_PS = 10 * PS_PER_S
 
 
 class Period(NamedTuple):
@@ -29,7 +29,7 @@ class Period(NamedTuple):
     is_settled: bool = True
 
 
-def list_calm_periods(scenario: Scenario, records: Sequence[RunRecord]) -> list[Period]:
+def list_no_fault_periods(scenario: Scenario, records: Sequence[RunRecord]) -> list[Period]:
     """Return the time before the first fault or operation, and the time after the last recovery.
 
     If the run ends too soon after that recovery, all of it stands in as an unsettled period.
@@ -42,7 +42,7 @@ def list_calm_periods(scenario: Scenario, records: Sequence[RunRecord]) -> list[
     changes_ps += [find_event_end_ps(x, len(x.failovers) - 1) for x in records if x.failovers]
     changes_ps += [fault.at + (fault.for_ or 0) for fault in scenario.faults]
     since_ps = max(0, max(changes_ps, default=end_ps))
-    if since_ps + MIN_CALM_PERIOD_PS <= end_ps:
+    if since_ps + MIN_NO_FAULT_PERIOD_PS <= end_ps:
         is_settled = all(outcome.state for run in records for outcome in run.outcomes)
         periods.append(Period(since_ps, end_ps, is_settled))
     elif changes_ps:

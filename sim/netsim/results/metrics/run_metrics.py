@@ -18,7 +18,7 @@ from netsim.results.metrics.connection_limits import (
     find_exhausted_limit,
 )
 from netsim.results.metrics.failovers import compute_failover_metrics
-from netsim.results.metrics.periods import Period, list_calm_periods
+from netsim.results.metrics.periods import Period, list_no_fault_periods
 from netsim.results.metrics.resources import ResourceStatistics, compute_node_metrics
 from netsim.results.metrics.workloads import compute_workload_metrics
 from netsim.results.records.accounts import Account
@@ -92,9 +92,9 @@ class RunMetrics:
         return find_connection_limit_bottleneck(self.measured_model, self.bottleneck)
 
     @cached_property
-    def calm_periods(self) -> list[Period]:
+    def no_fault_periods(self) -> list[Period]:
         """The time before the first fault or operation, and the time after the last recovery."""
-        return list_calm_periods(self.model.scenario, self.records)
+        return list_no_fault_periods(self.model.scenario, self.records)
 
     @cached_property
     def accounts_by_callee(self) -> list[dict[str, list[Account]]]:

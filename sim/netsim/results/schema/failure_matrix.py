@@ -39,7 +39,7 @@ _LASTING_OUTCOMES = (
 )
 
 
-class UnluckyPlacement(ResultModel):
+class PlacementSample(ResultModel):
     """A placement that Swarm may choose, in which a node or zone has much of a service."""
 
     draw: int
@@ -75,7 +75,7 @@ class FailureCase(ResultModel):
     is_node_assumed: bool = False
     """Whether netsim made the node up. `services` then names the row, and `target` means nothing
     to the user."""
-    unlucky: UnluckyPlacement | None = None
+    unlucky: PlacementSample | None = None
     """The placement at the 95th percentile, if the row is for that and not for the typical one."""
 
 

@@ -313,7 +313,7 @@ class Recommendation(ResultModel):
     that does not end was extrapolated to it."""
 
 
-class UntestedCure(ResultModel):
+class UntestedChange(ResultModel):
     """A change that the evidence suggests, but whose simulation did not fit the budget."""
 
     title: Message
@@ -346,7 +346,7 @@ class Problem(ResultModel):
     """The indexes of the changes in summary.recommendations that help."""
     reason: Message | None = None
     """Why a search found none."""
-    untested_cure: UntestedCure | None = None
+    untested_cure: UntestedChange | None = None
     """The next change that a search would have tried. Nothing shows that it helps."""
     client_change: Recommendation | None = None
     """A change that helped, but is not recommended because it edits a load generator."""

@@ -34,7 +34,7 @@ def judge_backlog(place: Place, metrics: RunMetrics) -> list[ThresholdResult]:
     if not accounts:
         return []
     verdicts = []
-    for period in metrics.calm_periods:
+    for period in metrics.no_fault_periods:
         growth = measure_backlog_growth(accounts, period, _estimate_usual_time_ps(place, metrics))
         is_final = growth.is_certain and period.is_settled
         reason = message(
@@ -61,11 +61,11 @@ def judge_backlog(place: Place, metrics: RunMetrics) -> list[ThresholdResult]:
     return keep_worst(verdicts)
 
 
-def judge_calm_errors(place: Place, metrics: RunMetrics) -> list[ThresholdResult]:
+def judge_no_fault_errors(place: Place, metrics: RunMetrics) -> list[ThresholdResult]:
     """Check the error rate at a place before the first event and after the last recovery."""
     scenario = metrics.model.scenario
     verdicts = []
-    for period in metrics.calm_periods:
+    for period in metrics.no_fault_periods:
         rates = [_measure_error_rate(each, period) for each in metrics.list_accounts(place)]
         rate = estimate_mean(rates)
         if rate.value is not None and period.is_settled:

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from netsim.core.cause import CauseCode
 from netsim.core.messages import message
 from netsim.results.impact.recovery import get_recovery, get_swarm_recovery_time_ps
-from netsim.results.metrics.periods import MIN_CALM_PERIOD_PS
+from netsim.results.metrics.periods import MIN_NO_FAULT_PERIOD_PS
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.place import Place
@@ -49,15 +49,17 @@ def judge_recovery(
             followed = (
                 t for t in times_ps if clients.measure_second_half(t, run.duration_ps).demand
             )
-            is_calm = not any(0 <= run.duration_ps - t < MIN_CALM_PERIOD_PS for t in times_ps)
+            has_no_fault = not any(
+                0 <= run.duration_ps - t < MIN_NO_FAULT_PERIOD_PS for t in times_ps
+            )
             settled_ps = max(followed, default=0)
             problem = clients.find_problem(settled_ps, run.duration_ps)
             if problem and problem.code in codes:
-                problems.append((problem, is_calm))
+                problems.append((problem, has_no_fault))
                 has_lasted |= clients.had_problem_earlier(settled_ps, run.duration_ps)
     reason, is_final = None, False
     if problems:
-        worst, is_calm = max(problems, key=lambda x: (x[0].persists, x[1], x[0].error_rate))
+        worst, has_no_fault = max(problems, key=lambda x: (x[0].persists, x[1], x[0].error_rate))
         unresolved = [each for each in events if each.outcome != "recovered"]
         if unresolved and all(
             e.outcome_cause and e.outcome_cause.code == CauseCode.PERMANENT_FAULT
@@ -65,7 +67,7 @@ def judge_recovery(
         ):
             return None
         # An event that is in progress, or has only just ended, can explain the errors.
-        is_over = is_calm and all(each.outcome for each in events[-1:])
+        is_over = has_no_fault and all(each.outcome for each in events[-1:])
         is_clear = has_lasted or 2 * len(problems) >= len(metrics.records)
         final = ("not_recovered", "degraded") if is_over and is_clear else ("not_recovered",)
         lasting = [each for each in unresolved if each.outcome in final]

@@ -19,7 +19,7 @@ from netsim.network.model.entities import Model
 from netsim.network.model.names import Owner, find_owner
 from netsim.results.metrics.backlog import measure_rise
 from netsim.results.metrics.cpu_credits import compute_cpu_credit_burn_ratios
-from netsim.results.metrics.periods import MIN_CALM_PERIOD_PS, Period
+from netsim.results.metrics.periods import MIN_NO_FAULT_PERIOD_PS, Period
 from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS, Fullest
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.records.accounts import WORK_KINDS, Account
@@ -153,7 +153,7 @@ def _judge_demand(metrics: RunMetrics) -> Iterator[ThresholdResult]:
     model = metrics.model
     scenario = model.scenario
     may_grow = scenario.is_autoscaled or any(
-        operation.at < MIN_CALM_PERIOD_PS for operation in scenario.operations
+        operation.at < MIN_NO_FAULT_PERIOD_PS for operation in scenario.operations
     )
     limiting = [] if may_grow else _find_limiting(model, scenario.undisturbed_ps, {})
     if metrics.surviving_model:
@@ -227,9 +227,9 @@ def _judge_utilization(
         names = [name for name in names if not _belongs_to(model, name, relieved)]
     if not open_endpoints - elastic:
         return
-    for period in metrics.calm_periods:
+    for period in metrics.no_fault_periods:
         since_ps, until_ps, _ = period
-        if until_ps < min(MIN_CALM_PERIOD_PS, model.scenario.duration):
+        if until_ps < min(MIN_NO_FAULT_PERIOD_PS, model.scenario.duration):
             continue
         if busiest := resources.find_fullest(names, since_ps, until_ps):
             is_whole_run = until_ps - since_ps == model.scenario.duration

@@ -9,10 +9,10 @@ import yaml
 from netsim.analysis.answer.defaults.signs import MIN_EFFECT_RATIO, measure_idle_delay_share
 from netsim.analysis.answer.defaults.table import DefaultUse
 from netsim.analysis.capacity.result import MaxLoad
-from netsim.analysis.cures.gain import find_higher_max_load
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
+from netsim.analysis.recommend.gain import find_higher_max_load
 from netsim.results.schema.summary import ComparedFigure, OtherValueResult
 from netsim.scenario.problems import PathTuple
 

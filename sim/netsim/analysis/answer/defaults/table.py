@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from netsim.analysis.answer.defaults import signs
 from netsim.analysis.answer.defaults.signs import Disruption, UnwrittenKey
 from netsim.analysis.capacity.result import MaxLoad
-from netsim.analysis.cures.catalog import get_proposed_max_age_ps
+from netsim.analysis.recommend.catalog import get_proposed_max_age_ps
 from netsim.core.grouping import group_by_key
 from netsim.core.units import format_exact_duration
 from netsim.network.model.entities import Model

@@ -13,7 +13,7 @@ from netsim.results.records.accounts import BACKGROUND_KINDS
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.place import Place
 from netsim.results.schema.thresholds import ThresholdResult
-from netsim.results.thresholds.accounts import judge_backlog, judge_calm_errors
+from netsim.results.thresholds.accounts import judge_backlog, judge_no_fault_errors
 from netsim.results.thresholds.recovery import judge_recovery
 from netsim.results.thresholds.work_kinds.base import Reader, WorkKind, has_failure
 from netsim.scenario.call_graph import iter_endpoint_calls
@@ -90,7 +90,7 @@ def _judge_place(place: Place, metrics: RunMetrics) -> Iterator[ThresholdResult]
 
 def _judge_background_errors(place: Place, metrics: RunMetrics) -> list[ThresholdResult]:
     """Judge the errors of a queue or an asynchronous call. A good recovery gets no verdict."""
-    verdicts = judge_calm_errors(place, metrics)
+    verdicts = judge_no_fault_errors(place, metrics)
     if not metrics.list_accounts(place) or has_failure(verdicts):
         return verdicts
     recovery = judge_recovery(place, metrics, metrics.failovers)

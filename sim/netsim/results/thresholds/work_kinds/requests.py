@@ -11,7 +11,7 @@ from netsim.results.records.columns import TotalColumn
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.place import Place
 from netsim.results.schema.thresholds import ThresholdResult
-from netsim.results.thresholds.accounts import is_error_burst, judge_backlog, judge_calm_errors
+from netsim.results.thresholds.accounts import is_error_burst, judge_backlog, judge_no_fault_errors
 from netsim.results.thresholds.recovery import judge_recovery
 from netsim.results.thresholds.verdict import (
     judge_default_error_rate,
@@ -119,7 +119,7 @@ def _recheck_errors_after_recovery(
         return verdicts
     if any(verdict.status != "pass" for verdict in verdicts):
         return verdicts
-    calm_errors = judge_calm_errors(place, metrics)
-    if any((verdict.value or 0) > MAX_ERROR_RATE for verdict in calm_errors):
-        return calm_errors + [verdict for verdict in verdicts if verdict.kind != "errors"]
+    no_fault_errors = judge_no_fault_errors(place, metrics)
+    if any((verdict.value or 0) > MAX_ERROR_RATE for verdict in no_fault_errors):
+        return no_fault_errors + [verdict for verdict in verdicts if verdict.kind != "errors"]
     return verdicts

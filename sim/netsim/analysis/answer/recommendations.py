@@ -1,0 +1,113 @@
+"""The one loop that seeks a cure for each problem, the worst first."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterable, Sequence
+from typing import NamedTuple
+
+from netsim.analysis.answer.state import Answer
+from netsim.analysis.recommend.change import ScenarioChange
+from netsim.analysis.recommend.load_generator import edits_load_generator
+from netsim.analysis.recommend.search import Attempt, ChangeSearch
+from netsim.core.messages import Message, message
+from netsim.results.schema.summary import Problem, Recommendation, StepName, UntestedChange
+
+_STEP_BY_SOURCE: dict[str, StepName] = {
+    "thresholds": "cure",
+    "fault": "event_fixes",
+    "final_state": "event_fixes",
+    "failure_matrix": "failure_fix",
+    "capacity": "headroom",
+}
+
+
+class Search(NamedTuple):
+    """A problem, and how to seek its cure.
+
+    Attributes:
+        problem: The problem, without a cure.
+        iter_recommendations: Yields alternative changes that help.
+        explain: Returns why there is none, given the titles of those that were tried.
+        work_s: The work of a search in which the first change helps.
+        max_work_s: The most work for it, whatever budget is left.
+        propose: Yields the changes that the search begins with, and simulates nothing.
+        untested: What to do about the problem, if that is known without a run.
+    """
+
+    problem: Problem
+    iter_recommendations: Callable[[Attempt], Iterable[Recommendation]]
+    explain: Callable[[Sequence[Message]], Message | None]
+    work_s: float
+    max_work_s: float = math.inf
+    propose: Callable[[], Iterable[ScenarioChange]] = tuple
+    untested: Message | None = None
+
+
+def seek_recommendations(answer: Answer, searches: Iterable[Search]) -> None:
+    """Add each problem to the answer, with its cures or with the reason why it has none.
+
+    `searches` is read lazily, so it can leave out a problem that an earlier cure has covered.
+    """
+    for search in searches:
+        problem = _seek(answer, search)
+        answer.update(problems=(*answer.summary.problems, problem))
+
+
+def _seek(answer: Answer, search: Search) -> Problem:
+    runner = answer.runner
+    problem = search.problem
+    # Only the first problem, or that of the verdict, may leave nothing for the later ones.
+    is_first = problem.source == "thresholds" or not answer.summary.problems
+    budget_s = runner.left_s if is_first else max(runner.left_s / 2, search.work_s)
+    budget_s = min(budget_s, runner.left_s, search.max_work_s)
+    last_start_s = runner.work_s + budget_s - search.work_s
+    tried = list[ScenarioChange]()
+    attempt = Attempt(lambda: runner.work_s > last_start_s, tried.append)
+    recommendations = (
+        [] if search.work_s and attempt.stop() else _take_recommendations(answer, search, attempt)
+    )
+    if not recommendations and search.work_s and attempt.stop():
+        return _give_up(answer, search, attempt, tried)
+    if not recommendations and problem.source in ("thresholds", "fault"):
+        with_clients = attempt._replace(may_edit_load=True, on_try=lambda change: None)
+        recommendations = _take_recommendations(answer, search, with_clients)
+    if not recommendations:
+        reason = search.untested or search.explain([each.title for each in tried])
+        return problem.model_copy(update={"reason": reason})
+    if edits_load_generator(
+        answer.base.system, recommendations[0].set
+    ):  # It is no part of the swarm.
+        reason = message("no_change.clients", change=recommendations[0].title)
+        return problem.model_copy(update={"reason": reason, "client_change": recommendations[0]})
+    cures = dict.fromkeys(answer.recommend(recommendation) for recommendation in recommendations)
+    return problem.model_copy(update={"cures": tuple(cures)})
+
+
+def _take_recommendations(answer: Answer, search: Search, attempt: Attempt) -> list[Recommendation]:
+    """Return one cure for an event. A problem of the load can get alternatives."""
+    is_of_load = search.problem.source in ("thresholds", "capacity") and not attempt.may_edit_load
+    wanted = answer.effort.max_recommendations if is_of_load else 1
+    recommendations = []
+    for recommendation in search.iter_recommendations(attempt):
+        recommendations.append(recommendation)
+        if sum(not each.is_first_step for each in recommendations) == wanted:
+            break
+    return recommendations
+
+
+def _give_up(
+    answer: Answer, search: Search, attempt: Attempt, tried: Sequence[ScenarioChange]
+) -> Problem:
+    """Return a problem with the next change that a larger budget would have tested."""
+    base = answer.base
+    changes = ChangeSearch(base.with_changes, admits=lambda _, x: attempt.admits(base.system, x))
+    known = [each.cli_overrides for each in tried]
+    known += [each.set for each in answer.summary.recommendations]
+    for change in changes.iter_admitted(search.propose()):
+        if change.cli_overrides not in known:
+            answer.skip(_STEP_BY_SOURCE[search.problem.source])
+            cure = UntestedChange(title=change.title, set=dict(change.cli_overrides))
+            return search.problem.model_copy(update={"untested_cure": cure})
+    reason = search.untested or search.explain([each.title for each in tried])
+    return search.problem.model_copy(update={"reason": reason})

@@ -1,0 +1,252 @@
+"""Searches for a change that removes most of the harm of a row of the failure matrix."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterable, Iterator
+from dataclasses import replace
+from typing import NamedTuple
+
+from netsim.analysis.experiment.case import list_managers
+from netsim.analysis.experiment.observation import find_worst_run
+from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.experiment.stopping import CHANGE, PROBE, RUNS_TO_AVERAGE, StoppingRule
+from netsim.analysis.failures.cases import explain_lost_quorum
+from netsim.analysis.failures.matrix import FailureMatrix
+from netsim.analysis.failures.series import CaseSeries, Rows
+from netsim.analysis.recommend.candidates import Candidate, iter_recommendations
+from netsim.analysis.recommend.catalog import explain_lack_of_change
+from netsim.analysis.recommend.change import ScenarioChange
+from netsim.analysis.recommend.event_causes import choose_cause_to_fix
+from netsim.analysis.recommend.harm import (
+    EventImpact,
+    build_recommendation,
+    iter_event_recommendations,
+)
+from netsim.analysis.recommend.performance import compare_performance
+from netsim.analysis.recommend.search import Attempt
+from netsim.analysis.recommend.violations import Misses, create_goal
+from netsim.analysis.recommend.worth import is_about_requests, is_worth_recommending
+from netsim.core.cause import Cause
+from netsim.core.messages import Message, message
+from netsim.results.impact.outcome import is_missed
+from netsim.results.schema.summary import Problem, Recommendation
+from netsim.scenario.key_paths import parse_key_path
+from netsim.scenario.safety import list_risks_of_other_nodes, list_stores_with_local_data
+
+#: A row that recovers needs a fix only if it loses the requests of this many seconds.
+MIN_OUTAGE_TO_SEEK_FIX_S = 1
+#: The worst update needs one from this many failed requests on. Halving fewer is within the noise.
+MIN_FAILED_REQUESTS_TO_FIX_UPDATE = 20
+#: A cause with a smaller share of the failures does not explain why a row has no fix.
+MIN_SHARE_TO_EXPLAIN = 0.25
+#: The keys below which a change only decides where tasks run, which screening calculates.
+_PLACEMENT_KEYS = frozenset(("nodes", "placement", "reservations"))
+
+
+class RowProblem(NamedTuple):
+    """A row of the matrix, and the cause that a change should remove.
+
+    Attributes:
+        row_index: The position of the row in `FailureMatrix.list_rows`.
+        series: Its evidence.
+        cause: The cause.
+        misses_threshold: Whether the row is beyond the limit of a threshold on the matrix.
+    """
+
+    row_index: int
+    series: CaseSeries
+    cause: Cause
+    misses_threshold: bool = False
+
+    @property
+    def is_outage(self) -> bool:
+        """Whether the harm is to requests, and not to queued jobs or sessions."""
+        return is_about_requests(self.cause)
+
+    @property
+    def is_update(self) -> bool:
+        """Whether the event is a rolling update."""
+        return self.series.row.kind == "update"
+
+    @property
+    def is_external(self) -> bool:
+        """Whether the event is the outage of an external service, and the harm ends with it."""
+        row = self.series.row
+        return row.kind == "external" and not row.is_ongoing
+
+    @property
+    def failed(self) -> float:
+        """The requests that fail in the row."""
+        return self.series.row.failed.value or 0.0
+
+    @property
+    def key(self) -> Hashable:
+        """A value that problems share if the same changes would be tried for them."""
+        cause = self.cause
+        if not self.is_outage:
+            return cause.code, cause.where
+        service = cause.where if cause.where in self.series.peak.system.endpoints else ""
+        return self.is_update, cause.code, service
+
+    def describe(self) -> Problem:
+        """Return it as an entry of the result."""
+        return Problem(
+            source="failure_matrix",
+            harm=self.series.row.harm,
+            cause=self.cause.code,
+            subjects=(self.cause.where,),
+            is_present=self.misses_threshold,
+            failure_matrix_index=self.row_index,
+        )
+
+    def is_minor(self, *, is_first_update: bool) -> bool:
+        """Return whether the swarm recovers, and too few requests fail to be worth a change."""
+        row = self.series.row
+        if self.misses_threshold or row.may_be_overloaded:
+            return False
+        if row.kind == "cold_start":  # No setting avoids the outage itself.
+            return row.has_recovered
+        min_failed = MIN_OUTAGE_TO_SEEK_FIX_S * self.series.load_rps
+        if is_first_update:
+            min_failed = min(min_failed, MIN_FAILED_REQUESTS_TO_FIX_UPDATE)
+        return row.has_recovered and self.failed < min_failed
+
+
+def list_row_problems(matrix: FailureMatrix) -> list[RowProblem]:
+    """Return the problems of the rows that have a figure, in the order in which they need a fix.
+
+    Rows that miss a threshold come first, then the other outages, then harm to jobs and sessions.
+    """
+    rows = matrix.list_rows()
+    outages = []
+    for index, (row, series) in enumerate(rows):
+        # No change that a run can test brings data back, and a faster restart would not help.
+        cause = None if row.lost_data else choose_cause_to_fix(row)
+        if cause and (series.during or series.final_state) and is_about_requests(cause):
+            misses_threshold = any(map(is_missed, matrix.list_row_checks(series)))
+            outages.append(RowProblem(index, series, cause, misses_threshold))
+    outages.sort(key=lambda problem: not problem.misses_threshold)
+    return outages + _list_harm_to_other_work(rows)
+
+
+def _list_harm_to_other_work(rows: Rows) -> list[RowProblem]:
+    problems = []
+    for index, (row, series) in enumerate(rows):
+        if row.kind not in ("node", "update"):
+            continue
+        for cause in row.other_causes:
+            # No client setting helps while the service itself is down.
+            is_service_down = row.outcome == "not_recovered" and cause != row.outcome_cause
+            if not (is_about_requests(cause) or is_service_down):
+                problems.append(RowProblem(index, series, cause))
+    return problems
+
+
+def estimate_search_work_s(runner: Runner, problem: RowProblem) -> float:
+    """Return the work of a search in which the first change helps.
+
+    That is a run with the event, and one without, which shows that the change does no other harm.
+    """
+    series = problem.series
+    known = series.during or series.final_state
+    if not known or problem.is_external:
+        return 0.0
+    return runner.measure_work_s(known, 1) + runner.measure_work_s(series.no_fault, 1)
+
+
+def propose_row_changes(runner: Runner, problem: RowProblem) -> Iterator[ScenarioChange]:
+    """Yield the changes that a search for a row's cure begins with, without a run."""
+    series = problem.series
+    if series.during and not problem.is_external:
+        impact = EventImpact(runner, series.during, 0, problem.cause, series=series)
+        yield from impact.propose_changes()
+
+
+def iter_row_recommendations(
+    runner: Runner, problem: RowProblem, attempt: Attempt
+) -> Iterator[Recommendation]:
+    """Yield changes for the thresholds that a row leaves missed, or else for its outage."""
+    place = {"goal": "failure_matrix", "failover_index": None}
+    for recommendation in _iter_fixes(runner, problem, attempt):
+        yield recommendation.model_copy(update={**place, "failure_matrix_index": problem.row_index})
+
+
+def _iter_fixes(runner: Runner, problem: RowProblem, attempt: Attempt) -> Iterator[Recommendation]:
+    series = problem.series
+
+    def seek(cause: Cause, may_help: Callable[[CaseSeries], bool]) -> Iterable[Recommendation]:
+        if not series.during or problem.is_external:
+            return ()
+        no_fault = replace(create_goal(runner, [series.peak], PROBE), stopped=())
+        known = series.during
+        return iter_event_recommendations(
+            runner, known, cause, 0, attempt, None, [no_fault], series, may_help
+        )
+
+    overload = series.prediction.overload
+    if overload and series.row.has_lasting_damage:
+        yield from seek(overload, lambda changed: changed.prediction.overload is None)
+    cause = problem.cause
+    if cause.code == "threshold":
+        yield from _iter_aftermath_recommendations(runner, series, attempt)
+        cause = series.row.cause or cause  # The outage before that state may have a cure.
+    if cause.code != "threshold":
+        yield from seek(cause, lambda changed: not _cannot_help(series, changed))
+
+
+def _cannot_help(series: CaseSeries, changed: CaseSeries) -> bool:
+    """Return whether an outage stays as it is or only moves, or new managers fall too."""
+    both = series.prediction, changed.prediction
+    outages = {(x.cause, x.screening.services_down, x.is_ongoing) for x in both}
+    paths = (parse_key_path(key) for each in changed.peak.changes for key in each.cli_overrides)
+    only_places = all(not _PLACEMENT_KEYS.isdisjoint(path) for path in paths)
+    if only_places and len(outages) == 1 and series.prediction.is_ongoing:
+        return True
+    if only_places and not series.prediction.is_ongoing and _moves_only_task(series, changed):
+        return True
+    old, new = (list_managers(each.screener.model) for each in (series, changed))
+    return len(new) > len(old) and bool(explain_lost_quorum(new, changed.case.nodes))
+
+
+def _moves_only_task(series: CaseSeries, changed: CaseSeries) -> bool:
+    """Return whether a change spares a service's only task, which another event then takes."""
+    before, after = (set(x.prediction.screening.services_down) for x in (series, changed))
+    tasks = changed.screener.model.services
+    return any(len(tasks.get(name, ())) == 1 for name in before - after)
+
+
+def explain_unchanged_row(problem: RowProblem, tried: Iterable[Message]) -> Message:
+    """Return why no change was found for a row, given the titles of those that were tried."""
+    row = problem.series.row
+    major = [cause for cause in row.causes if (cause.share or 0) >= MIN_SHARE_TO_EXPLAIN]
+    causes = [(cause.code.value, cause.where) for cause in (problem.cause, *major)]
+    if problem.is_external:
+        causes = [("external", row.target)]
+    scenario = problem.series.peak.system
+    if row.kind == "node" and len(scenario.node_names()) == 1:
+        stores = list_stores_with_local_data(scenario)
+        risk = next((each.detail for each in list_risks_of_other_nodes(scenario)), None)
+        return message("no_change.only_node", stores=stores, risk=risk)
+    return explain_lack_of_change(scenario, causes, tried)
+
+
+def _iter_aftermath_recommendations(
+    runner: Runner, series: CaseSeries, attempt: Attempt
+) -> Iterator[Recommendation]:
+    """Yield changes with which the thresholds hold in the state that an event leaves."""
+    if attempt.stop():
+        return
+    after = series.final_state
+    if series.runs or after is None:
+        # A diagnosis needs more than the tail of a run has recorded.
+        rule = StoppingRule.exactly(len(series.runs)).at_most(RUNS_TO_AVERAGE)
+        after = runner.decide(series.peak.after(find_worst_run(series.runs)), rule)
+    goal = create_goal(runner, [after.experiment], CHANGE.at_most(after.runs))
+
+    def describe(candidate: Candidate[Misses]) -> Recommendation | None:
+        old, new = compare_performance(after, candidate.result.evidence[0], None)
+        if not is_worth_recommending(old, new, passes=candidate.result.is_met):
+            return None
+        return build_recommendation("fault", series.peak.system, candidate.change, old, new)
+
+    yield from iter_recommendations(after.experiment, {goal: None}, attempt, describe, runner)

@@ -1,0 +1,479 @@
+"""The search over changes, which `run`, `fix` and `plan --cheapest` share.
+
+It is a greedy search (hill climbing) with backward elimination. A goal is simulated, the causes
+that the simulation recorded propose changes, and the cheapest change that helps is kept. In the
+end, each change is left out in turn, and stays only if a goal suffers without it. Counts of
+new nodes and replicas are then lowered as far as the goals allow.
+
+It is greedy because each step costs simulations.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cmp_to_key, partial
+from itertools import chain, groupby, islice
+from typing import Any, Generic, NamedTuple, Self, TypeVar
+
+from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.experiment.stopping import StoppingRule
+from netsim.analysis.recommend.catalog import COSTS
+from netsim.analysis.recommend.change import (
+    ScenarioChange,
+    adapt_to_autoscalers,
+    add_change,
+    count_additions,
+    reduce_additions,
+)
+from netsim.analysis.recommend.load_generator import edits_load_generator
+from netsim.analysis.recommend.memory_budget import compute_memory_shortages
+from netsim.network.build import build_model
+from netsim.network.model.rescheduling import can_change_node, list_movable_stores
+from netsim.scenario.problems import ScenarioError
+from netsim.scenario.safety import list_risks_of_other_nodes, list_stores_with_local_data
+from netsim.scenario.schema.root import Scenario
+
+Changes = tuple[ScenarioChange, ...]
+#: Receives each change before it is tested.
+OnTry = Callable[[ScenarioChange], None]
+#: The most settings, and the most purchases, that are simulated for one step.
+MAX_TRIES = 10
+#: The most steps toward a goal of `fix` or `plan`, and those that complete a recommendation.
+MAX_STEPS = 12
+MAX_FURTHER_STEPS = 3
+#: A change is validated, its tasks are placed, and its limits are checked before it is simulated.
+CALCULATIONS_PER_CHANGE = 3
+#: This many changes are simulated at once. It is fixed, so that no result depends on the cores.
+BATCH_SIZE = 2
+#: The smallest number of additions that works is found to within this fraction.
+COUNT_TOLERANCE = 0.15
+#: The keys of a service that matter only while its tasks are replaced.
+_UPDATE_KEYS = ("update_config", "stop_grace_period")
+
+
+class Assessment(ABC):
+    """How close a simulated scenario comes to a goal."""
+
+    @property
+    @abstractmethod
+    def is_met(self) -> bool:
+        """Whether the search for this goal can end."""
+
+    @abstractmethod
+    def improves_on(self, before: Self) -> bool:
+        """Return whether this is closer to the goal than `before`, by more than noise."""
+
+    def has_other_cause(self, before: Self) -> bool:
+        """Return whether the main problem of `before` is gone, and another has taken its place."""
+        return False
+
+    def is_like(self, other: Self) -> bool:
+        """Return whether this is known to be the same problem as `other`, and no larger."""
+        return False
+
+    def justifies(self, change: ScenarioChange) -> bool:
+        """Return whether what is left of the problem is worth the cost of a further change."""
+        return True
+
+    @abstractmethod
+    def propose_changes(self) -> Iterable[ScenarioChange]:
+        """Yield changes that address what the simulation recorded, the most promising first."""
+
+
+AssessmentT = TypeVar("AssessmentT", bound=Assessment)
+
+
+@dataclass(frozen=True, eq=False)
+class Goal(Generic[AssessmentT]):
+    """Some experiments that a scenario should pass.
+
+    Attributes:
+        gather: Has the runner decide the experiments on a scenario, by a stopping rule.
+        read: Turns their evidence into an assessment, or None if it shows nothing.
+        rule: The stopping rule.
+        stopped: The only services whose tasks the experiments stop. None stands for any.
+        seed_offset: See `Experiment`.
+        premises: Other values for guessed facts, which apply on top of the changes.
+    """
+
+    gather: Callable[[Experiment, StoppingRule], Iterable[Evidence]]
+    read: Callable[[Sequence[Evidence]], AssessmentT | None]
+    rule: StoppingRule
+    stopped: Collection[str] | None = None
+    seed_offset: int = 0
+    premises: Changes = ()
+
+    def assess(self, base: Experiment) -> AssessmentT | None:
+        """Decide the experiments on a scenario, and assess them."""
+        experiment = replace(base, seed_offset=self.seed_offset)
+        evidence = list(self.gather(experiment, self.rule))
+        return self.read(evidence)
+
+    def is_affected_by(self, change: ScenarioChange) -> bool:
+        """Return whether a change can alter the assessment."""
+        if change.cli_additions:
+            return True
+        for path in change.values_by_key_path:
+            is_update_setting = path[0] == "services" and path[2] in _UPDATE_KEYS
+            if not is_update_setting or self.stopped is None or str(path[1]) in self.stopped:
+                return True
+        return False
+
+
+class Attempt(NamedTuple):
+    """The bounds of one search for a cure.
+
+    Attributes:
+        stop: Returns True if no further change should be tried.
+        on_try: Receives each change before it is simulated.
+        may_edit_load: Whether the settings of load generators are tried too.
+    """
+
+    stop: Callable[[], bool]
+    on_try: OnTry
+    may_edit_load: bool = False
+
+    def admits(self, system: Scenario, change: ScenarioChange) -> bool:
+        """Return whether a change can become a recommendation."""
+        if change.cli_additions or (change.adds_nodes and _adds_risk(system, change)):
+            return False
+        return self.may_edit_load or not edits_load_generator(system, change.cli_overrides)
+
+
+def _adds_risk(system: Scenario, change: ScenarioChange) -> bool:
+    """Return whether a service that needs something on its only node could get another."""
+    names = {name for each in list_risks_of_other_nodes(system) for name in each.subjects}
+    names &= system.services.keys()
+    if not names:
+        return False
+    try:
+        before, after = (build_model(x, audit=True) for x in (system, change.apply_to(system)))
+    except ScenarioError:
+        return False
+    return any(can_change_node(after, x) and not can_change_node(before, x) for x in names)
+
+
+def _is_first_or_in_swarm(earlier: Changes, new: ScenarioChange) -> bool:
+    """Return False for a later step that changes the clients, which does not fix the swarm."""
+    if new.cli_additions:
+        return False
+    changes_clients = any(path[0] == "load" for path in new.values_by_key_path)
+    return not (earlier and changes_clients)
+
+
+def _identify(change: ScenarioChange) -> str:
+    return repr(change.cli_overrides)
+
+
+def _list_distinct(
+    changes: Iterable[ScenarioChange], system: Scenario, *, may_buy: bool
+) -> list[ScenarioChange]:
+    """Return some proposed changes without repeats. Hardware needs `may_buy`."""
+    proposals = {}
+    for proposal in changes:
+        change = adapt_to_autoscalers(proposal, system)
+        if may_buy or change.cost != "hardware":
+            proposals[_identify(change)] = change
+    return list(proposals.values())
+
+
+def rank_by_cost(change: ScenarioChange) -> tuple[bool, bool, bool, int]:
+    """Sort by cost, except that workarounds and the clients' settings come just before hardware."""
+    is_for_clients = any(kind.manual == "clients" for kind in change.kinds)
+    is_workaround = any(kind.is_workaround for kind in change.kinds)
+    return change.cost == "hardware", is_for_clients, is_workaround, COSTS.index(change.cost)
+
+
+@dataclass
+class ChangeSearch:
+    """Finds changes that meet goals. Each goal is simulated once for each set of changes.
+
+    Attributes:
+        apply: Returns the experiment with some changes, or raises `ScenarioError`.
+        stop: Returns True if no further change should be tried.
+        admits: Decides whether a change may be added to the earlier ones.
+        on_try: Receives each change before it is simulated.
+        runner: If given, equally cheap changes are simulated at the same time.
+    """
+
+    apply: Callable[[Changes], Experiment]
+    stop: Callable[[], bool] = lambda: False
+    admits: Callable[[Changes, ScenarioChange], bool] = _is_first_or_in_swarm
+    on_try: OnTry = lambda change: None
+    runner: Runner | None = None
+    _assessments: dict[tuple[Goal[Any], str], Any] = field(default_factory=dict)
+    #: The problem that an attempt has left in place. Other premises with it need no new attempt.
+    _futile: dict[object, Assessment] = field(default_factory=dict)
+    #: -1 for a change that has helped at an earlier step, and 1 for one that has not.
+    _priors: dict[tuple[Goal[Any], str], int] = field(default_factory=dict)
+    _reasons: dict[str, Goal[Any]] = field(default_factory=dict)
+
+    def remember(self, goal: Goal[AssessmentT], changes: Changes, known: AssessmentT) -> None:
+        """Use an existing assessment instead of simulating the goal with these changes."""
+        self._assessments[self._build_key(goal, changes)] = known
+
+    def recall(self, goal: Goal[AssessmentT], changes: Changes) -> AssessmentT | None:
+        """Return the assessment of a goal with some changes, if it needs no simulation."""
+        return self._assessments.get(self._build_key(goal, changes))
+
+    def assess(self, goal: Goal[AssessmentT], changes: Changes = ()) -> AssessmentT | None:
+        """Return the assessment of a goal with some changes, or None if there is none."""
+        key = self._build_key(goal, changes)
+        if key not in self._assessments:
+            try:
+                self._assessments[key] = goal.assess(self.apply((*changes, *goal.premises)))
+            except ScenarioError:
+                self._assessments[key] = None
+        assessment: AssessmentT | None = self._assessments[key]
+        return assessment
+
+    def iter_steps(
+        self,
+        goal: Goal[Any],
+        changes: Changes = (),
+        guards: Sequence[Goal[Any]] = (),
+        *,
+        looks_ahead: bool = True,
+    ) -> Iterator[Changes]:
+        """Yield `changes` with each further change that helps a goal, the cheapest first.
+
+        A change that harms one of the `guards` is rejected, as is a larger one than has helped.
+        With `looks_ahead`, a change that only trades one problem for another is judged together
+        with a remedy for the new one.
+        """
+        before = self.assess(goal, changes)
+        if before is None or self.stop():
+            return
+        helpful: list[set[str]] = []  # The keys that each helpful change has set.
+        for change in self._iter_tried(goal, changes, before, helpful, may_buy=looks_ahead):
+            extended = add_change(changes, change)
+            after = self.assess(goal, extended)
+            steps: Iterable[Changes] = [extended]
+            if looks_ahead and after and after.has_other_cause(before):
+                steps = chain(steps, self.iter_steps(goal, extended, looks_ahead=False))
+            helpful_steps = (step for step in steps if self._helps(goal, changes, step, guards))
+            step = next(helpful_steps, None)
+            if step:
+                helpful.append(set(change.cli_overrides))
+                self._reasons |= {_identify(each): goal for each in step if each not in changes}
+                yield step
+            elif after and not after.is_met and not after.has_other_cause(before):
+                self._futile.setdefault(self._identify_attempt(goal, extended), before)
+
+    def _iter_tried(
+        self,
+        goal: Goal[Any],
+        changes: Changes,
+        before: Assessment,
+        helpful: Sequence[set[str]],
+        *,
+        may_buy: bool,
+    ) -> Iterator[ScenarioChange]:
+        """Simulate the proposed changes in batches of equal cost. Yield the best of each first."""
+
+        def is_worth_trying(change: ScenarioChange) -> bool:
+            if any(keys <= change.cli_overrides.keys() for keys in helpful):
+                return False
+            futile = self._futile.get(self._identify_attempt(goal, add_change(changes, change)))
+            if goal.premises and futile and before.is_like(futile):
+                return False
+            return self._can_add(changes, change)
+
+        def rank(change: ScenarioChange) -> tuple[int, ...]:
+            prior = self._priors.get((goal, _identify(change)), 0)
+            return *rank_by_cost(change), prior
+
+        proposals = _list_distinct(
+            before.propose_changes(), self.apply(changes).system, may_buy=may_buy
+        )
+        batch_size = BATCH_SIZE if self.runner else 1
+        # Hardware is counted apart: settings that do not help must leave tries for it.
+        tries = Counter[int]()
+        for (is_hardware, *_), equally_cheap in groupby(sorted(proposals, key=rank), rank):
+            # The filter is lazy, because the result of one batch can rule out later changes.
+            remaining = filter(is_worth_trying, equally_cheap)
+            while tries[is_hardware] < MAX_TRIES and not self.stop():
+                batch = list(islice(remaining, batch_size))
+                if not batch:
+                    break
+                tries[is_hardware] += len(batch)
+                yield from self._try_batch(goal, changes, batch)
+
+    def _try_batch(
+        self, goal: Goal[Any], changes: Changes, batch: Sequence[ScenarioChange]
+    ) -> list[ScenarioChange]:
+        """Simulate each change of a batch on top of `changes`, and return them, the best first."""
+        for change in batch:
+            self.on_try(change)
+        variants = [add_change(changes, change) for change in batch]
+        if self.runner:
+            # This fills the cache of assessments in parallel. The comparisons below only read it.
+            self.runner.map(partial(self.assess, goal), variants)
+            model = self.runner.models.get(self.apply(()).loaded)
+            self.runner.count_calculations(model, CALCULATIONS_PER_CHANGE * len(batch))
+        for change, variant in zip(batch, variants, strict=True):
+            has_helped = self._helps(goal, changes, variant, ())
+            self._priors[goal, _identify(change)] = -1 if has_helped else 1
+
+        def compare(one: ScenarioChange, other: ScenarioChange) -> int:
+            is_better = self._is_better(goal, add_change(changes, one), add_change(changes, other))
+            return -1 if is_better else 0
+
+        return sorted(batch, key=cmp_to_key(compare))
+
+    def _identify_attempt(self, goal: Goal[Any], changes: Changes) -> object:
+        """Return a key that goals share if they differ only in their premises."""
+        _, overrides = self._build_key(goal, changes)
+        return goal.gather, goal.rule, overrides
+
+    def improve(
+        self, goal: Goal[Any], changes: Changes, max_steps: int, guards: Sequence[Goal[Any]] = ()
+    ) -> Changes:
+        """Add changes until a goal is met, none helps, or `max_steps` have been added."""
+        for _ in range(max_steps):
+            current = self.assess(goal, changes)
+            if current is None or current.is_met:
+                break
+            extended = next(self.iter_steps(goal, changes, guards), None)
+            if extended is None:
+                break
+            changes = extended
+        return changes
+
+    def has_proposals(self, goal: Goal[Any], changes: Changes) -> bool:
+        """Return whether any change that a goal's assessment proposes may be tried."""
+        current = self.assess(goal, changes)
+        if current is None:
+            return False
+        return any(self._can_add(changes, change) for change in current.propose_changes())
+
+    def iter_admitted(self, proposals: Iterable[ScenarioChange]) -> Iterator[ScenarioChange]:
+        """Yield those of some changes that may be tried as a first step, the cheapest first."""
+        distinct = _list_distinct(proposals, self.apply(()).system, may_buy=True)
+        return filter(partial(self._can_add, ()), sorted(distinct, key=rank_by_cost))
+
+    def get_reason(self, change: ScenarioChange) -> Goal[Any]:
+        """Return the goal for which the search has added a change."""
+        return self._reasons[_identify(change)]
+
+    def replace_goal(self, old: Goal[Any], new: Goal[Any]) -> None:
+        """Let a better experiment on the same goal judge the changes that were added for it."""
+        self._reasons |= {key: new for key, goal in self._reasons.items() if goal is old}
+
+    def prune(self, goals: Sequence[Goal[Any]], changes: Changes) -> Changes:
+        """Leave out each change that neither its own goal nor one of `goals` needs.
+
+        The most expensive change is tested first.
+        """
+        for change in sorted(changes, key=lambda each: -COSTS.index(each.cost)):
+            others = tuple(each for each in changes if each is not change)
+            must_keep = self.stop() or self._adds_memory_shortage(changes, others)
+            judges = (self.get_reason(change), *goals)
+            if must_keep or any(self._is_better(goal, changes, others) for goal in judges):
+                continue
+            changes = others
+        return changes
+
+    def shrink(self, goals: Sequence[Goal[Any]], changes: Changes) -> Changes:
+        """Return changes with the fewest new nodes and replicas that do as well, by bisection."""
+        system = self.apply(()).system
+        total = max(map(count_additions, changes))
+        too_few, enough = 0, total
+        best = changes
+        while enough - too_few > max(1, COUNT_TOLERANCE * enough) and not self.stop():
+            count = (too_few + enough) // 2
+            fewer = tuple(reduce_additions(each, system, count / total) for each in changes)
+            if all(self._does_as_well(goal, fewer, changes) for goal in goals):
+                best, enough = fewer, count
+            else:
+                too_few = count
+        return best
+
+    def _does_as_well(self, goal: Goal[Any], changes: Changes, others: Changes) -> bool:
+        return self._helps(goal, (), changes, ()) and not self._is_better(goal, others, changes)
+
+    def _helps(
+        self, goal: Goal[Any], old: Changes, new: Changes, guards: Sequence[Goal[Any]]
+    ) -> bool:
+        """Return whether `new` comes closer to a goal than `old`, and harms none of the guards."""
+        after = self.assess(goal, new)
+        if after is None:
+            return False
+        is_closer = after.is_met or after.improves_on(self.assess(goal, old))
+        return is_closer and not any(self._is_better(guard, old, new) for guard in guards)
+
+    def _is_better(self, goal: Goal[Any], changes: Changes, others: Changes) -> bool:
+        """Return whether `changes` come closer to a goal than `others`, which do not meet it."""
+        if self._build_key(goal, changes) == self._build_key(goal, others):
+            return False
+        with_others = self.assess(goal, others)
+        if with_others and with_others.is_met:
+            return False
+        with_changes = self.assess(goal, changes)
+        if with_changes is None:
+            return False
+        return with_others is None or with_changes.is_met or with_changes.improves_on(with_others)
+
+    def _can_add(self, changes: Changes, change: ScenarioChange) -> bool:
+        """Return whether a change is new, permitted and valid, and risks no memory or data."""
+        known = {item for each in changes for item in each.cli_overrides.items()}
+        if known.issuperset(change.cli_overrides.items()):
+            return False
+        system = self.apply(changes).system
+        return (
+            change.is_allowed(system)
+            and self.admits(changes, change)
+            and change.is_valid(system)
+            and not self._adds_memory_shortage(changes, add_change(changes, change))
+            and not self._exposes_data(system, add_change(changes, change))
+        )
+
+    def _exposes_data(self, before: Scenario, changes: Changes) -> bool:
+        """Return whether Swarm could then move a data store that has only one node so far."""
+        if not list_stores_with_local_data(before):
+            return False
+        try:
+            after = list_movable_stores(build_model(self.apply(changes).system, audit=True))
+            return not after <= list_movable_stores(build_model(before, audit=True))
+        except ScenarioError:
+            return False
+
+    def _adds_memory_shortage(self, before: Changes, after: Changes) -> bool:
+        def measure(changes: Changes) -> float:
+            scenario = self.apply(changes).system
+            if not any(group.memory for group in scenario.nodes.values()):
+                return 0.0
+            shortages = compute_memory_shortages(build_model(scenario, audit=True)).values()
+            return max((needed / usable for needed, usable in shortages), default=0.0)
+
+        try:
+            return measure(after) > measure(before)
+        except ScenarioError:  # The goal decides about tasks that do not fit at all.
+            return False
+
+    def _build_key(self, goal: Goal[Any], changes: Changes) -> tuple[Goal[Any], str]:
+        """Return the cache key of an assessment. Changes that cannot alter it are left out."""
+        overrides: dict[str, object] = {}
+        for change in changes:
+            if goal.is_affected_by(change) and not self._is_for_other_update(goal, change):
+                overrides.update(change.cli_overrides)
+        return goal, repr(sorted(overrides.items()))
+
+    def _is_for_other_update(self, goal: Goal[Any], change: ScenarioChange) -> bool:
+        """Return whether a single run of an update need not be repeated after a change.
+
+        Such a run only guides the search. Repeating it for the settings that other services got
+        for their own updates would make the work grow with the square of their number.
+        """
+        reason = self._reasons.get(_identify(change))
+        if not reason or not reason.stopped or not goal.stopped:
+            return False
+        if goal.rule.runs != 1 or change.cost != "free":
+            return False
+        other_services = {("services", name) for name in reason.stopped if name not in goal.stopped}
+        return any(path[:2] in other_services for path in change.values_by_key_path)
