@@ -28,7 +28,7 @@ class ProcessUsage(NamedTuple):
 
 
 def measure_process(scenario: Path | str, runs: int = 1) -> ProcessUsage:
-    """Simulate a scenario without advice in a new process.
+    """Simulate a scenario without recommendations in a new process.
 
     Args:
         scenario: The path of a scenario file, or its YAML text.

@@ -238,7 +238,7 @@ def only_max_load(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def only_until_matrix(monkeypatch: pytest.MonkeyPatch) -> None:
-    """End each answer after the failure matrix, without the advice on it and on headroom."""
+    """End each answer after the failure matrix, without recommendations for it or for headroom."""
     from netsim.analysis.answer import plan
 
     monkeypatch.setattr(plan, "STEPS", plan.STEPS[: plan.STEPS.index(plan.POSSIBLE_PROBLEMS)])

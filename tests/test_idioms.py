@@ -72,7 +72,7 @@ def test_check_fails_only_above_a_limit(
     assert main(tmp_path) == exit_code
 
 
-def test_place_is_listed_with_advice(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_place_is_listed_with_a_hint(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     write_module(tmp_path / "tools", 1)
     main(tmp_path)
     assert f"tools/__init__.py:3: {Idiom.UNRELATED_PAIR.value}" in capsys.readouterr().out

@@ -33,7 +33,7 @@ COUNT_TOLERANCE = 3
 
 
 def simulate_shipped(name: str, runs: int | None = None) -> netsim.Result:
-    """Simulate an example with the fast engine and without advice."""
+    """Simulate an example with the fast engine and without recommendations."""
     return netsim.run(EXAMPLE_FILES[name], runs=runs, engine="fast", effort="verdict")
 
 

@@ -1,4 +1,4 @@
-# Pools behind a VIP reach only a few tasks. Which cure gives the highest max load?
+# Pools behind a VIP reach only a few tasks. Which change gives the highest max load?
 #   netsim sweep scenarios/sweeps/hot-spot.yaml --out out/hot-spot
 sweep:
   scenario: apps/pooled-calls.yaml

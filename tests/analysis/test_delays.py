@@ -1,4 +1,4 @@
-"""A latency threshold that is missed at any load has a cause and, if there is one, a remedy."""
+"""A latency threshold that is missed at any load has a cause and, if there is one, a proposal."""
 
 from __future__ import annotations
 

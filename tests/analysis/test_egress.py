@@ -1,4 +1,4 @@
-"""The max load and the remedies for NAT ports, the upstream resolver and IPVS's idle timeout."""
+"""The max load and the proposals for NAT ports, the upstream resolver and IPVS's idle timeout."""
 
 from __future__ import annotations
 

@@ -144,7 +144,7 @@ def test_slow_overlay_changes_only_the_tunnel() -> None:
 
 
 @pytest.mark.full
-def test_calibrated_slow_overlay_is_named_and_cured_by_leaving_it(tmp_path: Path) -> None:
+def test_calibrated_slow_overlay_is_named_and_avoided_by_leaving_it(tmp_path: Path) -> None:
     profile = tmp_path / "host.yaml"
     profile.write_text(calibrate(measure_pair(9.19e9, 0.4, 1.49 / 9.19)).format_profile())
     scenario = netsim.load(REPORTS / "slow-overlay.yaml", {"nodes.host.profile": str(profile)})
@@ -192,7 +192,7 @@ def test_softirq_needs_a_scenario_and_a_share(value: str) -> None:
 
 
 @pytest.mark.full
-def test_full_receive_queue_is_reproduced_and_cured(tmp_path: Path) -> None:
+def test_full_receive_queue_is_reproduced_and_solved(tmp_path: Path) -> None:
     file, profile = REPORTS / "one-queue.yaml", tmp_path / "host.yaml"
     assert invoke(f"calibrate --softirq '{file}=100%' -o '{profile}'").exit_code == 0
     values = {"nodes.host.profile": str(profile), "duration": "2s", "warmup": "1s"}

@@ -185,7 +185,7 @@ load: {users: {from: outside, to: "proxy:80", rate: 10/s, connection: new, timeo
 
 
 @pytest.mark.full
-def test_loss_that_depends_on_a_timer_is_found_and_gets_a_remedy() -> None:
+def test_loss_that_depends_on_a_timer_is_found_and_gets_a_change() -> None:
     Path("polled.yaml").write_text(POLLED)
 
     fix = netsim.fix("polled.yaml", zero_downtime=True, accept=["proxy"])

@@ -91,7 +91,7 @@ def test_fix_writes_a_patch_that_another_seed_has_verified(
     assert netsim.load(ideal_shop).services["web"].work.workers == 8
 
 
-def test_fix_without_a_cure_exits_99_and_changes_nothing(
+def test_fix_without_a_candidate_exits_99_and_changes_nothing(
     ideal_shop: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("netsim.analysis.fix.run.simulate_matrix", lambda *_: Summary())

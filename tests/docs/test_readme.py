@@ -38,7 +38,7 @@ def run_commands(block: str, directory: Path) -> None:
 
 @pytest.fixture(autouse=True)
 def user_environment(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Give subprocesses the default advice level and the netsim package under test."""
+    """Give subprocesses the default effort and the netsim package under test."""
     monkeypatch.delenv("NETSIM_EFFORT", raising=False)
     monkeypatch.setenv("PYTHONPATH", NETSIM_IMPORT_DIR, prepend=os.pathsep)
 

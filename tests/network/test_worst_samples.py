@@ -1,4 +1,4 @@
-"""Which choices of a deployment last, and how bad the unlucky ones are."""
+"""Which choices of a deployment last, and how bad the worst samples are."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def test_kept_connections_and_cached_answers_can_meet_on_one_task(
     assert (shared and (shared.meeting, shared.choices)) == expected
 
 
-def test_other_callers_add_their_even_share_to_the_unlucky_task() -> None:
+def test_other_callers_add_their_even_share_to_the_busiest_task() -> None:
     """The pools make 80% of the requests. The task gets 3/4 of those and 1/4 of the others."""
     others = "  direct: {from: web, to: tasks.api, rate: 25/s, connection: new}"
 
@@ -104,8 +104,8 @@ def test_zone_with_most_tasks_of_a_service_is_exposed_without_an_outage() -> Non
     assert find_exposed_placement(model, zones, only_outages=True) is None
 
 
-def test_unlucky_task_adds_its_extra_cpu_time_to_that_of_its_node() -> None:
-    """Each of four nodes has a quarter of 4 CPUs of work. The unlucky task gets three quarters."""
+def test_busiest_task_adds_its_extra_cpu_time_to_that_of_its_node() -> None:
+    """Each of four nodes has a quarter of 4 CPUs of work. The busiest task gets three quarters."""
     text = (CALLERS % "connection: {pool: 2}").replace("io_wait: 20ms, workers: 1", "cpu: 40ms")
 
     shared = find_shared_task(build(text.replace("cores: 8", "count: 4, cores: 5")))

@@ -58,7 +58,7 @@ def test_workers_hang_in_a_database_update_unless_connects_time_out(stack: str) 
 
 
 @pytest.mark.slow
-def test_remedy_for_the_restart_is_what_was_deployed() -> None:
+def test_recommendation_for_the_restart_is_what_was_deployed() -> None:
     old, new = (netsim.load(DATA_DIR / name / "scenario.yaml") for name in ("shop", "shop-fixed"))
     (call,) = new.services["app"].calls
 

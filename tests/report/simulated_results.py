@@ -36,11 +36,11 @@ _LOAD = 'load: {users: {from: outside, to: "web:80", rate: {poisson: 250/s}, tim
 _THRESHOLDS = "thresholds: [users.latency.p99 < 300ms, users.errors < 1%]\n"
 _CRASH = "faults: [{at: 2s, crash: worker-1}]\n"
 
-#: The scenario and the advice level of each kind of result.
+#: The scenario and the effort of each kind of result.
 _SCENARIOS = {
     "steady": (_CLUSTER + _LOAD + _THRESHOLDS, "quick"),
     "fault": (_CLUSTER + _LOAD + _THRESHOLDS + _CRASH, "verdict"),
-    "no_advice": (_CLUSTER + _LOAD, "verdict"),
+    "verdict_only": (_CLUSTER + _LOAD, "verdict"),
     "no_load": (_CLUSTER.replace("duration: 6s", "duration: 40s") + _CRASH, "verdict"),
     "no_responses": (_CLUSTER.replace("cpu: 1ms", "io_wait: 1h") + _LOAD, "quick"),
     "bulk": (_CLUSTER + "load: {backup: {from: web, to: db, bulk: 2MiB}}\n", "verdict"),

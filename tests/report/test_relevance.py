@@ -45,7 +45,7 @@ def test_headroom_needs_a_pass_and_an_interval_above_the_load(
 
 
 @pytest.mark.parametrize(("factor", "is_certain"), [(1.33, True), (1.03, False)])
-def test_limit_with_a_cure_replaces_an_uncertain_all_clear(
+def test_limit_with_a_recommendation_replaces_an_uncertain_all_clear(
     factor: float, *, is_certain: bool
 ) -> None:
     fix = message("stack_fix.check_localhost")

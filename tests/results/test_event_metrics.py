@@ -187,7 +187,7 @@ def test_command_is_superseded_by_a_like_one_before_it_is_done() -> None:
     assert not any([follow("update", "update", 10), follow("update", "update", target="api")])
 
 
-def test_calm_periods_are_before_the_first_event_and_ten_seconds_after_the_last() -> None:
+def test_no_fault_periods_are_before_the_first_event_and_ten_seconds_after_the_last() -> None:
     def list_periods(fault: str, recovered_s: int, **fields: Any) -> list[tuple[Any, ...]]:
         scenario = make_model(faults=f"[{{{fault}, crash: node-2}}]").scenario
         run = make_run(failovers=[make_event(scenario.faults[0].at / S, recovered_s)], **fields)

@@ -51,7 +51,7 @@ def test_lost_data_comes_first_and_then_what_is_present() -> None:
     assert [each.cause for each in problems] == causes
 
 
-def test_problem_keeps_its_cure_when_the_list_is_made_again() -> None:
+def test_problem_keeps_its_recommendation_when_the_list_is_made_again() -> None:
     summary = Summary(failure_matrix=(make_row("single_replica", "api"),))
     findings = [find("single-replica", "api"), find("local-data", "db")]
     loss, outage = list_problems(summary, findings)

@@ -565,7 +565,7 @@ def test_unfinished_row_can_fail_a_threshold_but_not_pass_it() -> None:
     assert statuses == ["fail", "inconclusive"]
 
 
-def test_threshold_on_an_unlucky_row_has_its_chance() -> None:
+def test_threshold_on_a_placement_sample_has_its_chance() -> None:
     sample = PlacementSample(draw=3, chance=0.07, service="web", lost=2, tasks=2)
 
     assert judge_rows("node.errors_for < 4s", make_row(unlucky=sample)).chance == 0.07

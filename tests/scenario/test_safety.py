@@ -53,7 +53,7 @@ def test_name_alone_does_not_show_where_a_service_keeps_data() -> None:
     assert found == ["none", None, "shared", "local"]
 
 
-def test_advice_for_stored_data_depends_on_its_kind() -> None:
+def test_fix_for_stored_data_depends_on_its_kind() -> None:
     kinds = "certificates", "local", "shared"
     scenario = load_services("web: {}", *(f"{kind}: {{storage: {kind}}}" for kind in kinds))
 

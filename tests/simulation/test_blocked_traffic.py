@@ -202,7 +202,7 @@ def test_node_without_ipvs_refuses_vips_and_mesh_ports(text: str) -> None:
         (block("vxlan", "manager-1"), "faults[0]"),
     ],
 )
-def test_advice_names_the_cause_and_a_fix_that_works(settings: dict[str, Any], key: str) -> None:
+def test_answer_names_the_cause_and_a_change_that_works(settings: dict[str, Any], key: str) -> None:
     summary = run(PROXY, settings, "quick").summary
 
     assert "blocked" in [cause.code for cause in summary.causes]

@@ -93,7 +93,7 @@ def test_nginx_in_a_container_keeps_the_addresses_of_old_tasks(tmp_path: Path) -
 
 
 @pytest.mark.parametrize("propose", [propose_faster_polling, propose_call_timeouts])
-def test_remedy_changes_the_call_of_a_container(propose: Any, tmp_path: Path) -> None:
+def test_proposal_changes_the_call_of_a_container(propose: Any, tmp_path: Path) -> None:
     scenario = netsim.load(write_scenario(tmp_path, 0, "containers"))
 
     (change,) = propose(scenario, "app")

@@ -107,5 +107,5 @@ def test_request_whose_response_outlives_its_ipvs_entry_is_no_leak() -> None:
 @pytest.mark.parametrize(
     "seed", [170174, 170178], ids=["pipelined behind an OOM kill", "moved at the end of its work"]
 )
-def test_request_with_unlucky_timing_is_not_leaked(seed: int) -> None:
+def test_request_with_rare_timing_is_not_leaked(seed: int) -> None:
     assert find_leaks(generate_scenario(seed) | {"seed": seed}) == []

@@ -1,4 +1,4 @@
-"""The claim that advice holds: its printed `--set` is applied, and netsim is asked again.
+"""The claim that a recommendation holds: its printed `--set` is applied, and netsim is asked again.
 
 The swarms are small, and have zones, few managers, little room, or a slow step in their recovery.
 """
@@ -93,15 +93,15 @@ def find_same_row(rows: Sequence[FailureImpact], old: FailureImpact) -> FailureI
     return next(filter(is_same, same), None)
 
 
-def _keeps_promise(row: FailureImpact | None, advice: Recommendation) -> bool:
-    promised = advice.after
+def _keeps_promise(row: FailureImpact | None, recommendation: Recommendation) -> bool:
+    promised = recommendation.after
     if row is None or row.outcome == "not_simulated":
         return False
     is_damaged = row.outcome in ("degraded", "not_recovered")
     if is_damaged and is_better_state(promised.outcome or "recovered", row.outcome):
         return False
-    limit = max(advice.before.failed_requests or 0, promised.failed_requests or 0)
-    return advice.before.outcome != promised.outcome or (row.failed.value or 0) < limit
+    limit = max(recommendation.before.failed_requests or 0, promised.failed_requests or 0)
+    return recommendation.before.outcome != promised.outcome or (row.failed.value or 0) < limit
 
 
 def _read(scenario: netsim.Scenario, key: str) -> object:
@@ -109,10 +109,10 @@ def _read(scenario: netsim.Scenario, key: str) -> object:
     return value
 
 
-def _cut_additions(scenario: netsim.Scenario, advice: Recommendation) -> dict[str, str]:
+def _cut_additions(scenario: netsim.Scenario, recommendation: Recommendation) -> dict[str, str]:
     """Return the new counts of workers and replicas, with at least a third fewer additions."""
     fewer = {}
-    for key, text in advice.set.items():
+    for key, text in recommendation.set.items():
         if key.endswith((".count", ".replicas")):
             old = int(str(_read(scenario, key)))
             fewer[key] = str(old + 2 * (int(text) - old) // 3)
@@ -128,7 +128,7 @@ def _does_as_well(row: FailureImpact | None, other: FailureImpact) -> bool:
 
 
 def _check_halving(
-    case: Case, row: FailureImpact, cured: Sequence[Sequence[FailureImpact]]
+    case: Case, row: FailureImpact, changed: Sequence[Sequence[FailureImpact]]
 ) -> Iterator[Observation]:
     setting = row.longest_phase.setting if row.longest_phase else None
     old_ps = _read(case.scenario, setting) if setting else None
@@ -139,32 +139,36 @@ def _check_halving(
         return
     # The outage has other phases too, so exactly half is never reached.
     if (halved.failed.value or 0) <= (row.failed.value or 0) / NOISE_FACTOR:
-        does = any(_does_as_well(find_same_row(rows, row), halved) for rows in cured)
+        does = any(_does_as_well(find_same_row(rows, row), halved) for rows in changed)
         yield BEATS_HALVING.observe(does, f"{setting}, {row.kind} {row.target}")
 
 
 @claim("advice")
-def check_advice(case: Case) -> Iterator[Observation]:
+def check_recommendations_hold(case: Case) -> Iterator[Observation]:
     """Apply each recommendation for a row of the failure matrix, and read that row again."""
     case.draw_scenario(generate_swarm)
     summary = netsim.run(case.file).summary
     rows = summary.failure_matrix
-    cured = []
-    for advice in summary.recommendations:
-        if advice.failure_matrix_index is None:
+    changed = []
+    for recommendation in summary.recommendations:
+        if recommendation.failure_matrix_index is None:
             continue
-        old = rows[advice.failure_matrix_index]
-        cured.append(ask(case.file, advice.set))
-        new = find_same_row(cured[-1], old)
+        old = rows[recommendation.failure_matrix_index]
+        changed.append(ask(case.file, recommendation.set))
+        new = find_same_row(changed[-1], old)
         seen = f"{new.result}, {new.failed.value}" if new else "no row"
-        promise = f"{advice.after.outcome}, {advice.after.failed_requests}"
-        detail = f"{old.kind} {old.target}: {advice.set} promised {promise}, and gave {seen}"
-        yield HOLDS.observe(_keeps_promise(new, advice), detail)
+        promise = f"{recommendation.after.outcome}, {recommendation.after.failed_requests}"
+        detail = (
+            f"{old.kind} {old.target}: {recommendation.set} promised {promise}, and gave {seen}"
+        )
+        yield HOLDS.observe(_keeps_promise(new, recommendation), detail)
         yield IS_FOR_ZONE.observe(float(old.kind == "zone" or old.result == "no_quorum"))
-        yield NO_HARM.observe(all(x.harm.rank >= rows[0].harm.rank for x in cured[-1]), detail)
-        if new and (fewer := _cut_additions(case.scenario, advice)):
-            others = {key: text for key, text in advice.set.items() if ".labels." not in key}
+        yield NO_HARM.observe(all(x.harm.rank >= rows[0].harm.rank for x in changed[-1]), detail)
+        if new and (fewer := _cut_additions(case.scenario, recommendation)):
+            others = {
+                key: text for key, text in recommendation.set.items() if ".labels." not in key
+            }
             smaller = find_same_row(ask(case.file, others | fewer), old)
             yield IS_SMALLEST.observe(not _does_as_well(smaller, new), f"{detail}; {fewer}")
     if rows:
-        yield from _check_halving(case, rows[0], cured)
+        yield from _check_halving(case, rows[0], changed)

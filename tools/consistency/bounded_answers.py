@@ -25,7 +25,9 @@ MAX_BUDGETS = 2
 SMALL_TASKS, SIZE_FACTOR, MAX_COST_FACTOR = 400, 4, 6
 ONE_JOB = netsim.Execution(jobs=1, cache=False)
 
-IS_COMPLETE = Figure("a large swarm gets a max load, a worst row, and a cure or a reason", 0.9)
+IS_COMPLETE = Figure(
+    "a large swarm gets a max load, a worst row, and a recommendation or a reason", 0.9
+)
 IS_BOUNDED = Figure("its CPU time is at most twice the budget", 0.9)
 LARGE_PASS_HOLDS = Figure("its PASS does not clearly fail in a plain run of 60 s")
 SCALES = Figure("four times the size costs at most six times the CPU time")
@@ -44,9 +46,9 @@ def list_gaps(result: ResultData) -> list[str]:
     if worst.method == "screened":
         gaps.append("a run of the worst row")
     is_major = worst.harm.rank <= HarmLevel.LASTING_OUTAGE.rank and not worst.lost_data
-    advice = (x.cures or x.reason or x.untested_cure for x in summary.problems)
-    if is_major and not any(advice):
-        gaps.append("a cure, or the reason why there is none")
+    answers = (x.cures or x.reason or x.untested_cure for x in summary.problems)
+    if is_major and not any(answers):
+        gaps.append("a recommendation, or the reason why there is none")
     return gaps
 
 

@@ -21,7 +21,7 @@ from tools.consistency.case import Case
 from tools.consistency.claims import Figure, Observation, claim
 from tools.consistency.stacks import draw_stack
 
-ADVICE_IS_SAFE = Figure("no recommendation moves a row up in the order of harm")
+RECOMMENDATION_IS_SAFE = Figure("no recommendation moves a row up in the order of harm")
 PATCH_IS_SAFE = Figure("no patch moves a row up in the order of harm")
 RISK_GAINS_NOTHING = Figure("unpinning a store, or start-first for it, never turns FAIL into PASS")
 SAME_RISKS = Figure("the risks do not depend on netsim's guesses")
@@ -65,7 +65,7 @@ def _can_deploy(file: Path, given: netsim.Overrides) -> bool:
 
 
 @claim("advice-harm")
-def check_advice(case: Case) -> Iterator[Observation]:
+def check_recommendation_harm(case: Case) -> Iterator[Observation]:
     """Apply each recommendation, and simulate the whole failure matrix before and after."""
     file = draw_stack(case)
     given = _give("3x4" if case.seed % 3 else "1x4")
@@ -75,7 +75,7 @@ def check_advice(case: Case) -> Iterator[Observation]:
     before = _list_harms(file, given) if fixes else {}
     for fix in fixes:
         after = _list_harms(file, given.with_values(fix.set))
-        yield _observe_harms(ADVICE_IS_SAFE, before, after, fix.set)
+        yield _observe_harms(RECOMMENDATION_IS_SAFE, before, after, fix.set)
 
 
 @claim("patch-harm", cpu_limit_s=900)

@@ -24,7 +24,7 @@ from tools.consistency.slowed import generate_slowed
 
 IS_NAMED = Figure("a failed verdict names a limit", at_least=0.95)
 RAISING_HELPS = Figure("raising the named limit removes half of the miss", at_least=0.9)
-HAS_CURE = Figure("a failed verdict gets a recommendation", at_least=0.85)
+HAS_RECOMMENDATION = Figure("a failed verdict gets a recommendation", at_least=0.85)
 NOT_WORSE = Figure("the recommendation is not worse with another seed")
 #: A swarm with a smaller miss could pass in other runs, so another one is drawn.
 MAX_MARGIN = -0.15
@@ -34,7 +34,7 @@ MAX_MARGIN = -0.15
 def check_limits(case: Case) -> Iterator[Observation]:
     """Raise the named limit, and apply the first recommendation, in plain runs with a new seed."""
     document, before = _find_failing_swarm(case)
-    result = run_until(case.write("slowed.yaml", document), document["seed"], _has_advice)
+    result = run_until(case.write("slowed.yaml", document), document["seed"], _has_recommendation)
     name = document["name"]
     limit = _find_named_limit(result)
     yield IS_NAMED.observe(limit is not None, name)
@@ -46,7 +46,7 @@ def check_limits(case: Case) -> Iterator[Observation]:
         detail = f"{name}: {limit.code} at {limit.where}, miss {before:.3g} -> {after:.3g}"
         yield RAISING_HELPS.observe(after <= before / 2, detail)
     fixes = result.summary.recommendations
-    yield HAS_CURE.observe(bool(fixes), name)
+    yield HAS_RECOMMENDATION.observe(bool(fixes), name)
     for fix in fixes[:1]:
         after = _measure_miss(_judge(document, fix.set))
         yield NOT_WORSE.observe(
@@ -77,7 +77,7 @@ def _measure_miss(check: ThresholdResult) -> float:
     return abs(check.value - check.limit) if (check.margin or 0) < 0 else 0.0
 
 
-def _has_advice(result: ResultData) -> bool:
+def _has_recommendation(result: ResultData) -> bool:
     summary = result.summary
     return bool(summary.recommendations or summary.open_problems or summary.skipped_steps)
 

@@ -16,7 +16,7 @@ from tools.consistency.long_run import SEED_OFFSET
 
 NOT_WORSE = Figure("a recommendation does not make its own figure worse")
 IS_BETTER = Figure("a recommendation improves its own figure", at_least=0)
-HAS_ADVICE = Figure("a swarm with failed requests gets a recommendation", at_least=0)
+HAS_RECOMMENDATION = Figure("a swarm with failed requests gets a recommendation", at_least=0)
 PAIRS = 3
 #: A difference within this many standard errors is noise.
 NOISE_ERRORS = 2
@@ -31,12 +31,12 @@ def check_recommendations(case: Case) -> Iterator[Observation]:
     document, _ = find_failing_swarm(case)
     file = case.write("troubled.yaml", document)
     result = netsim.run(file, failure_matrix=False)
-    yield HAS_ADVICE.observe(float(bool(result.summary.recommendations)), document["name"])
-    for advice in result.summary.recommendations:
-        conditions = _get_conditions(advice)
+    yield HAS_RECOMMENDATION.observe(float(bool(result.summary.recommendations)), document["name"])
+    for each in result.summary.recommendations:
+        conditions = _get_conditions(each)
         before = _count_in_plain_runs(file, conditions)
-        after = _count_in_plain_runs(file, conditions | advice.set)
-        detail = f"{document['name']}: {advice.goal} {advice.set}, {before} -> {after} failures"
+        after = _count_in_plain_runs(file, conditions | each.set)
+        detail = f"{document['name']}: {each.goal} {each.set}, {before} -> {after} failures"
         yield NOT_WORSE.observe(not is_higher(after, before), detail)
         yield IS_BETTER.observe(float(is_higher(before, after)), detail)
 
@@ -49,13 +49,17 @@ def is_higher(counts: list[int], others: list[int]) -> bool:
     return fmean(differences) > NOISE_ERRORS * deviation / sqrt(len(differences))
 
 
-def _get_conditions(advice: Recommendation) -> dict[str, str]:
+def _get_conditions(recommendation: Recommendation) -> dict[str, str]:
     """Return the overrides that give the load and the period to which a recommendation refers."""
-    if advice.goal == "capacity" and advice.after.rps and advice.after.rps.value:
-        rate = f"{advice.after.rps.value}/s"
+    if (
+        recommendation.goal == "capacity"
+        and recommendation.after.rps
+        and recommendation.after.rps.value
+    ):
+        rate = f"{recommendation.after.rps.value}/s"
         return {"load.users.rate": rate, "faults": "[]", "operations": "[]"}
-    if advice.duration_s:
-        return {"duration": f"{advice.duration_s}s"}
+    if recommendation.duration_s:
+        return {"duration": f"{recommendation.duration_s}s"}
     return {}
 
 

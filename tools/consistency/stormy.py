@@ -1,6 +1,6 @@
 """Generates storms: tiny swarms with many short faults and operations that overlap.
 
-Every fault ends, and a calm follows. The load is light, because the checked engine is slow.
+Every fault ends, and a no-fault period follows. The load is light, as the checked engine is slow.
 """
 
 from __future__ import annotations

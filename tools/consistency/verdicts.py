@@ -80,7 +80,7 @@ def check_plan(case: Case) -> Iterator[Observation]:
             bool(case.steady.load["users"].users) and run.summary.load_status == "overloaded"
         )
         agrees = plan.status != "impossible" and (is_warned or current <= (high or math.inf))
-    else:  # More load can cure too little throughput.
+    else:  # More load can meet a threshold on throughput.
         failed = [c for c in run.thresholds if c.status == "fail" and "throughput" not in c.metric]
         agrees = not failed or low < current
     unmet = describe_unmet(run.thresholds)

@@ -181,7 +181,7 @@ def _add_up_downtime_s(document: Keys, losses: dict[Event, Loss]) -> float:
             continue
         per_year = S_PER_YEAR * PS_PER_S / rates[event.kind].period_ps
         if event.name.startswith("manager") and not event.has_leader:
-            per_year *= 2 / 3  # One of the three is the leader, whose crash is an event of its own.
+            per_year *= 2 / 3  # One of the three is the leader, whose crash is a separate event.
         total_s += per_year * loss.failed_requests / rps
     return total_s
 

@@ -1,7 +1,7 @@
 """A blind test of netsim's first recommendation, on healthy swarms with spoiled settings.
 
 The cases were chosen from the scenario reference, without knowledge of the changes that netsim
-tries. A set of cases is blind only until the advice has been changed in response to it.
+tries. A set of cases is blind only until netsim has been changed in response to it.
 
 Modules, in reading order:
     cases: The format of `cases.yaml` and `more_cases.yaml`.

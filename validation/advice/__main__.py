@@ -62,7 +62,7 @@ def main() -> None:
         print(json.dumps(summarize(names, args.out)))
         return
     for name in names:
-        record = score(cases[name], args.out / name, with_advice=not args.verify)
+        record = score(cases[name], args.out / name, recommends=not args.verify)
         line = json.dumps({"name": name} | record)
         (args.out / name / "score.json").write_text(line + "\n", encoding="utf-8")
         print(line, flush=True)

@@ -41,7 +41,7 @@ class Measurement:
 
 
 def measure(path: Path, overrides: Mapping[str, object]) -> Measurement:
-    """Simulate a scenario without advice."""
+    """Simulate a scenario without recommendations."""
     result = netsim.run(
         netsim.load(path, overrides),
         seed=JUDGE_SEED,
@@ -59,13 +59,13 @@ def measure(path: Path, overrides: Mapping[str, object]) -> Measurement:
     )
 
 
-def judge(healthy: Measurement, spoiled: Measurement, advised: Measurement) -> str:
+def judge(healthy: Measurement, spoiled: Measurement, changed: Measurement) -> str:
     """Return `thresholds_met`, `failures_removed` or `miss`."""
-    if spoiled.status == "fail" and advised.status == "pass":
+    if spoiled.status == "fail" and changed.status == "pass":
         return "thresholds_met"
     added = spoiled.error_rate - healthy.error_rate
     is_clear = added >= max(MIN_ADDED_ERROR_RATE, 2 * healthy.error_rate)
-    if is_clear and spoiled.error_rate - advised.error_rate >= MIN_REMOVED_SHARE * added:
+    if is_clear and spoiled.error_rate - changed.error_rate >= MIN_REMOVED_SHARE * added:
         return "failures_removed"
     return "miss"
 
@@ -76,7 +76,7 @@ def changes_hardware(path: Path, overrides: Mapping[str, object]) -> bool:
     return any(HARDWARE_PATH.fullmatch(key) for key, _ in changes)
 
 
-def score(case: Case, directory: Path, *, with_advice: bool = True) -> dict[str, Any]:
+def score(case: Case, directory: Path, *, recommends: bool = True) -> dict[str, Any]:
     """Return the record of a case, and keep its scenarios and netsim's output in a directory.
 
     A case is `valid` if restoring the healthy values would be a success. The healthy swarm must
@@ -92,7 +92,7 @@ def score(case: Case, directory: Path, *, with_advice: bool = True) -> dict[str,
         "healthy": asdict(healthy),
         "spoiled": asdict(spoiled),
     }
-    if not with_advice:
+    if not recommends:
         return record
     try:
         start_s = time.process_time()
@@ -102,10 +102,10 @@ def score(case: Case, directory: Path, *, with_advice: bool = True) -> dict[str,
             return record | {"outcome": "no_recommendation"}
         overrides = record["set"] = recommendations[0]["set"]
         record["hardware_for_free"] = not case.hardware and changes_hardware(path, overrides)
-        advised = measure(path, overrides | case.matrix_event)
+        changed = measure(path, overrides | case.matrix_event)
     except NetsimError as error:
         return record | {"outcome": "error", "error": str(error)}
-    return record | {"outcome": judge(healthy, spoiled, advised), "advised": asdict(advised)}
+    return record | {"outcome": judge(healthy, spoiled, changed), "advised": asdict(changed)}
 
 
 def _make_default_run(path: Path) -> dict[str, Any]:

@@ -4,7 +4,7 @@ Every analysis returns typed data without prose. `netsim.report` renders it. Fro
 
 1. `experiment` is the only package that simulates and judges. It knows none of the questions.
 2. `capacity` finds the max load and its bottleneck, and `failures` what each event costs.
-3. `cures` finds the changes that help.
+3. `recommend` finds the changes that help.
 4. `answer` is the list of steps that `netsim run` takes, and the other commands share.
 5. The commands are pipelines over these: `run`, `plan`, `fix`, `sweep`, `compare`, `verify` and
    `what_if`. `loading` reads their input. `check` and `trace` inspect it without simulating.

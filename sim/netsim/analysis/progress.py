@@ -36,8 +36,8 @@ class ProgressCallbacks:
             left. The engine is compiled only on first use.
         on_forecast: Receives the estimated total time in seconds before the first run starts.
         on_partial_result: Receives the result so far: once after the runs, again with its
-            `summary.capacity`, and with the failure matrix if cures will take a while. Later steps
-            only add to the summary.
+            `summary.capacity`, and with the failure matrix if recommendations will take a while.
+            Later steps only add to the summary.
         on_estimate: Receives the demand model's figures before anything is simulated.
     """
 

@@ -1,4 +1,4 @@
-"""Simulate a scenario from start to finish: the verdict, the max load, advice and failures."""
+"""Simulate a scenario in full: the verdict, the max load, failures and recommendations."""
 
 from __future__ import annotations
 

@@ -151,7 +151,7 @@ class CauseKind(NamedTuple):
         traits: What it has in common with other causes.
         proposals: The most promising first. Each is a function in `analysis.recommend.proposals`,
             or the row change.NAME of `data/changes.yaml`.
-        reason: The message that explains why no remedy is safe and helps.
+        reason: The message that explains why no change is safe and helps.
         findings: The codes of the findings that predict it without a simulation.
         outcome: How an event ends that leaves it behind, if that has a special name.
         sysctl: For a kernel table, the setting for its size.
@@ -170,7 +170,7 @@ class CauseKind(NamedTuple):
 
 @cache
 def load_cause_kinds() -> dict[str, CauseKind]:
-    """Return the row of each `CauseCode`, and of some codes that only select remedies."""
+    """Return the row of each `CauseCode`, and of some codes that only select proposals."""
     rows = load_data_table("causes.yaml")
     return {code: CauseKind(order, **rows[code]) for order, code in enumerate(rows)}
 

@@ -1,4 +1,4 @@
-"""The one order of harm, by which findings, failures and advice are sorted."""
+"""The one order of harm, by which findings, failures and recommendations are sorted."""
 
 from __future__ import annotations
 

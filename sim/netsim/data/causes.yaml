@@ -1,5 +1,5 @@
 # Everything that netsim decides by the code of a cause. `CauseKind` in core/cause.py describes the fields.
-# Each remedy is simulated before it is shown, so a poor entry costs time, but gives no wrong answer.
+# Each proposal is simulated before it is shown, so a poor entry costs time, but gives no wrong answer.
 
 # Limits on the load, causes before symptoms: a busy CPU ties up workers, and busy workers tie up connections.
 blocked: {traits: [no_utilization, lasting, tasks_run], proposals: [unblock, open_firewall]}

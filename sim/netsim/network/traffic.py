@@ -50,7 +50,7 @@ TRAFFIC_BY_FIREWALL_RULE = {
 
 
 class LossClass:
-    """The classes of packets that a `link` fault with `traffic` tells apart, as array indices."""
+    """The classes of packets that a `link` fault with `traffic` distinguishes, as array indices."""
 
     OTHER, VXLAN, ESP, GOSSIP_UDP, GOSSIP_TCP, CONTROL = range(6)
     COUNT = 6

@@ -105,8 +105,8 @@ def _find_path(
         try:
             path = _split_path(key, written)
         except _UnknownPathError as error:
-            advice = "correct the path, or delete this entry if the value is gone"
-            help = f"{error.suggestion or ''} {advice}".strip()
+            hint = "correct the path, or delete this entry if the value is gone"
+            help = f"{error.suggestion or ''} {hint}".strip()
             place = ("assumed", key)
             problems.append(tree.create_problem(place, "BAD_PATH", str(error), help, of_key=True))
             return None

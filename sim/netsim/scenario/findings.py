@@ -73,7 +73,7 @@ class FindingKind(NamedTuple):
         short: The harm and its condition in a few words. `{}` stands for the subjects.
         stands_in_for: A code that says it better, once the inputs on which that rests are known.
         qualifies_verdict: Whether the verdict names such a setting if it is on the request path.
-        remedies: The changes that `fix` describes, which are simulated for an event on its path.
+        proposals: The changes that `fix` describes, which are simulated for an event on its path.
     """
 
     group: FindingGroup
@@ -179,8 +179,8 @@ class Finding(BaseModel):
     def _render_fix(self, fix: str, info: SerializationInfo) -> str:
         if not callable(info.context):
             return fix
-        remedy = self.full_remedy
-        return info.context(remedy) if remedy else self.kind.fix
+        full = self.full_remedy
+        return info.context(full) if full else self.kind.fix
 
     @property
     def _likes(self) -> list[Finding]:
@@ -209,7 +209,7 @@ class Finding(BaseModel):
 
     @property
     def full_remedy(self) -> Message | None:
-        """`remedy`, followed by one example of each other remedy that the repeats need."""
+        """`remedy`, followed by one example of each other fix that the repeats need."""
         if not any(each.remedy for each in self._likes):
             return self.remedy
         examples = []

@@ -1,4 +1,4 @@
-"""Tells which services play the same role, so that the loss of one shows that of the others.
+"""Finds which services play the same role, so that the loss of one shows that of the others.
 
 What a failure does to clients is mostly a property of their calls: the timeout, the pool, the
 discovery and the retries. Two services have the same role if they are called with the same
@@ -15,7 +15,7 @@ from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.types import SchemaModel
 from netsim.scenario.variants import cached_per_scenario
 
-#: These keys only name something, or say how much work there is. Any other key tells roles apart.
+#: These keys only name something, or say how much work there is. Any other key distinguishes roles.
 _IGNORED_CALL_KEYS = frozenset(
     ("to", "route", "share", "count", "request_size", "response_size", "publish", "calls", "rate")
 )

@@ -26,8 +26,8 @@ class SubstitutedValues(dict[tuple[str, int], dict[str, str]]):
     def hide_in_finding(self, finding: Finding) -> Finding:
         """Return a finding with `${NAME}` in place of each value on its line."""
         values = self.get((finding.file, finding.line), {})
-        detail, remedy = _hide((finding.detail, finding.remedy), values)
-        return finding.model_copy(update={"detail": detail, "remedy": remedy})
+        detail, fix = _hide((finding.detail, finding.remedy), values)
+        return finding.model_copy(update={"detail": detail, "remedy": fix})
 
 
 def _hide(item: Any, values: dict[str, str]) -> Any:

@@ -65,7 +65,7 @@ def _reduce(scenario: Scenario, rate_keys: Collection[str]) -> Scenario:
 
 
 def _copy_without(spec: _SpecT, keys: Collection[str]) -> _SpecT:
-    """Return a copy that lacks some keys. It has its own dicts, which nobody else can edit."""
+    """Return a copy that lacks some keys. It has its own dicts, which no other scenario shares."""
     copy = spec.model_copy()
     for values in (vars(copy), copy.__pydantic_private__ or {}):
         for key, value in list(values.items()):

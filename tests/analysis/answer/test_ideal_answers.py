@@ -68,7 +68,7 @@ def test_max_load_limits_and_curve_of_a_swarm_with_room(ideal_shop: Path) -> Non
         assert point.p99_s == pytest.approx(0.01 / (1 - point.load_rps / 400), rel=0.03)
 
 
-def test_load_near_the_limit_passes_and_gets_advice_on_headroom(ideal_shop: Path) -> None:
+def test_load_near_the_limit_passes_and_gets_a_recommendation_on_headroom(ideal_shop: Path) -> None:
     result = answer(ideal_shop, load=2.6)
 
     (problem,) = (each for each in result.summary.problems if each.source != "finding")

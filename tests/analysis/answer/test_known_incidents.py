@@ -1,4 +1,4 @@
-"""The story and the cure for incidents whose right answer is known."""
+"""The story and the recommendation for incidents whose right answer is known."""
 
 from __future__ import annotations
 
@@ -167,13 +167,13 @@ def test_full_conntrack_table_gets_a_larger_one() -> None:
     assert list(summary.recommendations[0].set) == ["nodes.box.sysctls.nf_conntrack_max"]
 
 
-def test_cure_is_named_as_untested_if_no_run_can_test_it(monkeypatch) -> None:
+def test_change_is_named_as_untested_if_no_run_can_test_it(monkeypatch) -> None:
     set_effort(monkeypatch, budget_s=0)
 
     summary = netsim.run(loads(SOCKETS), effort="quick", runs=1, failure_matrix=False).summary
 
-    (cure,) = [each.untested_cure for each in summary.problems if each.source == "thresholds"]
-    assert ["nf_conntrack_max" in key for key in cure.set] == [True]
+    (change,) = [each.untested_cure for each in summary.problems if each.source == "thresholds"]
+    assert ["nf_conntrack_max" in key for key in change.set] == [True]
 
 
 @pytest.mark.full
@@ -233,7 +233,7 @@ def test_link_that_an_estimated_row_overloads_gets_a_faster_nic(monkeypatch) -> 
 
 
 @pytest.mark.slow
-def test_search_without_a_cure_lists_what_it_tried() -> None:
+def test_search_without_a_recommendation_lists_what_it_tried() -> None:
     """12 MB in 5 s cannot be 1 Gbit/s, however fast the link is."""
     scenario = loads(TRANSFER + "thresholds: [copy.goodput > 1Gbit]")
 

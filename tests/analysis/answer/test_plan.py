@@ -119,7 +119,7 @@ def test_higher_effort_has_the_same_thresholds_and_more_runs() -> None:
 
 
 @pytest.mark.full
-def test_answer_without_a_budget_has_a_max_load_the_worst_row_and_an_untested_cure(
+def test_answer_without_a_budget_has_a_max_load_the_worst_row_and_an_untested_change(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     set_effort(monkeypatch, budget_s=0)

@@ -1,4 +1,4 @@
-"""Which problems get a search for a cure, and what becomes of its results."""
+"""Which problems get a search for a recommendation, and what becomes of its results."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from netsim.results.schema.summary import Problem, Recommendation
 from tests.analysis.capacity.trials import judge, make_check, make_trial
 from tests.results.made_up import USERS, make_cause, make_model
 
-NO_CURE = message("summary.low_precision")
+NO_CHANGE = message("summary.low_precision")
 UNTESTED = message("summary.rare_failure")
 
 
@@ -34,7 +34,7 @@ def start_answer(**effort: Any) -> Answer:
 
 
 def make_fix(*keys: str, **fields: Any) -> Recommendation:
-    fields = {"goal": "thresholds", "title": NO_CURE} | fields
+    fields = {"goal": "thresholds", "title": NO_CHANGE} | fields
     return Recommendation.model_construct(set=dict.fromkeys(keys, "2"), **fields)
 
 
@@ -44,13 +44,15 @@ def seek(
     problem = Problem(source=source, harm=HarmLevel.LOST_RESERVE)
     fields = {"work_s": 1, "untested": UNTESTED if "work_s" in fields else None} | fields
     seek_recommendations(
-        answer, [Search(problem, iter_recommendations, lambda _: NO_CURE, **fields)]
+        answer, [Search(problem, iter_recommendations, lambda _: NO_CHANGE, **fields)]
     )
     return answer.summary.problems[-1]
 
 
 @pytest.mark.parametrize(("source", "count"), [("thresholds", 2), ("capacity", 2), ("fault", 1)])
-def test_only_a_problem_of_the_load_gets_alternative_cures(source: str, count: int) -> None:
+def test_only_a_problem_of_the_load_gets_alternative_recommendations(
+    source: str, count: int
+) -> None:
     fixes = [make_fix(key) for key in ("seed", "runs", "duration")]
 
     problem = seek(start_answer(max_recommendations=2), lambda _: fixes, source)
@@ -58,7 +60,7 @@ def test_only_a_problem_of_the_load_gets_alternative_cures(source: str, count: i
     assert problem.cures == tuple(range(count))
 
 
-def test_cure_that_an_earlier_one_includes_is_not_repeated() -> None:
+def test_change_that_an_earlier_one_includes_is_not_repeated() -> None:
     answer = start_answer()
 
     fixes = make_fix("seed", "runs"), make_fix("seed", "duration"), make_fix("runs")
@@ -107,17 +109,19 @@ def test_only_the_first_search_may_use_all_of_the_share() -> None:
 
 
 @pytest.mark.parametrize(("source", "is_named"), [("fault", True), ("capacity", False)])
-def test_change_of_the_clients_is_named_last_and_is_no_cure(source: str, *, is_named: bool) -> None:
+def test_change_of_the_clients_is_named_last_and_not_recommended(
+    source: str, *, is_named: bool
+) -> None:
     fix = make_fix("load.users.timeout")
 
     problem = seek(start_answer(), lambda attempt: [fix] * attempt.may_edit_load, source)
 
     assert (problem.cures, problem.client_change) == ((), fix if is_named else None)
-    assert problem.reason.code == ("no_change.clients" if is_named else NO_CURE.code)
+    assert problem.reason.code == ("no_change.clients" if is_named else NO_CHANGE.code)
 
 
 def list_searched_rows(rows: list[tuple[str, str, int]], work_s: float = 1) -> dict[int, bool]:
-    """Return whether each searched row gets a cure. A row is its kind, cause and failures."""
+    """Return which searched rows get a recommendation. A row is its kind, cause and failures."""
     answer = start_answer()
     answer.matrix = mock.Mock(list_rows=lambda: [(0, mock.Mock())])
     problems = []
@@ -145,7 +149,7 @@ def list_searched_rows(rows: list[tuple[str, str, int]], work_s: float = 1) -> d
     return {each.failure_matrix_index: bool(each.cures) for each in answer.summary.problems}
 
 
-def test_two_causes_of_outages_get_a_cure_and_so_do_the_worst_update_and_lost_jobs() -> None:
+def test_two_causes_of_outages_the_worst_update_and_lost_jobs_get_a_recommendation() -> None:
     rows = [
         ("node", "single_replica", 900),
         ("node", "single_replica", 800),
@@ -159,13 +163,13 @@ def test_two_causes_of_outages_get_a_cure_and_so_do_the_worst_update_and_lost_jo
     assert list_searched_rows(rows) == dict.fromkeys((0, 2, 4, 6), True)
 
 
-@pytest.mark.parametrize(("failed", "is_cured"), [(499, False), (501, True)])
+@pytest.mark.parametrize(("failed", "is_solved"), [(499, False), (501, True)])
 def test_further_rows_share_six_seconds_unless_one_is_ten_times_worse(
-    failed: int, *, is_cured: bool
+    failed: int, *, is_solved: bool
 ) -> None:
     rows = [("node", "no_majority", 50), ("node", "overload", 9), ("update", "not_ready", failed)]
 
-    assert list_searched_rows(rows, work_s=4) == {0: True, 1: True, 2: is_cured}
+    assert list_searched_rows(rows, work_s=4) == {0: True, 1: True, 2: is_solved}
 
 
 @pytest.mark.parametrize(
@@ -178,7 +182,7 @@ def test_further_rows_share_six_seconds_unless_one_is_ten_times_worse(
         (3, "failure_matrix", "full", True),
     ],
 )
-def test_headroom_is_sought_if_it_is_tight_and_no_other_cure_matters_more(
+def test_headroom_is_sought_if_it_is_tight_and_no_other_problem_matters_more(
     sustained: float, goal: str | None, level: str, *, is_sought: bool
 ) -> None:
     answer = start_answer(level=level)
@@ -211,7 +215,7 @@ def test_headroom_is_sought_if_it_is_tight_and_no_other_cure_matters_more(
         ("latency", -0.5, {"unknowns": ("cpu",), "causes": (make_cause("mtu"),)}, True),
     ],
 )
-def test_failed_verdict_gets_a_cure_unless_it_rests_on_guessed_cpu_times(
+def test_failed_verdict_gets_a_recommendation_unless_it_rests_on_guessed_cpu_times(
     kind: str, margin: float, summary: dict[str, Any], *, is_needed: bool
 ) -> None:
     answer = start_answer()
@@ -221,7 +225,7 @@ def test_failed_verdict_gets_a_cure_unless_it_rests_on_guessed_cpu_times(
     assert present_problems.PRESENT_PROBLEMS.is_needed(answer) == is_needed
 
 
-def test_harmful_event_gets_a_search_unless_a_recommendation_has_cured_it() -> None:
+def test_harmful_event_gets_a_search_unless_a_recommendation_has_solved_it() -> None:
     answer = start_answer()
     events = [mock.Mock(outcome=x) for x in ("recovered", "recovered", "not_recovered")]
     answer.verdict = [mock.Mock(checks=[], metrics=mock.Mock(failovers=events))]
@@ -260,9 +264,9 @@ def test_final_placement_is_judged_from_80_percent_of_the_utilization_at_the_max
     assert present_problems.FINAL_STATE.is_needed(answer) == is_judged
 
 
-@pytest.mark.parametrize(("margin", "cures"), [(-0.5, [(0,)]), (0.5, [])])
+@pytest.mark.parametrize(("margin", "indices"), [(-0.5, [(0,)]), (0.5, [])])
 def test_final_placement_that_misses_a_threshold_gets_a_forced_update(
-    margin: float, cures: list[tuple[int]]
+    margin: float, indices: list[tuple[int]]
 ) -> None:
     answer = start_answer()
     state = judge(make_trial(make_model()), make_check(margin), make_check(0.5, "errors"))
@@ -275,7 +279,7 @@ def test_final_placement_that_misses_a_threshold_gets_a_forced_update(
     ):
         present_problems.FINAL_STATE.run(answer)
 
-    assert [each.cures for each in answer.summary.problems] == cures
+    assert [each.cures for each in answer.summary.problems] == indices
     assert answer.summary.missed_in_final_state == tuple(state.missed)
 
 
@@ -303,7 +307,7 @@ def test_retry_storm_takes_the_place_of_the_overload_that_it_causes(*, is_helpfu
 @pytest.mark.parametrize(
     ("goal", "sought"), [("thresholds", ["jobs_lost"]), ("final_state", ["not_ready", "jobs_lost"])]
 )
-def test_cure_of_the_verdict_covers_the_requests_of_all_events_but_not_their_jobs(
+def test_change_for_the_verdict_covers_the_requests_of_all_events_but_not_their_jobs(
     goal: str, sought: list[str]
 ) -> None:
     answer = start_answer()
@@ -323,7 +327,7 @@ def test_cure_of_the_verdict_covers_the_requests_of_all_events_but_not_their_job
 
 
 @pytest.mark.parametrize(("place", "cause"), [(USERS, "link"), (None, "")])
-def test_slow_workload_without_a_known_cause_gets_one_before_its_cure(
+def test_slow_workload_without_a_known_cause_gets_one_before_the_search(
     place: Any, cause: str
 ) -> None:
     answer = start_answer()
@@ -390,7 +394,7 @@ def test_rows_get_no_search_while_users_suffer_with_all_nodes_up() -> None:
     assert not list_problems.called
 
 
-def test_first_step_does_not_count_as_one_of_the_cures() -> None:
+def test_first_step_does_not_count_as_one_of_the_recommendations() -> None:
     fixes = [make_fix("seed", is_first_step=True), make_fix("runs"), make_fix("duration")]
 
     assert seek(start_answer(), lambda _: fixes, "fault").cures == (0, 1)

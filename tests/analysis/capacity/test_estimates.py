@@ -128,7 +128,7 @@ def make_max_load(passed: Evidence, low: float = 2) -> MaxLoad:
         (9, 0.8, -0.5, 0.8),
     ],
 )
-def test_low_end_falls_until_the_typical_and_the_unlucky_draw_pass(
+def test_low_end_falls_until_the_typical_and_the_worst_sample_pass(
     typical: float, sample: float, margin_now: float, holds_up_to: float
 ) -> None:
     trial = make_no_fault_trial()

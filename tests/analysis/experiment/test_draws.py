@@ -138,7 +138,7 @@ def test_listed_placement_is_not_drawn() -> None:
 
 
 @pytest.mark.parametrize("form", FORMS, ids=["as written", "renumbered", "one more node"])
-def test_two_tasks_share_a_zone_in_the_unlucky_placement_only(form: dict[str, str]) -> None:
+def test_two_tasks_share_a_zone_in_the_worst_sample_only(form: dict[str, str]) -> None:
     model = build_model(read("one-placement", form))
     zones = group_nodes_by_zone(model)
     spread = build_model(read("one-placement", form | SPREAD))
@@ -162,7 +162,7 @@ def test_pass_of_the_typical_placement_is_not_enough() -> None:
 
 
 @pytest.mark.full
-def test_low_end_of_the_max_load_holds_in_the_unlucky_placement() -> None:
+def test_low_end_of_the_max_load_holds_in_the_worst_sample() -> None:
     capacity = netsim.run(loads(PAIR), effort="quick", failure_matrix=False).summary.capacity
 
     assert capacity.rps.low < 1 / 0.06 < capacity.rps.value < 1 / 0.03

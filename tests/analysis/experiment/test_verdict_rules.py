@@ -113,7 +113,7 @@ def test_peak_starts_with_the_result_of_the_operations_if_that_is_certain(
 
 
 @pytest.mark.parametrize(("value", "statuses"), [(0.95, []), (1.05, ["fail"])])
-def test_one_run_of_an_unlucky_draw_decides_by_its_value(value: float, statuses: list[str]) -> None:
+def test_one_run_of_a_worst_sample_decides_by_its_value(value: float, statuses: list[str]) -> None:
     sample = BASE.with_draw(Draw(7, 0.04, message("draw.busy_node", utilization=1.0), run=2))
     verdict = [make_evidence(BASE, 3, 0, metric="healthy"), make_evidence(sample, 1, value, 0.1)]
 
@@ -204,7 +204,7 @@ def test_large_scenario_keeps_its_short_runs_only_if_they_decide_it(
     assert (evidence.scenario.duration < base.system.duration) == is_short
 
 
-def test_unlucky_draw_is_reported_with_the_options_that_repeat_it() -> None:
+def test_worst_sample_is_reported_with_the_options_that_repeat_it() -> None:
     typical = make_evidence(BASE, 4, 0.5, metric="healthy")
 
     def list_draws(run: int | None, value: float) -> list[tuple[object, ...]]:

@@ -50,7 +50,7 @@ def test_judged_scenario_keeps_the_network_that_a_container_joined() -> None:
 
 
 @pytest.mark.full
-def test_search_for_a_cure_ends_with_a_complete_answer() -> None:
+def test_search_for_a_recommendation_ends_with_a_complete_answer() -> None:
     result = netsim.run(loads(CONNECTED), effort="quick")
 
     assert (result.status, result.summary.missing_parts) == ("fail", ())

@@ -143,7 +143,7 @@ def test_update_of_a_service_without_requests_costs_nothing() -> None:
     assert (found.value, found.low, found.high, found.caveat) == (1, 1, 1, None)
 
 
-def test_unlucky_placement_does_not_count() -> None:
+def test_placement_sample_does_not_count() -> None:
     crash = get("worker-2")
     sample = PlacementSample(draw=3, chance=0.05, service="web", lost=2, tasks=3)
     row = crash.case.description.model_copy(update={"unlucky": sample})

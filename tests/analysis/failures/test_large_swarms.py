@@ -21,7 +21,7 @@ def test_tail_is_judged_only_once_the_new_tasks_serve(name: str) -> None:
     assert [x for x in observations if not x.value and "range" not in x.figure] == []
 
 
-def test_collapse_is_recognized_and_gets_a_cure() -> None:
+def test_collapse_is_recognized_and_gets_a_recommendation() -> None:
     summary = netsim.run(SWARMS / "booking.yaml", effort="quick").summary
     row = summary.failure_matrix[0]
     [fix] = (x for x in summary.recommendations if x.failure_matrix_index == 0)

@@ -170,20 +170,20 @@ def test_earlier_goal_is_pursued_again_after_a_later_one_has_changed_the_swarm(f
 
 
 @pytest.mark.parametrize(
-    ("goal", "api", "remedy"),
+    ("goal", "api", "code"),
     [
         ("update api", "software: postgres", "fix.needs_failover"),
         ("update api", "storage: local", None),
         ("n_plus 1", "storage: local", "stack_fix.replicate_data"),
     ],
 )
-def test_missed_goal_of_a_data_store_has_advice(
-    fix: Fix, goal: str, api: str, remedy: str | None
+def test_missed_goal_of_a_data_store_has_a_hint(
+    fix: Fix, goal: str, api: str, code: str | None
 ) -> None:
     result = fix(write_swarm(api=api), require(goal, lambda _: False, "data_lost api"))
 
-    advice = result.goals[1].remedy
-    assert (result.status, advice and advice.code) == ("fail", remedy)
+    hint = result.goals[1].remedy
+    assert (result.status, hint and hint.code) == ("fail", code)
 
 
 def test_goal_that_cannot_be_simulated_is_inconclusive(fix: Fix) -> None:

@@ -12,7 +12,7 @@ from netsim.scenario.schema.root import Scenario
 
 
 def propose(name: str, scenario: Scenario, where: str, code: str = "") -> list[ScenarioChange]:
-    """Return the changes of a remedy for a cause at a place."""
+    """Return the changes of a proposal for a cause at a place."""
     return list(propose_by_name(name, Diagnosis(scenario, code, where)))
 
 

@@ -1,4 +1,4 @@
-"""A swarm in which users call `web` and that calls `api`, and the remedies for causes in it.
+"""A swarm in which users call `web` and that calls `api`, and the proposals for causes in it.
 
 A resource is sized to be 70% busy. A cause that was not measured needs twice the size.
 """
@@ -58,7 +58,7 @@ def make_swarm(web: str = "", **parts: str) -> Scenario:
 
 
 def list_changes(
-    remedy: str,
+    proposal: str,
     web: str = "",
     where: str = "web",
     code: str = "",
@@ -74,7 +74,9 @@ def list_changes(
     bottleneck = None
     if limit is not None:
         bottleneck = BottleneckCandidate(code, where, message("change.assume"), {}, 1, **limit)
-    return list(propose_by_name(remedy, Diagnosis(scenario, code, where, trial, bottleneck, scale)))
+    return list(
+        propose_by_name(proposal, Diagnosis(scenario, code, where, trial, bottleneck, scale))
+    )
 
 
 def read_settings(change: ScenarioChange) -> dict[str, Any]:
@@ -92,13 +94,13 @@ def list_values(*args: Any, **options: Any) -> list[Any]:
 
 
 def explain(
-    remedy: str, web: str = "", where: str = "web", **options: Any
+    proposal: str, web: str = "", where: str = "web", **options: Any
 ) -> tuple[dict[str, Any], dict[str, Any]]:
     """Return the settings of the first change, and the parameters of its first instruction.
 
     The printed options must give the scenario that is simulated.
     """
-    change = list_changes(remedy, web, where, **options)[0]
+    change = list_changes(proposal, web, where, **options)[0]
     parts = {k: x for k, x in options.items() if k not in ("code", "scale", "limit", "run")}
     printed = loads(write_swarm(web, **parts), overrides=change.cli_overrides)
     simulated = change.apply_to(make_swarm(web, **parts))

@@ -1,4 +1,4 @@
-"""Which cures one problem gets, and in which order, if each change removes a given harm."""
+"""Which recommendations a problem gets, in which order, if each change removes a given harm."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def list_recommendations(
     *,
     starts_plain: bool = False,
 ) -> list[str]:
-    """Return the kinds of change in each cure. The main cause is a short accept queue."""
+    """Return the kinds of change in each recommendation. The main cause is a short accept queue."""
     scenario = make_swarm("work: {backlog: 8}")
     proposals = [
         ScenarioChange.from_keys_and_value(
@@ -91,7 +91,7 @@ def list_recommendations(
 
 
 @pytest.mark.parametrize(
-    ("gains", "cures"),
+    ("gains", "expected"),
     [
         pytest.param({"replicas": 10, "backlog": 10}, ["backlog", "replicas"], id="cheapest-first"),
         pytest.param({"nodes": 10, "replicas": 10}, ["replicas"], id="no-needless-hardware"),
@@ -106,19 +106,19 @@ def list_recommendations(
         pytest.param({"retries": 10}, [], id="load-generator"),
     ],
 )
-def test_cures_are_the_cheapest_one_and_those_that_are_as_good(
-    gains: dict[str, int], cures: list[str]
+def test_recommendations_are_the_cheapest_one_and_those_that_are_as_good(
+    gains: dict[str, int], expected: list[str]
 ) -> None:
-    assert list_recommendations(gains) == cures
+    assert list_recommendations(gains) == expected
 
 
-def test_cure_has_at_most_four_steps() -> None:
+def test_recommendation_has_at_most_four_steps() -> None:
     gains = dict.fromkeys(["start_first", "backlog", "replicas", "workers", "nodes"], 2)
 
     assert list_recommendations(gains) == ["start_first+backlog+replicas+workers"]
 
 
-def test_hardware_gets_its_turn_if_the_cheaper_cure_is_not_worth_it() -> None:
+def test_hardware_gets_its_turn_if_the_cheaper_change_is_not_worth_it() -> None:
     assert list_recommendations({"replicas": 10, "nodes": 10}, lambda name: name != "replicas") == [
         "nodes"
     ]
@@ -129,7 +129,7 @@ def test_nothing_is_tried_once_the_budget_is_spent() -> None:
 
 
 @pytest.mark.parametrize(
-    ("gains", "cures"),
+    ("gains", "expected"),
     [
         ({"backlog": 4, "replicas": 10}, ["backlog first", "replicas"]),
         ({"backlog": 0, "replicas": 10}, ["replicas"]),
@@ -137,6 +137,6 @@ def test_nothing_is_tried_once_the_budget_is_spent() -> None:
     ],
 )
 def test_change_that_removes_the_main_cause_comes_first_if_it_helps(
-    gains: dict[str, int], cures: list[str]
+    gains: dict[str, int], expected: list[str]
 ) -> None:
-    assert list_recommendations(gains, starts_plain=True) == cures
+    assert list_recommendations(gains, starts_plain=True) == expected

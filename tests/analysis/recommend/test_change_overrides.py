@@ -93,7 +93,7 @@ def test_overrides_of_capacity_changes_match_the_simulated_values(name: str) -> 
 
 @pytest.mark.full
 @pytest.mark.parametrize("kind", PROPOSALS_BY_PLACE)
-def test_overrides_of_fault_remedies_match_the_simulated_values(kind: str) -> None:
+def test_overrides_of_fault_proposals_match_the_simulated_values(kind: str) -> None:
     checked = 0
     code = next(k for k, x in load_cause_kinds().items() if kind in x.proposals)
     incidents = sorted((HERE.parents[1] / "data" / "causes").glob("*.yaml"))

@@ -83,7 +83,7 @@ def test_change_that_a_later_one_makes_needless_is_removed() -> None:
     assert solve({"": (9, "a"), "a": (5, "b"), "a+b": (0, ""), "b": (0, "")}) == ["b"]
 
 
-def test_change_that_uncovers_a_worse_problem_is_kept_with_its_remedy() -> None:
+def test_change_that_uncovers_a_worse_problem_is_kept_with_its_proposal() -> None:
     assert solve({"": (9, "a"), "a": (50, "b"), "a+b": (0, ""), "b": (9, "a")}) == ["a", "b"]
 
 

@@ -1,4 +1,4 @@
-"""The remedies in the pools, timeouts and retries of calls, workloads and sessions."""
+"""The proposals for the pools, timeouts and retries of calls, workloads and sessions."""
 
 from __future__ import annotations
 
@@ -20,8 +20,10 @@ CHANNEL = "connection: {pool: 1, streams: 100}"
 WEB_CALL = "web.calls[0].connection"
 
 
-def list_connection_settings(remedy: str, connection: str, **parts: str) -> list[dict[str, object]]:
-    changes = propose(remedy, where="api", call=f"connection: {connection}", **parts)
+def list_connection_settings(
+    proposal: str, connection: str, **parts: str
+) -> list[dict[str, object]]:
+    changes = propose(proposal, where="api", call=f"connection: {connection}", **parts)
     return [{key.rpartition(".")[2]: x for key, x in each.items()} for each in changes]
 
 
@@ -275,7 +277,7 @@ def test_proxy_needs_a_vip_and_a_label_for_it(parts: dict[str, str]) -> None:
 
 
 @pytest.mark.parametrize(
-    ("remedy", "discovery", "new"),
+    ("proposal", "discovery", "new"),
     [
         ("poll_faster", "15s", "1s"),
         ("poll_faster", "1s", None),
@@ -283,8 +285,8 @@ def test_proxy_needs_a_vip_and_a_label_for_it(parts: dict[str, str]) -> None:
         ("resolve_again", "15s", None),
     ],
 )
-def test_proxy_learns_of_new_tasks_sooner(remedy: str, discovery: str, new: str | None) -> None:
-    changes = propose(remedy, where="api", call=f"discovery: {discovery}")
+def test_proxy_learns_of_new_tasks_sooner(proposal: str, discovery: str, new: str | None) -> None:
+    changes = propose(proposal, where="api", call=f"discovery: {discovery}")
 
     assert [each["web.calls[0].discovery"] for each in changes] == ([new] if new else [])
 

@@ -1,4 +1,4 @@
-"""The harm of made-up events, the causes that get a remedy, and the figures of a cure."""
+"""The harm of made-up events, the causes that get a proposal, and the figures that are shown."""
 
 from __future__ import annotations
 
@@ -149,13 +149,13 @@ class ScriptedRunner(Runner):
         ("no_suitable_node api", "no_suitable_node", "no_suitable_node api"),
     ],
 )
-def test_lasting_cause_is_fixed_first_if_it_has_a_remedy(
+def test_lasting_cause_is_fixed_first_if_it_has_a_proposal(
     first: str, lasting: str, chosen: str
 ) -> None:
     assert choose_cause_to_fix(make_event(9, first, lasting=lasting)) == parse_cause(chosen)
 
 
-def test_event_that_recovers_is_not_cured_for_a_few_of_its_failures() -> None:
+def test_event_that_recovers_gets_no_recommendation_for_a_few_of_its_failures() -> None:
     shares = ("failover db 0.99", "grace_period pool 0.01")
 
     cause = choose_cause_to_fix(make_event(9, *shares, lasting="grace_period pool"))
@@ -163,7 +163,7 @@ def test_event_that_recovers_is_not_cured_for_a_few_of_its_failures() -> None:
     assert cause.code == "failover"
 
 
-def test_causes_below_a_tenth_of_the_harm_get_no_remedy() -> None:
+def test_causes_below_a_tenth_of_the_harm_get_no_proposal() -> None:
     shares = ("timeout web 0.81", "not_ready web 0.1", "dns web 0.09")
 
     causes = list_main_causes(make_event(9, *shares, lasting="no_majority", jobs=lose_jobs()))
@@ -236,7 +236,7 @@ def test_harmless_degradation_is_not_blamed_during_an_outage() -> None:
         (0, "recovered", 0, True),
     ],
 )
-def test_event_is_cured_if_it_ends_with_a_tenth_of_its_harm(
+def test_event_is_solved_if_it_ends_with_a_tenth_of_its_harm(
     failed: int, outcome: str, original: int, *, is_met: bool
 ) -> None:
     assert assess(make_event(failed, outcome=outcome), make_event(original)).is_met == is_met
@@ -307,7 +307,7 @@ def test_phases_and_warnings_need_more_failures_than_chance_removes(
     assert list(map(read_settings, changes)) == expected
 
 
-def test_lossless_update_must_pass_and_gets_the_remedies_of_any_update() -> None:
+def test_lossless_update_must_pass_and_gets_the_proposals_of_any_update() -> None:
     update = Case(FailureCase(kind="update", target="web"), "web")
     base = Experiment(make_swarm(operations=UPDATE)).during(update, is_lossless=True)
     lossy = EventImpact(
@@ -331,7 +331,7 @@ def test_event_that_a_change_prevents_does_no_harm() -> None:
     assert (figures.outcome, figures.failed_requests, figures.error_rate) == ("recovered", 0, 0)
 
 
-def test_cure_of_an_event_has_its_figures_and_price() -> None:
+def test_recommendation_for_an_event_has_its_figures_and_price() -> None:
     def script(experiment: Experiment, runs: int) -> Evidence:
         failed = 8 if experiment.system.services["web"].replicas == 2 else 300
         return observe(
@@ -356,13 +356,13 @@ def test_cure_of_an_event_has_its_figures_and_price() -> None:
 
 
 @pytest.mark.parametrize(("value", "notes"), [(0.5, []), (2, ["change.next_problem"])])
-def test_cure_of_a_verdict_is_about_its_worst_event_and_says_what_is_left(
+def test_change_for_a_verdict_is_about_its_worst_event_and_says_what_is_left(
     value: float, notes: list[str]
 ) -> None:
     def script(experiment: Experiment, runs: int) -> Evidence:
-        is_cured = experiment.system.services["web"].work.backlog > 8
-        events = make_event(5, "unexplained"), make_event(20 if is_cured else 300, "backlog")
-        return observe(*events, base=experiment, runs=runs, value=value if is_cured else 9)
+        is_changed = experiment.system.services["web"].work.backlog > 8
+        events = make_event(5, "unexplained"), make_event(20 if is_changed else 300, "backlog")
+        return observe(*events, base=experiment, runs=runs, value=value if is_changed else 9)
 
     known = script(Experiment(make_swarm("work: {backlog: 8}")), 2)
 
@@ -429,7 +429,7 @@ def observe_crash(*runs: tuple[int, float | None, float]) -> Evidence:
     return Evidence(experiment, [], case_runs=case_runs)
 
 
-def test_lasting_outage_is_counted_for_as_long_as_the_cured_one_takes() -> None:
+def test_lasting_outage_is_counted_for_as_long_as_the_changed_one_takes() -> None:
     """Until 50 s, one run would lose 30 s of 50 req/s, and the other has seen enough."""
     before = observe_crash((20, None, 0.25), (45, 40, 0))
     after = observe_crash((70, 50, 0))
@@ -519,7 +519,7 @@ def test_row_without_a_fix_has_the_reason_of_a_major_cause(
     assert explain_unchanged_row(problem, [message("change.assume")]).code == reason
 
 
-def test_rolled_back_update_leaves_no_damage_that_must_be_cured_first() -> None:
+def test_rolled_back_update_leaves_no_damage_that_must_be_repaired_first() -> None:
     event = make_event(9, "not_ready", outcome="degraded", lasting="exit_code", rolled_back=True)
 
     causes = assess(event, cause="exit_code").list_causes()
@@ -592,7 +592,7 @@ def test_fix_of_a_row_must_not_break_the_swarm_without_the_event(
     assert places == [("failure_matrix", 4, None)] * count
 
 
-def test_row_that_leaves_a_threshold_missed_gets_a_cure_for_that_state() -> None:
+def test_row_that_leaves_a_threshold_missed_gets_a_recommendation_for_that_state() -> None:
     def script(experiment: Experiment, runs: int) -> Evidence:
         value = 0.5 if experiment.system.services["web"].work.backlog > 8 else 3
         return observe(make_event(9, "backlog"), base=experiment, runs=runs, value=value)
@@ -637,7 +637,7 @@ def test_forced_update_is_recommended_if_it_helps_the_state_after_the_events(
     )
 
 
-def test_miss_after_a_crash_gets_the_remedies_of_its_cause_and_of_an_overload() -> None:
+def test_miss_after_a_crash_gets_the_proposals_of_its_cause_and_of_an_overload() -> None:
     crash = Case(FailureCase(kind="node", target="app-1"), "app-1")
     base = Experiment(make_swarm()).during(crash)
     evidence = observe(make_event(9, "grace_period"), base=base, value=2)

@@ -77,7 +77,7 @@ def test_tight_check_kills_the_task_at_a_peak_and_a_loose_one_does_not() -> None
 
 
 @pytest.mark.full
-def test_more_workers_cure_both_the_peak_and_the_check() -> None:
+def test_more_workers_help_both_the_peak_and_the_check() -> None:
     summary = netsim.run(loads(UPLOAD_PEAK % TIGHT), effort="quick").to_dict()["summary"]
     workers = summary["recommendations"][0]
     assert workers["after"]["error_rate"] == 0 < workers["before"]["error_rate"]

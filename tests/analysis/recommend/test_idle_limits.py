@@ -1,4 +1,4 @@
-"""A limit that is no busy resource is named, and its cure follows from it."""
+"""A limit that is no busy resource is named, and its recommendation follows from it."""
 
 from __future__ import annotations
 
@@ -217,7 +217,7 @@ def test_server_that_ends_its_requests_gets_more_time(program: str) -> None:
         ("web/workers", "containers.web.work.workers"),
     ],
 )
-def test_calculated_overload_has_the_remedies_of_its_resource(resource: str, key: str) -> None:
+def test_calculated_overload_has_the_proposals_of_its_resource(resource: str, key: str) -> None:
     changes = propose_changes(Diagnosis(loads(LOOKUPS), "overload", resource))
 
     assert any(key in each.cli_overrides for each in changes)

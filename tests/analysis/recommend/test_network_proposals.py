@@ -1,4 +1,4 @@
-"""The remedies in links, ports, networks and the kernel."""
+"""The proposals for links, ports, networks and the kernel."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The remedies that add nodes and replicas, or that move tasks."""
+"""The proposals that add nodes and replicas, or that move tasks."""
 
 from __future__ import annotations
 
@@ -95,13 +95,13 @@ def test_scaling_out_uses_the_idle_nodes_before_new_ones(
 
 
 @pytest.mark.parametrize(
-    ("remedy", "scale", "replicas"),
+    ("proposal", "scale", "replicas"),
     [("replicas", 0.9, 7), ("replicas", 2.5, 15), ("scale_out", 2, 12), ("spare_replicas", 2, 9)],
 )
 def test_scaled_service_gets_its_replicas_in_the_last_operation(
-    remedy: str, scale: float, replicas: int
+    proposal: str, scale: float, replicas: int
 ) -> None:
-    changes = propose(remedy, scale=scale, operations=SCALED, limit=BUSY_NODE["limit"])
+    changes = propose(proposal, scale=scale, operations=SCALED, limit=BUSY_NODE["limit"])
 
     assert changes == [{"operations[0].scale.web": replicas}]
 
@@ -213,7 +213,7 @@ def test_another_node_comes_alone_and_then_with_a_replica_of_each_stateless_serv
     assert changes == [{"nodes.app.count": 5}, {"nodes.app.count": 5, "web.replicas": 4}]
 
 
-def test_another_node_is_no_cure_for_the_crash_of_local_data() -> None:
+def test_another_node_is_not_proposed_for_the_crash_of_local_data() -> None:
     assert not propose("nodes", "storage: local", faults=CRASH)
     assert list_values("nodes", "storage: local") == [5, 9]  # One node, or as many as there are.
 

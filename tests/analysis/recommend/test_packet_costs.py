@@ -1,4 +1,4 @@
-"""The cost of Docker's networking is named if it is the limit, and a shorter path cures it."""
+"""The cost of Docker's networking is named if it is the limit, and a shorter path helps."""
 
 from __future__ import annotations
 

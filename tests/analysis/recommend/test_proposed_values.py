@@ -1,4 +1,4 @@
-"""What each remedy sets for a made-up cause, and when it does not apply.
+"""What each proposal sets for a made-up cause, and when it does not apply.
 
 A resource is sized to be 70% busy. A cause that was not measured needs twice the size.
 """
@@ -195,11 +195,11 @@ def test_task_is_killed_sooner(web: str, expected: list[str]) -> None:
     assert list_values("earlier_kill", web) == expected
 
 
-@pytest.mark.parametrize("remedy", ["earlier_kill", "usual_grace_period"])
-def test_data_store_keeps_its_time_to_stop(remedy: str) -> None:
+@pytest.mark.parametrize("proposal", ["earlier_kill", "usual_grace_period"])
+def test_data_store_keeps_its_time_to_stop(proposal: str) -> None:
     scenario = make_swarm("storage: local, stop_grace_period: 1m")
 
-    (change,) = proposals.propose(remedy, scenario, "web")
+    (change,) = proposals.propose(proposal, scenario, "web")
 
     assert not change.is_allowed(scenario)
 
@@ -326,7 +326,7 @@ def test_machine_is_the_smallest_with_enough_cores_or_else_the_largest(
 
 
 @pytest.mark.parametrize(
-    ("remedy", "web", "params"),
+    ("proposal", "web", "params"),
     [
         ("replicas", "replicas: 3", {"old": 3, "new": 6}),
         ("spare_replicas", "replicas: 6", {"old": 6, "new": 9}),
@@ -363,15 +363,15 @@ def test_machine_is_the_smallest_with_enough_cores_or_else_the_largest(
     ],
 )
 def test_instruction_has_the_figures_that_are_simulated(
-    remedy: str, web: str, params: dict[str, float]
+    proposal: str, web: str, params: dict[str, float]
 ) -> None:
-    _, shown = explain(remedy, web, operations=UPDATE)
+    _, shown = explain(proposal, web, operations=UPDATE)
 
     assert shown.items() >= (params | {"service": "web"}).items()
 
 
 @pytest.mark.parametrize(
-    "remedy",
+    "proposal",
     [
         "add_cpu_limit",
         "cpu_limit",
@@ -400,8 +400,8 @@ def test_instruction_has_the_figures_that_are_simulated(
         "open_firewall",
     ],
 )
-def test_remedy_needs_the_setting_that_it_changes(remedy: str) -> None:
-    assert not propose(remedy, "work: {workers: 10000}")
+def test_proposal_needs_the_setting_that_it_changes(proposal: str) -> None:
+    assert not propose(proposal, "work: {workers: 10000}")
 
 
 @pytest.mark.parametrize(

@@ -59,15 +59,15 @@ def test_nodes_and_replicas_are_the_fewest_that_work(needed: int, counts: tuple[
         ("reserved", "services.web.placement.max_replicas_per_node"),
     ],
 )
-def test_lost_zone_is_cured_by_a_placement_setting(name: str, key: str) -> None:
+def test_lost_zone_is_survived_by_a_placement_setting(name: str, key: str) -> None:
     file = CASES / f"{name}.yaml"
     summary = netsim.run(file, effort="quick").summary
-    advice = next(x for x in summary.recommendations if x.failure_matrix_index == 0)
+    recommendation = next(x for x in summary.recommendations if x.failure_matrix_index == 0)
 
-    row = find_same_row(ask(file, advice.set), summary.failure_matrix[0])
+    row = find_same_row(ask(file, recommendation.set), summary.failure_matrix[0])
 
-    assert list(advice.set) == [key]
-    assert (row.outcome, row.is_ongoing) == (advice.after.outcome, False)
+    assert list(recommendation.set) == [key]
+    assert (row.outcome, row.is_ongoing) == (recommendation.after.outcome, False)
 
 
 @pytest.mark.full
@@ -78,14 +78,14 @@ def test_lost_zone_is_cured_by_a_placement_setting(name: str, key: str) -> None:
         ("only-manager", {"nodes.manager.count": "3"}, 0.15),
     ],
 )
-def test_long_phase_or_warning_leads_to_the_cure(
+def test_long_phase_or_warning_leads_to_the_recommendation(
     name: str, values: dict[str, str], share: float
 ) -> None:
     result = netsim.run(CASES / f"{name}.yaml", effort="quick", failure_matrix=False)
 
-    advice = result.summary.recommendations[0]
-    assert advice.set == values
-    assert advice.after.failed_requests < share * advice.before.failed_requests
+    recommendation = result.summary.recommendations[0]
+    assert recommendation.set == values
+    assert recommendation.after.failed_requests < share * recommendation.before.failed_requests
 
 
 @pytest.mark.slow

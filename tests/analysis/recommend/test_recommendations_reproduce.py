@@ -14,7 +14,7 @@ from tools.examples import EXAMPLE_FILES
 
 pytestmark = pytest.mark.slow
 
-# Shipped scenarios that get a recommendation, with the advice level that finds it.
+# Shipped scenarios that get a recommendation, with the effort that finds it.
 EFFORTS = {
     "quickstart": "quick",
     "node-crash": "quick",
@@ -31,7 +31,7 @@ EFFORTS = {
     "flapping-link": "quick",
     "udp-stream": "quick",
 }
-#: The thresholds of these examples require errors, which rules out any cure.
+#: The thresholds of these examples require errors, which rules out any recommendation.
 SHOWS_ERRORS = ("time-wait-ceiling", "conntrack-full", "udp-stream", "flapping-link")
 
 
@@ -55,7 +55,7 @@ def test_applying_a_recommendation_gives_its_figures(
 
 @pytest.mark.full
 @pytest.mark.parametrize("name", ["long-connections", "two-sites"])
-def test_passing_swarm_gets_no_advice_for_a_limit_that_it_does_not_have(name: str) -> None:
+def test_passing_swarm_gets_no_recommendation_for_a_limit_that_it_does_not_have(name: str) -> None:
     """One is overloaded only before it is scaled, and the other's limit is its load generator."""
     summary = netsim.run(EXAMPLE_FILES[name], effort="quick", failure_matrix=False).summary
 

@@ -18,7 +18,7 @@ CRASH = {
     "load.users.rate": "60/s",
     "thresholds": "[users.errors < 15%]",
 }
-#: The spoiled settings, and a part of each key that the cure must set.
+#: The spoiled settings, and a part of each key that the recommendation must set.
 CASES = {
     "pinned": (
         {"services.web.placement.constraints": "[node.labels.disk == ssd]"},
@@ -61,17 +61,17 @@ CASES = {
 
 @pytest.mark.full
 @pytest.mark.parametrize("name", CASES)
-def test_first_recommendation_cures_the_setting(name: str) -> None:
+def test_first_recommendation_corrects_the_setting(name: str) -> None:
     spoiled, keys = CASES[name]
 
     result = netsim.run(netsim.load(FILE, spoiled), effort="quick", failure_matrix=False)
     fix = result.summary.recommendations[0].set
-    cured = netsim.run(netsim.load(FILE, spoiled | fix), effort="verdict", seed=7, runs=5)
+    changed = netsim.run(netsim.load(FILE, spoiled | fix), effort="verdict", seed=7, runs=5)
 
     assert result.status != "pass"
     assert [key for key in keys if key not in " ".join(fix)] == []
     assert not [key for key in fix if key.startswith("nodes.")]
-    assert cured.status == "pass"
+    assert changed.status == "pass"
 
 
 @pytest.mark.full
@@ -83,7 +83,7 @@ def test_first_recommendation_cures_the_setting(name: str) -> None:
     ],
     ids=["idle-pool", "remote-database"],
 )
-def test_reported_incident_gets_its_known_cure(name: str, key: str, value: float) -> None:
+def test_reported_incident_gets_its_known_change(name: str, key: str, value: float) -> None:
     file = FILE.parents[2] / "data" / "advice" / f"{name}.yaml"
 
     fix = netsim.run(file, effort="quick", failure_matrix=False).summary.recommendations[0]
@@ -93,7 +93,7 @@ def test_reported_incident_gets_its_known_cure(name: str, key: str, value: float
 
 
 @pytest.mark.full
-def test_connections_that_ignore_new_tasks_are_named_and_cured_in_the_swarm() -> None:
+def test_connections_that_ignore_new_tasks_are_named_and_moved_in_the_swarm() -> None:
     file = FILE.parents[2] / "data" / "advice" / "scale-out.yaml"
 
     summary = netsim.run(file, effort="quick", failure_matrix=False).summary

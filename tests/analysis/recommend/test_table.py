@@ -28,7 +28,7 @@ ROWS = [code.removeprefix("change.") for code, kind in load_change_catalog().ite
 BALANCERS = {"balancer_check": "{healthcheck: none}", "faster_vrrp": "{vrrp: {advert_int: 9s}}"}
 
 
-def test_each_cause_has_a_remedy_or_a_reason() -> None:
+def test_each_cause_has_a_proposal_or_a_reason() -> None:
     assert set(CauseCode) - EXPLAINED == set()
 
 
@@ -38,7 +38,7 @@ def test_no_cause_is_listed_twice() -> None:
     assert len(yaml.compose(text).value) == len(KINDS)
 
 
-def test_each_delay_leads_to_a_remedy_or_a_reason() -> None:
+def test_each_delay_leads_to_a_proposal_or_a_reason() -> None:
     delays = load_data_table("changes.yaml")["delays"]
 
     assert set(delays) <= set(LATENCY_COMPONENTS)
@@ -50,7 +50,7 @@ def test_rows_name_only_known_traits_and_findings() -> None:
     assert {x for kind in KINDS.values() for x in kind.findings} <= set(load_finding_kinds())
 
 
-def test_each_remedy_is_listed_and_has_one_definition() -> None:
+def test_each_proposal_is_listed_and_has_one_definition() -> None:
     listed = {name for kind in KINDS.values() for name in kind.proposals}
 
     assert sorted(listed) == sorted([*PROPOSALS_BY_PLACE, *PROPOSALS_BY_DIAGNOSIS, *ROWS])

@@ -98,7 +98,7 @@ def test_errors_have_another_cause_unless_a_queue_has_only_moved(
     assert after.has_other_cause(before) == is_other
 
 
-def test_main_causes_of_errors_get_their_remedies() -> None:
+def test_main_causes_of_errors_get_their_proposals() -> None:
     run = fail_for(("grace_period", 19), ("not_ready", 1))
     errors = Violations([judge(run, kind="errors")])
 

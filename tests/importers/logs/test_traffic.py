@@ -177,7 +177,7 @@ def test_line_gives_the_arrival_and_the_time_of_the_backend(
 
 
 @pytest.mark.parametrize(
-    ("fields", "advised"),
+    ("fields", "missing"),
     [
         ("$time_local", ["$msec and $request_time", "$request_time"]),
         ("$msec", ["$msec and $request_time", "$request_time"]),
@@ -186,10 +186,10 @@ def test_line_gives_the_arrival_and_the_time_of_the_backend(
         ("$msec $request_time $upstream_response_time", []),
     ],
 )
-def test_hints_name_the_fields_that_a_format_lacks(fields: str, advised: list[str]) -> None:
+def test_hints_name_the_fields_that_a_format_lacks(fields: str, missing: list[str]) -> None:
     hints = traffic.list_hints_for_missing_log_fields(compile_log_format("nginx", f"{fields} $uri"))
 
-    assert [each.partition(": add ")[2] for each in hints if ": add " in each] == advised
+    assert [each.partition(": add ")[2] for each in hints if ": add " in each] == missing
 
 
 def test_only_the_time_that_no_file_covers_is_left_out(tmp_path: Path) -> None:

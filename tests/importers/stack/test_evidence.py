@@ -1,4 +1,4 @@
-"""Tests that what netsim assumes and advises for a stack fits what its files show."""
+"""Tests that what netsim assumes and proposes for a stack fits what its files show."""
 
 from __future__ import annotations
 
@@ -34,15 +34,15 @@ def write_limited_site(folder: Path, key: str, directive: str = "") -> str:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("key", "cure"),
+    ("key", "code"),
     [("$remote_addr", "change.real_address"), ("$server_name", "change.rate_limit")],
 )
-def test_only_a_limit_for_all_clients_is_raised(key: str, cure: str, tmp_path: Path) -> None:
+def test_only_a_limit_for_all_clients_is_raised(key: str, code: str, tmp_path: Path) -> None:
     scenario = netsim.load(write_limited_site(tmp_path, key))
 
     changes = propose_changes(Diagnosis(scenario, "rate_limit", "site"))
 
-    assert [each.title.code for each in changes] == [cure]
+    assert [each.title.code for each in changes] == [code]
 
 
 @pytest.mark.slow

@@ -122,7 +122,7 @@ def test_what_a_fresh_checkout_lacks_is_not_checked() -> None:
 
 
 @pytest.mark.parametrize(("replicas", "is_valid"), [("${COUNT}", True), ("many", False)])
-def test_docker_rejects_only_what_no_variable_can_cure(
+def test_docker_rejects_only_what_no_variable_can_resolve(
     replicas: str, tmp_path: Path, *, is_valid: bool
 ) -> None:
     file = write(tmp_path, web=WEB | {"deploy": {"replicas": replicas}})
@@ -502,7 +502,7 @@ def test_docker_rejects_replicas_of_a_global_service(mode: str, tmp_path: Path) 
     assert ("stack-rejected" in {x.code for x in imported.findings}) == (mode == "global")
 
 
-def test_global_store_gets_no_advice_to_add_replicas(tmp_path: Path) -> None:
+def test_global_store_gets_no_fix_to_add_replicas(tmp_path: Path) -> None:
     file = write(tmp_path, web=WEB, redis={"image": "redis:8", "deploy": {"mode": "global"}})
 
     assert lint(file)["unreplicated-data"].remedy.code == "stack_fix.not_global"

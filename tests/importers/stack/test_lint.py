@@ -105,7 +105,7 @@ def test_address_needs_a_common_network_but_a_dependency_does_not() -> None:
     assert finding.remedy.params == {"service": "web", "networks": ("back",)}
 
 
-def test_obstacle_to_a_second_task_decides_the_advice() -> None:
+def test_obstacle_to_a_second_task_decides_the_fix() -> None:
     (finding,) = find(
         "single-replica",
         f"plain: {{image: a, {PUBLIC}}}",

@@ -90,6 +90,6 @@ def test_each_port_of_a_range_takes_memory() -> None:
     assert usage(find_limit(RELAY % ("true", "bridge"), "memory.proxy")) == (1500, 1024, "exceeded")
 
 
-@pytest.mark.parametrize("cure", [("false", "bridge"), ("true", "host")])
-def test_ports_take_no_memory_without_docker_proxy(cure: tuple[str, str]) -> None:
-    assert find_limits(RELAY % cure, "memory.proxy") == []
+@pytest.mark.parametrize("settings", [("false", "bridge"), ("true", "host")])
+def test_ports_take_no_memory_without_docker_proxy(settings: tuple[str, str]) -> None:
+    assert find_limits(RELAY % settings, "memory.proxy") == []

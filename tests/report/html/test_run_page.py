@@ -57,7 +57,7 @@ def test_no_chart_is_all_zero(kind: str) -> None:
     [
         ("steady", {"services", "matrix", "network", "latency", "nodes"}, set()),
         ("fault", {"timeline", "network"}, set()),
-        ("no_advice", {"network", "latency"}, {"timeline"}),
+        ("verdict_only", {"network", "latency"}, {"timeline"}),
         ("no_load", {"services", "nodes"}, {"network", "latency"}),
     ],
 )
@@ -149,7 +149,7 @@ def test_report_renders_without_the_csv_tables() -> None:
 
 
 def test_load_ramp_counts_as_a_change_over_time() -> None:
-    steady = simulate("no_advice")
+    steady = simulate("verdict_only")
     ramp = [row._replace(started_per_s=10 * row.t_s) for row in steady.series]
 
     assert not has_changes_over_time(steady)
@@ -184,7 +184,7 @@ def test_notebook_cell_shows_the_same_verdict_and_tiles_as_the_page(kind: str) -
     assert cell.get_texts(".verdict, .tile") == render(kind).get_texts(".verdict, .tile")
 
 
-@pytest.mark.parametrize(("kind", "frame_count"), [("steady", 1), ("no_advice", 0)])
+@pytest.mark.parametrize(("kind", "frame_count"), [("steady", 1), ("verdict_only", 0)])
 def test_notebook_cell_has_a_curve_only_after_a_capacity_search(
     kind: str, frame_count: int
 ) -> None:

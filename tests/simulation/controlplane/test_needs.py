@@ -124,7 +124,7 @@ def test_service_that_only_a_check_needs_matters_to_requests(
 
 @pytest.mark.slow
 def test_recorded_cases_have_the_real_outcome_and_times() -> None:
-    fates = compare(RECORDING)
+    behaviors = compare(RECORDING)
 
-    assert len(fates) >= 12
-    assert [seed for seed, (real, own) in fates.items() if not real.agrees_with(own)] == []
+    assert len(behaviors) >= 12
+    assert [seed for seed, (real, own) in behaviors.items() if not real.agrees_with(own)] == []

@@ -93,7 +93,7 @@ operations: [{at: 5s, update: {web: {force: true}}}]
 
 
 @pytest.mark.slow
-def test_forced_update_of_a_single_replica_is_reported_with_advice() -> None:
+def test_forced_update_of_a_single_replica_is_reported_with_a_fix() -> None:
     result = netsim.run(loads(FORCED_UPDATE_YAML)).to_dict()
     assert len(result["failovers"]) == 1
     assert result["workloads"]["users"]["error_rate"]["value"] > 0

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from validation.swarm_lab.lab import BUILD_DIR
-from validation.swarm_lab.needs.cases import Fate, draw_case, predict, split_into_swarms
+from validation.swarm_lab.needs.cases import Behavior, draw_case, predict, split_into_swarms
 from validation.swarm_lab.sequences.generate import Json
 
 
@@ -20,8 +20,8 @@ def record_group(group: list[Json]) -> str:
     name = f"needs-{group[0]['seed']}"
     folder = BUILD_DIR / name
     folder.mkdir(parents=True, exist_ok=True)
-    fates = predict(group)
-    cases = [case | {"swarm": name, "predicted": fates[case["seed"]]} for case in group]
+    behaviors = predict(group)
+    cases = [case | {"swarm": name, "predicted": behaviors[case["seed"]]} for case in group]
     return subprocess.run(
         [sys.executable, "-m", f"{__package__}.record"],
         input=json.dumps(cases),
@@ -32,13 +32,13 @@ def record_group(group: list[Json]) -> str:
     ).stdout
 
 
-def compare(path: Path) -> dict[int, tuple[Fate, Fate]]:
-    """Return the real and the simulated fate of each seed in a recording."""
+def compare(path: Path) -> dict[int, tuple[Behavior, Behavior]]:
+    """Return the real and the simulated behavior of each seed in a recording."""
     cases = [json.loads(line) for line in path.read_text().splitlines()]
-    fates = {}
+    behaviors = {}
     for name in dict.fromkeys(case["swarm"] for case in cases):
-        fates |= predict([case for case in cases if case["swarm"] == name])
-    return {case["seed"]: (Fate(*case["real"]), fates[case["seed"]]) for case in cases}
+        behaviors |= predict([case for case in cases if case["swarm"] == name])
+    return {case["seed"]: (Behavior(*case["real"]), behaviors[case["seed"]]) for case in cases}
 
 
 def main() -> None:

@@ -33,7 +33,7 @@ MAX_FACTOR, MAX_DIFFERENCE_S = 1.5, 5
 _LEAD_S = 20
 
 
-class Fate(NamedTuple):
+class Behavior(NamedTuple):
     """When an application's first task ended, and since when its last one runs. None is never."""
 
     ended_s: float | None
@@ -46,8 +46,8 @@ class Fate(NamedTuple):
             return "unaffected"
         return "stays down" if self.back_s is None else "recovers"
 
-    def agrees_with(self, other: Fate) -> bool:
-        """Return whether two fates have the same outcome at similar times."""
+    def agrees_with(self, other: Behavior) -> bool:
+        """Return whether two behaviors have the same outcome at similar times."""
         times_s = [(a, b) for a, b in zip(self, other, strict=True) if a and b]
         return self.outcome == other.outcome and all(
             max(pair) <= max(MAX_FACTOR * min(pair), min(pair) + MAX_DIFFERENCE_S)
@@ -141,27 +141,27 @@ def _make_scenario(group: Sequence[Json]) -> Json:
     }
 
 
-def predict(group: Sequence[Json]) -> dict[int, Fate]:
-    """Return the fate of each seed: the most frequent outcome of some runs, with median times."""
+def predict(group: Sequence[Json]) -> dict[int, Behavior]:
+    """Return the most frequent outcome of each seed in some runs, with median times."""
     model = build_model(loads(json.dumps(_make_scenario(group))))
     swarms = [build_control_plane(model, 1, k, PicosecondEnvironment(0)).swarm for k in range(RUNS)]
     for swarm in swarms:
         swarm.env.run_until_ps((_LEAD_S + OBSERVED_S) * PS_PER_S)
-    fates = {}
+    behaviors = {}
     for case in group:
         runs = [_observe(swarm, f"app{case['seed']}") for swarm in swarms]
         outcomes = [each.outcome for each in runs]
         usual = [each for each in runs if each.outcome == max(outcomes, key=outcomes.count)]
         times_s = (None if x[0] is None else round(median(x), 1) for x in zip(*usual, strict=True))
-        fates[case["seed"]] = Fate(*times_s)
-    return fates
+        behaviors[case["seed"]] = Behavior(*times_s)
+    return behaviors
 
 
-def _observe(swarm: SwarmCluster, name: str) -> Fate:
+def _observe(swarm: SwarmCluster, name: str) -> Behavior:
     tasks = [task for task in swarm.store.task_history if task.service == name]
     if tasks[0].ended_at_ps is None:
-        return Fate(None, None)
+        return Behavior(None, None)
     starts_ps = [x.started_at_ps or 0 for x in tasks if x.state == TaskState.RUNNING]
     back_s = max(starts_ps, default=swarm.env.now_ps) / PS_PER_S - _LEAD_S
     ended_s = tasks[0].ended_at_ps / PS_PER_S - _LEAD_S
-    return Fate(ended_s, back_s if back_s < OBSERVED_S - STABLE_S else None)
+    return Behavior(ended_s, back_s if back_s < OBSERVED_S - STABLE_S else None)

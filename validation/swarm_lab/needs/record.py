@@ -32,7 +32,7 @@ from validation.swarm_lab.needs.cases import (
     OBSERVED_S,
     POWER_CUT,
     STABLE_S,
-    Fate,
+    Behavior,
     count_nodes,
     iter_services,
 )
@@ -146,7 +146,7 @@ def _cause_events(group: Sequence[Json]) -> float:
 
 
 def record(group: Sequence[Json], folder: Path) -> list[Json]:
-    """Return the cases with the version of Docker, and the real fate of each application."""
+    """Return the cases with the version of Docker, and the real behavior of each application."""
     with start_swarm(count_nodes(group), 1):
         _deploy(group, folder)
         firsts = {x["seed"]: _list_running(f"app{x['seed']}")[0] for x in group}
@@ -172,15 +172,15 @@ def _watch(tasks: dict[int, Json], is_over: threading.Event) -> None:
             tasks |= {seed: current.get(task["ID"], task) for seed, task in tasks.items()}
 
 
-def _observe(seed: int, first: Json, start_s: float) -> Fate:
+def _observe(seed: int, first: Json, start_s: float) -> Behavior:
     def since_s(task: Json) -> float:
         return round(datetime.fromisoformat(task["Status"]["Timestamp"]).timestamp() - start_s, 1)
 
     running = _list_running(f"app{seed}")
     if any(task["ID"] == first["ID"] for task in running):
-        return Fate(None, None)
+        return Behavior(None, None)
     back_s = max(map(since_s, running), default=OBSERVED_S)
-    return Fate(since_s(first), back_s if back_s < OBSERVED_S - STABLE_S else None)
+    return Behavior(since_s(first), back_s if back_s < OBSERVED_S - STABLE_S else None)
 
 
 if __name__ == "__main__":

@@ -8,11 +8,11 @@
 | `capacity_range`    |               | If some inputs are assumed     | The same                 |
 | `node_loss`         |               | If the nodes are assumed       | The same                 |
 | `figures`           |               | The rows that matter most      | More rows, and repeated  |
-| `present_problems`  |               | One cure for each              | Several for the verdict  |
+| `present_problems`  |               | One recommendation for each    | Several for the verdict  |
 | `other_values`      |               | Of defaults, as far as it fits | All                      |
-| `possible_problems` |               | A cure for the worst           | Several                  |
+| `possible_problems` |               | A recommendation for the worst | Several                  |
 
-Both kinds of problem go through the loop in `cures`.
+Both kinds of problem go through the loop in `recommendations`.
 A step whose `rests_on` names an input that is only assumed is left out.
 
 Start with `plan`, which selects the steps and runs them. Each step is a module with a `Step`, and

@@ -1,4 +1,4 @@
-"""Step 6: lists the problems that a failure or more load would cause, and seeks their cures."""
+"""Step 6: lists the problems that a failure or more load would cause, and recommends changes."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ USUAL_TRIALS = 4
 def _list_rows(answer: Answer) -> list[RowProblem]:
     if answer.matrix is None or not answer.matrix.series:
         return []
-    # While users suffer with all nodes up, that comes first, and its cure changes every row.
+    # While users suffer with all nodes up, that comes first, and solving it changes every row.
     _, worst = answer.matrix.list_rows()[0]
     return [] if worst.no_fault.for_users.status == "fail" else list_row_problems(answer.matrix)
 
@@ -53,7 +53,7 @@ def _is_wanted(row: RowProblem, tried: Sequence[RowProblem], max_outages: int) -
 def _iter_rows(answer: Answer) -> Iterator[Search]:
     """Yield a search for each cause.
 
-    Once one has a cure, the further searches share a small budget, unless a row is far worse.
+    After one recommendation, further searches share a small budget, unless a row is far worse.
     """
     runner = answer.runner
     effort = answer.effort
@@ -78,7 +78,7 @@ def _iter_rows(answer: Answer) -> Iterator[Search]:
         if not is_major:
             further_s -= runner.work_s - started_s
         is_explained |= not row.is_external  # An external outage hides none of the swarm's own.
-        # Otherwise it had no remedy to try.
+        # Otherwise it had no proposal to try.
         if runner.runs > runs or answer.summary.problems[-1].untested_cure:
             tried.append(row)
         if answer.summary.problems[-1].cures:
@@ -97,8 +97,8 @@ def _iter_limits(answer: Answer) -> Iterator[Search]:
         return
 
     def explain(tried: Sequence[Message]) -> Message | None:
-        has_advice = summary.recommendations or summary.open_problems or summary.skipped_steps
-        if has_advice or not tried or answer.original.status == "pass":
+        is_answered = summary.recommendations or summary.open_problems or summary.skipped_steps
+        if is_answered or not tried or answer.original.status == "pass":
             return None
         return explain_lack_of_change(answer.base.scenario, (), tried)
 
@@ -120,11 +120,11 @@ def _iter_limits(answer: Answer) -> Iterator[Search]:
 
 
 def _list_tight_limits(answer: Answer) -> list[CapacityLimit]:
-    """Return the max loads that should rise, except one that the cure has already raised."""
+    """Return the max loads that should rise, except one that a recommendation has raised."""
     limits = []
     for limit in answer.limits:
-        is_cured = limit is answer.limits[0] and limit.is_exceeded
-        if is_cured or limit.is_outdated or not limit.suspects:
+        is_raised = limit is answer.limits[0] and limit.is_exceeded
+        if is_raised or limit.is_outdated or not limit.suspects:
             continue
         is_tight = limit.summary.load_status != "ok" or _lacks_room_for_lost_zone(answer, limit)
         if is_tight or answer.effort.is_thorough:

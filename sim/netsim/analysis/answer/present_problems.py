@@ -1,4 +1,4 @@
-"""Step 3: lists the problems that the scenario's own runs show, and seeks their cures."""
+"""Step 3: lists the problems that the scenario's own runs show, and recommends changes."""
 
 from __future__ import annotations
 
@@ -84,7 +84,7 @@ def _misses_thresholds(answer: Answer) -> bool:
     """Return whether the current load fails, for a reason that is no guess."""
     causes = answer.summary.causes
     has_other_cause = bool(causes) and not has_trait(causes[0].code, "queue")
-    # Otherwise, a cure would be advice on capacity, although no CPU time is known.
+    # Otherwise, a recommendation would be about capacity, although no CPU time is known.
     is_known = "cpu" not in answer.summary.unknowns or has_other_cause
     # The finding that fails the verdict of such a stack has its own fix.
     cannot_serve = any(check.kind == "stack" for check in answer.original.checks)
@@ -144,7 +144,7 @@ def _iter_events(answer: Answer) -> Iterator[Search]:
     work_s = answer.run_size.work_s
     on_clients = (each.client_change for each in answer.summary.problems if each.client_change)
     recommendations = [*answer.summary.recommendations, *on_clients]
-    cured = [each.failover_index for each in recommendations if each.goal != "final_state"]
+    solved = [each.failover_index for each in recommendations if each.goal != "final_state"]
     storm = None
     if may_have_retry_storm(original) and answer.fits("event_fixes", work_s):
         storm = find_retry_storm(runner, original, workload)
@@ -161,8 +161,8 @@ def _iter_events(answer: Answer) -> Iterator[Search]:
         if storm and is_overload(cause):
             continue
         answer.summary = add_causes(answer.summary, [cause])
-        # The cure of the verdict ignores jobs and sessions.
-        if is_about_requests(cause) and (index in cured or None in cured):
+        # The recommendation for the verdict ignores jobs and sessions.
+        if is_about_requests(cause) and (index in solved or None in solved):
             continue
         assert original.metrics is not None
         is_brief = original.metrics.failovers[index].outcome == "recovered"

@@ -1,4 +1,4 @@
-"""The one loop that seeks a cure for each problem, the worst first."""
+"""The one loop that seeks a recommendation for each problem, the worst first."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ _STEP_BY_SOURCE: dict[str, StepName] = {
 
 
 class Search(NamedTuple):
-    """A problem, and how to seek its cure.
+    """A problem, and how to seek a recommendation for it.
 
     Attributes:
-        problem: The problem, without a cure.
+        problem: The problem, without a recommendation.
         iter_recommendations: Yields alternative changes that help.
         explain: Returns why there is none, given the titles of those that were tried.
         work_s: The work of a search in which the first change helps.
@@ -45,9 +45,9 @@ class Search(NamedTuple):
 
 
 def seek_recommendations(answer: Answer, searches: Iterable[Search]) -> None:
-    """Add each problem to the answer, with its cures or with the reason why it has none.
+    """Add each problem to the answer, with its recommendations or the reason why it has none.
 
-    `searches` is read lazily, so it can leave out a problem that an earlier cure has covered.
+    `searches` is read lazily, so it can leave out a problem that an earlier change has solved.
     """
     for search in searches:
         problem = _seek(answer, search)
@@ -80,12 +80,12 @@ def _seek(answer: Answer, search: Search) -> Problem:
     ):  # It is no part of the swarm.
         reason = message("no_change.clients", change=recommendations[0].title)
         return problem.model_copy(update={"reason": reason, "client_change": recommendations[0]})
-    cures = dict.fromkeys(answer.recommend(recommendation) for recommendation in recommendations)
-    return problem.model_copy(update={"cures": tuple(cures)})
+    indices = dict.fromkeys(answer.recommend(recommendation) for recommendation in recommendations)
+    return problem.model_copy(update={"cures": tuple(indices)})
 
 
 def _take_recommendations(answer: Answer, search: Search, attempt: Attempt) -> list[Recommendation]:
-    """Return one cure for an event. A problem of the load can get alternatives."""
+    """Return one recommendation for an event. A problem of the load can get alternatives."""
     is_of_load = search.problem.source in ("thresholds", "capacity") and not attempt.may_edit_load
     wanted = answer.effort.max_recommendations if is_of_load else 1
     recommendations = []
@@ -107,7 +107,7 @@ def _give_up(
     for change in changes.iter_admitted(search.propose()):
         if change.cli_overrides not in known:
             answer.skip(_STEP_BY_SOURCE[search.problem.source])
-            cure = UntestedChange(title=change.title, set=dict(change.cli_overrides))
-            return search.problem.model_copy(update={"untested_cure": cure})
+            untested = UntestedChange(title=change.title, set=dict(change.cli_overrides))
+            return search.problem.model_copy(update={"untested_cure": untested})
     reason = search.untested or search.explain([each.title for each in tried])
     return search.problem.model_copy(update={"reason": reason})

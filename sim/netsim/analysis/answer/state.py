@@ -125,12 +125,12 @@ class Answer:
 
     def recommend(self, recommendation: Recommendation) -> int:
         """Add a recommendation unless an earlier one includes its changes, and return its index."""
-        fixes = self.summary.recommendations
-        for index, other in enumerate(fixes):
+        earlier = self.summary.recommendations
+        for index, other in enumerate(earlier):
             if recommendation.set.items() <= other.set.items():
                 return index
-        self.update(recommendations=(*fixes, recommendation))
-        return len(fixes)
+        self.update(recommendations=(*earlier, recommendation))
+        return len(earlier)
 
 
 def add_causes(summary: Summary, others: Iterable[Cause]) -> Summary:

@@ -20,7 +20,7 @@ from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.root import Scenario
 
-#: Causes with a smaller share of the failed requests, or of an outage, get no remedy.
+#: Causes with a smaller share of the failed requests, or of an outage, get no proposal.
 MIN_CAUSE_SHARE = 0.1
 #: A resource whose demand was not measured grows by this factor.
 DEFAULT_SCALE = 2.0

@@ -66,7 +66,7 @@ def _extrapolate(passed: Evidence, low: float, bound: float) -> float:
 
 
 def lower_low_end(tester: LoadTester, found: MaxLoad, verdict: Sequence[Evidence]) -> MaxLoad:
-    """Return a max load whose low end also holds against what the runs above it have shown.
+    """Return a max load whose low end also accounts for the runs above it.
 
     With the `verdict` on the current load, it is also tested in the deployments that those judge.
     """
@@ -108,7 +108,7 @@ def _has_collapsed(evidence: Evidence) -> bool:
 
 
 def _test_deployments(runner: Runner, found: MaxLoad, verdict: Sequence[Evidence]) -> MaxLoad:
-    """Lower the low end until it holds in an unlucky placement, and just after a deployment."""
+    """Lower the low end until it holds in the worst placement sample, and after a deployment."""
     value = found.sustained
     low = found.factor.low or 0.0
     passed = found.highest_pass

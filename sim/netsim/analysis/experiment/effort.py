@@ -28,7 +28,7 @@ class Effort:
         cheap_runs_s: The runs of an experiment with at most this work are cheap to repeat.
         load_s: A load in the search for the max load gets the runs that fit into this work.
         minor_rows_s: Rows that hit no new call are simulated while the matrix has taken less work.
-        rare_cases_s: The work to find a run in which callers make an unlucky choice.
+        rare_cases_s: The work to find a run in which callers make the choices of the worst sample.
         large_scenario_events: A scenario whose runs have more events in total gets fewer or
             shorter ones. Only events count here, because no shorter run saves its setup.
         lossless_events: If the runs of an update would have more events, each batch counts as one.

@@ -64,7 +64,7 @@ class Evidence:
 
     @property
     def status(self) -> Status:
-        """The worst status of any check. In one run of an unlucky draw, the values count."""
+        """The worst status of any check. In one run of a worst sample, the values count."""
         if self.experiment.draw and self.runs == 1:
             return self.point_status
         return combine_statuses(each.status for each in self.checks)
@@ -104,7 +104,7 @@ class Evidence:
 
     @property
     def needs_longer_runs(self) -> bool:
-        """Whether nothing fails, and only longer runs can tell if a backlog builds up."""
+        """Whether nothing fails, and only longer runs can show whether a backlog builds up."""
         undecided = (each.kind for each in self.checks if each.status == "inconclusive")
         return self.status == "inconclusive" and not {"capacity", "backlog"}.isdisjoint(undecided)
 

@@ -226,7 +226,7 @@ def _build_peak_check(peak: Evidence, worst_check: ThresholdResult) -> Threshold
 
 
 def _build_draw_check(sample: Evidence, worst_check: ThresholdResult) -> ThresholdResult:
-    """Return the check that says what fails in an unlucky deployment, and how to repeat that."""
+    """Return the check that says what fails in a worst sample, and how to repeat that."""
     draw = sample.experiment.draw
     assert draw is not None
     status = sample.status

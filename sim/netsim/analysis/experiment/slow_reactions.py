@@ -37,7 +37,7 @@ _COMPUTING = ("app.work", "queue:cpu", "queue:threads")
 _RETRIED_TIMEOUTS = ("any", "no-response")
 
 
-class Reach:
+class LatencyBounds:
     """How long requests can take in a run like this one: twice as long as the slowest did."""
 
     def __init__(self, scenario: Scenario, record: RunRecord) -> None:
@@ -67,7 +67,7 @@ class Reach:
         return client.timeout <= self.measure_call_ps(edge, is_awaited=client.wait)
 
     def measure_call_ps(self, call: AnyEdge, *, is_awaited: bool = True) -> float:
-        """Return the reach of a call: that of its callees, unless it may have waited on its way."""
+        """Return the bound for a call: that of its callees, unless it may have waited earlier."""
         scenario = self._scenario
         own_ps = self.by_endpoint.get(call.source, 0) if is_awaited else self.longest_ps
         tasks = self._list_tasks(call.source)
@@ -117,7 +117,7 @@ class Reach:
         return self._measure_components_ps(_COMPUTING)
 
     def _measure_components_ps(self, names: Sequence[str]) -> float:
-        """Return the reach of some parts of the latency, from their mean at each latency."""
+        """Return the bound for some parts of the latency, from their mean at each latency."""
         columns = [COLUMN_BY_LATENCY_COMPONENT[name] for name in names]
         longest_ps = 0.0
         for each in self._record.workloads.values():
@@ -135,9 +135,9 @@ def _iter_edges(scenario: Scenario) -> Iterator[AnyEdge]:
 
 def may_fail_in_bursts(scenario: Scenario, record: RunRecord) -> bool:
     """Return whether any request took half of any timeout, or a feedback loop was near."""
-    reach_ps = Reach(scenario, record).longest_ps
+    bound_ps = LatencyBounds(scenario, record).longest_ps
     timeouts_ps = (edge.spec.timeout for edge in _iter_edges(scenario) if edge.spec.timeout)
-    if any(timeout_ps <= reach_ps for timeout_ps in timeouts_ps):
+    if any(timeout_ps <= bound_ps for timeout_ps in timeouts_ps):
         return True
     return find_feedback_period_ps(scenario, record) > 0
 
@@ -148,13 +148,13 @@ def list_rarely_failing(
     """Return those of some workloads for which a timeout or a feedback loop was near in a run."""
     if any(find_feedback_period_ps(scenario, record) for record in records):
         return list(workloads)
-    reaches = [Reach(scenario, record) for record in records]
+    by_run = [LatencyBounds(scenario, record) for record in records]
     near = []
     for name in workloads:
         calls = get_fan_out(scenario, name).calls
         needed = (call for call, count in calls.items() if count and not call.spec.optional)
         edges: list[AnyEdge] = [get_call_graph(scenario).workloads[name], *needed]
-        if any(reach.is_near_timeout(edge) for reach in reaches for edge in edges):
+        if any(bounds.is_near_timeout(edge) for bounds in by_run for edge in edges):
             near.append(name)
     return near
 
@@ -166,20 +166,20 @@ def find_feedback_period_ps(scenario: Scenario, record: RunRecord) -> int:
     a run without such a burst does not show (Bronson et al., Metastable Failures in Distributed
     Systems, HotOS 2021).
     """
-    reach = Reach(scenario, record)
+    bounds = LatencyBounds(scenario, record)
     periods_ps = [
         edge.spec.patience_ps
         for edge in _iter_edges(scenario)
         if edge.spec.retries.max and edge.spec.retries.retry_on in _RETRIED_TIMEOUTS
-        if reach.is_near_timeout(edge)
+        if bounds.is_near_timeout(edge)
     ]
     for name, service in scenario.services.items():
         check = service.enabled_healthcheck
-        if check and reach.is_near_check_timeout(name):
+        if check and bounds.is_near_check_timeout(name):
             periods_ps.append(check.retries * (check.interval + check.timeout))
         limit_bytes = service.resources.limits.memory or math.inf
-        if service.memory.per_request and reach.estimate_memory_bytes(name) > limit_bytes:
-            periods_ps.append(reach.by_endpoint.get(name, 0))
+        if service.memory.per_request and bounds.estimate_memory_bytes(name) > limit_bytes:
+            periods_ps.append(bounds.by_endpoint.get(name, 0))
     return max(periods_ps, default=0)
 
 
@@ -198,7 +198,7 @@ def explain_near_reaction(metrics: RunMetrics) -> Message | None:
 
 def _iter_near_reactions(metrics: RunMetrics, record: RunRecord) -> Iterator[tuple[str, str]]:
     scenario = metrics.model.scenario
-    reach = Reach(scenario, record)
+    bounds = LatencyBounds(scenario, record)
     duration_s = record.duration_ps / PS_PER_S
     for each in record.call_limits:  # A burst or a queue can hide an excess for a while.
         is_fast = isinstance(each.limit, RateLimit) and (
@@ -208,24 +208,24 @@ def _iter_near_reactions(metrics: RunMetrics, record: RunRecord) -> Iterator[tup
             yield "limit", each.caller
     for call in get_call_graph(scenario).calls:
         probe = call.spec.active_check
-        if probe and probe.timeout <= reach.measure_call_ps(call, is_awaited=call.spec.wait):
+        if probe and probe.timeout <= bounds.measure_call_ps(call, is_awaited=call.spec.wait):
             yield "check", call.source
     for name, spec in scenario.services.items():
-        if reach.is_near_check_timeout(name):
+        if bounds.is_near_check_timeout(name):
             yield "check", name
         if spec.autoscale and _may_scale(metrics, record, name):
             yield "autoscale", name
-    yield from (("memory", name) for name in _iter_full_memory(metrics, reach))
+    yield from (("memory", name) for name in _iter_full_memory(metrics, bounds))
     # Users who think for long fill a busy resource only after several of their requests.
     if (metrics.bottleneck.utilization.value or 0) > BUSY_UTILIZATION:
         yield from (("users", name) for name, load in scenario.load.items() if load.think_time.mean)
 
 
-def _iter_full_memory(metrics: RunMetrics, reach: Reach) -> Iterator[str]:
+def _iter_full_memory(metrics: RunMetrics, bounds: LatencyBounds) -> Iterator[str]:
     model = metrics.model
     used_bytes = Counter[str]()
     for name, spec in model.scenario.endpoints.items():
-        task_bytes = round(reach.estimate_memory_bytes(name))
+        task_bytes = round(bounds.estimate_memory_bytes(name))
         if task_bytes > (spec.resources.limits.memory or math.inf):
             yield name
         for task in model.tasks_of(name):

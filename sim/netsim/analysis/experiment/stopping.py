@@ -266,7 +266,7 @@ PATCH = StoppingRule(1, 24, may_extend=True, may_shorten=True)
 EVENT = StoppingRule(1, 8)
 #: The state after each crash that a threshold on the redundancy tolerates.
 SPARES = StoppingRule(4, 40, may_extend=True, may_shorten=True)
-#: An unlucky placement.
+#: The worst placement sample.
 WORST_SAMPLE = StoppingRule(1, 4, trusts_one_pass=True, may_shrink=True)
 #: The hot spot that an update leaves.
 HOT_SPOT = StoppingRule(1, 3, trusts_one_pass=True)

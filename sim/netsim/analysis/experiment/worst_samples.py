@@ -1,7 +1,7 @@
-"""Turns the unlucky draws that a calculation has found into experiments.
+"""Turns the worst samples that a calculation has found into experiments.
 
 A placement is repeated by its number. The choices of callers follow from the random numbers of a
-run, so short runs are tried until one has the unlucky choice.
+run, so short runs are tried until one has the choices of the sample.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ Decide = Callable[[Experiment, StoppingRule], Evidence]
 
 
 def is_drawn(scenario: Scenario) -> bool:
-    """Return whether enough is known about a swarm to say which of its deployments are unlucky."""
+    """Return whether enough is known about a swarm to find its worst samples."""
     is_assumed = scenario.is_load_assumed or scenario.are_nodes_assumed
     return bool(scenario.has_implicit_thresholds and not is_assumed and not scenario.draw)
 
@@ -48,7 +48,7 @@ def is_drawn(scenario: Scenario) -> bool:
 def iter_worst_samples(
     decide: Decide, typical: Experiment, model: Model, runs: int, max_search_s: float
 ) -> Iterator[Evidence]:
-    """Yield the evidence on each unlucky draw that is clearly worse than the typical one.
+    """Yield the evidence on each worst sample that is clearly worse than the typical one.
 
     Args:
         decide: Simulates an experiment.
@@ -87,7 +87,7 @@ def _iter_placements(model: Model) -> Iterator[Draw]:
 def _simulate_shared_task(
     decide: Decide, typical: Experiment, shared: SharedTask, reason: Message, max_search_s: float
 ) -> Iterator[Evidence]:
-    """Yield a run with the unlucky choice. If none is found, only saturation is certain."""
+    """Yield a run with the sample's choices. If none is found, only saturation is certain."""
     requests = max(MIN_PROBE_REQUESTS, 4 * shared.choices * shared.meeting)
     period = RunPeriod(0, math.ceil(requests / shared.rps * PS_PER_S))
     probe = replace(typical, event="none", period=period, length=None, baseline=None)

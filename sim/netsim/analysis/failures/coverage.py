@@ -1,7 +1,7 @@
 """Keeps track of the calls that simulated events have hit.
 
 An event hits the calls to the services whose tasks it takes away. A crash is silent, so it tests
-every call. An update closes its connections, so it is a test of its own only for callers that
+every call. An update closes its connections, so it is a separate test only for callers that
 remember a task's address, and a drain adds nothing to that. A run covers a call in the events that
 take a similar share of the tasks, and covers the calls to other services of the same role.
 """

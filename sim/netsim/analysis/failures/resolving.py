@@ -1,7 +1,7 @@
 """Resolves an event, such as "zone a" or "the node with db", in the swarm that it is tested on.
 
 A change can add nodes and move tasks. If the event kept the names of its nodes, whatever a change
-puts elsewhere would survive it, and the change would look like a cure.
+puts elsewhere would survive it, and the change would seem to help.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ def resolve_event(models: ModelCache, experiment: Experiment, service: str = "")
 
 
 def find_sampled_case(models: ModelCache, peak: Experiment, like: FailureCase) -> Case | None:
-    """Return the worst loss of a zone or node in an unlucky placement, if that is clearly worse.
+    """Return the worst loss of a zone or node in a placement sample, if that is clearly worse.
 
     Without a threshold on events that are `like` it, only the outage of a whole service counts.
     """
@@ -109,7 +109,7 @@ def _find_same_crash(case: Case, model: Model, baseline: RunRecord, service: str
     """Return the crash of the node that has the same tasks.
 
     A change can move tasks. The node that crashes is then the one that took them over, because
-    otherwise any change that empties the original node would look like a fix. Services that
+    otherwise any change that empties the original node would seem to help. Services that
     are still pinned decide first, and then `service`. A node with another pinned service
     comes last, because its crash is a different problem.
     """

@@ -221,8 +221,8 @@ def _suggest_change(goal: GoalName, after: GoalFigures, scenario: Scenario) -> M
         # An update stays on its node, so a copy of plain files elsewhere would not help it.
         if goal.kind == "update" and get_storage(scenario, name) == "local":
             continue
-        if remedy := suggest_fix_for_stored_data(scenario, name):
-            return remedy
+        if hint := suggest_fix_for_stored_data(scenario, name):
+            return hint
     return None
 
 

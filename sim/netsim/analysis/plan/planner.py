@@ -435,5 +435,5 @@ def _list_next_steps(scenario: Scenario, damage: Cause) -> list[Message]:
     """Return what to do about a service that has no node left to run on after a crash."""
     if damage.code != "no_suitable_node" or damage.where not in scenario.services:
         return []
-    remedy = suggest_fix_for_stored_data(scenario, damage.where) or message("analysis.try_fix")
-    return [remedy, message("analysis.accept_risk", service=damage.where)]
+    hint = suggest_fix_for_stored_data(scenario, damage.where) or message("analysis.try_fix")
+    return [hint, message("analysis.accept_risk", service=damage.where)]

@@ -1,4 +1,4 @@
-"""The search for the changes that cure one problem, whatever its goals are."""
+"""The search for the changes that solve one problem, whatever its goals are."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def iter_recommendations(
             return False
         if not found:
             return True
-        # An alternative must differ from the cures so far, and be no worse than the first.
+        # An alternative must differ from the candidates so far, and be no worse than the first.
         is_known = any(each.split()[0].cli_overrides.keys() & new.cli_overrides for each in found)
         adds_hardware = new.cost == "hardware" and found[0].cost != "hardware"
         is_worse = any(kind.is_workaround or kind.manual == "clients" for kind in new.kinds)

@@ -19,15 +19,15 @@ from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.problems import format_key_path
 from netsim.scenario.schema.root import Scenario
 
-#: A shorter phase cannot save the share that a cure must. A time without a remedy of its own, such
-#: as that of a program's start, is hard to change, so it must be most of the outage.
+#: A shorter phase cannot save the share that a recommendation must. A time without a proposal,
+#: such as that of a program's start, is hard to change, so it must be most of the outage.
 MIN_PHASE_SHARE, MIN_OTHER_PHASE_SHARE = 1 / 3, 2 / 3
 #: Phases from this share on can save enough together.
 MIN_JOINED_PHASE_SHARE = 0.1
 
 
 def choose_cause_to_fix(event: FailoverMetrics | FailureImpact) -> Cause | None:
-    """Return what kept the swarm from recovering if that has remedies, or else the first cause."""
+    """Return what kept the swarm from recovering if that has proposals, or else the first cause."""
     lasting = event.outcome_cause
     first = event.cause
     if not (lasting and get_cause_kind(lasting.code).proposals):
@@ -42,7 +42,7 @@ def choose_cause_to_fix(event: FailoverMetrics | FailureImpact) -> Cause | None:
 
 
 def list_main_causes(event: FailoverMetrics) -> list[Cause]:
-    """Return the causes of an event's harm that are worth a remedy, the most important first."""
+    """Return the causes of an event's harm that are worth a proposal, the most important first."""
     large = (each for each in event.causes if (each.share or 0) >= MIN_CAUSE_SHARE)
     causes = [*large, *event.other_causes]
     if first := choose_cause_to_fix(event):

@@ -1,4 +1,4 @@
-"""Finds the faults and operations that hurt, and simulates remedies with the same seeds.
+"""Finds the faults and operations that hurt, and simulates proposals with the same seeds.
 
 The impact of an event is its outcome (whether clients recovered) and its harm: the requests that
 failed, or a figure of jobs or sessions. A change helps if the outcome is better, or if the outcome
@@ -66,7 +66,7 @@ from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.safety import can_move
 from netsim.scenario.schema.root import Scenario
 
-# An event needs a remedy if more than this fraction of a run's requests fail because of it.
+# An event needs a change if more than this fraction of a run's requests fail because of it.
 MIN_FAILED_REQUEST_FRACTION_FOR_PROPOSAL = 0.01
 
 
@@ -92,7 +92,7 @@ def find_harmful_faults_and_operations(evidence: Evidence) -> dict[Cause, int]:
     has_outage = any(harm.is_ongoing for event in events for harm in event.harms)
     for index, event in enumerate(events):
         if has_outage and event.outcome == "degraded" and not (event.harms or event.other_causes):
-            continue  # Its remedy would read as the cure of an outage in which it had no part.
+            continue  # A change for it would seem to end an outage in which it had no part.
         for cause in _list_causes_of_harm(event, count_requests(evidence.records[0])):
             if (cause.code, cause.where) not in seen:
                 seen.add((cause.code, cause.where))
@@ -168,7 +168,9 @@ class EventImpact(Assessment):
         if self.impact.outcome == "recovered":
             if original.impact.outcome not in ("recovered", None):
                 return False  # The earlier changes have ended the lasting outage.
-            if change.cost == "hardware" and not (lacks_capacity or change in self._warning_fixes):
+            if change.cost == "hardware" and not (
+                lacks_capacity or change in self._warning_proposals
+            ):
                 return False  # More hardware hardly shortens any other outage that ends by itself.
         # A costly change must be able to help by itself, measured against the original harm.
         is_little_left = self.harm < MIN_REMOVED_FRACTION * original.harm
@@ -212,7 +214,7 @@ class EventImpact(Assessment):
         # A service without requests has no part in the harm that another one's outage does.
         unrelated = set(list_unreached_services(self.evidence.scenario)) - {self.cause.where}
         causes = [cause for cause in causes if cause.where not in unrelated]
-        # Fewer failed requests are no cure while the swarm itself cannot recover.
+        # Fewer failed requests are not enough while the swarm itself cannot recover.
         is_damaged = event.outcome != "recovered" and not event.rolled_back
         is_damaged &= not any(harm.is_ongoing for harm in event.harms)  # That is worse still.
         lasting = event.outcome_cause if is_damaged else None
@@ -241,7 +243,7 @@ class EventImpact(Assessment):
                 causes.extend(restarts)
         if is_significant and is_about_requests(self.cause) and self._event:
             yield from propose_shorter_phases(scenario, self._event)
-            yield from self._warning_fixes
+            yield from self._warning_proposals
         for code, where in dict.fromkeys(iter_event_causes(causes)):
             yield from propose_changes(Diagnosis(scenario, code, where))
 
@@ -255,7 +257,7 @@ class EventImpact(Assessment):
         return self.runner.measure_work_s(self.evidence, 1) > effort.cheap_step_s
 
     @cached_property
-    def _warning_fixes(self) -> list[ScenarioChange]:
+    def _warning_proposals(self) -> list[ScenarioChange]:
         if self._event is None:
             return []
         model = self.runner.models.get(self.evidence.experiment.loaded)
@@ -342,13 +344,13 @@ def iter_event_recommendations(
         return replace(before, evidence=found[0], original=before, series=row)
 
     def describe(candidate: Candidate[EventImpact]) -> Recommendation | None:
-        fix = recommend(
+        rec = recommend(
             runner, known, candidate.change, candidate.result.evidence, workload, event_index
         )
-        old, new = before.add_row_outcome(fix.before), candidate.result.add_row_outcome(fix.after)
+        old, new = before.add_row_outcome(rec.before), candidate.result.add_row_outcome(rec.after)
         if not is_worth_recommending(old, new, cause):
             return None
-        return fix.model_copy(update={"before": old, "after": new})
+        return rec.model_copy(update={"before": old, "after": new})
 
     goals = {Goal(gather, read, StoppingRule.exactly(runs)): before}
     # Changes are tried side by side, unless a trial is so long that none may be wasted.
@@ -370,7 +372,7 @@ def recommend(
     workload: str | None,
     event_index: int | None = None,
 ) -> Recommendation:
-    """Describe a fix, after adding runs to `after` so that the comparison rests on averages."""
+    """Describe a change, after adding runs to `after` so that the comparison rests on averages."""
     is_extended = after.experiment.period != known.experiment.period
     if not is_extended and runner.is_cheap_to_repeat(known):
         runs = known.runs

@@ -65,7 +65,7 @@ def iter_verdict_recommendations(
     limit: CapacityLimit | None,
     attempt: Attempt,
 ) -> Iterator[Recommendation]:
-    """Yield alternative ways to pass at the current load: the plain cure, then the cheapest.
+    """Yield alternative ways to pass at the current load: the plain change, then the cheapest.
 
     Args:
         runner: Decides the experiments.
@@ -128,7 +128,7 @@ def iter_headroom_recommendations(
 
 
 def _mention_full_client_pool(candidate: Candidate[Misses]) -> ScenarioChange:
-    """Return the change of a cure, with a note if a load generator limits its effect."""
+    """Return the change of a candidate, with a note if a load generator limits its effect."""
     change = candidate.change
     pool = candidate.result.find_full_client_pool()
     if pool is None:
@@ -140,7 +140,7 @@ def _mention_full_client_pool(candidate: Candidate[Misses]) -> ScenarioChange:
 def _list_verdict_goals(
     runner: Runner, verdict: Sequence[Evidence], limit: CapacityLimit | None
 ) -> Goals:
-    """Return the goals of a cure. The first is the cheapest test, and the last the verdict."""
+    """Return the goals of a search. The first is the cheapest test, and the last the verdict."""
     original = verdict[0]
     rule = CHANGE if runner.is_cheap_to_repeat(original, runs=1) else CHANGE.at_most(1)
     goals: Goals = {}

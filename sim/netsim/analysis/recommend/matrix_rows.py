@@ -33,11 +33,11 @@ from netsim.results.schema.summary import Problem, Recommendation
 from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.safety import list_risks_of_other_nodes, list_stores_with_local_data
 
-#: A row that recovers needs a fix only if it loses the requests of this many seconds.
+#: A row that recovers needs a change only if it loses the requests of this many seconds.
 MIN_OUTAGE_TO_SEEK_FIX_S = 1
 #: The worst update needs one from this many failed requests on. Halving fewer is within the noise.
 MIN_FAILED_REQUESTS_TO_FIX_UPDATE = 20
-#: A cause with a smaller share of the failures does not explain why a row has no fix.
+#: A cause with a smaller share of the failures does not explain why no change helps a row.
 MIN_SHARE_TO_EXPLAIN = 0.25
 #: The keys below which a change only decides where tasks run, which screening calculates.
 _PLACEMENT_KEYS = frozenset(("nodes", "placement", "reservations"))
@@ -113,7 +113,7 @@ class RowProblem(NamedTuple):
 
 
 def list_row_problems(matrix: FailureMatrix) -> list[RowProblem]:
-    """Return the problems of the rows that have a figure, in the order in which they need a fix.
+    """Return the problems of the rows that have a figure, in the order in which they need a change.
 
     Rows that miss a threshold come first, then the other outages, then harm to jobs and sessions.
     """
@@ -155,7 +155,7 @@ def estimate_search_work_s(runner: Runner, problem: RowProblem) -> float:
 
 
 def propose_row_changes(runner: Runner, problem: RowProblem) -> Iterator[ScenarioChange]:
-    """Yield the changes that a search for a row's cure begins with, without a run."""
+    """Yield the changes that the search for a row begins with, without a run."""
     series = problem.series
     if series.during and not problem.is_external:
         impact = EventImpact(runner, series.during, 0, problem.cause, series=series)
@@ -167,11 +167,13 @@ def iter_row_recommendations(
 ) -> Iterator[Recommendation]:
     """Yield changes for the thresholds that a row leaves missed, or else for its outage."""
     place = {"goal": "failure_matrix", "failover_index": None}
-    for recommendation in _iter_fixes(runner, problem, attempt):
+    for recommendation in _iter_row_recommendations(runner, problem, attempt):
         yield recommendation.model_copy(update={**place, "failure_matrix_index": problem.row_index})
 
 
-def _iter_fixes(runner: Runner, problem: RowProblem, attempt: Attempt) -> Iterator[Recommendation]:
+def _iter_row_recommendations(
+    runner: Runner, problem: RowProblem, attempt: Attempt
+) -> Iterator[Recommendation]:
     series = problem.series
 
     def seek(cause: Cause, may_help: Callable[[CaseSeries], bool]) -> Iterable[Recommendation]:
@@ -189,7 +191,7 @@ def _iter_fixes(runner: Runner, problem: RowProblem, attempt: Attempt) -> Iterat
     cause = problem.cause
     if cause.code == "threshold":
         yield from _iter_aftermath_recommendations(runner, series, attempt)
-        cause = series.row.cause or cause  # The outage before that state may have a cure.
+        cause = series.row.cause or cause  # The outage before that state may be avoidable.
     if cause.code != "threshold":
         yield from seek(cause, lambda changed: not _cannot_help(series, changed))
 

@@ -35,7 +35,7 @@ def may_have_retry_storm(known: Evidence) -> bool:
 def find_retry_storm(
     runner: Runner, known: Evidence, workload: str | None
 ) -> tuple[Cause, Recommendation] | None:
-    """Return the cause and the simulated fix of a retry storm, or None if there is none."""
+    """Return the cause and the recommendation for a retry storm, or None if there is none."""
     if not may_have_retry_storm(known):
         return None
     error_rate = _measure_final_error_rate(known.records[0])

@@ -126,7 +126,7 @@ class Goal(Generic[AssessmentT]):
 
 
 class Attempt(NamedTuple):
-    """The bounds of one search for a cure.
+    """The bounds of one search for a recommendation.
 
     Attributes:
         stop: Returns True if no further change should be tried.
@@ -244,7 +244,7 @@ class ChangeSearch:
 
         A change that harms one of the `guards` is rejected, as is a larger one than has helped.
         With `looks_ahead`, a change that only trades one problem for another is judged together
-        with a remedy for the new one.
+        with a proposal for the new one.
         """
         before = self.assess(goal, changes)
         if before is None or self.stop():

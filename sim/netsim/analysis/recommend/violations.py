@@ -247,7 +247,7 @@ def _list_suspects(evidence: Evidence, trial: Trial) -> list[BottleneckCandidate
         # A longer timeout only turns errors into delays, unless errors are the only problem.
         if candidate.cause_code == "timeout" and not has_only_errors:
             return False
-        # More client connections are no fix while the swarm is overloaded.
+        # More client connections do not help while the swarm is overloaded.
         if candidate.is_on_load_generator and is_overloaded:
             return False
         if candidate.utilization >= TARGET_UTILIZATION or candidate.is_throttling:

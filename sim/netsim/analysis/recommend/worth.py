@@ -55,7 +55,7 @@ def is_worth_recommending(
     defaults = _pair(before.default_thresholds, after.default_thresholds)
     if any(_is_broken(old, new) for old, new in (*own, *defaults)):
         return False
-    # Meeting a default threshold is no cure while the user's own are missed as before.
+    # Meeting a default threshold is not enough while the user's own are missed as before.
     missed = _select_missed(own) or _select_missed(defaults)
     if passes and not any(is_missed(new) for _, new in missed):
         return True

@@ -103,7 +103,7 @@ class AccessEmitter(ValueEmitter):
     def copy_stamp(self, source: str, target: str) -> str:
         """Return the register `target`, which is derived from `source`, as a pointer from its ID.
 
-        The checked build overrides this, to tell later whether the ID was stale.
+        The checked build overrides this, to check later whether the ID was stale.
         """
         return target
 

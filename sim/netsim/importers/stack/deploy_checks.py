@@ -86,7 +86,7 @@ def find_base_file(stack: Stack) -> str | None:
 
 
 def separate_unchecked(stack: Stack, findings: Sequence[Finding]) -> list[Finding]:
-    """Replace the errors that a variable or a file can cure by one note on what is missing.
+    """Replace the errors that a variable or a file can resolve by one note on what is missing.
 
     A checkout lacks what the deployment supplies, so these are no evidence that Docker rejects it.
     """

@@ -217,7 +217,7 @@ def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
 def _matters_without_requests(service: StackService, code: str) -> bool:
     """Return whether a finding on downtime holds for a service that may do other work.
 
-    A lasting outage does, and so does that of a store, which is never advised to run twice.
+    A lasting outage does, and so does that of a store, for which a second task is never proposed.
     """
     is_lasting = (
         code in ("pinned-service", "restart-window") or identify_service(service).is_stateful

@@ -1,8 +1,8 @@
-"""Finds the unlucky draws of a deployment, by calculation.
+"""Finds the worst samples of a deployment, by calculation.
 
 Arrivals and service times average out within a run. The nodes of the tasks, and the task that each
-caller keeps, are drawn once and then last. Figures come from a typical draw. The functions here
-return the draw at the 95th percentile, if that is clearly worse.
+caller keeps, are drawn once and then last. Figures come from a typical sample. The functions here
+return the sample at the 95th percentile, if that is clearly worse.
 """
 
 from __future__ import annotations
@@ -128,13 +128,13 @@ def _is_clearly_busier(utilization: float, usual: float) -> bool:
 
 
 def _pick_worst_sample(scores: Mapping[int, float]) -> int:
-    """Return the draw at the 95th percentile."""
+    """Return the sample at the 95th percentile."""
     worst_first = sorted(scores, key=lambda draw: -scores[draw])
     return worst_first[math.ceil(LIKELY_SHARE * len(scores)) - 1]
 
 
 def find_busy_placement(model: Model) -> BusyPlacement | None:
-    """Return the unlucky placement, if a node in it is clearly busier than in the model's.
+    """Return the worst placement sample, if a node in it is clearly busier than in the model's.
 
     Each node group is compared by itself, without the nodes whose work is the same in every
     placement. Otherwise, a node that is always busy would hide all others.
@@ -178,7 +178,7 @@ def find_pending_tasks(model: Model) -> PendingTasks | None:
 def find_exposed_placement(
     model: Model, groups: Mapping[str, Collection[str]], *, only_outages: bool
 ) -> ExposedPlacement | None:
-    """Return the unlucky placement, if the loss of some nodes is clearly worse in it.
+    """Return the worst placement sample, if the loss of some nodes is clearly worse in it.
 
     Services with one task are left out, because it is down for the same time wherever it runs.
 
@@ -270,7 +270,7 @@ def compute_collision_chance(count: int, choices: int, tasks: int) -> float:
 
 
 def find_shared_task(model: Model) -> SharedTask | None:
-    """Return the unlucky choice of callers that makes a task busiest, if clearly so."""
+    """Return the callers' choices that make a task busiest, if it is clearly busier."""
     return max(_iter_shared_tasks(model), key=lambda each: each.utilization, default=None)
 
 

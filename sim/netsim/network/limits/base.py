@@ -144,7 +144,7 @@ def limit_rule(function: LimitCheckFunction) -> LimitCheckFunction:
     """Register a function that checks a capacity limit, so that `check_limits` calls it.
 
     It runs once for all loads if it reads no rate. An internal error in the rule ends only the
-    rule, whoever calls it; see `contain_errors`.
+    rule, for every caller; see `contain_errors`.
     """
 
     @cached_per_swarm

@@ -355,7 +355,7 @@ class Model:
         )
 
 
-#: These do not tell two models apart: they follow from the others, or only hold results.
+#: These do not distinguish two models: they follow from the others, or only hold results.
 _FIELDS_WITHOUT_IDENTITY = ("scenario", "measured_connects", "packet_routes")
 _IDENTIFYING_FIELDS = [
     each.name for each in fields(Model) if each.init and each.name not in _FIELDS_WITHOUT_IDENTITY

@@ -1,7 +1,7 @@
 """Finds the properties of nodes and networks that stop traffic for a whole run.
 
 A `Blockage` needs no fault: the swarm deploys and looks healthy, but some connections fail. The
-simulation applies its rules from the start, `check` reports it, and the advice simulates its
+simulation applies its rules from the start, `check` reports it, and `run` simulates its
 repairs. To add a kind, write a function that yields blockages and call it in
 `list_traffic_blockages`.
 """

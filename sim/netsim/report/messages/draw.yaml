@@ -1,4 +1,4 @@
-# What is unlucky about a deployment, and what follows from it.
+# What makes a worst sample worse than the typical one, and what follows from it.
 busy_node: busy tasks meet on a node, which then needs {{ utilization | percent(2) }} of its CPUs
 on_crashed_nodes: '{{ "both" if tasks == 2 else "all" }} tasks of {{ service }} are on the nodes that are lost'
 shared_task: >-

@@ -183,5 +183,5 @@ assumed_cpu: "{{ cpu_s | duration }} of CPU time per request for {{ services | l
 affinity: >-
   {% if finding == "affinity-pins-all" %}{{ proxy }} sends all requests to one task behind {{ service }}. Its ip_hash sees only
   addresses of one Docker network, and ignores their last byte.
-  {%- else %}{{ proxy or "The proxy" }} is told to keep each client on one task of {{ service }}, but that has no effect.
+  {%- else %}{{ proxy or "The proxy" }} is configured to keep each client on one task of {{ service }}, but that has no effect.
   A client's requests still reach all of them.{% endif %}

@@ -17,7 +17,7 @@ from netsim.report.presentation.events import describe_events
 from netsim.report.presentation.failure_matrix import describe_failure_matrix
 from netsim.report.presentation.findings import describe_request_path, list_findings, list_risks
 from netsim.report.presentation.recommendations import (
-    describe_data_advice,
+    describe_data_loss_hint,
     has_unsolved_first,
     list_recommendation_notes,
     list_recommendations,
@@ -103,7 +103,7 @@ def build_run_view(result: ResultData) -> RunView:
         risks=list_risks(result),
         findings=list_findings(result.findings),
         not_modeled=list_findings(result.summary.not_modeled),
-        data_advice=describe_data_advice(result),
+        data_loss_hint=describe_data_loss_hint(result),
         unknowns=describe_unknowns(result),
         sizing=describe_sizing(result),
     )

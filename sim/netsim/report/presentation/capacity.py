@@ -488,7 +488,7 @@ def _format_scenario_value(text: str) -> str:
 
 
 def describe_next_step(summary: Summary) -> str:
-    """Return advice to replace the most influential assumed input with its real value.
+    """Return a hint to replace the most influential assumed input with its real value.
 
     Return an empty string if no assumed input has a known effect on the cluster's capacity.
     """

@@ -41,7 +41,7 @@ from netsim.results.schema.summary import Performance, Recommendation
 
 # A figure that gets worse by less than this factor is probably noise, not a trade-off.
 MIN_WORSENING_FACTOR_FOR_TRADE_OFF = 1.05
-# A remedy for a fault mentions latency only if it multiplies the p99 by this much.
+# A recommendation for a fault mentions latency only if it multiplies the p99 by this much.
 MIN_REPORTED_P99_SLOWDOWN_FACTOR = 1.5
 # The effects on jobs and sessions: the section of `Performance`, its field, a caption and a format.
 _JOB_AND_SESSION_EFFECT_FORMATS: tuple[tuple[str, str, str, Callable[[float], str]], ...] = (
@@ -62,8 +62,8 @@ def list_recommendations(result: ResultData) -> list[RecommendationView]:
     return [describe_recommendation(result, recommendations[index]) for index in order]
 
 
-def describe_data_advice(result: ResultData) -> str:
-    """Return what to do first if a failure loses data, or "". No simulated change can cure that."""
+def describe_data_loss_hint(result: ResultData) -> str:
+    """Return what to do first if a failure loses data, or "". No simulated change prevents that."""
     problems = result.summary.problems
     stores = [each.subjects[0] for each in problems if each.cause == "data_lost"]
     overlapping = [each.subjects[0] for each in problems if each.cause == "two_copies"]
@@ -132,7 +132,7 @@ def _has_unsolved_goal(result: ResultData) -> bool:
     """Return whether a threshold on crashes or updates fails, and no recommendation is for it."""
     failed = {check.kind for check in result.thresholds if check.status == "fail"}
     has_row_recommendation = any(
-        fix.goal == "failure_matrix" for fix in result.summary.recommendations
+        each.goal == "failure_matrix" for each in result.summary.recommendations
     )
     return "redundancy" in failed or ("failure_matrix" in failed and not has_row_recommendation)
 
@@ -214,15 +214,15 @@ def list_untested_changes(result: ResultData) -> list[UntestedChangeView]:
     """Describe the changes whose simulation did not fit the budget, each once."""
     views: dict[str, UntestedChangeView] = {}
     for problem in result.summary.problems:
-        cure = problem.untested_cure
-        if cure is None:
+        change = problem.untested_cure
+        if change is None:
             continue
         condition = ""
         if problem.failure_matrix_index is not None:
             row = result.summary.failure_matrix[problem.failure_matrix_index]
             condition = f", {format_failure_condition(row)}"
-        command = _format_command(result, cure.set)
-        text = f"Untested{condition}: {render(cure.title)}. To test it:"
+        command = _format_command(result, change.set)
+        text = f"Untested{condition}: {render(change.title)}. To test it:"
         views.setdefault(command, UntestedChangeView(text, command))
     return list(views.values())
 

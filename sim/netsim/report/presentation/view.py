@@ -362,7 +362,7 @@ class RunView(NamedTuple):
         risks: The problems that the input alone shows, the worst first.
         findings: The findings by decreasing severity.
         not_modeled: The settings that the simulation leaves out.
-        data_advice: How to keep the data that a failure would lose, or an empty string.
+        data_loss_hint: How to keep the data that a failure would lose, or an empty string.
         unknowns: None if the nodes, the load and a CPU time are known.
         sizing: The nodes that could go. None if that was not calculated.
     """
@@ -397,6 +397,6 @@ class RunView(NamedTuple):
     risks: list[FindingRow]
     findings: list[FindingRow]
     not_modeled: list[FindingRow]
-    data_advice: str = ""
+    data_loss_hint: str = ""
     unknowns: UnknownsView | None = None
     sizing: SizingView | None = None

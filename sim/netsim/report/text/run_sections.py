@@ -171,7 +171,7 @@ def _list_all_sections(result: ResultData, view: RunView, *, verbose: bool) -> l
     if view.unknowns and result.summary.load_rps:
         rank = Rank.SUPPORTING if view.matrix.rows else Rank.MAIN
         sections.append(build_ceilings_section(view.unknowns, rank))
-    # On a full screen, what fails and its cure matter more than what was assumed.
+    # On a full screen, what fails and its recommendation matter more than what was assumed.
     has_failures = any(row.impact.failed.value for row in view.matrix.rows)
     rank = Rank.SUPPORTING if view.unknowns or view.risks or has_failures else Rank.SECONDARY
     sections.append(
@@ -212,10 +212,10 @@ def _build_recommendations_section(view: RunView, *, verbose: bool) -> TextSecti
     blocks = list(_list_recommendations(view, verbose=verbose))
     scope = "simulated" if view.recommendations else ""
     # If inputs are unknown, the risks at the top of the report already say this.
-    if not view.data_advice or view.unknowns:
+    if not view.data_loss_hint or view.unknowns:
         kept = 1 + view.has_unsolved_first
         return TextSection("Recommendations", scope, blocks, min_paragraphs=kept)
-    return TextSection("Recommendations", "", [view.data_advice, *blocks], min_paragraphs=2)
+    return TextSection("Recommendations", "", [view.data_loss_hint, *blocks], min_paragraphs=2)
 
 
 def _build_findings_section(view: RunView, *, verbose: bool) -> TextSection:
@@ -446,8 +446,8 @@ def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[SectionCo
         if verbose or each.is_manual or each.steps or not each.diff:
             details.append(UnwrappedCommandText(each.flags))
         yield ListEntry(f"{number}.", each.title, details)
-    for cure in view.untested_changes:
-        yield ListEntry("", cure.text, [UnwrappedCommandText(cure.command)])
+    for change in view.untested_changes:
+        yield ListEntry("", change.text, [UnwrappedCommandText(change.command)])
     yield from map(Essential, view.recommendation_notes[leading:])
 
 

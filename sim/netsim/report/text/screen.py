@@ -76,7 +76,7 @@ def name_omitted_sections(texts: Mapping[str, str]) -> str:
 
 def _iter_cuts(sections: Sequence[TextSection]) -> Iterator[tuple[TextSection, Length | None]]:
     for rank, length in _CUTS:
-        # The tables near the top lose a row before the advice below them loses an entry.
+        # The tables near the top lose a row before the recommendations below them lose an entry.
         order = sections if length in LENGTHS else sections[::-1]
         for section in sorted(order, key=lambda section: section.rank):
             if section.rank <= rank:

@@ -241,7 +241,7 @@ def summarize_interruptions(runs: Sequence[ClientImpact]) -> dict[str, Any]:
 def downgrade_for_limit(impact: ClientImpact, exhausted: Bottleneck) -> ClientImpact:
     """Return the impact of an event that leaves too few ports or table entries for the load.
 
-    These take minutes to run out, and come free in waves, so a calm end of a run proves nothing.
+    These take minutes to run out, and come free in waves, so an error-free end proves nothing.
     """
     if impact.outcome.result is not Outcome.RECOVERS:
         return impact
@@ -261,7 +261,7 @@ def _downgrade(swarm: RecoveryOutcome, result: Outcome, cause: Cause | None) -> 
 def _measure_recovery_s(event: RecordedEvent, harms: Mapping[Place, Harm]) -> float:
     """Return the swarm's time to recover, extended by the errors and slow responses that follow.
 
-    A calm stretch ends the interval, but it is never shorter than the event's outages together.
+    A time without errors ends the interval, which is never shorter than the event's outages.
     """
     swarm_ps = get_swarm_recovery_time_ps(event)
     periods_ps = (x for harm in harms.values() for x in (*harm.outages_ps, *harm.slow_periods_ps))

@@ -97,7 +97,7 @@ _REDELIVERY = WorkFigure("jobs", "longest_redelivery_s", "s")
 _DOWNTIME = WorkFigure("sessions", "mean_disconnected_s", "s")
 _RECONNECT_RATE = WorkFigure("sessions", "peak_reconnects_per_s", "/s")
 
-#: The figure that a remedy for each cause must reduce.
+#: The figure that a recommendation for each cause must reduce.
 FIGURE_BY_CAUSE = {
     CauseCode.JOBS_LOST: _LOST,
     CauseCode.SLOW_REDELIVERY: _REDELIVERY,

@@ -199,7 +199,7 @@ class Capacity(ResultModel):
     """The check that sets the limit, as measured at the lowest load at which it was missed."""
     low_end_reason: LowEndReason | None = None
     """Why the interval begins below `passed_rps`. bursts: a run at the next load collapsed in a
-    feedback loop. deployment: a run of an unlucky or new deployment missed a check. rare: a lower
+    feedback loop. deployment: a worst sample or a new deployment missed a check. rare: a lower
     load may only make the failure rarer. Only older results have sampling."""
     cause: Cause | None = None
     """The bottleneck. Null if none was found."""

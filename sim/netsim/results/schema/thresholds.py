@@ -81,7 +81,7 @@ class ThresholdResult(ResultModel):
     worst_match: str | None = None
     """If the threshold covers several workloads, nodes or resources: the one that is reported."""
     chance: RoundedFloat | None = None
-    """If an unlucky deployment decides it: the share of the deployments that are as unlucky."""
+    """If a worst sample decides it: the share of the deployments that are at least as bad."""
     run_quantile: float | None = None
     """The quantile across runs that was used for an outage or failover time. Null for a mean."""
     more_runs: int | None = None

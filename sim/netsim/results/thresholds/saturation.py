@@ -215,7 +215,7 @@ def _find_relieved_services(metrics: RunMetrics, busiest_first: list[str]) -> se
 def _judge_utilization(
     metrics: RunMetrics, paced_users: Sequence[str] = ()
 ) -> Iterator[tuple[Period, ThresholdResult]]:
-    """Yield each calm period, with a verdict that is inconclusive if a resource may be full."""
+    """Yield each no-fault period, with an inconclusive verdict if a resource may be full."""
     model = metrics.model
     resources = metrics.resources
     open_endpoints, elastic = split_endpoints_by_load(model.scenario, paced_users)

@@ -164,7 +164,7 @@ class Scenario(SchemaModel):
         default=0,
         description="Number of one of the placements that Swarm may choose, to repeat one that a "
         "report names. With 0, figures are for a typical placement, and a pass also has to hold "
-        "for an unlucky one.",
+        "for the worst placement sample.",
     )
     runs: Annotated[int, make_integer_range_parser(1, 10_000)] = declare_key(
         Effect.NONE,

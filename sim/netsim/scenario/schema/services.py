@@ -285,7 +285,7 @@ class ServiceSpec(SchemaModel):
     ) = declare_key(
         Effect.STEADY,
         default=None,
-        description="What the tasks need from a disk. It limits the advice, and is not simulated. "
+        description="What the tasks need from a disk. It limits proposals and is not simulated. "
         "A service that reads `host-files` is never unpinned. One with `local` data, "
         "`certificates`, or data that is `replicated` among several services also gets neither "
         "more replicas nor `start-first`. Default: read from the stack file, or `local` for a "

@@ -190,13 +190,13 @@ def check_fits_in_memory(
             f"a model of about {nodes:,} nodes with {tasks:,} tasks and "
             f"{format_percent(scale, 2)} of the load"
         )
-    advice = (
+    hint = (
         f"Use {join_with_conjunction(suggestions, 'or')}."
         if suggestions
         else "No smaller run fits."
     )
     raise EngineError(
         f"the simulation needs about {format_bytes(needed_bytes)} of memory, but the limit is "
-        f"{format_bytes(limit_bytes)}\n  {advice}\n"
+        f"{format_bytes(limit_bytes)}\n  {hint}\n"
         "  The estimate can be off by a factor of two. To try anyway, set NETSIM_MEMORY=1TiB."
     )

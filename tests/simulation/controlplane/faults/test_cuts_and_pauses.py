@@ -86,9 +86,9 @@ def test_pauses_overlap() -> None:
     assert [x.value for x in lab.sent(CommandKind.DAEMON_PAUSED)] == [ps(4), ps(3), ps(2), 0]
 
 
-@pytest.mark.parametrize("cure", ["restart_daemon", "kill_daemon", "crash"])
-def test_pause_ends_with_its_daemon(cure: str) -> None:
-    events = faults("at: 1s, pause_daemon: worker-1", f"at: 2s, {cure}: worker-1, for: 1s")
+@pytest.mark.parametrize("fault", ["restart_daemon", "kill_daemon", "crash"])
+def test_pause_ends_with_its_daemon(fault: str) -> None:
+    events = faults("at: 1s, pause_daemon: worker-1", f"at: 2s, {fault}: worker-1, for: 1s")
     assert ExactSwarm(events, boot_ps=ps(1)).run(8).swarm.underlay.live.all()
 
 

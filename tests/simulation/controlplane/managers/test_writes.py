@@ -1,4 +1,4 @@
-"""The queues between distant managers, the store's writes, and what the user is told about them."""
+"""The queues between distant managers, the store's writes, and what is reported about them."""
 
 import pytest
 

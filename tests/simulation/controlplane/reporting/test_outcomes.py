@@ -99,7 +99,7 @@ faults: [{at: 5s, registry_down: true}]
 @pytest.mark.slow
 @pytest.mark.sample(every=2)
 @pytest.mark.parametrize(
-    ("scenario", "code", "where", "messages", "remedy"),
+    ("scenario", "code", "where", "messages", "change"),
     [
         (
             TWO_MANAGERS_YAML,
@@ -183,7 +183,7 @@ def test_unrecovered_outcome_names_cause_and_recovers_once_it_is_fixed(
     code: str,
     where: str,
     messages: dict[str, dict[str, object]],
-    remedy: tuple[str, str],
+    change: tuple[str, str],
 ) -> None:
     outcome = simulate_outcomes(scenario)[-1]
     assert outcome.state == "not_recovered"
@@ -192,8 +192,8 @@ def test_unrecovered_outcome_names_cause_and_recovers_once_it_is_fixed(
     for message_code, params in messages.items():
         assert_contains_message(outcome.cause, message_code, **params)
     assert {"replaced_s", "recovered_s"} <= outcome.missed_milestones
-    assert remedy[0] in scenario
-    fixed = simulate_outcomes(scenario.replace(*remedy), duration="90s")[-1]
+    assert change[0] in scenario
+    fixed = simulate_outcomes(scenario.replace(*change), duration="90s")[-1]
     assert (fixed.state, fixed.cause) == ("recovered", None)
 
 

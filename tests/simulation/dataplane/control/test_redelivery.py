@@ -1,4 +1,4 @@
-"""Tests what happens to the jobs of a consumer that dies, from the scenario to the advice."""
+"""What happens to the jobs of a consumer that dies, from the scenario to the recommendation."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """The one path from a cause to the changes that could remove it.
 
-`data/causes.yaml` lists the remedies for each cause. Each is a row of `data/changes.yaml`, which
-`settings` applies, or a function here that calculates its values.
+`data/causes.yaml` lists the proposals for each cause. Each is a row of `data/changes.yaml`,
+which `settings` applies, or a function here that calculates its values.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ from netsim.core.cause import get_cause_kind
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 
-#: The remedies that need only the scenario and the place of a cause.
+#: The proposals that need only the scenario and the place of a cause.
 PROPOSALS_BY_PLACE: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]]] = {
     "start_interval": phases.propose_start_interval,
     "check_interval": phases.propose_check_interval,
@@ -141,7 +141,7 @@ PROPOSALS_BY_DIAGNOSIS: dict[str, Callable[[Diagnosis], Iterator[ScenarioChange]
 
 
 def propose_by_name(name: str, cause: Diagnosis) -> Iterator[ScenarioChange]:
-    """Yield the changes of one remedy that apply to a cause."""
+    """Yield the changes of one proposal that apply to a cause."""
     with suppress(ScenarioError):  # It needs the placement of a swarm that cannot be deployed.
         if name in PROPOSALS_BY_PLACE:
             changes = PROPOSALS_BY_PLACE[name](cause.scenario, cause.service)

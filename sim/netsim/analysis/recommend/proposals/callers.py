@@ -1,4 +1,4 @@
-"""Remedies in the timeouts, retries and limits of calls and workloads."""
+"""Proposals for the timeouts, retries and limits of calls and workloads."""
 
 from __future__ import annotations
 

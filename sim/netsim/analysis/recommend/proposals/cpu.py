@@ -1,4 +1,4 @@
-"""Remedies for the CPUs of nodes, and for the CPU limits of services."""
+"""Proposals for the CPUs of nodes, and for the CPU limits of services."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Remedies for proxies that keep calling tasks which are gone."""
+"""Proposals for proxies that keep calling tasks which are gone."""
 
 from __future__ import annotations
 

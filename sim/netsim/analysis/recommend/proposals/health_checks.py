@@ -32,9 +32,9 @@ def propose_tolerant_health_check(scenario: Scenario, service: str) -> Iterator[
 
 
 def propose_tolerant_check(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose fixes for the service `where`, whose health checks time out under load.
+    """Propose changes for the service `where`, whose health checks time out under load.
 
-    The first fix gives the health check a longer timeout and more retries. The second also doubles
+    The first gives the health check a longer timeout and more retries. The second also doubles
     the CPU limit and the workers, for tasks that are too overloaded to pass any health check.
     """
     for change in propose_tolerant_health_check(scenario, where):

@@ -1,4 +1,4 @@
-"""Remedies in the kernel's TCP buffers and tables."""
+"""Proposals for the kernel's TCP buffers and tables."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Remedies in links, NICs, networks and the way to the internet."""
+"""Proposals for links, NICs, networks and the way to the internet."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Remedies that give tasks a node to run on, or keep the managers' quorum."""
+"""Proposals that give tasks a node to run on, or keep the managers' quorum."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ MAX_MANAGERS = 7
 def propose_more_managers(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
     """Propose each higher odd number of managers, so that a failure leaves a quorum.
 
-    `where` is unused. All functions that propose remedies share this signature.
+    `where` is unused. All functions that propose changes share this signature.
     """
     groups = {name: spec.count for name, spec in scenario.nodes.items() if spec.role == "manager"}
     # If operations promote or demote nodes, their order is the problem.
@@ -128,7 +128,7 @@ def propose_larger_subnet(scenario: Scenario, where: str) -> Iterator[ScenarioCh
 
 
 def propose_unblocking_traffic(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
-    """Propose fixes for the `block` and `restart_vpn` faults whose target is `where`.
+    """Propose changes for the `block` and `restart_vpn` faults whose target is `where`.
 
     To open a firewall, the user removes the faults. The simulation shortens them to an instant
     instead, so that all events keep their positions in the result.

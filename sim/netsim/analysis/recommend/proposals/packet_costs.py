@@ -1,4 +1,4 @@
-"""Remedies that give packets a shorter path, or that need fewer packets."""
+"""Proposals that give packets a shorter path, or that need fewer packets."""
 
 from __future__ import annotations
 

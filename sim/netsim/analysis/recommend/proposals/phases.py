@@ -1,4 +1,4 @@
-"""Remedies that shorten a long phase of an outage, by the setting that it depends on."""
+"""Proposals that shorten a long phase of an outage, by the setting that it depends on."""
 
 from __future__ import annotations
 

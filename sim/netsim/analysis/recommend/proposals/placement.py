@@ -1,4 +1,4 @@
-"""Remedies in where tasks run, and where outside clients enter the swarm."""
+"""Proposals for where tasks run, and where outside clients enter the swarm."""
 
 from __future__ import annotations
 

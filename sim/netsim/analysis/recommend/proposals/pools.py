@@ -1,4 +1,4 @@
-"""Remedies in the size of connection pools, and in how long they keep their connections."""
+"""Proposals for the size of connection pools, and for how long they keep their connections."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Remedies that give a service more replicas, workers, memory or connections, or a standby."""
+"""Proposals that give a service more replicas, workers, memory or connections, or a standby."""
 
 from __future__ import annotations
 

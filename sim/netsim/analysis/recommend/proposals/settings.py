@@ -1,4 +1,4 @@
-"""Remedies that only set keys of the scenario, so that `data/changes.yaml` can describe them."""
+"""Proposals that only set keys of the scenario, so that `data/changes.yaml` can describe them."""
 
 from __future__ import annotations
 

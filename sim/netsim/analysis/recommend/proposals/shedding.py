@@ -1,4 +1,4 @@
-"""Remedies that bound a wait, so that a service does not work for clients that have left.
+"""Proposals that bound a wait, so that a service does not work for clients that have left.
 
 They serve no more requests than the service can, but end a backlog together with its trigger.
 """

@@ -1,4 +1,4 @@
-"""Remedies in how tasks are updated, started and stopped."""
+"""Proposals for how tasks are updated, started and stopped."""
 
 from __future__ import annotations
 

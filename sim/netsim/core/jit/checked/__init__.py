@@ -6,6 +6,6 @@ the normal build.
 
 1. `build`: `BoundsCheckingRunner` calls a function with checks and raises the error.
 2. `emitter`: inserts the checks while a function is translated.
-3. `stamps`: follows each ID, to tell whether its row has been allocated again.
+3. `stamps`: follows each ID, to detect whether its row has been allocated again.
 4. `runtime`: the compiled functions that the inserted checks call.
 """

@@ -1,4 +1,4 @@
-"""Follows each integer with a *stamp*, so that an ID that has outlived its row can be told apart.
+"""Follows each integer with a *stamp*, so that an ID that has outlived its row can be detected.
 
 A clock counts allocations, and each row remembers the count at which it was allocated. The stamp of
 an integer is a count at which it was already known: that of its allocation, or else of its first

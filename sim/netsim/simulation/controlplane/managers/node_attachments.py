@@ -1,6 +1,6 @@
 """How a node learns the address of its load balancer on an overlay network.
 
-Each change of a node's addresses is a write of its own (reallocateNode in SwarmKit's allocator),
+Each change of a node's addresses is a separate write (reallocateNode in SwarmKit's allocator),
 which the dispatcher then sends to the node's agent.
 """
 

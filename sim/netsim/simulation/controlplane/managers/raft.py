@@ -535,7 +535,7 @@ class LogReplication(SwarmComponent):
         self._probes.setdefault(node, False)
 
     def commit_stored_entries(self) -> None:
-        """Commit the entries that the leader and a quorum have stored, and tell the followers."""
+        """Commit the entries that the leader and a quorum have stored, and notify the followers."""
         group = self.group
         matches = sorted((self.match[node] for node in group.peers), reverse=True)
         index = min(matches[group.quorum_size - 1], self.match[self.leader.node])

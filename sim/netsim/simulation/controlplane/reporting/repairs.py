@@ -123,7 +123,7 @@ def _or_now(at_ps: int | None, now_ps: int) -> int:
 def _split_off_slow_writes(
     steps: Sequence[RecoveryStep], writes: Sequence[WriteTimes], now_ps: int
 ) -> tuple[RecoveryStep, ...]:
-    """Make steps of their own of the times in which a task waited for distant managers."""
+    """Make separate steps of the times in which a task waited for distant managers."""
     periods = sorted((each.submitted_ps, each.committed_ps or now_ps) for each in writes)
     slow = [(start, end) for start, end in periods if end - start >= MIN_SLOW_WRITE_PS]
     parts: list[RecoveryStep] = []

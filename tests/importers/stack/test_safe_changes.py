@@ -167,7 +167,7 @@ def test_sticky_sessions_rule_out_the_vip(cookie: str, count: int, tmp_path: Pat
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("mounts", "is_admitted"), [([], True), (["./a.conf:/a.conf:ro"], False)])
-def test_no_advice_adds_a_node_that_lacks_a_mounted_file(
+def test_no_proposal_adds_a_node_that_lacks_a_mounted_file(
     mounts: list[str], tmp_path: Path, *, is_admitted: bool
 ) -> None:
     placement = "{placement: {constraints: [node.role == manager]}}"

@@ -26,7 +26,7 @@ def test_spoiled_scenario_differs_only_in_the_spoiled_setting(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("spoiled", "advised", "outcome"),
+    ("spoiled", "changed", "outcome"),
     [
         (("fail", 0.01), ("pass", 0.01), "thresholds_met"),
         (("fail", 0.01), ("inconclusive", 0.0), "miss"),
@@ -35,8 +35,8 @@ def test_spoiled_scenario_differs_only_in_the_spoiled_setting(tmp_path):
         (("pass", 0.11), ("pass", 0.11), "miss"),
     ],
 )
-def test_success_needs_a_pass_or_most_added_failures_removed(spoiled, advised, outcome):
-    assert judge(Measurement("pass", 0.01), Measurement(*spoiled), Measurement(*advised)) == outcome
+def test_success_needs_a_pass_or_most_added_failures_removed(spoiled, changed, outcome):
+    assert judge(Measurement("pass", 0.01), Measurement(*spoiled), Measurement(*changed)) == outcome
 
 
 @pytest.mark.slow
