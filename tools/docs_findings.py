@@ -88,8 +88,7 @@ def _render_page(code: str, kind: FindingKind) -> str:
     return (
         f"{NOTICE}\n# {code}: {kind.title}\n\n"
         f"Group: {group_link}. Default severity: {kind.severity}.\n\n{kind.why}\n\n"
-        f"## Fix\n\n{kind.fix}\n\n"
-        f"To [silence it](index.md#silence-a-finding), add `x-netsim: {{ignore: [{code}]}}`.\n"
+        f"## Fix\n\n{kind.fix}\n"
     )
 
 
