@@ -179,7 +179,7 @@ class _Search:
             return 0
         crossing = self._interpolate(inner, bound) if bound and is_decided else None
         if bound and crossing:
-            x = space.clamp(self._aim_beside(crossing[0], inner, bound))
+            x = space.clamp(self._aim_next_to(crossing[0], inner, bound))
         else:
             first_step = math.log1p(space.tolerance) * (
                 1 if is_decided else UNDECIDED_GAP_TOLERANCES
@@ -194,7 +194,7 @@ class _Search:
             x = space.clamp(inner + math.copysign(1 / (space.steps_per_unit or 1), end - inner))
         return 0 if x in self.verdicts else x
 
-    def _aim_beside(self, crossing: float, a: float, b: float) -> float:
+    def _aim_next_to(self, crossing: float, a: float, b: float) -> float:
         """Return a point on the side of a crossing with the wider gap. On it, none is decided."""
         low, high = sorted((a, b))
         half_width = math.sqrt(1 + self.space.tolerance)
