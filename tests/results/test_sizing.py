@@ -118,3 +118,25 @@ def test_simulated_loss_of_a_zone_agrees_with_the_reservations(count: int, resul
     row = netsim.run(scenario, effort="quick").summary.failure_matrix[0]
 
     assert (row.kind, row.method, row.result) == ("zone", "simulated", result)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("availability", ["drain", "active"])
+def test_busy_workers_do_not_explain_the_managers(availability: str) -> None:
+    # Each task keeps 0.92 CPUs busy, so two of them fill 92% of a worker.
+    text = SCENARIO % (DEFAULTS | {"cpu": "220ms"})
+    overrides = {"nodes.manager.availability": availability, "nodes.manager.cores": 16}
+
+    sizing = netsim.run(loads(text, overrides=overrides), runs=1, effort="verdict").summary.sizing
+
+    managers, workers = sizing.groups["manager"], sizing.groups["worker"]
+    assert (workers.is_short, workers.shortage.subject) == (True, "worker")
+    assert (managers.needed, managers.shortage.kind) == (3, "quorum")
+
+
+@pytest.mark.slow
+def test_managers_without_tasks_can_go_while_the_workers_are_busy() -> None:
+    sizing = size(cpu="200ms", managers=5)
+
+    assert sizing.groups["worker"].is_short
+    assert sizing.spare_nodes == {"manager": 2, "worker": 0}

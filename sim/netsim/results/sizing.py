@@ -141,7 +141,8 @@ class _Sizer:
         """Find the fewest nodes of a group that suffice, by bisection."""
         count = self._groups[group].count
         verdicts = {count: self._judge_size(group, count)}
-        if shortage := verdicts[count].shortage:
+        shortage = verdicts[count].shortage
+        if shortage and not shortage.is_of_other_nodes(group):
             cpu = verdicts[count].cpu
             return GroupSizing(count=count, needed=count, cpu=cpu, shortage=shortage, is_short=True)
         too_few, enough = 0, count
@@ -180,8 +181,32 @@ class _Sizer:
             cpu = max(cpu, peaks[group])
             if not has_quorum(swarm.intact.nodes, down):
                 shortages.append(Shortage(kind="quorum"))
-            shortages += self._iter_shortages(state, peaks)
+            found = list(self._iter_shortages(state, peaks))
+            if found and not self._has_moved_tasks_out(group, state):
+                found = [each for each in found if self._is_about(group, each)]
+            shortages += found
+        # The reasons that no other group can make up for come first.
+        own = (Shortage(kind="quorum"), Shortage(kind="cpu", subject=group))
+        shortages.sort(key=lambda each: each not in own)
         return _Verdict(shortages[0] if shortages else None, cpu)
+
+    def _has_moved_tasks_out(self, group: str, state: Survivors) -> bool:
+        """Return whether other groups have taken over tasks that a group runs now."""
+        for name, tasks in self._model.services.items():
+            before = sum(task.node.group != group for task in tasks)
+            after = sum(state.nodes[host].group != group for host in state.placement.get(name, ()))
+            if after > before:
+                return True
+        return False
+
+    def _is_about(self, group: str, shortage: Shortage) -> bool:
+        """Return whether a shortage is one of a group's nodes, or of the tasks that they run."""
+        if shortage.kind == "latency":
+            return self._work_shares.get(group, 0.0) > 0
+        if shortage.kind in ("placement", "task"):
+            groups = {task.node.group for task in self._model.services[shortage.subject]}
+            return group in groups or not groups
+        return not shortage.is_of_other_nodes(group)
 
     def _list_failures(self, group: str, state: Survivors) -> list[Sequence[str]]:
         if self.tolerance == "none":
@@ -204,7 +229,6 @@ class _Sizer:
         for name, peak in peaks.items():
             if peak > self._max_cpu[name]:
                 yield Shortage(kind="cpu", subject=name)
-                return
             if self._estimate_nic_utilization(name, state) > BUSY_UTILIZATION:
                 yield Shortage(kind="network", subject=name)
         slowdowns = self._compute_slowdowns(peaks)

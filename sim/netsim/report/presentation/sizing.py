@@ -79,9 +79,8 @@ def _describe_group(name: str, group: GroupSizing) -> SizingRow:
     if group.shortage:
         clause = _CLAUSE_BY_SHORTAGE[group.shortage.kind].format(group.shortage.subject)
         reason = f"even now, {clause}" if group.is_short else clause
-        is_of_nodes = group.shortage.kind in ("cpu", "network")
-        if group.is_short and is_of_nodes and group.shortage.subject != name:
-            reason = f"not known while there are too few {group.shortage.subject} nodes"
+        if group.shortage.is_of_other_nodes(name):
+            reason = f"its tasks would move, and {clause}"
     return SizingRow(
         group=name,
         nodes=group.count,

@@ -22,6 +22,10 @@ class Shortage(ResultModel):
     subject: str = ""
     """The node group, workload or service that it is about."""
 
+    def is_of_other_nodes(self, group: str) -> bool:
+        """Return whether it is about the CPUs or NICs of another node group."""
+        return self.kind in ("cpu", "network") and self.subject != group
+
 
 class GroupSizing(ResultModel):
     """The size that one node group needs while the other groups keep theirs."""
