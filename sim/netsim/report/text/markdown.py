@@ -23,6 +23,7 @@ from netsim.results.result import ResultData
 
 # Characters with a meaning in GitHub Flavored Markdown 0.29. An underscore in a word has none.
 _MARKDOWN_SYNTAX_PATTERN = re.compile(r"[\\`*\[\]<&|~]|(?<!\w)_|_(?!\w)|(?<=:)//|(?<=www)\.")
+_CODE_SPAN_PATTERN = re.compile(r"(?<= )(`[^`]+`)(?![^ .,;:)])")
 _ICON_BY_TONE = {"good": "✅", "warning": "⚠️", "bad": "❌", "neutral": "ℹ️"}
 
 
@@ -70,12 +71,19 @@ def _format_block(block: SectionContentBlock) -> str:
         fence = "`" * max([3, *(len(run) + 1 for run in re.findall("`+", block.text))])
         return textwrap.indent(f"{fence}diff\n{block.text}{fence}", "   ")
     if isinstance(block, ListEntry):
-        lines = [f"{block.marker or '-'} {escape_markdown(block.text)}"]
+        lines = [f"{block.marker or '-'} {_format_sentence(block.text)}"]
         for detail in block.details:
             bullet = "" if isinstance(detail, DiffText) else "   - "
             lines.append(bullet + _format_block(detail))
         return "\n".join(lines)
-    return escape_markdown(block)
+    return _format_sentence(block)
+
+
+def _format_sentence(text: str) -> str:
+    """Escape a sentence, but keep the commands that it has in backticks as code."""
+    parts = _CODE_SPAN_PATTERN.split(" ".join(text.split()))
+    parts[::2] = map(_escape_syntax, parts[::2])
+    return "".join(parts)
 
 
 def format_markdown_table(
@@ -89,4 +97,8 @@ def format_markdown_table(
 
 def escape_markdown(text: str) -> str:
     """Put text on one line and escape anything that would be a tag, link, image or emphasis."""
-    return _MARKDOWN_SYNTAX_PATTERN.sub(r"\\\g<0>", " ".join(text.split()))
+    return _escape_syntax(" ".join(text.split()))
+
+
+def _escape_syntax(text: str) -> str:
+    return _MARKDOWN_SYNTAX_PATTERN.sub(r"\\\g<0>", text)
