@@ -15,6 +15,7 @@ from netsim.report.html.network_layers import (
     sum_latency_by_network_layer,
 )
 from netsim.report.html.run_charts import FIGURE_BUILDERS, build_figure, get_error_label
+from netsim.report.html.run_page import render_run
 from netsim.report.html.service_map import lay_out_service_map
 from netsim.report.html.utilization import (
     build_node_table_rows,
@@ -24,8 +25,10 @@ from netsim.report.html.utilization import (
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.results.records.run_record import REQUEST_OUTCOMES
 from netsim.results.schema.setup import PathStage
+from netsim.results.schema.summary import CapacityRange
 from tests.answers import get_default_answer
 from tests.network_limits import simulate_limit
+from tests.report.html.parsed_page import ParsedPage
 from tests.report.simulated_results import simulate
 
 
@@ -244,3 +247,38 @@ def test_curve_shows_the_percentile_that_has_a_threshold() -> None:
 
     assert tail.name == "p95"
     assert all(x.p50_s < y < x.p99_s for x, y in zip(result.summary.curve, tail.y, strict=True))
+
+
+@pytest.mark.slow
+def test_exactly_the_failing_loads_have_a_failed_check() -> None:
+    curve = simulate("steady").summary.curve
+
+    assert any(point.failed_check for point in curve)
+    assert [bool(x.failed_check) for x in curve] == [x.status == "fail" for x in curve]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("p99_s", "named"), [(0.29, ["users.errors < 1%"]), (0.31, [])])
+def test_load_that_fails_under_the_line_names_its_check(p99_s: float, named: list[str]) -> None:
+    result = simulate("steady")
+    latency, errors = result.thresholds[:2]
+    passed = next(point for point in result.summary.curve if point.factor == 1)
+    values = {"load_rps": 300, "p99_s": p99_s, "status": "fail", "failed_check": errors}
+    capacity = result.summary.capacity.model_copy(update={"failed_check": latency})
+    curve = (passed, passed.model_copy(update=values))
+    summary = result.summary.model_copy(update={"curve": curve, "capacity": capacity})
+    result = result.model_copy(update={"summary": summary})
+
+    assert ParsedPage(render_run(result)).get_texts(".failed-check code") == named
+    assert "users.errors" in build_figure(result, "curve").data[0].hovertext[1]
+
+
+@pytest.mark.slow
+def test_load_curve_shades_the_range_that_the_tile_gives() -> None:
+    result = simulate("steady")
+    summary = result.summary.model_copy(update={"range_per_s": CapacityRange(low=100, high=900)})
+
+    figure = build_figure(result.model_copy(update={"summary": summary}), "curve")
+
+    assert [(x.x0, x.x1) for x in figure.layout.shapes if x.type == "rect"] == [(100, 900)]
+    assert figure.layout.xaxis.range[1] >= 900

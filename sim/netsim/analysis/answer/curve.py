@@ -44,6 +44,7 @@ def draw_curve(found: MaxLoad, workload: str | None) -> tuple[CurvePoint, ...]:
         if metrics and evidence.metrics:
             same = (x.value for x in evidence.checks if limiting and x.text == limiting.text)
             is_filler = evidence.status != "pass" and factor < (found.bracket.passing_bound or 0)
+            status = None if is_filler else evidence.status
             points.append(
                 CurvePoint(
                     factor=factor,
@@ -54,7 +55,8 @@ def draw_curve(found: MaxLoad, workload: str | None) -> tuple[CurvePoint, ...]:
                     p95_s=metrics.latency_s["p95"].value,
                     p99_s=metrics.latency_s["p99"].value,
                     error_rate=metrics.error_rate.value,
-                    status=None if is_filler else evidence.status,
+                    status=status,
+                    failed_check=evidence.worst_check if status == "fail" else None,
                     check_value=next(same, None),
                     utilization=evidence.metrics.bottleneck.utilization.value,
                 )

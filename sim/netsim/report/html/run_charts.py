@@ -6,11 +6,17 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from itertools import accumulate, cycle
-from math import isqrt
+from math import inf, isqrt
 from typing import TYPE_CHECKING
 
 from netsim.core.criteria import SATURATED_UTILIZATION
-from netsim.core.formatting import format_bit_rate, format_duration, format_quantity, format_rps
+from netsim.core.formatting import (
+    format_bit_rate,
+    format_duration,
+    format_quantity,
+    format_rps,
+    join_with_conjunction,
+)
 from netsim.core.grouping import sum_by_key
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.html import charts
@@ -26,7 +32,10 @@ from netsim.report.html.utilization import (
     format_resource_label,
     list_busiest_resources,
 )
-from netsim.report.presentation.capacity import choose_max_load_significant_digits
+from netsim.report.presentation.capacity import (
+    choose_max_load_significant_digits,
+    get_max_load_range,
+)
 from netsim.report.presentation.events import label_event
 from netsim.report.presentation.phases import PHASE_LABELS
 from netsim.report.presentation.verdict import find_absolute_threshold_for_metric, format_threshold
@@ -109,7 +118,8 @@ def build_latency_vs_load_chart(result: ResultData) -> Figure:
             textposition="middle right",
             textfont={"color": color, "weight": 600},
             cliponaxis=False,
-            hovertemplate="%{y}",
+            hovertext=[_label_verdict(x) if name == tail else "" for x in points],
+            hovertemplate="%{y} %{hovertext}",
         )
     if threshold:
         label = f"{tail} threshold: {format_duration(threshold.limit)}"
@@ -135,8 +145,7 @@ def describe_check_chart(result: ResultData) -> tuple[str, str]:
         return "What limits the load", "usage of the bottleneck, calculated"
     if check.value is None:
         return "What limits the load", f"utilization of the busiest resource; {VERDICT_LEGEND}"
-    match = f" ({check.worst_match})" if check.worst_match else ""
-    return "What limits the load", f"{format_threshold(check)}{match}; {VERDICT_LEGEND}"
+    return "What limits the load", f"{_name_check(check)}; {VERDICT_LEGEND}"
 
 
 def build_check_chart(result: ResultData) -> Figure:
@@ -175,9 +184,9 @@ def build_check_chart(result: ResultData) -> Figure:
         mode="lines+markers",
         line={"color": charts.BLUE, "width": 2.5},
         marker=_mark_verdicts(points, charts.BLUE),
-        text=[point.status for point in points],
+        hovertext=[_label_verdict(point) for point in points],
         cliponaxis=False,
-        hovertemplate="%{y}: %{text}<extra></extra>",
+        hovertemplate="%{y} %{hovertext}<extra></extra>",
     )
     label = "saturated" if check.value is None else f"threshold: {format_quantity(limit, unit)}"
     charts.add_threshold_line(figure, limit, label)
@@ -209,6 +218,35 @@ def _create_load_figure(unit: str, values: Iterable[float | None]) -> Figure:
     )
 
 
+def _name_check(check: ThresholdResult) -> str:
+    match = f" ({check.worst_match})" if check.worst_match else ""
+    return f"{format_threshold(check)}{match}"
+
+
+def _label_verdict(point: CurvePoint) -> str:
+    if point.failed_check:
+        return charts.escape_label(f"fails {_name_check(point.failed_check)}")
+    return point.status or ""
+
+
+def list_other_failed_checks(result: ResultData, figure: Figure | None) -> list[str]:
+    """Name the check that each load failed, if its mark in a chart is not above the threshold."""
+    if figure is None or not figure.data:
+        return []
+    lines = (shape for shape in figure.layout.shapes if shape.xref == "paper")
+    limit = min((line.y0 for line in lines), default=inf)
+    plotted = dict(zip(figure.data[0].x, figure.data[0].y, strict=True))
+    loads_by_check = defaultdict(list)
+    for point in result.summary.curve:
+        value = plotted.get(point.load_rps)
+        if point.failed_check and value is not None and value <= limit:
+            loads_by_check[_name_check(point.failed_check)].append(format_rps(point.load_rps))
+    return [
+        f"✖ at {join_with_conjunction(loads)}: `{check}` fails."
+        for check, loads in loads_by_check.items()
+    ]
+
+
 def _mark_verdicts(points: Sequence[CurvePoint], color: str) -> dict[str, object]:
     """Return markers that set apart the loads which failed or stayed undecided."""
     statuses = [point.status or "pass" for point in points]
@@ -230,9 +268,10 @@ def _mark_current_and_max_load(figure: Figure, summary: Summary, highest_rps: fl
         digits = choose_max_load_significant_digits(summary)
         label = f"Max\n{format_rps(capacity.rps.value, digits)}"
         markers.append((capacity.rps.value, label, charts.ORANGE))
-        low_rps, high_rps = capacity.passed_rps, capacity.failed_rps
-        if low_rps and high_rps:
-            charts.shade_x_axis_range(figure, low_rps, high_rps, charts.ORANGE)
+        interval = get_max_load_range(summary)
+        if interval.low and interval.high:
+            charts.shade_x_axis_range(figure, interval.low, interval.high, charts.ORANGE)
+            highest_rps = max(highest_rps, interval.high)
     positions_rps = [load_rps for load_rps, _, _ in markers] or [0.0]
     end_rps = max(1.03 * highest_rps, 1.4 * max(positions_rps))
     figure.update_xaxes(range=[0, end_rps])

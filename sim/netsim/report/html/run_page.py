@@ -49,9 +49,14 @@ def render_run(result: ResultData) -> str:
         for name, metrics in result.node_metrics.items()
     ]
     services = utilization.build_service_table_rows(result)
+    figures = dict(_build_figures(result))
+    other_failed_checks = {
+        name: run_charts.list_other_failed_checks(result, figures.get(name))
+        for name in ("check", "curve")
+    }
     return render_page(
         "run/page.html.j2",
-        dict(_build_figures(result)),
+        figures,
         result=result,
         view=view,
         tiles=list_known_tiles(result, view),
@@ -67,6 +72,7 @@ def render_run(result: ResultData) -> str:
         nodes_csv_uri=encode_csv_uri(node_rows, ("node", "cpu", "nic_tx", "nic_rx", "tasks")),
         verdict_legend=run_charts.VERDICT_LEGEND,
         check_caption=run_charts.describe_check_chart(result),
+        other_failed_checks=other_failed_checks,
         cpu_count=sum(group.count * group.cores for group in result.setup.nodes),
         format_cost=format_cost,
         assumed_proxy=EXTERNAL_PROXY_SERVICE_NAME,

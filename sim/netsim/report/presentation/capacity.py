@@ -19,6 +19,7 @@ from netsim.core.formatting import (
     join_with_conjunction,
 )
 from netsim.core.grouping import group_by_key
+from netsim.core.stats.intervals import Estimate
 from netsim.network.model.names import parse_resource_name
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
@@ -34,7 +35,13 @@ from netsim.report.presentation.phrases import (
 from netsim.report.presentation.verdict import list_failed_without_events
 from netsim.report.presentation.view import AssumptionRow, Detail, Essential, KeyFigure
 from netsim.results.result import ResultData
-from netsim.results.schema.summary import AssumedInput, Capacity, GuessedFact, Summary
+from netsim.results.schema.summary import (
+    AssumedInput,
+    Capacity,
+    CapacityRange,
+    GuessedFact,
+    Summary,
+)
 from netsim.results.schema.workloads import WorkloadMetrics
 from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME
 
@@ -112,14 +119,21 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
     return KeyFigure("Max load", prefix + value, detail)
 
 
-def _format_interval(summary: Summary) -> str:
-    """Return the one range of the max load, such as `290 to 335`, or "" if it has none."""
+def get_max_load_range(summary: Summary) -> CapacityRange | Estimate:
+    """Return the one range of the max load: that across unknown inputs, or else the search's."""
     assert summary.capacity is not None
     spread = summary.range_per_s
     if spread is not None and spread.low != spread.high:
-        ends = format_rps_range(spread.low, spread.high, 2).removesuffix(" req/s")
+        return spread
+    return summary.capacity.rps
+
+
+def _format_interval(summary: Summary) -> str:
+    """Return the one range of the max load, such as `290 to 335`, or "" if it has none."""
+    rps = get_max_load_range(summary)
+    if isinstance(rps, CapacityRange):
+        ends = format_rps_range(rps.low, rps.high, 2).removesuffix(" req/s")
         return f"{ends}, depending on the assumptions" if summary.estimates else ends
-    rps = summary.capacity.rps
     if not (rps.low and rps.high):
         return f"at least {format_rps(rps.low)}" if rps.low else ""
     return format_rps_range(rps.low, rps.high).removesuffix(" req/s")

@@ -241,6 +241,8 @@ class CurvePoint(ResultModel):
     """Fraction of the requests that failed."""
     status: Status | None = None
     """The verdict at this load. Null for a short run below a load that passed, which has none."""
+    failed_check: ThresholdResult | None = None
+    """The check that this load missed by the most. Null unless the status is fail."""
     check_value: RoundedFloat | None = None
     """The value of capacity.failed_check at this load, if it has one."""
     utilization: RoundedFloat | None = None
