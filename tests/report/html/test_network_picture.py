@@ -15,6 +15,7 @@ from netsim.results.schema.network import NetworkMetrics
 from tests.network_limits import simulate_limit
 from tests.report.hostile_results import MARKUP, make_hostile
 from tests.report.html.parsed_page import ParsedPage
+from tests.report.simulated_results import simulate
 
 pytestmark = pytest.mark.slow
 
@@ -111,3 +112,13 @@ load: {backup: {from: db, to: store, bulk: 1GiB}}
 
     assert result.table("links").rate_bps.max() == pytest.approx(1e8, rel=0.02)
     assert ParsedPage(render_run(result)).count("[data-node=a-1] .nic.u4[aria-pressed]") == 1
+
+
+def test_network_has_the_same_figure_for_the_busiest_cpu_as_the_summary() -> None:
+    result = simulate("steady")
+    network = result.network.model_copy(update={"bottleneck_utilization": 0.11})
+
+    page = ParsedPage(render_run(result.model_copy(update={"network": network})))
+
+    assert page.count(".network .strip") == 1
+    assert page.get_texts(".limit .toned") == [f"{result.bottleneck.utilization.value:.0%}"]

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from netsim.core.grouping import group_by_key, sum_by_key
 from netsim.core.messages import Message
-from netsim.core.stats.intervals import Estimate, round_for_output
+from netsim.core.stats.intervals import round_for_output
 from netsim.network.limits.base import Limit
 from netsim.network.model.names import parse_resource_name
 from netsim.report.presentation.capacity import find_main_service
@@ -220,11 +220,16 @@ class NetworkMap:
             if self.node and resource.kind in _LABEL_BY_TASK_RESOURCE:
                 self.node.gauges.append(Gauge(_LABEL_BY_TASK_RESOURCE[resource.kind], busy))
 
-    def find_hottest_node(self) -> tuple[MapNode, Estimate]:
-        """Return the node with the highest CPU utilization as a mean over all runs, and that."""
-        metrics = self.result.node_metrics
-        name = max(self.nodes, key=lambda each: metrics[each].cpu.value or 0.0)
-        return self.nodes[name], metrics[name].cpu
+    @property
+    def is_node_cpu_busiest(self) -> bool:
+        """Whether the result's busiest resource is the total of a node's CPUs."""
+        if self.node is None:
+            return False
+        return self.result.bottleneck.resource == f"{self.node.host.node}/cpu"
+
+    def find_hottest_node(self) -> MapNode:
+        """Return the node with the highest CPU utilization in the run that is shown."""
+        return max(self.nodes.values(), key=lambda node: node.host.cpu)
 
     def find_cause_of_node_load(self) -> Message | None:
         """Return the result's first slowdown that concerns the node with the bottleneck."""
