@@ -192,3 +192,39 @@ def test_notebook_cell_has_a_curve_only_after_a_capacity_search(
 
     assert ParsedPage(cell).count("iframe[sandbox]") == frame_count
     assert len(cell) < 50_000
+
+
+def test_real_settings_are_visible_and_the_options_for_checking_are_folded() -> None:
+    result = simulate("steady")
+    values = {"set": {"services.db.restart_policy.delay": "1s"}, "diff": ""}
+    changed = tuple(each.model_copy(update=values) for each in result.summary.recommendations)
+    summary = result.summary.model_copy(update={"recommendations": changed})
+
+    page = ParsedPage(render_run(result.model_copy(update={"summary": summary})))
+
+    assert set(page.get_texts("li > .setting")) == {"db: deploy.restart_policy.delay: 1s"}
+    assert page.count(".check:not([open]) code") == len(changed)
+
+
+def test_summary_shows_the_loss_of_a_zone_once() -> None:
+    result = simulate("steady")
+    zone = result.summary.failure_matrix[0].model_copy(update={"kind": "zone", "target": "zone=a"})
+    values = {"failure_matrix": (zone, zone), "recommendations": (), "problems": ()}
+    summary = result.summary.model_copy(update=values)
+
+    page = ParsedPage(render_run(result.model_copy(update={"summary": summary})))
+
+    assert page.count("#summary .matrix tbody tr") == 1
+    assert page.count("#matrix .matrix tbody tr") == 2
+
+
+def test_reason_for_an_unsolved_worst_row_comes_before_the_recommendations(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    view = build_run_view(simulate("steady"))
+    view = view._replace(has_unsolved_first=True, recommendation_notes=["first", "second"])
+    monkeypatch.setattr("netsim.report.html.run_page.build_run_view", lambda _: view)
+
+    page = ParsedPage(render_run(simulate("steady")))
+
+    assert page.get_texts(".unsolved:has(+ .recommendations)") == ["first"]

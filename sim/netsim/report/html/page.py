@@ -18,6 +18,7 @@ from netsim.report.html.timeline import lay_out_timeline
 from netsim.report.html.utilization import format_resource_label, format_utilization
 from netsim.report.presentation.view import Detail
 from netsim.report.template_cache import open_template_cache
+from netsim.report.text.run_sections import drop_repeats
 from netsim.results.io import format_csv
 from netsim.results.versions import get_versions
 
@@ -92,6 +93,7 @@ def _create_environment() -> jinja2.Environment:
         compress=lambda html: base64.b64encode(zlib.compress(html.encode())).decode(),
         csv_uri=encode_csv_uri,
         data_points=list_data_points,
+        drop_repeats=drop_repeats,
     )
     environment.tests["detail"] = lambda sentence: isinstance(sentence, Detail)
     return environment

@@ -238,7 +238,8 @@ def _build_node_failure_tile(result: ResultData) -> StatTile:
     detail = f"{effect} {condition}"
     if skipped := sum(each.kind == "node" for each in result.summary.failure_matrix_skipped):
         label = "Node crash"
-        detail = f"{detail}; no figure for {format_count(skipped, 'kind')} of node"
+        if not row.is_ongoing:  # Otherwise, the crashes without a run cannot change the outcome.
+            detail = f"{detail}; no figure for {format_count(skipped, 'kind')} of node"
     if row.is_ongoing:
         tone = "bad"
     elif row.is_unaffected:

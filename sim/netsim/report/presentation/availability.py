@@ -62,11 +62,12 @@ def _describe(result: ResultData, name: str, found: Availability) -> Availabilit
         value = f"over {format_share(MAX_SHARE_WITH_NINES)}"
     else:
         value = format_share(found.value)
+    interval = f"range {format_share(found.low)} to {format_share(found.high)}"
     return AvailabilityView(
         name,
         value,
         downtime,
-        f"range {format_share(found.low)} to {format_share(found.high)}",
+        "" if found.value is None else interval,
         "the error budget" if budget else "the downtime",
         [
             BudgetRow(

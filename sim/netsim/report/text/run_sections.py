@@ -337,7 +337,7 @@ WORST_ROWS = 3
 
 
 def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSection:
-    rows = matrix.rows if verbose else _drop_repeats(matrix.rows)
+    rows = matrix.rows if verbose else drop_repeats(matrix.rows)
     table = _build_matrix_table(rows, has_counts=matrix.has_counts, verbose=verbose)
     blocks: list[SectionContentBlock] = [table] if rows else []
     effects = [row.other_effects for row in rows if row.other_effects]
@@ -356,7 +356,7 @@ def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSe
     return TextSection("Failure matrix", matrix.scope, blocks)
 
 
-def _drop_repeats(rows: Sequence[FailureMatrixRow]) -> list[FailureMatrixRow]:
+def drop_repeats(rows: Sequence[FailureMatrixRow]) -> list[FailureMatrixRow]:
     """Keep one row for the loss of a zone, if it ends alike with and without the leader."""
     by_event = group_by_key(((x.impact.kind, x.impact.target, x.impact.result), x) for x in rows)
     repeats = {id(x) for key, same in by_event.items() if key[0] == "zone" for x in same[1:]}
