@@ -35,9 +35,8 @@ class ProgressCallbacks:
         on_compile: Receives the fraction of the engine that is compiled and the estimated seconds
             left. The engine is compiled only on first use.
         on_forecast: Receives the estimated total time in seconds before the first run starts.
-        on_partial_result: Receives the result so far: once after the runs, again with its
-            `summary.capacity`, and with the failure matrix if recommendations will take a while.
-            Later steps only add to the summary.
+        on_partial_result: Receives the result so far: once after the runs, and again with its
+            `summary.capacity`. Later steps only add to the summary.
         on_estimate: Receives the demand model's figures before anything is simulated.
     """
 

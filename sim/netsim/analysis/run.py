@@ -12,7 +12,6 @@ from functools import cached_property
 from typing import Any
 
 from netsim.analysis.answer.capacity_range import CAPACITY_RANGE
-from netsim.analysis.answer.figures import FIGURES
 from netsim.analysis.answer.guesses import GUESSES
 from netsim.analysis.answer.plan import run_steps, select_steps
 from netsim.analysis.answer.state import Answer
@@ -193,10 +192,9 @@ class OpenRun:
             tracker.finish_step()
             if step is THRESHOLDS:
                 self.finish_own_runs()
-            is_long_wait = step is FIGURES and tracker.expected_s > runner.effort.cheap_step_s
-            is_section = is_long_wait or step in (GUESSES, CAPACITY_RANGE)
+            is_section = step in (GUESSES, CAPACITY_RANGE)
             if self._progress.on_partial_result and is_section and CAPACITY_RANGE in self._steps:
-                self._progress.on_partial_result(self.build(has_matrix=is_long_wait))
+                self._progress.on_partial_result(self.build(has_matrix=False))
 
         try:
             with stop_promptly(runner.stop):

@@ -752,6 +752,7 @@ risk:
     fix: Use a faster NIC, or run fewer nodes on the hypervisor.
   memory.unknown:
     title: Node memory is unknown
+    short: The memory of the nodes in group "{}" is unknown
     why: Tasks reserve memory on a node whose size is not set. The simulation assumes that they fit.
     fix: Set the memory of the node group.
   nic.baseline:

@@ -17,8 +17,10 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.recommend.change import change_replicas
 from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import message
+from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Problem, Recommendation
 from tests.analysis.capacity.trials import judge, make_check, make_trial
+from tests.report.text.sample_results import make_matrix_row
 from tests.results.made_up import USERS, make_cause, make_model
 
 NO_CHANGE = message("summary.low_precision")
@@ -398,3 +400,17 @@ def test_first_step_does_not_count_as_one_of_the_recommendations() -> None:
     fixes = [make_fix("seed", is_first_step=True), make_fix("runs"), make_fix("duration")]
 
     assert seek(start_answer(), lambda _: fixes, "fault").cures == (0, 1)
+
+
+def test_minor_first_row_gets_a_reason_if_a_later_row_gets_a_recommendation() -> None:
+    answer = start_answer()
+    first = FailureImpact.model_validate(make_matrix_row("worker-1", 1, 30))
+    answer.matrix = mock.Mock(list_rows=lambda: [(first, mock.Mock())])
+    later = Problem(source="failure_matrix", harm=HarmLevel.BRIEF_OUTAGE, failure_matrix_index=1)
+    search = Search(later, lambda _: [make_fix("seed")], lambda _: None, work_s=1)
+
+    with mock.patch.object(possible_problems, "_iter_rows", return_value=[search]):
+        possible_problems.POSSIBLE_PROBLEMS.run(answer)
+
+    reasons = {x.failure_matrix_index: x.reason and x.reason.code for x in answer.summary.problems}
+    assert reasons == {0: "no_change.minor", 1: None}

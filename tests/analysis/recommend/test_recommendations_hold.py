@@ -105,3 +105,22 @@ def test_health_check_for_traefik_probes_as_traefik_does() -> None:
 
     (call,) = change.apply_to(scenario).services["traefik"].calls
     assert (call.active_check.sequential, call.active_check.calls_service) == (True, True)
+
+
+@pytest.mark.full
+def test_first_recommendation_removes_both_causes_of_a_failed_verdict() -> None:
+    result = netsim.run(CASES / "two-causes.yaml", effort="quick")
+
+    first = result.summary.recommendations[0]
+    changed = netsim.run(netsim.load(CASES / "two-causes.yaml", first.set), effort="verdict")
+    assert (result.status, changed.status) == ("fail", "pass")
+
+
+@pytest.mark.full
+def test_row_that_also_loses_sessions_gets_an_answer_for_its_requests() -> None:
+    summary = netsim.run(CASES / "requests-and-sessions.yaml", effort="quick").summary
+
+    worst = summary.failure_matrix[0]
+    answered = [x for x in summary.problems if x.cures or x.reason or x.untested_cure]
+    assert worst.loses_only_sessions
+    assert (0, worst.cause.code) in [(x.failure_matrix_index, x.cause) for x in answered]

@@ -181,7 +181,7 @@ def test_recommendation_has_a_note_if_the_outage_lasts(outcome: str, *, has_note
 
     view = build_run_view(samples.make_near_capacity(recommendations=[change]))
 
-    assert bool(view.recommendations[0].note) == has_note
+    assert bool(view.recommendations[0].remainder) == has_note
 
 
 @pytest.mark.parametrize(("error_rate", "shown"), [(0, "100%"), (1e-7, "over 99.9999%")])
@@ -264,7 +264,7 @@ def test_table_narrows_its_gaps_if_that_makes_it_fit() -> None:
 def test_shown_and_hidden_rows_add_up_to_the_table() -> None:
     section = TextSection("Matrix", "", [TextTable((), [("row",)] * 10), "one", "two", "three"])
 
-    assert section.shorten(Length(rows=3, paragraphs=1)).scope == "7 more with -v"
+    assert section.shorten(Length(rows=3, paragraphs=1)).scope == "7 more rows with -v"
     assert section.shorten(Length(rows=10, paragraphs=1)).scope == "more with -v"
 
 

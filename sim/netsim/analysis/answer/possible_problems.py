@@ -17,6 +17,7 @@ from netsim.analysis.recommend.matrix_rows import (
     RowProblem,
     estimate_search_work_s,
     explain_unchanged_row,
+    explain_unsearched_row,
     iter_row_recommendations,
     list_row_problems,
     propose_row_changes,
@@ -85,6 +86,27 @@ def _iter_rows(answer: Answer) -> Iterator[Search]:
             max_improved = max(max_improved or 0.0, row.failed)
 
 
+def _explain_first_row(answer: Answer) -> None:
+    """Say why the search has passed over the worst row, if it went on to a later one."""
+    problems = answer.summary.problems
+    searched = [each for each in problems if each.source == "failure_matrix"]
+    if not searched or any(x.is_present or x.failure_matrix_index == 0 for x in searched):
+        return
+    assert answer.matrix is not None
+    row, _ = answer.matrix.list_rows()[0]
+    if row.lost_data:  # The report says how to keep the data.
+        return
+    problem = Problem(
+        source="failure_matrix",
+        harm=row.harm,
+        cause=row.cause.code if row.cause else "",
+        subjects=(row.cause.where if row.cause else row.target,),
+        failure_matrix_index=0,
+        reason=explain_unsearched_row(row),
+    )
+    answer.update(problems=(*problems, problem))
+
+
 def _iter_limits(answer: Answer) -> Iterator[Search]:
     """Yield a search for each max load that is too close to the load."""
     summary = answer.summary
@@ -150,6 +172,7 @@ def _lacks_room_for_lost_zone(answer: Answer, limit: CapacityLimit) -> bool:
 
 def _run(answer: Answer) -> None:
     seek_recommendations(answer, _iter_rows(answer))
+    _explain_first_row(answer)
     seek_recommendations(answer, _iter_limits(answer))
 
 

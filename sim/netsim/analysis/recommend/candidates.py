@@ -140,6 +140,9 @@ def _find_plain_candidate(
         after = _assess_if_helpful(search, goal, changes)
         if after is None or (after.main_cause and cause.is_same_limit(after.main_cause[1])):
             continue
+        is_part = change.cli_overrides.items() <= found.cli_overrides.items()
+        if is_part and after.main_cause and after.main_cause[1].code == cause.code:
+            return None  # The same cause remains in another place, and `found` goes on there.
         if result := search.assess(goals[-1], changes):
             return Candidate(change, result, is_first_step=not result.is_met)
     return None

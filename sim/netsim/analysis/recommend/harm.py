@@ -158,15 +158,15 @@ class EventImpact(Assessment):
             return self.evidence.status == "pass"
         original_harm = self.original.harm if self.original else 0.0
         outcomes = ("recovered", "degraded") if original_harm else ("recovered",)
-        return self.impact.outcome in outcomes and is_removed(original_harm, self.harm)
+        return self._outcome in outcomes and is_removed(original_harm, self.harm)
 
     def justifies(self, change: ScenarioChange) -> bool:
         """Return whether a change is worth its cost, after earlier ones have led to this impact."""
         original = self.original or self
         is_down = any(each.code == "single_replica" for each in original.list_causes())
         lacks_capacity = self.cause and is_overload(self.cause) and not is_down
-        if self.impact.outcome == "recovered":
-            if original.impact.outcome not in ("recovered", None):
+        if self._outcome == "recovered":
+            if original._outcome not in ("recovered", None):
                 return False  # The earlier changes have ended the lasting outage.
             if change.cost == "hardware" and not (
                 lacks_capacity or change in self._warning_proposals
@@ -246,6 +246,12 @@ class EventImpact(Assessment):
             yield from self._warning_proposals
         for code, where in dict.fromkeys(iter_event_causes(causes)):
             yield from propose_changes(Diagnosis(scenario, code, where))
+
+    @property
+    def _outcome(self) -> str | None:
+        """How the event ends. A search for fewer failed requests leaves lost sessions aside."""
+        is_aside = self.series is not None and self.series.row.loses_only_sessions
+        return "recovered" if is_aside and is_about_requests(self.cause) else self.impact.outcome
 
     @property
     def _is_costly_and_endless(self) -> bool:

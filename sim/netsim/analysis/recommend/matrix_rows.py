@@ -29,6 +29,7 @@ from netsim.analysis.recommend.worth import is_about_requests, is_worth_recommen
 from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
 from netsim.results.impact.outcome import is_missed
+from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Problem, Recommendation
 from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.safety import list_risks_of_other_nodes, list_stores_with_local_data
@@ -109,7 +110,7 @@ class RowProblem(NamedTuple):
         min_failed = MIN_OUTAGE_TO_SEEK_FIX_S * self.series.load_rps
         if is_first_update:
             min_failed = min(min_failed, MIN_FAILED_REQUESTS_TO_FIX_UPDATE)
-        return row.has_recovered and self.failed < min_failed
+        return (row.has_recovered or row.loses_only_sessions) and self.failed < min_failed
 
 
 def list_row_problems(matrix: FailureMatrix) -> list[RowProblem]:
@@ -122,6 +123,8 @@ def list_row_problems(matrix: FailureMatrix) -> list[RowProblem]:
     for index, (row, series) in enumerate(rows):
         # No change that a run can test brings data back, and a faster restart would not help.
         cause = None if row.lost_data else choose_cause_to_fix(row)
+        if not is_about_requests(cause):  # Sessions and jobs get a search of their own.
+            cause = row.cause
         if cause and (series.during or series.final_state) and is_about_requests(cause):
             misses_threshold = any(map(is_missed, matrix.list_row_checks(series)))
             outages.append(RowProblem(index, series, cause, misses_threshold))
@@ -132,7 +135,7 @@ def list_row_problems(matrix: FailureMatrix) -> list[RowProblem]:
 def _list_harm_to_other_work(rows: Rows) -> list[RowProblem]:
     problems = []
     for index, (row, series) in enumerate(rows):
-        if row.kind not in ("node", "update"):
+        if index and row.kind not in ("node", "update"):  # The others take longer to simulate.
             continue
         for cause in row.other_causes:
             # No client setting helps while the service itself is down.
@@ -230,6 +233,14 @@ def explain_unchanged_row(problem: RowProblem, tried: Iterable[Message]) -> Mess
         risk = next((each.detail for each in list_risks_of_other_nodes(scenario)), None)
         return message("no_change.only_node", stores=stores, risk=risk)
     return explain_lack_of_change(scenario, causes, tried)
+
+
+def explain_unsearched_row(row: FailureImpact) -> Message:
+    """Return why a row was left out of the search: it is minor, or has no cause to remove."""
+    if row.kind == "cold_start":
+        return message("no_change.cold_start")
+    is_minor = row.has_recovered or row.loses_only_sessions
+    return message("no_change.minor" if is_minor else "no_change.unexplained")
 
 
 def _iter_aftermath_recommendations(

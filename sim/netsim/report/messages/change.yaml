@@ -1,5 +1,5 @@
 # Titles of recommendations: instructions that start in lower case and have no final period.
-all: "{{ steps[:2] | listed }}{% for step in steps[2:] %}. Also {{ step }}{% endfor %}"
+all: "{{ steps | join('. Also ') }}"
 cores: >-
   give each {{ group | node }} {{ new }} CPUs instead of {{ old }}
 machine: >-
@@ -107,7 +107,8 @@ connect_timeout: give {{ callers | listed }} a timeout of {{ timeout_s | duratio
 resolve_again: >-
   resolve {{ service }} again every {{ interval_s | duration }} (nginx: resolver 127.0.0.11 valid={{ interval_s }}s,
   and a variable in proxy_pass)
-proxy_vip: let {{ proxy }} call the VIP of {{ service }} (the label lbswarm)
+proxy_vip: >-
+  let {{ proxy }} call the VIP of {{ service }}: add {{ label }}=true to the deploy.labels of {{ service }}
 assume: assume that a guess is wrong
 start_interval: check the health of {{ service }} every second while it starts{% if start_period_s %}, with a start_period of {{ start_period_s | duration }}{% endif %}
 check_interval: >-
@@ -238,8 +239,8 @@ ignores_sigterm: "{{ names | listed(limit=3) }} is killed anyway, so a longer wa
 false_node_failures: "Risk: a short network outage then moves tasks, away from any local data."
 not_enough: This may not be enough for the current load. `netsim fix` searches further.
 next_problem: >-
-  Next problem: "{{ threshold }}" is still missed
-  {%- if cause and is_failure %}; requests still fail because {{ cause }}{% elif cause %}, probably because of the {{ cause }}{% endif %}.
+  This is not enough: {{ threshold }} still fails
+  {%- if cause and is_failure %}. Requests fail because {{ cause }}{% elif cause %}, probably because of the {{ cause }}{% endif %}.
 two_at_once: Do this only if the old and the new task may run side by side for a moment.
 retry_budget: A retry budget or a circuit breaker has a similar effect and keeps some retries.
 must_be_idempotent: Do this only if the requests are idempotent.

@@ -1,5 +1,5 @@
 # Why an estimate has no value or no confidence interval. These are clauses that other messages embed.
-no_data: nothing was observed
+no_data: there is nothing to measure
 single_run: only one run has a value; use at least 2 runs
 few_batches: a single run has too little data for {{ batches }} batches; use more runs or a longer duration
 autocorrelated: a single run is too strongly autocorrelated; use more runs or a longer duration

@@ -48,7 +48,7 @@ tied_connection: >-
 degraded_task: requests went to the degraded task {{ task }}
 hung_calls: "{{ caller }} kept waiting for the calls that it had made while {{ service }} was degraded"
 slow_external: requests timed out while calls to the external service {{ service }} were unanswered
-degraded_external: the external service {{ service }} was degraded
+degraded_external: requests needed the external service {{ service }}, which did not respond normally
 
 # Callers that lag behind.
 stale_task_list: >-

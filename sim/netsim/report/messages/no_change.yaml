@@ -24,6 +24,8 @@ data_lost: >-
   Give the members of {{ where }} a volume and persistence, or a restart delay that is longer than the failover.
 stalled_consumer: Give {{ where }} a heartbeat or a socket timeout for its broker. That depends on its library.
 sessions_down: No client setting helps while the service behind {{ where }} is down.
+minor: Less than one second of traffic is lost, so netsim did not look for a change.
+cold_start: No setting avoids the outage while every node is down.
 unexplained: netsim recorded no cause that a change could address.
 none_helped: >-
   {% if tried %}No change that helps was found. Tried: {{ tried[:3] | join("; ") }}

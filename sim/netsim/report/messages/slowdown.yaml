@@ -14,7 +14,7 @@ imbalance: >-
   node sends the connections of {{ caller }} to the same task at the same time.
   {%- elif mechanism == "same_first_tasks" %}{{ chooser }} balances connections, not requests. {{ caller }} keeps only a few on each node,
   and the round robin of every node starts with the same task.
-  {%- elif mechanism == "kept_connections" %}{{ chooser }} balances connections, not requests, and {{ caller }} reuses
+  {%- elif mechanism == "kept_connections" %}{{ chooser }} balances connections, not requests. {{ caller }} reuses
   {{ connections | plural("connection") }} for {{ requests | plural("request") }}.
   {%- else %}{{ caller }} opens {{ connections | plural("connection") }}, but
   {% if balancer == "dns" %}keeps choosing the same address from the DNS answer

@@ -18,7 +18,7 @@ from netsim.report.presentation.failure_matrix import describe_failure_matrix
 from netsim.report.presentation.findings import describe_request_path, list_findings, list_risks
 from netsim.report.presentation.recommendations import (
     describe_data_loss_hint,
-    has_unsolved_first,
+    find_first_answer,
     list_recommendation_notes,
     list_recommendations,
     list_untested_changes,
@@ -91,7 +91,7 @@ def build_run_view(result: ResultData) -> RunView:
         cost_note=COST_NOTE,
         untested_changes=list_untested_changes(result),
         recommendation_notes=list_recommendation_notes(result),
-        has_unsolved_first=has_unsolved_first(result),
+        first_answer=find_first_answer(result),
         recommendations=list_recommendations(result),
         assumptions=[capacity.describe_assumption(each) for each in summary.estimates],
         assumption_notes=[
@@ -101,7 +101,7 @@ def build_run_view(result: ResultData) -> RunView:
         default_notes=list_default_notes(summary),
         next_step=capacity.describe_next_step(summary),
         risks=list_risks(result),
-        findings=list_findings(result.findings),
+        findings=list_findings(result.findings, summary.problems),
         not_modeled=list_findings(result.summary.not_modeled),
         data_loss_hint=describe_data_loss_hint(result),
         unknowns=describe_unknowns(result),

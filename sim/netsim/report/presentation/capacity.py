@@ -191,7 +191,8 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
         detail = f"{format_percent(utilization, 2)} utilized {load}" if utilization else ""
         full_rps = summary.capacity.saturated_rps
         if detail and full_rps and full_rps < (summary.capacity.rps.low or 0):
-            detail = f"{detail}, full from {format_rps(full_rps)}"
+            full = format_rps(full_rps)
+            detail = f"{detail}. It is full from {full}, but the thresholds still hold there."
         if utilization and utilization > 1:
             detail = f"{format_percent(utilization - 1, 2)} over capacity {load}"
         name = summary.capacity.cause.message
@@ -283,6 +284,7 @@ def list_slowdowns(result: ResultData) -> Iterator[str]:
     if capacity := result.summary.capacity:  # The bottleneck already has its own sentence.
         named = capacity.imbalance.service if capacity.imbalance else None
         slowdowns = tuple(x for x in slowdowns if x not in imbalances or x.where != named)
+        slowdowns = tuple(x for x in slowdowns if not _repeats_throttling(x, capacity))
     kinds = group_by_key(((x.code, x in imbalances and x.where not in names), x) for x in slowdowns)
     is_missed = any(x.status != "pass" and not x.needs_matrix for x in result.thresholds)
     for (_, is_detail), same in kinds.items():
@@ -293,6 +295,13 @@ def list_slowdowns(result: ResultData) -> Iterator[str]:
         if is_missed:
             sentences[0] = Essential(sentences[0])
         yield from map(Detail, sentences) if is_detail else sentences
+
+
+def _repeats_throttling(slowdown: Slowdown, capacity: Capacity) -> bool:
+    cause = capacity.cause
+    if not cause or cause.message.code != "bottleneck.cpu_limit":
+        return False
+    return slowdown.code == "slowdown.throttled" and [*slowdown.params["services"]] == [cause.where]
 
 
 def list_network_uncertainty_notes(result: ResultData) -> Iterator[str]:
@@ -378,8 +387,8 @@ def _iter_max_load_notes(result: ResultData, capacity: Capacity) -> Iterator[str
     if spread and spread.closing_callers:
         names = join_with_conjunction(spread.closing_callers, limit=3)
         yield Essential(
-            f"The low end applies if {names} closes its upstream connections first, and runs out "
-            "of ports. Keep-alive prevents that."
+            f"The range is wide because {names} opens a new connection for each request, and may "
+            "run out of ports. Keep-alive connections to its upstreams prevent that."
         )
     elif capacity.low_end_reason in _LOW_END_REASONS and capacity.rps.low and not spread:
         reason = _LOW_END_REASONS[capacity.low_end_reason]

@@ -68,7 +68,16 @@ def describe_failures_without_event(result: ResultData) -> str | None:
     }
     named = _select_named([each for each in result.summary.causes if each.share])
     causes = [each for each in named if (each.code, each.where) not in of_events]
-    return f"Requests failed because {_join_with_shares(causes)}." if causes else None
+    if not causes:
+        return None
+    first, *others = _merge_repeated(causes)
+    if (first.share or 1) > 1 - MIN_NAMED_SHARE:
+        return f"Requests failed because {render(first.message)}."
+    sentences = []
+    for lead, cause in zip(("Of the failed requests,", "Another"), (first, *others), strict=False):
+        share = format_percent(cause.share, 2)
+        sentences.append(f"{lead} {share} failed because {render(cause.message)}.")
+    return " ".join(sentences)
 
 
 def name_main_cause(event: ExplainedEvent, *, is_lasting: bool) -> str:

@@ -39,6 +39,7 @@ from netsim.report.presentation.placement import (
 from netsim.report.presentation.unknowns import name_assumed
 from netsim.report.presentation.view import (
     Detail,
+    Essential,
     FailureMatrixRow,
     FailureMatrixView,
     ImpactFigure,
@@ -79,7 +80,7 @@ _TEXT_AND_TONE_BY_OUTCOME: dict[Outcome, tuple[str, Tone]] = {
     Outcome.MISSES_THRESHOLDS: ("misses its thresholds", "warning"),
     Outcome.FEWER_REPLICAS: ("recovers with tasks missing", "warning"),
     Outcome.DEGRADED: ("stays degraded", "warning"),
-    Outcome.UNFINISHED: ("run was cut short", "warning"),
+    Outcome.UNFINISHED: ("unknown (run cut short)", "warning"),
     Outcome.MAY_BE_OVERLOADED: ("may be overloaded", "warning"),
     Outcome.DELAYS_REQUESTS: ("delays requests", "neutral"),
     Outcome.RECOVERS: ("recovers", "neutral"),
@@ -115,6 +116,19 @@ def list_distinct_rows(rows: Sequence[FailureImpact]) -> list[FailureImpact]:
         for row in rows
         if row.target != LEADER_TARGET or not any(_is_redundant_leader_row(row, x) for x in rows)
     ]
+
+
+def find_shown_row(result: ResultData, index: int) -> FailureImpact:
+    """Return the row with an index, or the one that reports show in its place."""
+    rows = result.summary.failure_matrix
+    row = rows[index]
+    if row.target != LEADER_TARGET or index in _list_addressed(result):
+        return row
+    return next((each for each in rows if _is_redundant_leader_row(row, each)), row)
+
+
+def _list_addressed(result: ResultData) -> set[int | None]:
+    return {each.failure_matrix_index for each in result.summary.recommendations}
 
 
 def _is_redundant_leader_row(row: FailureImpact, follower: FailureImpact) -> bool:
@@ -158,21 +172,21 @@ def _describe_harm(result: ResultData, row: FailureImpact) -> str:
     condition, effect = describe_consequence(result, row)
     if row.is_ongoing:
         return f"{condition}, {effect}"
-    if row.outcome == "not_recovered" and row.sessions and row.sessions.still_disconnected:
-        return f"{condition}, sessions stay disconnected"
     effects = []
     outcome, tone = describe_outcome(row)
     if round(row.failed.value or 0):
         is_timed = row.kind == "node" and not is_lower_bound(row)
         duration_s = row.errors_for_s.value if is_timed else None
         effects.append(f"{effect} in {format_seconds(duration_s)}" if duration_s else effect)
-    elif row.cause or row.result == Outcome.DELAYS_REQUESTS:
+    elif (row.cause or row.result == Outcome.DELAYS_REQUESTS) and not row.loses_only_sessions:
         others = describe_job_and_session_effects(row)
         if others:
             return f"{format_failure_condition(row, in_past=True)}, {others}"
     is_said = effects and row.result == Outcome.LOSES_JOBS and name_work(row) != "requests"
     if row.result == Outcome.UNFINISHED:
         effects.append("the swarm has not settled when the run ends")
+    elif row.loses_only_sessions:
+        effects.append(outcome)
     elif tone in ("warning", "bad") and not is_said:
         is_unfinished = row.result in (Outcome.STUCK, Outcome.ROLLED_BACK)
         subject = "update" if is_unfinished or outcome == _HOT_SPOT_TEXT else "swarm"
@@ -297,18 +311,19 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
     """
     summary = result.summary
     distinct = [x for x in list_distinct_rows(summary.failure_matrix) if not x.is_by_service]
-    addressed = {each.failure_matrix_index for each in summary.recommendations}
-    shown = set(map(id, distinct))
-    listed = [
-        row
-        for index, row in enumerate(summary.failure_matrix)
-        if id(row) in shown or index in addressed
-    ]
+    addressed = {id(summary.failure_matrix[x]) for x in _list_addressed(result) if x is not None}
+    shown = addressed.union(map(id, distinct))
+    listed = [row for row in summary.failure_matrix if id(row) in shown]
     listed.sort(key=lambda row: not row.fails_threshold)  # These explain the verdict.
     listed.sort(key=lambda row: not row.lost_data)
     leaders = [row.equivalent[0] for row in listed if row.target == LEADER_TARGET]
-    rows = [_describe_row(result, row, leaders) for row in listed]
+    rows = [
+        _describe_row(result, row, leaders)._replace(is_addressed=id(row) in addressed)
+        for row in listed
+    ]
     notes = []
+    if any(row.method == "screened" for row in listed):
+        notes += _describe_coverage(summary.failure_coverage)
     if names := join_with_conjunction(summary.unreached_services, "or"):
         notes.append(
             f"No request reaches {names}, so an outage there is not simulated. "
@@ -357,23 +372,34 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
             )
         )
     notes += map(Detail, _list_methods(result, distinct))
-    scope = _describe_scope(listed, summary.failure_coverage)
+    scope = _describe_scope(listed)
     if assumed := name_assumed(summary):
         scope = f"{scope}; with {assumed}"
     return FailureMatrixView(rows, notes, scope, has_counts=not summary.is_load_assumed)
 
 
-def _describe_scope(rows: Sequence[FailureImpact], coverage: FailureCoverage | None) -> str:
+def _describe_coverage(coverage: FailureCoverage | None) -> list[str]:
+    if not (coverage and coverage.calls):
+        return []
+    calls = format_count(coverage.calls, "call")
+    if coverage.simulated == coverage.calls:
+        return [Detail(f"The simulated events interrupt each of the {calls} between services.")]
+    missing = coverage.calls - coverage.simulated
+    return [
+        Essential(
+            f"No simulated event interrupts {missing:,} of the {calls} between services, "
+            "so a worse failure is possible."
+        )
+    ]
+
+
+def _describe_scope(rows: Sequence[FailureImpact]) -> str:
     if not rows:
         return ""
     parts = ["failed thresholds first" if any(x.fails_threshold for x in rows) else "worst first"]
     simulated = sum(row.method != "screened" for row in rows)
     if simulated < len(rows):
         parts.append(f"{simulated:,} of {len(rows):,} events simulated")
-        if coverage and coverage.calls:
-            parts[-1] += (
-                f", covering {coverage.simulated:,} of {format_count(coverage.calls, 'call')}"
-            )
     return "; ".join(parts)
 
 
@@ -424,6 +450,8 @@ def describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
     text, tone = _TEXT_AND_TONE_BY_OUTCOME[row.result]
     if row.has_two_writers:
         return "risks its data", tone
+    if row.loses_only_sessions:
+        return "sessions stay disconnected", tone
     if row.is_ongoing and row.ends_within_s:
         return "hangs on dead connections", tone
     if row.method == "screened":
@@ -493,10 +521,9 @@ def _summarize_cause(result: ResultData, row: FailureImpact) -> str:
     if row.method == "screened":
         return "; ".join(map(keep_first_sentence, _list_screening_clauses(row)[:2]))
     if _blames_assumed_proxy(row):
-        return ""
+        return "this depends on your reverse proxy, which is not in the file"
     cause = name_main_cause(row, is_lasting=row.has_lasting_errors or not row.failed.value)
-    is_the_outage = row.cause and row.cause.code == CauseCode.DEGRADED_TASK and not row.is_ongoing
-    if not cause or (row.kind == "external" and is_the_outage):
+    if not cause:
         return ""
     if row.result == Outcome.UNFINISHED:
         share = format_lasting_share(row, result.workload_metrics)

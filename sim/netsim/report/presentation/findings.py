@@ -11,6 +11,7 @@ from netsim.core.grouping import group_by_key
 from netsim.report.messages import render
 from netsim.report.presentation.view import FindingRow
 from netsim.results.result import ResultData
+from netsim.results.schema.summary import Problem
 from netsim.scenario.findings import (
     FINDING_NEWER_ENGINE,
     FINDING_REFUSED_BY_DOCKER,
@@ -35,8 +36,14 @@ _URGENT_RISKS = (
 )
 
 
-def list_findings(findings: Iterable[Finding]) -> list[FindingRow]:
-    """Convert the warnings and errors of a run to rows for a report."""
+def list_findings(
+    findings: Iterable[Finding], problems: Iterable[Problem] = ()
+) -> list[FindingRow]:
+    """Convert the warnings and errors of a run to rows for a report.
+
+    `problems` are those of its summary, which say which finding the first recommendation is for.
+    """
+    solved = [x.finding for x in problems if 0 in x.cures and x.finding and not x.finding.repeats]
     return [
         FindingRow(
             finding.severity,
@@ -47,6 +54,7 @@ def list_findings(findings: Iterable[Finding]) -> list[FindingRow]:
             _is_prominent(finding),
             finding.harm,
             _write_headline(finding),
+            finding in solved,
         )
         for finding in findings
         # The section on assumptions shows these.
@@ -60,7 +68,7 @@ def list_risks(result: ResultData) -> list[FindingRow]:
     Only a stack file has such a list. Once all its inputs are given, minor limits are left out.
     """
     findings = [each.finding for each in result.summary.problems if each.finding]
-    rows = list_findings(findings)
+    rows = list_findings(findings, result.summary.problems)
     if not result.summary.unknowns:
         is_stack = any(each.kind.group == "stack" for each in result.findings)
         rows = [row for row in rows if is_stack and row.is_prominent]

@@ -85,6 +85,8 @@ def format_failures(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]
         return ImpactFigure(share, "")
     if _has_unobserved_overload(row):
         return _NO_FIGURE if row.method == "screened" else ImpactFigure("rising", "")
+    if row.is_ongoing and row.method == "screened":
+        return ImpactFigure("unknown", "")
     if not has_client_figures(row):
         return _NO_FIGURE
     if row.method == "partial" and not count_failures(row):

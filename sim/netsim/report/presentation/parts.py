@@ -17,7 +17,7 @@ PART_BY_STEP = {
     "event_fixes": "changes for the scenario's own faults",
     "other_values": "the other values of the defaults",
     "figures": "figures for some failures",
-    "failure_fix": "changes for some failures",
+    "failure_fix": "changes that help in further failures",
     "headroom": "a change for more headroom",
 }
 

@@ -18,6 +18,8 @@ def drop_period(sentence: str) -> str:
 
 def join_range(low: str, high: str) -> str:
     """Join two formatted quantities, and write a common unit only once: `311 to 363 ms`."""
+    if low == high:
+        return low
     number, _, unit = low.partition(" ")
     return f"{number if unit and high.endswith(f' {unit}') else low} to {high}"
 

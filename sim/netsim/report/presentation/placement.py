@@ -26,7 +26,7 @@ def describe_placement_after_drains(imbalance: Imbalance | None) -> str:
     if not crowding:
         return ""
     clauses = join_with_conjunction([*_iter_empty_places(imbalance), *crowding])
-    return f"After the drains, {clauses}. Swarm does not rebalance."
+    return f"Swarm does not rebalance after the drains: {clauses}."
 
 
 def describe_final_state(summary: Summary) -> str:
@@ -63,8 +63,8 @@ def _iter_crowding(imbalance: Imbalance) -> Iterator[str]:
         yield f"the fullest node has {after} tasks instead of {before}"
     old = round(imbalance.utilization_before, 2)
     new = round(imbalance.utilization_after, 2)
-    if new > old + MIN_NAMED_UTILIZATION_RISE:
-        yield f"the busiest needs about {new:.0%} of its CPUs instead of {old:.0%}"
+    if old and new > old + MIN_NAMED_UTILIZATION_RISE:
+        yield f"the busiest node has about {new / old - 1:.0%} more work"
 
 
 def list_services_that_await_activation(rows: Sequence[FailureImpact]) -> list[str]:

@@ -23,12 +23,14 @@ from netsim.report.presentation.capacity import (
 from netsim.report.presentation.case_names import format_failure_condition
 from netsim.report.presentation.causes import MAX_NEGLIGIBLE_ERROR_RATE
 from netsim.report.presentation.events import format_recovery_outcome, refer_to_event
-from netsim.report.presentation.failure_matrix import describe_outcome
+from netsim.report.presentation.failure_matrix import describe_outcome, find_shown_row
 from netsim.report.presentation.findings import list_findings
 from netsim.report.presentation.parts import PART_BY_STEP, describe_missing_parts
 from netsim.report.presentation.phrases import format_max_load, round_to_two_digits, to_sentence
 from netsim.report.presentation.real_settings import list_real_settings
 from netsim.report.presentation.view import (
+    AnswerKind,
+    Detail,
     RecommendationEffect,
     RecommendationView,
     UntestedChangeView,
@@ -37,12 +39,14 @@ from netsim.results.impact.outcome import is_missed
 from netsim.results.result import ResultData
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.outcome import Outcome
-from netsim.results.schema.summary import Performance, Recommendation
+from netsim.results.schema.summary import Performance, Problem, Recommendation
 
 # A figure that gets worse by less than this factor is probably noise, not a trade-off.
 MIN_WORSENING_FACTOR_FOR_TRADE_OFF = 1.05
 # A recommendation for a fault mentions latency only if it multiplies the p99 by this much.
 MIN_REPORTED_P99_SLOWDOWN_FACTOR = 1.5
+_SOURCES = ("thresholds", "final_state", "fault", "failure_matrix", "capacity")
+_REMAINDER_CODES = ("change.next_problem", "change.not_enough")
 # The effects on jobs and sessions: the section of `Performance`, its field, a caption and a format.
 _JOB_AND_SESSION_EFFECT_FORMATS: tuple[tuple[str, str, str, Callable[[float], str]], ...] = (
     ("jobs", "lost", "Background jobs lost", format_number),
@@ -53,13 +57,22 @@ _JOB_AND_SESSION_EFFECT_FORMATS: tuple[tuple[str, str, str, Callable[[float], st
 )
 
 
+def _list_problems(result: ResultData) -> list[Problem]:
+    """Return the simulated problems in the order of the report's sections and of their rows."""
+
+    def locate(problem: Problem) -> tuple[int, bool, int]:
+        section = _SOURCES.index(problem.source)
+        return section, not problem.is_present, problem.failure_matrix_index or 0
+
+    return sorted((x for x in result.summary.problems if x.source != "finding"), key=locate)
+
+
 def list_recommendations(result: ResultData) -> list[RecommendationView]:
-    """Describe the recommended changes, those for the worst problems first."""
+    """Describe the recommended changes: for the verdict, then for each row, then for more load."""
     recommendations = result.summary.recommendations
-    order = dict.fromkeys(
-        [*(i for x in result.summary.problems for i in x.cures), *range(len(recommendations))]
-    )
-    return [describe_recommendation(result, recommendations[index]) for index in order]
+    order = [index for problem in _list_problems(result) for index in problem.cures]
+    order += range(len(recommendations))
+    return [describe_recommendation(result, recommendations[x]) for x in dict.fromkeys(order)]
 
 
 def describe_data_loss_hint(result: ResultData) -> str:
@@ -78,22 +91,29 @@ def describe_data_loss_hint(result: ResultData) -> str:
     return f"First, {', and '.join(steps)}." if steps else ""
 
 
-def has_unsolved_first(result: ResultData) -> bool:
-    """Return whether the first of `list_recommendation_notes` is about the worst problem."""
-    first = next((x for x in result.summary.problems if x.cures or x.reason), None)
-    return first is not None and first.reason is not None
+def find_first_answer(result: ResultData) -> AnswerKind:
+    """Return what the search has found for the first problem that it has looked at."""
+    for problem in _list_problems(result):
+        if problem.cures:
+            break
+        if problem.untested_cure:
+            return "untested"
+        if problem.reason:
+            return "note"
+    return "recommendation"
 
 
 def list_recommendation_notes(result: ResultData) -> list[str]:
     """Say why the verdict or the worst failure has no recommendation, or that none is needed."""
     texts = []
-    first_by_reason = {each.reason: each for each in reversed(result.summary.problems)}
-    for each in result.summary.problems:
+    problems = _list_problems(result)
+    first_by_reason = {each.reason: each for each in reversed(problems)}
+    for each in problems:
         if each.reason is None or first_by_reason[each.reason] is not each:
             continue
         reason = render(each.reason)
         if (index := each.failure_matrix_index) is not None:
-            condition = format_failure_condition(result.summary.failure_matrix[index])
+            condition = format_failure_condition(find_shown_row(result, index))
             reason = f"{to_sentence(condition).removesuffix('.')}: {reason}"
         elif each.failover_index is not None:
             event = refer_to_event(result, result.failovers[each.failover_index])
@@ -144,20 +164,19 @@ def _describe_skipped_steps(result: ResultData) -> list[str]:
         return []
     if result.manifest.timed_out:
         return [f"Left out because of --max-time: {join_with_conjunction(names)}."]
-    note = f"Left out to save time: {join_with_conjunction(names)}."
+    note = f"To save time, netsim did not look for {join_with_conjunction(names, 'or')}."
     command = result.manifest.command
-    if command and command.effort == "full":
-        return [note]
-    return [f"{note} For more, use --effort full."]
+    if not (command and command.effort == "full"):
+        note += " For that, use --effort full."
+    is_about_lesser_rows = result.summary.skipped_steps == ("failure_fix",)
+    return [Detail(note) if is_about_lesser_rows else note]
 
 
 def describe_recommendation(
     result: ResultData, recommendation: Recommendation
 ) -> RecommendationView:
     """Describe a recommended change and its simulated effects, for display in a report."""
-    notes = [render(note) for note in recommendation.notes]
-    if recommendation.before.outcome == recommendation.after.outcome == "not_recovered":
-        notes.append("Even with this change, the swarm does not recover.")
+    notes = [render(x) for x in recommendation.notes if x.code not in _REMAINDER_CODES]
     before_jobs = recommendation.before.jobs
     after_jobs = recommendation.after.jobs
     if before_jobs and not before_jobs.redelivered and after_jobs and after_jobs.redelivered:
@@ -194,7 +213,19 @@ def describe_recommendation(
         recommendation.diff,
         bool(recommendation.manual_steps),
         tuple(each for each in settings if each not in title),
+        _describe_remainder(recommendation),
     )
+
+
+def _describe_remainder(recommendation: Recommendation) -> str:
+    """Return a sentence on what is still wrong with a change, or ""."""
+    after = recommendation.after
+    sentences = [render(x) for x in recommendation.notes if x.code in _REMAINDER_CODES]
+    if recommendation.before.outcome != "not_recovered" or after.outcome != "not_recovered":
+        return " ".join(sentences)
+    if after.sessions and after.sessions.still_disconnected:
+        return " ".join([*sentences, "Even with this change, sessions stay disconnected."])
+    return " ".join([*sentences, "Even with this change, the swarm does not recover."])
 
 
 def _format_flags(overrides: Mapping[str, str]) -> str:
@@ -213,13 +244,13 @@ def _format_command(result: ResultData, overrides: Mapping[str, str]) -> str:
 def list_untested_changes(result: ResultData) -> list[UntestedChangeView]:
     """Describe the changes whose simulation did not fit the budget, each once."""
     views: dict[str, UntestedChangeView] = {}
-    for problem in result.summary.problems:
+    for problem in _list_problems(result):
         change = problem.untested_cure
         if change is None:
             continue
         condition = ""
         if problem.failure_matrix_index is not None:
-            row = result.summary.failure_matrix[problem.failure_matrix_index]
+            row = find_shown_row(result, problem.failure_matrix_index)
             condition = f", {format_failure_condition(row)}"
         command = _format_command(result, change.set)
         text = f"Untested{condition}: {render(change.title)}. To test it:"

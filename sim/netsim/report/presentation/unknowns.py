@@ -97,8 +97,8 @@ def _describe_ceilings(summary: Summary) -> list[str]:
     if not summary.cpu_ceilings:
         rps = format_rps(1000 / slow_ms)
         return [
-            f"No limit on an application's CPUs was found. One CPU gives {rps} "
-            f"at {slow_ms} ms per request."
+            "The max load depends on the CPU time per request, which is unknown. "
+            f"For example, at {slow_ms} ms each CPU serves {rps}."
         ]
     first, *others = summary.cpu_ceilings[:MAX_CEILINGS_NAMED]
     slow, fast = (format_rps(1000 * first.cpus / each) for each in EXAMPLE_CPU_TIMES_MS)

@@ -12,6 +12,9 @@ from netsim.scenario.findings import Severity
 Tone = Literal["good", "warning", "bad", "neutral"]
 
 
+AnswerKind = Literal["recommendation", "untested", "note"]
+
+
 class Detail(str):
     """A sentence on a method or a further cause, which a short report leaves out."""
 
@@ -134,6 +137,7 @@ class FailureMatrixRow(NamedTuple):
         reproduction: None if the scenario did not come from a file.
         other_effects: A sentence on the effect on jobs and sessions, or an empty string.
         short_cause: The main cause as a clause, for a line below the row, or an empty string.
+        is_addressed: Whether a recommendation is for this row.
     """
 
     label: str
@@ -147,6 +151,7 @@ class FailureMatrixRow(NamedTuple):
     reproduction: Reproduction | None
     other_effects: str = ""
     short_cause: str = ""
+    is_addressed: bool = False
 
 
 class FailureMatrixView(NamedTuple):
@@ -238,6 +243,7 @@ class RecommendationView(NamedTuple):
         diff: The lines that it changes in the user's files, or an empty string.
         is_manual: Whether a part of the change is not in `diff`.
         steps: What to set in the real system, unless `diff` shows that in a stack file.
+        remainder: What still fails with the change, if it is meant to meet the thresholds.
     """
 
     title: str
@@ -248,6 +254,7 @@ class RecommendationView(NamedTuple):
     diff: str = ""
     is_manual: bool = False
     steps: tuple[str, ...] = ()
+    remainder: str = ""
 
 
 class AssumptionRow(NamedTuple):
@@ -283,6 +290,7 @@ class FindingRow(NamedTuple):
         is_prominent: Whether a short report should show it.
         harm: What it does to the users.
         headline: Its short form, such as "Each update takes api or db down".
+        has_recommendation: Whether the first recommendation makes its `fix` a repeat.
     """
 
     severity: Severity
@@ -293,6 +301,7 @@ class FindingRow(NamedTuple):
     is_prominent: bool
     harm: HarmLevel = HarmLevel.NONE
     headline: str = ""
+    has_recommendation: bool = False
 
 
 class NodeLossRow(NamedTuple):
@@ -353,7 +362,7 @@ class RunView(NamedTuple):
         cost_note: How they were calculated.
         untested_changes: The changes whose simulation did not fit the budget.
         recommendation_notes: Why the verdict or the worst failure has no recommendation.
-        has_unsolved_first: Whether the first of these notes is on the worst problem.
+        first_answer: Which of these lists begins with the answer to the worst problem.
         recommendations: The simulated changes, those for the largest harm first.
         assumptions: The assumed inputs, the most influential first.
         assumption_notes: Sentences on assumptions that are not values, such as an added proxy.
@@ -388,7 +397,7 @@ class RunView(NamedTuple):
     cost_note: str
     untested_changes: list[UntestedChangeView]
     recommendation_notes: list[str]
-    has_unsolved_first: bool
+    first_answer: AnswerKind
     recommendations: list[RecommendationView]
     assumptions: list[AssumptionRow]
     assumption_notes: list[str]

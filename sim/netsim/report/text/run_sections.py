@@ -56,6 +56,7 @@ from netsim.report.text.unknowns import (
 )
 from netsim.report.text.workloads import build_workloads_section
 from netsim.results.result import ResultData
+from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.workloads import WorkloadMetrics
 
@@ -213,8 +214,10 @@ def _build_recommendations_section(view: RunView, *, verbose: bool) -> TextSecti
     scope = "simulated" if view.recommendations else ""
     # If inputs are unknown, the risks at the top of the report already say this.
     if not view.data_loss_hint or view.unknowns:
-        kept = 1 + view.has_unsolved_first
-        return TextSection("Recommendations", scope, blocks, min_paragraphs=kept)
+        # A first entry that solves nothing, or too little, is followed by one that does.
+        is_open = view.first_answer != "recommendation"
+        is_open |= any(each.remainder for each in view.recommendations[:1])
+        return TextSection("Recommendations", scope, blocks, min_paragraphs=1 + is_open)
     return TextSection("Recommendations", "", [view.data_loss_hint, *blocks], min_paragraphs=2)
 
 
@@ -222,6 +225,7 @@ def _build_findings_section(view: RunView, *, verbose: bool) -> TextSection:
     """Return the findings that are not listed as risks. Those on lost data are cut last."""
     risks = {row.problem for row in view.risks}
     rows = [x for x in view.findings if x.problem not in risks and (verbose or not view.unknowns)]
+    rows = [x for x in rows if verbose or not x.has_recommendation]
     losses = len({row.code for row in rows if row.harm is HarmLevel.DATA_LOSS})
     is_main = losses or any(row.severity == "error" for row in rows)
     blocks = list(_list_findings(rows, verbose=verbose))
@@ -357,9 +361,12 @@ def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSe
 
 
 def drop_repeats(rows: Sequence[FailureMatrixRow]) -> list[FailureMatrixRow]:
-    """Keep one row for the loss of a zone, if it ends alike with and without the leader."""
-    by_event = group_by_key(((x.impact.kind, x.impact.target, x.impact.result), x) for x in rows)
-    repeats = {id(x) for key, same in by_event.items() if key[0] == "zone" for x in same[1:]}
+    """Keep one row for the loss of a zone, unless it ends differently without the leader."""
+    zones = group_by_key((row.impact.target, row) for row in rows if row.impact.kind == "zone")
+    repeats = set()
+    for first, *others in zones.values():
+        alike = (first.impact.result, Outcome.NOT_SIMULATED)
+        repeats |= {id(x) for x in others if x.impact.result in alike and not x.is_addressed}
     return [row for row in rows if id(row) not in repeats]
 
 
@@ -377,7 +384,8 @@ def _build_matrix_table(
         return TextTable(header, cells)
     causes = [row.short_cause for row in rows[:WORST_ROWS]]
     notes = ["(as above)" if x and x == above else x for above, x in pairwise(["", *causes])]
-    return TextTable(header, cells, range(1, len(header) - 1), WORST_ROWS, notes=notes)
+    kept = [index for index, row in enumerate(rows) if row.is_addressed]
+    return TextTable(header, cells, range(1, len(header) - 1), WORST_ROWS, notes=notes, kept=kept)
 
 
 def _list_reproductions(rows: Sequence[FailureMatrixRow]) -> Iterator[ListEntry]:
@@ -407,7 +415,7 @@ def _build_availability_section(view: RunView, *, verbose: bool) -> TextSection:
             blocks += list_table(header, [(*x[:3], format_percent(x.share, 2)) for x in each.rows])
     blocks += view.availability_notes
     rank = Rank.SECONDARY if rows else Rank.SUPPORTING
-    return TextSection("Availability", "overlapping failures are left out", blocks, rank)
+    return TextSection("Availability", "if only one thing fails at a time", blocks, rank)
 
 
 def _list_recovery_milestones(result: ResultData) -> Iterator[SectionContentBlock]:
@@ -426,8 +434,15 @@ def _list_recovery_milestones(result: ResultData) -> Iterator[SectionContentBloc
 
 def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[SectionContentBlock]:
     # If the worst problem has no recommendation, the reason comes before those for lesser ones.
-    leading = int(view.has_unsolved_first)
-    yield from map(Essential, view.recommendation_notes[:leading])
+    notes = list(view.recommendation_notes)
+    untested = [
+        ListEntry("", each.text, [UnwrappedCommandText(each.command)])
+        for each in view.untested_changes
+    ]
+    if view.first_answer == "note":
+        yield Essential(notes.pop(0))
+    elif view.first_answer == "untested":
+        yield untested.pop(0)
     for number, each in enumerate(view.recommendations, 1):
         details: list[str | UnwrappedCommandText | DiffText] = []
         if each.note:
@@ -440,15 +455,16 @@ def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[SectionCo
             details += effects
         elif effects:
             details.append("; ".join(effects))
+        if each.remainder:
+            details.append(each.remainder)
         details += each.steps
         if each.diff and (verbose or not each.steps):
             details.append(DiffText(each.diff, each.flags))
         if verbose or each.is_manual or each.steps or not each.diff:
             details.append(UnwrappedCommandText(each.flags))
         yield ListEntry(f"{number}.", each.title, details)
-    for change in view.untested_changes:
-        yield ListEntry("", change.text, [UnwrappedCommandText(change.command)])
-    yield from map(Essential, view.recommendation_notes[leading:])
+    yield from untested
+    yield from notes
 
 
 def _list_findings(
@@ -478,7 +494,7 @@ def _list_not_modeled(result: ResultData, *, verbose: bool) -> list[SectionConte
     if verbose:
         return list(_list_findings(list_findings(result.summary.not_modeled), verbose=True))
     summary = summarize_not_modeled(result.summary.not_modeled)
-    return [f"{summary}. Use -v for details."] if summary else []
+    return [f"The figures do not include: {summary}. Use -v for details."] if summary else []
 
 
 def _list_run_details(result: ResultData, *, verbose: bool) -> Iterator[SectionContentBlock]:

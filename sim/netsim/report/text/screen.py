@@ -16,9 +16,10 @@ from netsim.report.text.sections import BRIEF, BRIEFER, LENGTHS, MINIMAL, Length
 _CUTS: tuple[tuple[Rank, Length | None], ...] = (
     *((Rank.MAIN, length) for length in LENGTHS[1:]),
     (Rank.BACKGROUND, None),
+    (Rank.SUPPORTING, BRIEFER),
+    (Rank.SUPPORTING, None),
     (Rank.MAIN, BRIEF),
     (Rank.MAIN, BRIEFER),
-    (Rank.SUPPORTING, None),
     (Rank.MAIN, MINIMAL),
     (Rank.SECONDARY, None),
 )

@@ -6,6 +6,7 @@ from collections.abc import Collection, Sequence
 from enum import IntEnum, auto
 from typing import NamedTuple
 
+from netsim.core.formatting import format_count
 from netsim.report.presentation.view import Detail, Essential
 from netsim.scenario.assumptions import Unknown
 
@@ -14,7 +15,8 @@ class TextTable(NamedTuple):
     """Rows of cells, of which a short report shows at least `min_rows` and at most `max_rows`.
 
     `right` has the indexes of the right-aligned columns. `notes` has a line for each of the first
-    rows, which is shown below it unless it is empty.
+    rows, which is shown below it unless it is empty. The rows with the indexes `kept` are always
+    shown, because another section refers to them.
     """
 
     header: Sequence[str]
@@ -23,6 +25,7 @@ class TextTable(NamedTuple):
     min_rows: int = 0
     max_rows: int | None = None
     notes: Sequence[str] = ()
+    kept: Collection[int] = ()
 
 
 class UnwrappedCommandText(NamedTuple):
@@ -122,6 +125,7 @@ class TextSection(NamedTuple):
         for block in (each for each in self.blocks if not isinstance(each, Detail)):
             if isinstance(block, TextTable):
                 rows = block.rows[: max(length.rows, block.min_rows)][: block.max_rows]
+                rows = [*rows, *(block.rows[x] for x in sorted(block.kept) if x >= len(rows))]
                 hidden_rows += len(block.rows) - len(rows)
                 kept.append(block._replace(rows=rows))
             elif isinstance(block, Essential) and essentials <= length.paragraphs:
@@ -138,7 +142,7 @@ class TextSection(NamedTuple):
         # Nor can entries be counted next to a paragraph, which may stand for several more.
         is_list = all(isinstance(each, ListEntry) for each in self.blocks)
         if has_table and hidden_rows:
-            more = f"{hidden_rows:,} more with -v"
+            more = f"{format_count(hidden_rows, 'more row')} with -v"
         elif hidden and is_list and not has_table:
             more = f"{hidden:,} more with -v"
         else:

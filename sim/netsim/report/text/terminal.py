@@ -38,7 +38,6 @@ from netsim.scenario.assumptions import Unknown
 
 SECTIONS_KNOWN_AFTER_RUNS: tuple[str, ...] = ("Header", "Thresholds")
 SECTIONS_KNOWN_WITH_CAPACITY = (*SECTIONS_KNOWN_AFTER_RUNS, "Assumptions", "Capacity")
-SECTIONS_KNOWN_LAST = ("Defaults", "Findings", "Not modeled", "Simulation", "Verdict")
 #: The height of the output without `--verbose`.
 MAX_LINES = 45
 #: Its height if the nodes, the load and the CPU times are all unknown.
@@ -55,8 +54,6 @@ LINES_FOR_FEW_SECTIONS = 35
 #: lines that have been used after the thresholds, and after the capacity.
 LINES_AFTER_RUNS = (10, 16)
 LINES_WITH_CAPACITY = (19, 26)
-#: A failure matrix that is printed early leaves this many lines for the recommendations.
-LINES_FOR_RECOMMENDATIONS = 9
 #: The lines above the verdict for a warning that does not fit next to it.
 MAX_WARNING_LINES = 3
 MAX_OPTION_LINES = 5
@@ -121,8 +118,6 @@ class IncrementalRunText:
 def _is_known(title: str, result: ResultData) -> bool:
     """Return whether no later step of an unfinished answer changes a section."""
     summary = result.summary
-    if summary.failure_matrix:
-        return title not in SECTIONS_KNOWN_LAST
     if any(each.needs_matrix for each in result.thresholds):
         return title == "Header"
     # A later step adds its explanation of unhealthy tasks to the capacity section.
@@ -140,8 +135,8 @@ def _render_parts(
 ) -> dict[str, str]:
     """Return the text of each part of the output by its title, in order. Some can be empty.
 
-    The parts in `shown` have been printed, and keep their text. Unless the result `is_final`, some
-    lines are left for the recommendations.
+    The parts in `shown` have been printed, and keep their text. Unless the result `is_final`, the
+    risks get no room.
     """
     shown = shown or {}
     view = build_run_view(result)
@@ -152,9 +147,6 @@ def _render_parts(
     verdict = _format_verdict(view.verdict)
     # The report's path always counts, so that it does not change what else is shown.
     closing_lines = 1 + len(next_step.splitlines()) + len(verdict.splitlines())
-    if not is_final:
-        sections = [x for x in sections if x.title not in ("Recommendations", RISKS_TITLE)]
-        closing_lines += LINES_FOR_RECOMMENDATIONS + RISK_LINES_WITH_INPUTS[0] * bool(view.risks)
     parts = {"Header": header if verbose else break_long_lines(header), **shown}
     if verbose:
         parts = {each.title: _format_section(each) for each in sections} | parts

@@ -34,7 +34,7 @@ def _build_form(risks: Sequence[FindingRow], form: _Form) -> TextSection:
         text = risk.problem if index < form.explained else f"{risk.headline}."
         if risk.location:
             text = f"{text} ({risk.location})"
-        has_fix = risk.fix and index < form.fixed
+        has_fix = risk.fix and index < form.fixed and not risk.has_recommendation
         blocks.append(ListEntry(f"{index + 1}.", text, [risk.fix] if has_fix else []))
     shown = form.listed + form.packed
     if form.packed:

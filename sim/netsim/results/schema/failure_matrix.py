@@ -9,7 +9,7 @@ from netsim.core.harm_levels import HarmLevel
 from netsim.core.stats.intervals import RoundedFloat
 from netsim.results.schema.base import ResultModel, SampledEstimate
 from netsim.results.schema.causes import ExplainedEvent
-from netsim.results.schema.other_work import OtherWork
+from netsim.results.schema.other_work import FIGURE_BY_CAUSE, OtherWork
 from netsim.results.schema.outcome import MatrixOutcome, Outcome
 from netsim.results.schema.thresholds import ThresholdResult
 
@@ -240,6 +240,19 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     def has_lasting_damage(self) -> bool:
         """Whether the swarm or its clients end worse than they were."""
         return self.outcome in ("degraded", "not_recovered")
+
+    @property
+    def loses_only_sessions(self) -> bool:
+        """Whether the swarm and its requests recover, but some sessions never reconnect."""
+        cause = self.outcome_cause
+        is_about_sessions = cause is not None and cause.code in FIGURE_BY_CAUSE
+        is_lasting = self.sessions is not None and self.sessions.still_disconnected > 0
+        return (
+            is_about_sessions
+            and is_lasting
+            and self.result is Outcome.NO_RECOVERY
+            and not self.is_ongoing
+        )
 
     @property
     def has_close_threshold(self) -> bool:

@@ -72,7 +72,7 @@ def propose_proxy_vip(scenario: Scenario, where: str) -> Iterator[ScenarioChange
     is_renamed &= not is_assumed_service(proxy)
     label = f"traefik.{'swarm' if is_renamed else 'docker'}.lbswarm"
     name = "Traefik" if is_assumed_service(proxy) else proxy
-    step = message("change.proxy_vip", proxy=name, service=where)
+    step = message("change.proxy_vip", proxy=name, service=where, label=label)
     yield ScenarioChange(values, overrides, (step,), label=label)
 
 
