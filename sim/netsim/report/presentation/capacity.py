@@ -40,6 +40,7 @@ from netsim.results.schema.summary import (
     Capacity,
     CapacityRange,
     GuessedFact,
+    Slowdown,
     Summary,
 )
 from netsim.results.schema.workloads import WorkloadMetrics
