@@ -286,7 +286,7 @@ changes:
 
 # What a key of a scenario is in the real system, by a pattern in which * stands for any text. The
 # first match counts. {name} is the second part of the key, and {key} is the rest. Other keys describe
-# an application, and the title of their change says what it must do.
+# an application, and the title of their change says what it must do. A pattern with = has a value too.
 real_settings:
   services.*.replicas: &deploy "{name}: deploy.{key}: {value}"
   services.*.endpoint_mode: *deploy
@@ -301,6 +301,7 @@ real_settings:
   services.*.image.shutdown_time: "{name}: handle SIGTERM in the application, and run it as PID 1 or with init: true"
   services.*.active_check*: "{name}: check inter and fall (HAProxy), or the labels loadbalancer.healthcheck.* (Traefik)"
   services.*.passive_check*: "{name}: max_fails and fail_timeout (nginx), or max_fails and fail_duration (Caddy)"
+  services.*.retries*=*no-connection*: "{name}: proxy_next_upstream (nginx), option redispatch (HAProxy), or the retry middleware (Traefik)"
   services.*.algorithm: "{name}: least_conn (nginx, Caddy), or balance leastconn (HAProxy)"
   services.*.discovery: "{name}: providers.swarm.refreshSeconds (Traefik), or valid= of the resolver (nginx)"
   swarm.dispatcher_heartbeat: docker swarm update --dispatcher-heartbeat {value}

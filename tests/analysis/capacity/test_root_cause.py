@@ -358,3 +358,13 @@ def test_overload_that_gets_tasks_killed_is_blamed_instead_of_their_health_check
     trial.bottleneck_candidates = list_candidates({"health_check": 0.9, "cpu": 0.8, "workers": 0.3})
 
     assert [x.cause_code for x in root_cause.rank_bottleneck_candidates(trial)] == ["workers"]
+
+
+@pytest.mark.parametrize(("size", "first"), [(50, "cpu_limit"), (1, "client_pool")])
+def test_pool_of_a_workload_is_tested_first_only_if_it_is_too_small(size: int, first: str) -> None:
+    users = f"{{from: outside, to: 'web:80', rate: 900/s, connection: {{pool: {size}}}}}"
+    trial = make_trial(make_model(load=f"{{users: {users}}}"))
+    limit = make_candidate("cpu_limit", 0.8, is_throttling=True)
+    trial.bottleneck_candidates = [make_candidate("client_pool", 1.0, "users"), limit]
+
+    assert root_cause.rank_bottleneck_candidates(trial)[0].cause_code == first

@@ -18,7 +18,7 @@ from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.improvement import is_larger, is_reduced
 from netsim.analysis.experiment.runner import Runner
 from netsim.core.cause import Cause, get_cause_kind, has_trait
-from netsim.core.criteria import SATURATED_UTILIZATION
+from netsim.core.criteria import BUSY_UTILIZATION, SATURATED_UTILIZATION
 from netsim.core.messages import Message
 from netsim.network.model.names import parse_resource_name
 from netsim.results.impact.health_checks import list_unhealthy_services
@@ -380,6 +380,17 @@ def _is_symptom(trial: Trial, suspect: BottleneckCandidate) -> bool:
     return any(suspect.owner_name in path and not overloaded.isdisjoint(path) for path in paths)
 
 
+def _is_pool_of_slow_swarm(trial: Trial, suspect: BottleneckCandidate) -> bool:
+    """Return whether it is a workload's pool that would have room at the calculated response times.
+
+    By Little's law, it is then full only because something in the swarm has become slow.
+    """
+    if suspect.cause_code != "client_pool" or suspect.owner_name not in trial.scenario.load:
+        return False
+    demands = [demand for (kind, _), demand in trial.demands.items() if kind == "pool"]
+    return 0 < max(demands, default=0) < BUSY_UTILIZATION
+
+
 def rank_bottleneck_candidates(trial: Trial) -> list[BottleneckCandidate]:
     """Return the bottleneck candidates that are worth testing, the most likely first."""
     has_killed_tasks = list_unhealthy_services(trial.records)
@@ -399,6 +410,8 @@ def rank_bottleneck_candidates(trial: Trial) -> list[BottleneckCandidate]:
     def find_tier(candidate: BottleneckCandidate) -> int:
         if candidate.is_packet_cost or has_hidden_overload(candidate):
             return 0
+        if _is_pool_of_slow_swarm(trial, candidate):
+            return 3
         would_saturate = estimate_demand(candidate) >= SATURATED_UTILIZATION
         cutoff = MIN_CANDIDATE_TO_TOP_UTILIZATION_RATIO if would_saturate else SATURATED_UTILIZATION
         if candidate.utilization >= cutoff:

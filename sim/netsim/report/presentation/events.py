@@ -136,9 +136,10 @@ def describe_job_and_session_effects(impact: FailoverMetrics | FailureImpact) ->
         bound = "more than" if sessions.still_disconnected else "up to"
         parts.append(
             f"sessions were disconnected {format_count(sessions.disconnections, 'time')}, "
-            f"for {bound} {format_seconds(sessions.max_disconnected_s)} each "
-            f"(peak: {format_number(sessions.peak_reconnects_per_s)} reconnects/s)"
+            f"for {bound} {format_seconds(sessions.max_disconnected_s)} each"
         )
+        if sessions.peak_reconnects_per_s:
+            parts[-1] += f" (peak: {format_number(sessions.peak_reconnects_per_s)} reconnects/s)"
     return join_with_conjunction(parts)
 
 

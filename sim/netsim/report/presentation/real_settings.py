@@ -20,7 +20,8 @@ def list_real_settings(overrides: Mapping[str, str]) -> list[str]:
     templates = load_data_table("changes.yaml")["real_settings"]
     settings = []
     for text, value in overrides.items():
-        if pattern := next((each for each in templates if fnmatchcase(text, each)), None):
+        patterns = (x for x in templates if fnmatchcase(f"{text}={value}" if "=" in x else text, x))
+        if pattern := next(patterns, None):
             _, name, *rest = parse_key_path(text)
             key = format_key_path(tuple(rest))
             settings.append(templates[pattern].format(name=name, key=key, value=value))
