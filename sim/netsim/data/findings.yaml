@@ -193,13 +193,13 @@ stack:
     fix: On a swarm with several nodes, keep the labels under deploy.labels, run Traefik on a manager, and then switch to its swarm provider.
   pinned-data:
     title: Data store is pinned by a hostname or label
-    short: "If its node fails, {} is down until that is back"
+    short: "If its node fails, {} is down until the node is back"
     harm: lasting_outage
     why: The constraint keeps the service with its data, so Swarm cannot move it when that node fails.
     fix: Replicate the data to a second node, or use shared storage.
   pinned-service:
     title: Service is pinned by a hostname or label
-    short: "If its node fails, {} is down until that is back"
+    short: "If its node fails, {} is down until the node is back"
     harm: lasting_outage
     why: A constraint on a hostname, or on a label that only one node has, leaves Swarm no other node for the task.
     fix: If the service can run elsewhere, let its constraints match a second node.
@@ -348,7 +348,7 @@ scenario:
     fix: Replace the values that are marked as assumed.
   job-loss:
     title: A dead worker can lose or delay jobs
-    short: "If a worker of {} dies, jobs can be lost or delayed"
+    short: "If a task of {} dies, jobs can be lost or delayed"
     harm: data_loss
     why: A worker that acknowledges a job before running it loses the job if it dies. Its other jobs return only after a timeout. netsim reads these settings from commands and variables, but not from application code.
     fix: Acknowledge jobs after they have run, make them idempotent, and shorten the timeout. If your code already does, add the settings to `software_options`.

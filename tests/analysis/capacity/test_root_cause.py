@@ -368,3 +368,15 @@ def test_pool_of_a_workload_is_tested_first_only_if_it_is_too_small(size: int, f
     trial.bottleneck_candidates = [make_candidate("client_pool", 1.0, "users"), limit]
 
     assert root_cause.rank_bottleneck_candidates(trial)[0].cause_code == first
+
+
+def test_undecided_threshold_on_the_utilization_names_the_busiest_resource() -> None:
+    candidates = [make_candidate("cpu", 0.84, "batch"), make_candidate("cpu_limit", 0.56)]
+    check = make_check(-0.05, "utilization", status="inconclusive")
+    missed = judge(make_trial(make_model()), check, candidates=candidates)
+    search = mock.Mock(exhausted=None, lowest_failure=None, sustained=2, evidence={2.1: missed})
+    search.bracket.limiting_check = check.text
+
+    cause = root_cause.find_root_cause(mock.Mock(), search)
+
+    assert cause.bottleneck == candidates[0]

@@ -152,3 +152,17 @@ def test_lost_jobs_count_instead_of_requests_for_their_cause(outcome: str, *, he
 
     assert reduces_harm(old, new, make_cause("jobs_lost"), 1) == helps
     assert is_worth_recommending(old, new, make_cause("jobs_lost")) == helps
+
+
+@pytest.mark.parametrize(
+    ("outcome", "failed_jobs", "is_worth"),
+    [("degraded", 35, True), ("degraded", 219, False), ("not_recovered", 219, True)],
+)
+def test_change_that_loses_more_jobs_must_end_a_lasting_outage(
+    outcome: str, failed_jobs: int, *, is_worth: bool
+) -> None:
+    before = Performance(outcome=outcome, failed_requests=15_000, failed_jobs=33)
+    after = Performance(outcome="recovered", failed_requests=9_000, failed_jobs=failed_jobs)
+
+    assert is_worth_recommending(before, after) == is_worth
+    assert reduces_harm(before, after, None, 1) == is_worth

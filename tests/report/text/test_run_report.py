@@ -181,7 +181,7 @@ def test_recommendation_has_a_note_if_the_outage_lasts(outcome: str, *, has_note
 
     view = build_run_view(samples.make_near_capacity(recommendations=[change]))
 
-    assert bool(view.recommendations[0].remainder) == has_note
+    assert bool(view.recommendations[0].caveat) == has_note
 
 
 @pytest.mark.parametrize(("error_rate", "shown"), [(0, "100%"), (1e-7, "over 99.9999%")])

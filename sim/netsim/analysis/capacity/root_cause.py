@@ -43,6 +43,7 @@ MIN_MARGIN_FOR_CLEAR_PASS = 0.1
 MIN_CANDIDATE_TO_TOP_UTILIZATION_RATIO = 0.85
 # At most this many limits are named as being reached together.
 MAX_SIMULTANEOUS_BOTTLENECKS = 4
+_UTILIZATION_CHECKS = ("utilization", "cpu")
 
 
 class RootCause(NamedTuple):
@@ -116,6 +117,11 @@ def _find_limiting_resource(runner: Runner, search: MaxLoad) -> RootCause | None
     failure = search.lowest_failure
     if failure and failure.for_users.point_status == "pass":
         return _find_cause_of_high_utilization(failure)
+    # A threshold on the utilization can be missed in runs that are too few to fail it.
+    missed, check = find_first_miss(search)
+    is_watched = check is not None and check.kind in _UTILIZATION_CHECKS
+    if missed and is_watched and missed.for_users.point_status != "fail":
+        return _find_cause_of_high_utilization(missed)
 
     rivals = _list_equally_busy_candidates(get_trial(search.highest_pass))
     has_tie = len(rivals) > 1

@@ -52,6 +52,7 @@ def measure_performance(
         outcome=event.outcome,
         **event.other_impacts,
         failed_requests=event.count_failed(*WORK_KINDS),
+        failed_jobs=event.count_failed("queue"),
         recovered_s=event.recovered_s.value,
     )
 

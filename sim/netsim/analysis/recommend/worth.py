@@ -118,6 +118,8 @@ def reduces_harm(before: Performance, after: Performance, cause: Cause | None, r
         cause: Decides which harm counts. By default, that is the failed requests.
         runs: The number of runs. A search has few, so fewer failures can be sampling error.
     """
+    if _loses_more_jobs(before, after):
+        return False
     if effect := _compare_outcomes(before, after, cause):
         return effect is _Effect.BETTER
     old = measure_harm(before, cause)
@@ -144,10 +146,16 @@ def _compare_outcomes(
     return _Effect.WORSE if is_worse else None
 
 
+def _loses_more_jobs(before: Performance, after: Performance) -> bool:
+    """Return whether a change costs jobs, which no client repeats. A lasting outage is worse."""
+    is_larger_loss = is_larger_count(after.failed_jobs, before.failed_jobs)
+    return is_larger_loss and before.outcome != "not_recovered"
+
+
 def _compare_events(before: Performance, after: Performance, cause: Cause | None) -> _Effect:
     old = measure_harm(before, cause)
     new = measure_harm(after, cause)
-    if is_larger_count(new, old):
+    if is_larger_count(new, old) or _loses_more_jobs(before, after):
         return _Effect.WORSE
     if effect := _compare_outcomes(before, after, cause):
         # A timeout can end a slowdown by failing the requests instead.

@@ -5,7 +5,7 @@ data_lost: >-
   {%- else %}stays down or, if there is another {{ host }}, moves there without its data{% endif %}
 needs_proxy: unreachable whenever it has no task on the node of {{ proxy }}
 pinned: down until that node is back
-labeled: down until that node is back, if no other has its label
+labeled: down until that node is back, unless another one meets its constraints
 not_replaced: stays down, because its restart condition is none
 rescheduled: >-
   {% set needs = (["image"] if has_local_image else []) + (["bind mounts"] if has_bind_mounts else []) -%}

@@ -169,8 +169,8 @@ def list_service_limits(summary: Summary) -> list[KeyFigure]:
     figures = []
     for each in summary.service_limits[:MAX_SERVICE_LIMITS]:
         gets = "is guessed to get" if each.is_rps_guessed else "gets"
-        detail = "of its own requests (calculated)"
-        if not summary.is_load_assumed:
+        detail = f"if nothing but {each.service} were the limit (calculated)"
+        if not summary.is_load_assumed and each.rps != summary.load_rps:
             detail = f"{detail}; it {gets} {format_rps(each.rps)}"
         figures.append(KeyFigure(f"Limit of {each.service}", format_rps(each.max_rps), detail))
     return figures
@@ -191,7 +191,12 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
         utilization = summary.capacity.utilization
         detail = f"{format_percent(utilization, 2)} utilized {load}" if utilization else ""
         full_rps = summary.capacity.saturated_rps
-        if detail and full_rps and full_rps < (summary.capacity.rps.low or 0):
+        if (
+            detail
+            and full_rps
+            and not summary.estimates
+            and full_rps < (summary.capacity.rps.low or 0)
+        ):
             full = format_rps(full_rps)
             detail = f"{detail}. It is full from {full}, but the thresholds still hold there."
         if utilization and utilization > 1:

@@ -65,6 +65,8 @@ MAX_SIMILAR_IMPACT_RATIO = 1.2
 MAX_SKIPPED_CASES_NAMED = 4
 #: After a longer cause, the phases would make a sentence that is hard to read.
 MAX_WORDS_BEFORE_PHASES = 16
+#: A second cause with this share of the failures takes the place of the phases.
+MIN_SECOND_CAUSE_SHARE = 1 / 3
 # A row that stands for this many further nodes is labeled by their number.
 MIN_NODES_COUNTED = 5
 MAX_EQUIVALENT_NODES_NAMED = 12
@@ -452,6 +454,9 @@ def describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
         return "risks its data", tone
     if row.loses_only_sessions:
         return "sessions stay disconnected", tone
+    lasting = row.outcome_cause.code if row.outcome_cause else None
+    if row.result == Outcome.DEGRADED and lasting == CauseCode.SLOW_REDELIVERY:
+        return "delays background jobs", tone
     if row.is_ongoing and row.ends_within_s:
         return "hangs on dead connections", tone
     if row.method == "screened":
@@ -528,6 +533,10 @@ def _summarize_cause(result: ResultData, row: FailureImpact) -> str:
     if row.result == Outcome.UNFINISHED:
         share = format_lasting_share(row, result.workload_metrics)
         return f"{cause}; {share} of requests still failed at the end" if share else cause
+    if others := [x for x in row.causes[1:2] if (x.share or 0) >= MIN_SECOND_CAUSE_SHARE]:
+        second = keep_first_sentence(render(others[0].message))
+        if second != cause and not row.has_lasting_errors:
+            return f"{cause}. Also, {second}"
     is_long = len(cause.split()) > MAX_WORDS_BEFORE_PHASES
     phases = [] if row.is_ongoing or is_long else list_longest_phases(row)
     return f"{cause} ({', '.join(phases)})" if phases else cause

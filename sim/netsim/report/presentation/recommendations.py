@@ -46,7 +46,13 @@ MIN_WORSENING_FACTOR_FOR_TRADE_OFF = 1.05
 # A recommendation for a fault mentions latency only if it multiplies the p99 by this much.
 MIN_REPORTED_P99_SLOWDOWN_FACTOR = 1.5
 _SOURCES = ("thresholds", "final_state", "fault", "failure_matrix", "capacity")
-_REMAINDER_CODES = ("change.next_problem", "change.not_enough")
+#: The notes that even a full screen shows.
+_CAVEAT_CODES = (
+    "change.next_problem",
+    "change.not_enough",
+    "change.false_node_failures",
+    "change.false_failovers",
+)
 # The effects on jobs and sessions: the section of `Performance`, its field, a caption and a format.
 _JOB_AND_SESSION_EFFECT_FORMATS: tuple[tuple[str, str, str, Callable[[float], str]], ...] = (
     ("jobs", "lost", "Background jobs lost", format_number),
@@ -176,7 +182,7 @@ def describe_recommendation(
     result: ResultData, recommendation: Recommendation
 ) -> RecommendationView:
     """Describe a recommended change and its simulated effects, for display in a report."""
-    notes = [render(x) for x in recommendation.notes if x.code not in _REMAINDER_CODES]
+    notes = [render(x) for x in recommendation.notes if x.code not in _CAVEAT_CODES]
     before_jobs = recommendation.before.jobs
     after_jobs = recommendation.after.jobs
     if before_jobs and not before_jobs.redelivered and after_jobs and after_jobs.redelivered:
@@ -213,14 +219,15 @@ def describe_recommendation(
         recommendation.diff,
         bool(recommendation.manual_steps),
         tuple(each for each in settings if each not in title),
-        _describe_remainder(recommendation),
+        _describe_caveat(recommendation),
+        recommendation.is_first_step,
     )
 
 
-def _describe_remainder(recommendation: Recommendation) -> str:
-    """Return a sentence on what is still wrong with a change, or ""."""
+def _describe_caveat(recommendation: Recommendation) -> str:
+    """Return a sentence on what a change risks or leaves wrong, or ""."""
     after = recommendation.after
-    sentences = [render(x) for x in recommendation.notes if x.code in _REMAINDER_CODES]
+    sentences = [render(x) for x in recommendation.notes if x.code in _CAVEAT_CODES]
     if recommendation.before.outcome != "not_recovered" or after.outcome != "not_recovered":
         return " ".join(sentences)
     if after.sessions and after.sessions.still_disconnected:
@@ -248,12 +255,12 @@ def list_untested_changes(result: ResultData) -> list[UntestedChangeView]:
         change = problem.untested_cure
         if change is None:
             continue
-        condition = ""
+        lead = "This may help"
         if problem.failure_matrix_index is not None:
             row = find_shown_row(result, problem.failure_matrix_index)
-            condition = f", {format_failure_condition(row)}"
+            lead += f" {format_failure_condition(row)}"
         command = _format_command(result, change.set)
-        text = f"Untested{condition}: {render(change.title)}. To test it:"
+        text = f"{lead}, but was not simulated. {to_sentence(render(change.title))} To test it:"
         views.setdefault(command, UntestedChangeView(text, command))
     return list(views.values())
 

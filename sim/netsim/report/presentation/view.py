@@ -243,7 +243,8 @@ class RecommendationView(NamedTuple):
         diff: The lines that it changes in the user's files, or an empty string.
         is_manual: Whether a part of the change is not in `diff`.
         steps: What to set in the real system, unless `diff` shows that in a stack file.
-        remainder: What still fails with the change, if it is meant to meet the thresholds.
+        caveat: What the change risks or leaves wrong, which even a short report says.
+        is_first_step: Whether a change that goes further follows.
     """
 
     title: str
@@ -254,7 +255,8 @@ class RecommendationView(NamedTuple):
     diff: str = ""
     is_manual: bool = False
     steps: tuple[str, ...] = ()
-    remainder: str = ""
+    caveat: str = ""
+    is_first_step: bool = False
 
 
 class AssumptionRow(NamedTuple):

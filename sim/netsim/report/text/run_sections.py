@@ -216,9 +216,13 @@ def _build_recommendations_section(view: RunView, *, verbose: bool) -> TextSecti
     if not view.data_loss_hint or view.unknowns:
         # A first entry that solves nothing, or too little, is followed by one that does.
         is_open = view.first_answer != "recommendation"
-        is_open |= any(each.remainder for each in view.recommendations[:1])
-        return TextSection("Recommendations", scope, blocks, min_paragraphs=1 + is_open)
-    return TextSection("Recommendations", "", [view.data_loss_hint, *blocks], min_paragraphs=2)
+        is_open |= any(each.is_first_step for each in view.recommendations[:1])
+        return TextSection(
+            "Recommendations", scope, blocks, min_paragraphs=1 + is_open, is_protected=True
+        )
+    return TextSection(
+        "Recommendations", "", [view.data_loss_hint, *blocks], min_paragraphs=2, is_protected=True
+    )
 
 
 def _build_findings_section(view: RunView, *, verbose: bool) -> TextSection:
@@ -357,7 +361,7 @@ def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSe
         shown = (row for row in rows[:WORST_ROWS] if row.impact.kind != "drain")
         calculated = [row for row in shown if row.impact.method == "screened"]
         blocks += _list_reproductions(calculated[:1])
-    return TextSection("Failure matrix", matrix.scope, blocks)
+    return TextSection("Failure matrix", matrix.scope, blocks, is_protected=bool(rows))
 
 
 def drop_repeats(rows: Sequence[FailureMatrixRow]) -> list[FailureMatrixRow]:
@@ -455,8 +459,8 @@ def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[SectionCo
             details += effects
         elif effects:
             details.append("; ".join(effects))
-        if each.remainder:
-            details.append(each.remainder)
+        if each.caveat:
+            details.append(each.caveat)
         details += each.steps
         if each.diff and (verbose or not each.steps):
             details.append(DiffText(each.diff, each.flags))

@@ -2,7 +2,7 @@
 
 Sections are cut step by step, the least important content first, until they fit. Each cut that
 turns out to be unnecessary is then undone. If even the shortest forms are too long, their last
-lines are dropped, so the limit holds for any content.
+lines are dropped, those of protected sections last, so the limit holds for any content.
 """
 
 from __future__ import annotations
@@ -58,8 +58,9 @@ def fit_sections(
         if count_lines(texts | {title: text}) <= limit:
             texts[title] = text
     while count_lines(texts) > max_lines and any(texts.values()):
-        longest = max(reversed(texts), key=lambda title: len(texts[title].splitlines()))
-        texts[longest] = _drop_line(texts[longest])
+        shown = [each for each in reversed(sections) if texts[each.title]]
+        loser = max(shown, key=lambda x: (not x.is_protected, len(texts[x.title].splitlines())))
+        texts[loser.title] = _drop_line(texts[loser.title])
     return texts
 
 

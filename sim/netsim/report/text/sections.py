@@ -105,7 +105,8 @@ class TextSection(NamedTuple):
 
     `scope` is shown in parentheses after the title, unless it is empty. A block that is a plain
     string is a paragraph. No shorter form has fewer than `min_paragraphs` of them. The section is
-    left out if one of the inputs that it `rests_on` is unknown.
+    left out if one of the inputs that it `rests_on` is unknown. If the shortest forms do not fit,
+    one that `is_protected` loses lines last.
     """
 
     title: str
@@ -114,6 +115,7 @@ class TextSection(NamedTuple):
     rank: Rank = Rank.MAIN
     min_paragraphs: int = 0
     rests_on: tuple[Unknown, ...] = ()
+    is_protected: bool = False
 
     def shorten(self, length: Length) -> TextSection:
         """Return the start of the section, without details. Its scope says what else is missing."""

@@ -25,6 +25,7 @@ from netsim.report.text.layout import (
 from netsim.report.text.run_sections import build_sections, list_opening_lines
 from netsim.report.text.screen import count_lines, fit_sections, name_omitted_sections
 from netsim.report.text.sections import (
+    MINIMAL,
     DiffText,
     ListEntry,
     SectionContentBlock,
@@ -45,18 +46,20 @@ MAX_LINES_WITHOUT_INPUTS = 32
 #: The risks get at least this many lines, even if other sections must be cut for them.
 MIN_RISK_LINES = 10
 #: With all inputs, the simulated failures need room too. The risks get what it takes to name them
-#: all, within these bounds.
-RISK_LINES_WITH_INPUTS = (7, 12)
+#: all, but at most this.
+MAX_RISK_LINES_WITH_INPUTS = 8
 #: A report with few sections is quicker to read if it does not fill the screen.
 FEW_SECTIONS = 4
 LINES_FOR_FEW_SECTIONS = 35
 #: Sections that are printed early cannot yield to later ones. These are the usual and the most
 #: lines that have been used after the thresholds, and after the capacity.
 LINES_AFTER_RUNS = (10, 16)
-LINES_WITH_CAPACITY = (19, 26)
+LINES_WITH_CAPACITY = (19, 23)
 #: The lines above the verdict for a warning that does not fit next to it.
 MAX_WARNING_LINES = 3
 MAX_OPTION_LINES = 5
+#: The empty line after the risks, and the note on the sections that were left out.
+RESERVED_LINES = 2
 
 
 def render_run(result: ResultData, report_path: str | None = None, *, verbose: bool = False) -> str:
@@ -189,7 +192,13 @@ def _fit_with_risks(
         min_lines = MIN_RISK_LINES
         if not view.unknowns:
             needed = count_headline_lines(view.risks, _format_narrow_section)
-            min_lines = min(max(needed, RISK_LINES_WITH_INPUTS[0]), RISK_LINES_WITH_INPUTS[1])
+            min_lines = min(needed, MAX_RISK_LINES_WITH_INPUTS)
+        # The worst rows and the first recommendation come before the further risks.
+        shortest = {
+            x.title: _format_narrow_section(x.shorten(MINIMAL)) for x in others if x.is_protected
+        }
+        spare = max_lines - count_lines(parts) - count_lines(shortest) - RESERVED_LINES
+        min_lines = min(min_lines, spare)
         usual = fit_risks(view.risks, _format_narrow_section, min_lines)
         reserved = count_lines({RISKS_TITLE: usual})
     parts |= fit_sections(others, _format_narrow_section, max_lines - count_lines(parts) - reserved)

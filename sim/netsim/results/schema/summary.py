@@ -266,6 +266,8 @@ class Performance(OtherWork):
     """Time from the fault to recovery."""
     failed_requests: RoundedFloat | None = None
     """Requests, asynchronous calls and jobs per run that failed because of the fault."""
+    failed_jobs: RoundedFloat = 0.0
+    """The jobs among these, including those that a broker has lost."""
     thresholds: tuple[ThresholdResult, ...] = ()
     """The scenario's thresholds that are missed before or after the change."""
     default_thresholds: tuple[ThresholdResult, ...] = ()
