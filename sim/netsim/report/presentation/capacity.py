@@ -307,7 +307,10 @@ def _repeats_throttling(slowdown: Slowdown, capacity: Capacity) -> bool:
     cause = capacity.cause
     if not cause or cause.message.code != "bottleneck.cpu_limit":
         return False
-    return slowdown.code == "slowdown.throttled" and [*slowdown.params["services"]] == [cause.where]
+    return slowdown.code == "slowdown.throttled" and slowdown.params["services"] in (
+        [cause.where],
+        (cause.where,),
+    )
 
 
 def list_network_uncertainty_notes(result: ResultData) -> Iterator[str]:
