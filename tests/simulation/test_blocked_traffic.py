@@ -305,7 +305,9 @@ def test_detection_time_has_the_distribution_that_swarmkit_implies() -> None:
     def cdf(times_s: Any) -> Any:
         return np.clip(times_s[:, None] - 2 * periods_s, 0, periods_s).mean(axis=1) / 5
 
-    times_s = [restart_vpn(index, behind_nat=True)["node_down_s"] for index in range(100)]
+    downs_s = [restart_vpn(index, behind_nat=True)["node_down_s"] for index in range(100)]
+    # The tunnel is back after 15.2 s, so a node with one of the latest deadlines stays Ready.
+    times_s = [16.5 if each is None else each for each in downs_s]
 
     assert cdf(np.array([11.0])) == pytest.approx(0.2)
     assert kstest(times_s, cdf).pvalue > 0.01

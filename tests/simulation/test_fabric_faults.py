@@ -132,9 +132,9 @@ def test_heavy_loss_marks_a_node_down_as_often_as_in_a_real_swarm() -> None:
     values = {"duration": "15m", "load.x.rate": "0.1/s", "swarm.engine": "'20.10'"}
     faults = "link: b-1, loss: 15%", "link: c-1, loss: 40%"
 
-    down = [x for i in range(4) for x in list_down_nodes(run(*faults, values=values, index=i))]
+    down = [x for i in range(16) for x in list_down_nodes(run(*faults, values=values, index=i))]
 
-    assert 1.6 < down.count("c-1") / 4 < 11.7  # The 95% interval of a Poisson count of 5.
+    assert 1.6 < down.count("c-1") / 16 < 11.7  # The 95% interval of a Poisson count of 5.
     assert "b-1" not in down
 
 

@@ -168,7 +168,7 @@ def get_deployments(scenario: Scenario, nodes: Iterable[SwarmNode]) -> Deploymen
     return _get_first_equal(Deployments(scenario, nodes))
 
 
-@lru_cache(maxsize=16)
+@lru_cache(maxsize=4)  # Each takes about 2 MiB for 3,000 tasks, and a sweep has one for each point.
 def _get_first_equal(deployments: Deployments) -> Deployments:
     return deployments
 

@@ -198,7 +198,7 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
             and full_rps < (summary.capacity.rps.low or 0)
         ):
             full = format_rps(full_rps)
-            detail = f"{detail}. It is full from {full}, but the thresholds still hold there."
+            detail = f"{detail}. From {full} it is full, so other tasks or a queue take the excess."
         if utilization and utilization > 1:
             detail = f"{format_percent(utilization - 1, 2)} over capacity {load}"
         name = summary.capacity.cause.message

@@ -96,6 +96,7 @@ _TEXT_WITHOUT_RUN = {
     Outcome.FEWER_REPLICAS: "leaves tasks missing",
     Outcome.NO_QUORUM: "loses quorum",
 }
+_LATE_JOBS_TEXT = "recovers, but jobs run late"
 _HOT_SPOT_TEXT = "leaves a hot spot"
 _STATE_BY_MISSED_CHECK = {
     "latency": "stays too slow",
@@ -189,6 +190,8 @@ def _describe_harm(result: ResultData, row: FailureImpact) -> str:
         effects.append("the swarm has not settled when the run ends")
     elif row.loses_only_sessions:
         effects.append(outcome)
+    elif outcome == _LATE_JOBS_TEXT and row.jobs:
+        effects.append(f"some jobs run {format_seconds(row.jobs.longest_redelivery_s)} late")
     elif tone in ("warning", "bad") and not is_said:
         is_unfinished = row.result in (Outcome.STUCK, Outcome.ROLLED_BACK)
         subject = "update" if is_unfinished or outcome == _HOT_SPOT_TEXT else "swarm"
@@ -389,7 +392,7 @@ def _describe_coverage(coverage: FailureCoverage | None) -> list[str]:
     missing = coverage.calls - coverage.simulated
     return [
         Essential(
-            f"No simulated event interrupts {missing:,} of the {calls} between services, "
+            f"The simulated events left {missing:,} of the {calls} between services untested, "
             "so a worse failure is possible."
         )
     ]
@@ -456,7 +459,7 @@ def describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
         return "sessions stay disconnected", tone
     lasting = row.outcome_cause.code if row.outcome_cause else None
     if row.result == Outcome.DEGRADED and lasting == CauseCode.SLOW_REDELIVERY:
-        return "delays background jobs", tone
+        return _LATE_JOBS_TEXT, tone
     if row.is_ongoing and row.ends_within_s:
         return "hangs on dead connections", tone
     if row.method == "screened":

@@ -108,11 +108,18 @@ def summarize_not_modeled(findings: Iterable[Finding]) -> str:
     """
     by_code = group_by_key((finding.code, finding) for finding in findings)
     kinds = [
-        f"{first.kind.title} ({_format_location(first) or os.path.basename(first.file)}"
+        f"{_name_setting(first)} ({_format_location(first) or os.path.basename(first.file)}"
         + (f", +{len(others)} more)" if others else ")")
         for first, *others in by_code.values()
     ]
     return join_with_conjunction(kinds, limit=MAX_NOT_MODELED_KINDS) if kinds else ""
+
+
+def _name_setting(finding: Finding) -> str:
+    params = finding.detail.params
+    if "setting" in params and "service" in params:
+        return f"{params['setting']} of {params['service']}"
+    return finding.kind.title
 
 
 def _format_location(finding: Finding) -> str:

@@ -255,13 +255,13 @@ def list_untested_changes(result: ResultData) -> list[UntestedChangeView]:
         change = problem.untested_cure
         if change is None:
             continue
-        lead = "This may help"
+        lead = "Not simulated yet"
         if problem.failure_matrix_index is not None:
             row = find_shown_row(result, problem.failure_matrix_index)
-            lead += f" {format_failure_condition(row)}"
+            lead += f", but it may help {format_failure_condition(row)}"
         command = _format_command(result, change.set)
-        text = f"{lead}, but was not simulated. {to_sentence(render(change.title))} To test it:"
-        views.setdefault(command, UntestedChangeView(text, command))
+        text = f"{lead}: {render(change.title)}."
+        views.setdefault(command, UntestedChangeView(text, command, _format_flags(change.set)))
     return list(views.values())
 
 
@@ -335,7 +335,7 @@ def _iter_recommendation_effects(
     is_counted = row is None or row.is_ongoing or row.result != Outcome.OVERLOADED
     needs_count = is_counted or before.outcome == after.outcome
     if needs_count and before.failed_requests is not None and after.failed_requests is not None:
-        extent = " (first steps)" if recommendation.is_partial else ""
+        extent = " (its first batches)" if recommendation.is_partial else ""
         yield RecommendationEffect(
             f"Failed requests{condition}{extent}",
             _format_failed_requests(row, before.failed_requests),

@@ -47,6 +47,7 @@ def describe_unknowns(result: ResultData) -> UnknownsView | None:
     unchecked = by_code.get(FINDING_NOT_CHECKED)
     unmodeled = summarize_not_modeled(summary.not_modeled)
     gains = join_with_conjunction([_GAIN_BY_UNKNOWN[each] for each in summary.unknowns])
+    example = " (3x4 is 3 nodes of 4 CPUs)" if "3x4" in summary.missing_options else ""
     return UnknownsView(
         scope=f"Unknown: {_name(summary.unknowns)}. {_describe_scope(summary)}",
         request_path=_describe_path(path.detail) if path else "",
@@ -54,7 +55,7 @@ def describe_unknowns(result: ResultData) -> UnknownsView | None:
         ceilings=_describe_ceilings(summary) if "cpu" in summary.unknowns else [],
         not_checked=render(unchecked.detail) if unchecked else "",
         not_modeled=f"Not modeled: {unmodeled}." if unmodeled else "",
-        next_gain=f"For {gains}, enter your own values:",
+        next_gain=f"For {gains}, enter your own values{example}:",
         next_command=_format_next_command(result),
     )
 

@@ -225,10 +225,11 @@ class RecommendationEffect(NamedTuple):
 
 
 class UntestedChangeView(NamedTuple):
-    """A change that was not simulated, and the command that tests it."""
+    """A change that was not simulated, the command that tests it, and its `--set` options."""
 
     text: str
     command: str
+    flags: str = ""
 
 
 class RecommendationView(NamedTuple):

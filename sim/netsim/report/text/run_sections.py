@@ -211,7 +211,7 @@ def _build_sizing_section(sizing: SizingView, *, verbose: bool) -> TextSection:
 
 def _build_recommendations_section(view: RunView, *, verbose: bool) -> TextSection:
     blocks = list(_list_recommendations(view, verbose=verbose))
-    scope = "simulated" if view.recommendations else ""
+    scope = "simulated" if view.recommendations and not view.untested_changes else ""
     # If inputs are unknown, the risks at the top of the report already say this.
     if not view.data_loss_hint or view.unknowns:
         # A first entry that solves nothing, or too little, is followed by one that does.
@@ -419,7 +419,9 @@ def _build_availability_section(view: RunView, *, verbose: bool) -> TextSection:
             blocks += list_table(header, [(*x[:3], format_percent(x.share, 2)) for x in each.rows])
     blocks += view.availability_notes
     rank = Rank.SECONDARY if rows else Rank.SUPPORTING
-    return TextSection("Availability", "if only one thing fails at a time", blocks, rank)
+    return TextSection(
+        "Availability", "from your failure rates, one failure at a time", blocks, rank
+    )
 
 
 def _list_recovery_milestones(result: ResultData) -> Iterator[SectionContentBlock]:
@@ -440,10 +442,12 @@ def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[SectionCo
     # If the worst problem has no recommendation, the reason comes before those for lesser ones.
     notes = list(view.recommendation_notes)
     untested = [
-        ListEntry("", each.text, [UnwrappedCommandText(each.command)])
+        ListEntry("", each.text, [UnwrappedCommandText(each.command if verbose else each.flags)])
         for each in view.untested_changes
     ]
-    if view.first_answer == "note":
+    if view.data_loss_hint:  # That is the answer to the worst problem.
+        notes = [*map(Detail, notes)]
+    elif view.first_answer == "note":
         yield Essential(notes.pop(0))
     elif view.first_answer == "untested":
         yield untested.pop(0)

@@ -270,7 +270,7 @@ def _narrow_entry(entry: ListEntry) -> ListEntry:
         if _fits(options, width) and options.count("\n") < MAX_OPTION_LINES:
             details.append(UnwrappedCommandText(options))
         else:
-            details.append("Use -v to see the options for this change.")
+            details.append("With -v, netsim prints the --set options that test this change.")
     return entry._replace(details=list(dict.fromkeys(details)))
 
 

@@ -39,7 +39,7 @@ def _build_form(risks: Sequence[FindingRow], form: _Form) -> TextSection:
     shown = form.listed + form.packed
     if form.packed:
         text = " ".join(f"{risk.headline}." for risk in risks[form.listed : shown])
-        blocks.append(ListEntry("+ ", text, []))
+        blocks.append(ListEntry("", f"Further risks: {text}", []))
     scope = "worst first"
     if shown < len(risks):
         scope += f"; {len(risks) - shown} more with -v"
