@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import json
 import os
 import threading
@@ -14,6 +15,7 @@ from starlette.testclient import TestClient
 from netsim.report.server import app, session
 from netsim.report.server.app import WhatIfServer
 from netsim.report.server.session import Question, WhatIfSession
+from tests.analysis.test_live_objects import count_large_objects
 
 ORIGIN = "http://127.0.0.1:8765"
 
@@ -101,3 +103,14 @@ def test_saving_the_stack_changes_the_revision_and_shows_its_error(
     assert client.get("/revision").text != revision
     assert not page.select("#controls")
     assert "stack.yml:1" in page.select_one("[role=alert]").text
+
+
+@pytest.mark.full
+def test_repeated_questions_keep_no_runs_or_models(client: TestClient) -> None:
+    counts = []
+    for load in (20, 21, 22):
+        ask(client, values={"load": load})
+        gc.collect()
+        counts.append(count_large_objects())
+
+    assert counts[-1] <= counts[1]

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 from netsim.core.jit.records import Row
+from netsim.core.time_units import NEVER_PS
 from netsim.network.traffic import LossClass
 from netsim.simulation.controlplane.network.reachability import (
     can_reach_daemon,
@@ -12,6 +13,9 @@ from netsim.simulation.controlplane.network.reachability import (
     get_one_way_delay_ps,
 )
 from netsim.simulation.dataplane.randomness.random_streams import uniform
+
+#: About 40 hours. Every timeout is shorter, and the sum of a few such delays cannot overflow.
+MAX_DELAY_PS = NEVER_PS >> 5
 
 
 class GossipRandomGenerator(Row, line=False):
@@ -38,7 +42,7 @@ def draw_one_way_delay_ps(links, rng, src, dst):
     if links.fabric.has_jitter and src != dst:
         rng.random_draw_count += 1
         delay_ps += draw_jitter_ps(links, src, dst, rng.stream_key, rng.random_draw_count)
-    return delay_ps
+    return min(delay_ps, MAX_DELAY_PS)
 
 
 def draw_round_trip_ps(links, rng, src, dst):
