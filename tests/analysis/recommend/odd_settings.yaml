@@ -47,7 +47,7 @@ services:
   db: {replicas: 3}
   broker: {}
   worker: {consume: jobs}
-  metrics: {}
+  metrics: {healthcheck: {interval: 30s, needs: [broker]}}
 load:
   users: {from: outside, to: "proxy:80", rate: 1/s}
   reports: {from: web, to: metrics, rate: 1/s, datagram: 100B}

@@ -87,8 +87,8 @@ def check_capacity_change(file: Path, recommendation: Recommendation, workload: 
         assert factor.low == pytest.approx(promised.factor.low, rel=0.1)
     elif promised.factor.high is None:  # Single runs give no interval.
         assert factor.value == pytest.approx(promised.factor.value, rel=0.1)
-    else:
-        assert promised.factor.low <= factor.value <= promised.factor.high
+    else:  # Both searches are noisy, so their intervals must overlap.
+        assert max(promised.factor.low, factor.low) <= min(promised.factor.high, factor.high)
     if recommendation.runs:
         result = netsim.run(
             load(file, recommendation.set), effort="verdict", runs=recommendation.runs

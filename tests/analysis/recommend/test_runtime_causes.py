@@ -30,6 +30,7 @@ services:
   db: {resources: {limits: {cpus: 0.25}}, work: {cpu: 700us, connect_cpu: 12ms}}
 load:
   users: {from: outside, to: "app:80", rate: 24/s, timeout: 10s}
+thresholds: [users.latency.p99 < 300ms]
 """
 
 
@@ -54,5 +55,4 @@ def test_churning_pool_overloads_its_database_and_needs_more_idle_connections() 
     summary = netsim.run(loads(CHURN), effort="quick", failure_matrix=False).summary
 
     assert (summary.capacity.cause.code, summary.capacity.cause.where) == ("cpu_limit", "db")
-    fixes = [fix.set for fix in summary.recommendations]
-    assert {"services.app.calls[0].connection.max_idle": "20"} in fixes
+    assert summary.recommendations[0].set["services.app.calls[0].connection.max_idle"] == "20"

@@ -83,6 +83,8 @@ class LoadSearch:
         space = _build_space(tester, calculated, self.tolerance, min_load)
         # If the estimate is right, this load passes and leaves a bracket that is narrow enough.
         guess = calculated / (1 + self.tolerance) if calculated < math.inf else first_load
+        if tester.first_evidence.point_status == "fail":  # The calculation may miss the reason.
+            guess = min(guess, first_load)
         is_known = tester.is_reliable(first_load)
         start = [first_load, guess] if is_known else [guess]
         if tester.bound.factor <= space.hardest:
