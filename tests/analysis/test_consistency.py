@@ -54,7 +54,7 @@ def test_false_pass_is_found_also_by_the_counts_alone(tmp_path: Path) -> None:
             ["verdict", "max-load", "sweep", "plan", "added-threshold", "robustness"],
             [10, 12, 19, 210013],
         ),
-        (["queues"], [18]),
+        (["queues"], [18, 19, 20]),
         (["failure-matrix"], [10]),
         (["load-interval", "answers"], [6]),
         (["stability"], [10]),

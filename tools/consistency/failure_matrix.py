@@ -26,7 +26,6 @@ from netsim.results.impact.outcome import is_missed, measure_client_impact
 from netsim.results.metrics.failovers import compute_failover_metrics
 from netsim.results.metrics.run_metrics import compute_run_metrics
 from netsim.results.schema.failure_matrix import FailureImpact
-from netsim.results.schema.outcome import MATRIX_OUTCOMES_WORST_FIRST
 from netsim.results.thresholds.judge import judge
 from netsim.simulation.controlplane.simulate import build_control_plane
 from netsim.simulation.environment import PicosecondEnvironment
@@ -160,9 +159,8 @@ def check_failure_matrix(case: Case) -> Iterator[Observation]:
     if worst := next((row for row in rows if row.kind == "node"), None):
         crash, explicit = max(crashes.items(), key=lambda item: _get_severity(item[1]))
         is_same = crash in _list_crashes(worst)
-        is_as_bad = explicit.outcome == worst.outcome and (
-            worst.is_ongoing or _overlaps(worst.failed_requests, explicit.failed_requests)
-        )
+        is_alike = _overlaps(worst.failed_requests, explicit.failed_requests)
+        is_as_bad = worst.is_ongoing or (is_alike and not explicit.is_ongoing)
         figures = (
             f"{worst.target} {worst.outcome} {worst.failed_requests.value}: {crash} {explicit}"
         )
@@ -178,9 +176,8 @@ def _list_crashes(row: FailureImpact) -> list[tuple[str, bool]]:
     return [(name, is_leader) for name in (row.target, *row.equivalent)[is_leader:]]
 
 
-def _get_severity(result: ExplicitResult) -> tuple[int, bool, float]:
-    rank = [*MATRIX_OUTCOMES_WORST_FIRST].index(result.outcome)  # type: ignore[arg-type]
-    return -rank, result.is_ongoing, fmean(result.failed_requests)
+def _get_severity(result: ExplicitResult) -> tuple[bool, float]:
+    return result.is_ongoing, fmean(result.failed_requests)
 
 
 def _check_row(row: FailureImpact, explicit: ExplicitResult) -> Iterator[Observation]:

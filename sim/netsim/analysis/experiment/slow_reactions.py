@@ -162,15 +162,15 @@ def list_rarely_failing(
 def find_feedback_period_ps(scenario: Scenario, record: RunRecord) -> int:
     """Return the period of the slowest feedback loop that a run came close to starting, or 0.
 
-    Retries, health checks and out-of-memory kills turn a rare burst into a lasting overload, which
-    a run without such a burst does not show (Bronson et al., Metastable Failures in Distributed
-    Systems, HotOS 2021).
+    Retries, emptied pools, health checks and out-of-memory kills turn a rare burst into a lasting
+    overload, which a run without such a burst does not show (Bronson et al., Metastable Failures in
+    Distributed Systems, HotOS 2021).
     """
     bounds = LatencyBounds(scenario, record)
     periods_ps = [
         edge.spec.patience_ps
         for edge in _iter_edges(scenario)
-        if edge.spec.retries.max and edge.spec.retries.retry_on in _RETRIED_TIMEOUTS
+        if _does_timeout_add_work(edge)
         if bounds.is_near_timeout(edge)
     ]
     for name, service in scenario.services.items():
@@ -181,6 +181,13 @@ def find_feedback_period_ps(scenario: Scenario, record: RunRecord) -> int:
         if service.memory.per_request and bounds.estimate_memory_bytes(name) > limit_bytes:
             periods_ps.append(bounds.by_endpoint.get(name, 0))
     return max(periods_ps, default=0)
+
+
+def _does_timeout_add_work(edge: AnyEdge) -> bool:
+    """Return whether a timeout repeats the request, or has all connections opened again."""
+    retries = edge.spec.retries
+    is_retried = bool(retries.max) and retries.retry_on in _RETRIED_TIMEOUTS
+    return is_retried or edge.spec.connection.on_error == "discard_all"
 
 
 def find_longest_feedback_ps(metrics: RunMetrics) -> int:
