@@ -25,7 +25,9 @@ def test_collapse_is_recognized_and_gets_a_recommendation() -> None:
     summary = netsim.run(SWARMS / "booking.yaml", effort="quick").summary
     row = summary.failure_matrix[0]
     [fix] = (x for x in summary.recommendations if x.failure_matrix_index == 0)
-    assert (row.kind, row.method, row.result) == ("zone", "simulated", "no_recovery")
+    assert (row.kind, row.method, row.cause.code) == ("zone", "simulated", "overload")
+    assert row.result in ("no_recovery", "unfinished")  # The run may reach its bound first.
+    assert row.error_rates[-1] > 0.9
     assert fix.after.outcome == "recovered"
 
 

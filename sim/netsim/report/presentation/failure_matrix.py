@@ -535,7 +535,9 @@ def _summarize_cause(result: ResultData, row: FailureImpact) -> str:
         return ""
     if row.result == Outcome.UNFINISHED:
         share = format_lasting_share(row, result.workload_metrics)
-        return f"{cause}; {share} of requests still failed at the end" if share else cause
+        return (
+            f"{cause}. At the end of the run, {share} of requests still failed" if share else cause
+        )
     if others := [x for x in row.causes[1:2] if (x.share or 0) >= MIN_SECOND_CAUSE_SHARE]:
         second = keep_first_sentence(render(others[0].message))
         if second != cause and not row.has_lasting_errors:

@@ -328,7 +328,8 @@ def _iter_recommendation_effects(
         old, new = (
             format_recovery_outcome(each.outcome, each.recovered_s) for each in (before, after)
         )
-        if row and row.outcome == before.outcome != "recovered":
+        is_cut_short = row and row.result == Outcome.UNFINISHED
+        if row and (is_cut_short or row.outcome == before.outcome != "recovered"):
             old = describe_outcome(row)[0]
         yield RecommendationEffect(f"Result{condition}", old, new)
     # A run that ended before the overload failed requests has counted only the first moments.

@@ -56,7 +56,6 @@ from netsim.report.text.unknowns import (
 )
 from netsim.report.text.workloads import build_workloads_section
 from netsim.results.result import ResultData
-from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.workloads import WorkloadMetrics
 
@@ -365,12 +364,14 @@ def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSe
 
 
 def drop_repeats(rows: Sequence[FailureMatrixRow]) -> list[FailureMatrixRow]:
-    """Keep one row for the loss of a zone, unless it ends differently without the leader."""
+    """Keep one row for the loss of a zone, unless a run ends differently without the leader."""
     zones = group_by_key((row.impact.target, row) for row in rows if row.impact.kind == "zone")
     repeats = set()
     for first, *others in zones.values():
-        alike = (first.impact.result, Outcome.NOT_SIMULATED)
-        repeats |= {id(x) for x in others if x.impact.result in alike and not x.is_addressed}
+        for row in others:
+            is_alike = row.impact.result == first.impact.result or row.impact.method == "screened"
+            if is_alike and not row.is_addressed:
+                repeats.add(id(row))
     return [row for row in rows if id(row) not in repeats]
 
 
