@@ -160,8 +160,8 @@ thresholds: [nodes.data-*.cpu < 30%]
 
 
 @pytest.mark.full
-def test_undecided_last_month_buys_only_what_its_plain_run_needs(file: Path) -> None:
-    """Month 1 needs 90% of the workers, which three runs of 10 s cannot tell from an overload."""
+def test_busy_workers_without_a_backlog_need_no_purchase(file: Path) -> None:
+    """Month 1 needs 90% of the workers, which is no overload."""
     overrides = {
         "services.db.work": "{cpu: 20ms, io_wait: 180ms, workers: 8}",
         "load": '{reads: {from: outside, to: "db:80", rate: 24/s}}',
@@ -170,9 +170,8 @@ def test_undecided_last_month_buys_only_what_its_plain_run_needs(file: Path) -> 
 
     plan = netsim.plan(file, growth=(0.5, "month"), months=1, overrides=overrides)
 
-    assert (plan.forecast.today.last_month, plan.status) == (0, "found")
-    assert plan.forecast.months_left > 1
-    assert [list(x.set) for x in plan.forecast.steps] == [["services.db.work.workers"]]
+    assert (plan.forecast.today.last_month, plan.status) == (1, "found")
+    assert not plan.forecast.steps
 
 
 @pytest.mark.full
@@ -196,9 +195,8 @@ thresholds: [users.errors < 1%]
     plan = netsim.plan(file, growth=(0.75, "month"), months=1)
 
     assert plan.status == "found"
-    # With `max_age` alone, the pool of the busiest caller is about 85% utilized.
     codes = [change.code for step in plan.forecast.steps for change in step.changes]
-    assert codes == ["change.max_age", "change.pool"]
+    assert codes == ["change.max_age"]
 
 
 @pytest.mark.full
