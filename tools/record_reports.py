@@ -85,10 +85,12 @@ def shorten_output(output: str) -> str:
     )
     excerpts = []
     for section in sections:
-        lines = re.sub(r"; \d+ more with -v", "", section).splitlines()
+        lines = re.sub(r"; \d+ more( rows?)? with -v", "", section).splitlines()
         count = EXCERPT_LINES_BY_SECTION.get(lines[0].split()[0])
         if not count:
             continue
+        while lines[0].startswith("RECOMMENDATIONS") and not lines[count - 1].endswith("."):
+            count += 1  # The rest of the sentence.
         if len(lines) > count:
             lines = [*lines[:count], "  ..."]
         excerpts.append("\n".join(lines))
