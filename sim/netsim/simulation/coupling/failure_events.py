@@ -88,6 +88,9 @@ class EventFinder:
             return [self._find_start_event(task or self._find_starting_task(where, time_ps))]
         if code == CauseCode.OVERLOAD:
             return self._list_events_of_missing_tasks(where, time_ps)
+        if code == CauseCode.NO_BACKEND and not failure.task:  # The caller knew no task at all.
+            fault = self._find_gossip_fault(self._list_nodes_of(*self._list_tasks(where)), time_ps)
+            return self._list_events_of_missing_tasks(where, time_ps) or [fault]
         if task is None:
             return [self._find_exit_of_container(failure.task, time_ps)]
         if code not in _NO_TASK_CAUSES:
