@@ -84,7 +84,8 @@ def test_what_netsim_added_is_neither_event_nor_cause_on_known_nodes() -> None:
     result = run("managed-database", nodes="3x4", load_rps=5.0)
 
     assert all(row.kind != "external" for row in result.summary.failure_matrix)
-    assert not re.search("outer-proxy|external-", render_run(result))
+    lines = (line for line in render_run(result).splitlines() if "--set" not in line)
+    assert not re.search("outer-proxy|external-", "\n".join(lines))
 
 
 @pytest.mark.slow

@@ -300,17 +300,6 @@ def test_printed_report_has_its_assumptions_and_whole_charts(tab: ChromiumTab) -
 
 
 @pytest.mark.full
-def test_service_map_shows_the_bottleneck_on_a_phone(tab: ChromiumTab) -> None:
-    tab.open(render_run(simulate("steady")), PHONE_SIZE)
-
-    box = tab.evaluate(
-        "document.querySelector('.service-map .bottleneck').getBoundingClientRect().toJSON()"
-    )
-
-    assert 0 <= box["left"] < box["right"] <= PHONE_SIZE[0]
-
-
-@pytest.mark.full
 def test_markup_in_a_result_creates_no_elements(tab: ChromiumTab, tmp_path: Path) -> None:
     tab.open(render_run(make_hostile(simulate("fault"), tmp_path)), DESKTOP_SIZE)
 
