@@ -239,8 +239,9 @@ def explain_unsearched_row(row: FailureImpact) -> Message:
     """Return why a row was left out of the search: it is minor, or has no cause to remove."""
     if row.kind == "cold_start":
         return message("no_change.cold_start")
-    is_minor = row.has_recovered or row.loses_only_sessions
-    return message("no_change.minor" if is_minor else "no_change.unexplained")
+    if row.has_recovered or row.loses_only_sessions:
+        return message("no_change.minor")
+    return message("no_change.unexplained")
 
 
 def _iter_aftermath_recommendations(
