@@ -222,7 +222,7 @@ def test_reason_for_an_unsolved_worst_row_comes_before_the_recommendations(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     view = build_run_view(simulate("steady"))
-    view = view._replace(has_unsolved_first=True, recommendation_notes=["first", "second"])
+    view = view._replace(first_answer="note", recommendation_notes=["first", "second"])
     monkeypatch.setattr("netsim.report.html.run_page.build_run_view", lambda _: view)
 
     page = ParsedPage(render_run(simulate("steady")))

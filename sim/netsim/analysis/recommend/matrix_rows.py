@@ -123,7 +123,7 @@ def list_row_problems(matrix: FailureMatrix) -> list[RowProblem]:
     for index, (row, series) in enumerate(rows):
         # No change that a run can test brings data back, and a faster restart would not help.
         cause = None if row.lost_data else choose_cause_to_fix(row)
-        if not is_about_requests(cause):  # Sessions and jobs get a search of their own.
+        if not is_about_requests(cause):  # Sessions and jobs get a separate search.
             cause = row.cause
         if cause and (series.during or series.final_state) and is_about_requests(cause):
             misses_threshold = any(map(is_missed, matrix.list_row_checks(series)))
