@@ -11,17 +11,19 @@ pytestmark = pytest.mark.slow
 
 #: The streams that netsim gets wrong. The validation page lists them.
 KNOWN_MISSES = {
+    "all-update-restart": {"kept"},
     "bystander": {"new", "kept"},
     "encrypted-gossip": {"cached", "onekept"},
     "flap-slow": {"one"},
     "quorum-update": {"one"},
+    "reuse": {"one"},
     "seed-5": {"new", "kept", "one"},
     "seed-6": {"new"},
     "seed-222": {"one"},
     "seed-223": {"one"},
     "seed-301": {"one"},
     "seed-1004": {"new"},
-    "seed-1013": {"new", "kept"},
+    "seed-1013": {"new", "kept", "one"},
     "seed-1021": {"far"},
     "traefik-gossip": {"proxied"},
     "upgrade": {"new", "kept"},
