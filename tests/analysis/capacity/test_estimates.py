@@ -84,10 +84,14 @@ def estimate(
     crossing: float | None = None,
     kind: str = "latency",
     bound: LoadBound | None = None,
+    unsettled: float | None = None,
 ) -> tuple[float | None, ...]:
     trial = make_no_fault_trial()
     evidence = {passing: judge(trial, make_check(0.5))}
     evidence[failing or 9] = judge(trial, make_check(-0.5, kind))
+    if unsettled:
+        full = make_check(0, "capacity").model_copy(update={"status": "inconclusive"})
+        evidence[unsettled] = judge(trial, make_check(0.4), full)
     peaks = [mock.Mock(scaled_share=1)]
     tester = LoadTester(
         mock.Mock(), peaks, mock.Mock(), bound=bound or LoadBound(), evidence=evidence
@@ -100,6 +104,14 @@ def estimate(
 def test_estimate_is_the_crossing_or_else_the_middle_of_the_bracket() -> None:
     assert estimate(crossing=2.05) == (2.05, 2, 2.4)
     assert estimate(failing=8) == (4, 2, 8)
+
+
+@pytest.mark.parametrize(("unsettled", "value"), [(3, 4), (7.5, 7)])
+def test_crossing_counts_only_below_the_loads_whose_queues_had_not_settled(
+    unsettled: float, value: float
+) -> None:
+    """The short runs of the `racks` benchmark cross at 22,200 req/s, and long ones at 14,000."""
+    assert estimate(failing=8, crossing=7, unsettled=unsettled) == (value, 2, 8)
 
 
 def test_errors_at_a_load_with_few_requests_leave_no_safe_load() -> None:

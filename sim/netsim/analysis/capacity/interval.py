@@ -49,9 +49,19 @@ def estimate_max_load(bracket: SearchResult, tester: LoadTester) -> Estimate:
     if low is None or high is None:  # Among loads that are all undecided, a crossing is noise.
         return Estimate(None, low, high or (bound.factor if bound.factor < math.inf else None))
     if bracket.crossing or high < bound.factor:
-        return Estimate(bracket.crossing or math.sqrt(low * high), low, high)
+        return Estimate(_find_crossing(bracket, tester) or math.sqrt(low * high), low, high)
     value = bound.factor if bound.exhausted else _extrapolate(tester.evidence[low], low, high)
     return Estimate(value, low, high)
+
+
+def _find_crossing(bracket: SearchResult, tester: LoadTester) -> float | None:
+    """Return where a check reaches its limit, unless a backlog may already grow at a lower load.
+
+    Runs that end before a queue has settled meet their thresholds far beyond the max load.
+    """
+    low = bracket.passing_bound or 0.0
+    below = (x for load, x in tester.evidence.items() if low < load < (bracket.crossing or 0.0))
+    return None if any(each.needs_longer_runs for each in below) else bracket.crossing
 
 
 def _extrapolate(passed: Evidence, low: float, bound: float) -> float:
