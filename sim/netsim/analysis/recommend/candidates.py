@@ -10,6 +10,7 @@ from typing import Any, Generic, NamedTuple
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.recommend.change import ScenarioChange, join_changes
+from netsim.analysis.recommend.evasion import evades_fault
 from netsim.analysis.recommend.proposals import propose_changes
 from netsim.analysis.recommend.search import (
     MAX_FURTHER_STEPS,
@@ -65,6 +66,8 @@ def iter_recommendations(
     def admits(earlier: Changes, new: ScenarioChange) -> bool:
         current = search.recall(ordered_goals[0], earlier)
         if not attempt.admits(base.system, new) or (current and not current.justifies(new)):
+            return False
+        if base.event == "planned" and evades_fault(base.system, new):
             return False
         if not found:
             return True

@@ -16,6 +16,7 @@ from netsim.analysis.failures.series import CaseSeries, Rows
 from netsim.analysis.recommend.candidates import Candidate, iter_recommendations
 from netsim.analysis.recommend.catalog import explain_lack_of_change
 from netsim.analysis.recommend.change import ScenarioChange
+from netsim.analysis.recommend.evasion import only_places
 from netsim.analysis.recommend.event_causes import choose_cause_to_fix
 from netsim.analysis.recommend.harm import (
     EventImpact,
@@ -31,7 +32,6 @@ from netsim.core.messages import Message, message
 from netsim.results.impact.outcome import is_missed
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Problem, Recommendation
-from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.safety import list_risks_of_other_nodes, list_stores_with_local_data
 
 #: A row that recovers needs a change only if it loses the requests of this many seconds.
@@ -40,8 +40,6 @@ MIN_OUTAGE_TO_SEEK_FIX_S = 1
 MIN_FAILED_REQUESTS_TO_FIX_UPDATE = 20
 #: A cause with a smaller share of the failures does not explain why no change helps a row.
 MIN_SHARE_TO_EXPLAIN = 0.25
-#: The keys below which a change only decides where tasks run, which screening calculates.
-_PLACEMENT_KEYS = frozenset(("nodes", "placement", "reservations"))
 
 
 class RowProblem(NamedTuple):
@@ -203,11 +201,10 @@ def _cannot_help(series: CaseSeries, changed: CaseSeries) -> bool:
     """Return whether an outage stays as it is or only moves, or new managers fall too."""
     both = series.prediction, changed.prediction
     outages = {(x.cause, x.screening.services_down, x.is_ongoing) for x in both}
-    paths = (parse_key_path(key) for each in changed.peak.changes for key in each.cli_overrides)
-    only_places = all(not _PLACEMENT_KEYS.isdisjoint(path) for path in paths)
-    if only_places and len(outages) == 1 and series.prediction.is_ongoing:
+    is_placement = all(only_places(each.cli_overrides) for each in changed.peak.changes)
+    if is_placement and len(outages) == 1 and series.prediction.is_ongoing:
         return True
-    if only_places and not series.prediction.is_ongoing and _moves_only_task(series, changed):
+    if is_placement and not series.prediction.is_ongoing and _moves_only_task(series, changed):
         return True
     old, new = (list_managers(each.screener.model) for each in (series, changed))
     return len(new) > len(old) and bool(explain_lost_quorum(new, changed.case.nodes))
