@@ -303,7 +303,6 @@ real_settings:
   services.*.passive_check*: "{name}: max_fails and fail_timeout (nginx), or max_fails and fail_duration (Caddy)"
   services.*.retries*=*no-connection*: "{name}: proxy_next_upstream (nginx), option redispatch (HAProxy), or the retry middleware (Traefik)"
   services.*.algorithm: "{name}: least_conn (nginx, Caddy), or balance leastconn (HAProxy)"
-  services.*.discovery: "{name}: providers.swarm.refreshSeconds (Traefik), or valid= of the resolver (nginx)"
   swarm.dispatcher_heartbeat: docker swarm update --dispatcher-heartbeat {value}
   networks.*.subnet: "networks.{name}.ipam.config: [{{subnet: {value}}}]"
   nodes.*.userland_proxy: '"userland-proxy": {value} in daemon.json on the {name} nodes'

@@ -405,3 +405,13 @@ def test_only_a_channel_from_within_the_swarm_is_spread_over_the_tasks() -> None
         return len(propose("round_robin", load=load))
 
     assert (count_changes("api"), count_changes("outside")) == (1, 0)
+
+
+@pytest.mark.parametrize(("discovery", "new"), [("once", "5s"), ("15s", None)])
+def test_second_replica_of_a_proxy_keeps_no_stale_addresses(
+    discovery: str, new: str | None
+) -> None:
+    (change,) = list_changes("second_replica", call=f"discovery: {discovery}")
+
+    assert change.cli_overrides.get("services.web.calls[0].discovery") == new
+    assert change.split() == (change,)

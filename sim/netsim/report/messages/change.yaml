@@ -126,7 +126,10 @@ restart_policy: let Swarm replace the tasks of {{ service }} any number of times
 replicas_per_node: allow {{ new }} replicas of {{ service }} per node instead of {{ old }}
 cpu_reservation: lower the CPU reservation of {{ service }} from {{ old | number }} to {{ new | number }}
 standby: add a standby for {{ service }} on another node, with automatic failover
-poll_faster: let {{ caller }} refresh its task list every second
+poll_faster: >-
+  let {{ caller }} refresh its task list every second
+  ({% if uses_dns %}valid= of nginx's resolver, refresh in Caddy, or timeout resolve in HAProxy
+  {%- else %}Traefik: providers.swarm.refreshSeconds=1{% endif %})
 routing_mesh: publish the ports of {{ service }} through the routing mesh
 balancer_algorithm: let the load balancer choose a node at random
 entry_nodes: let the load balancer use all {{ groups | listed }} nodes
@@ -216,8 +219,8 @@ processes_need_memory: Each worker process of {{ service }} needs its own memory
 processes_need_support: >-
   The program must support this, as gunicorn --workers and pm2 -i do. More cores alone do not help.
 timeout_keeps_connection: >-
-  Without pings, a dead connection stays open after a request times out. The server must allow pings
-  at this rate.
+  Otherwise, a dead connection stays open after a request times out. With gRPC, the server must allow
+  pings at this rate.
 find_new_tasks: Also set a maximum connection age, so that clients find new tasks.
 connections_stay: A kept connection stays with one task, so some tasks get far more requests than others.
 aligned_entry: >-
@@ -261,9 +264,6 @@ no_isolation: >-
 switches_need_mtu: Each switch between the nodes must forward frames of this size.
 recreate_network: Docker cannot change an existing network. Remove the stack and deploy it again.
 standby_assumptions: This assumes a failover time of {{ failover_s | duration }}.
-traefik_refresh: In Traefik, set providers.swarm.refreshSeconds=1.
-dns_refresh: >-
-  The setting is valid= of nginx's resolver, refresh in Caddy, and timeout resolve in HAProxy.
 next_limit: >-
   After this change, the bottleneck is the {{ resource }}. Enlarge that pool only if your
   real clients open more connections.

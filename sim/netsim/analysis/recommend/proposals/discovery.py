@@ -15,6 +15,7 @@ from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.programs import identify_endpoint, parse_image_version
 from netsim.scenario.safety import is_assumed_service
+from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import Destination, Target
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP, CallSpec
@@ -87,11 +88,9 @@ def propose_faster_polling(scenario: Scenario, where: str) -> Iterator[ScenarioC
         if name == caller and call.discovery and call.discovery > PS_PER_S
     }
     if targets:
-        step = message("change.poll_faster", caller=caller)
-        uses_dns = identify_endpoint(scenario, caller).facts.get("polls_dns")
-        note = message("change.dns_refresh") if uses_dns else message("change.traefik_refresh")
-        for change in _propose_discovery(scenario, targets, 1, step):
-            yield change._replace(notes=(note,))
+        uses_dns = bool(identify_endpoint(scenario, caller).facts.get("polls_dns"))
+        step = message("change.poll_faster", caller=caller, uses_dns=uses_dns)
+        yield from _propose_discovery(scenario, targets, 1, step)
 
 
 def propose_resolving_again(scenario: Scenario, service: str) -> Iterator[ScenarioChange]:
@@ -105,6 +104,20 @@ def propose_resolving_again(scenario: Scenario, service: str) -> Iterator[Scenar
     interval_s = get_proposed("dns_validity_s")
     step = message("change.resolve_again", service=service, interval_s=interval_s)
     return _propose_discovery(scenario, once, interval_s, step)
+
+
+def keeps_first_tasks(caller: ClientSpec) -> bool:
+    """Return whether a caller never stops sending to the tasks that it found at its start."""
+    sees_tasks = any(target.is_tasks for target in caller.to.members)
+    return sees_tasks and getattr(caller, "discovery", None) == DISCOVERY_ONLY_AT_STARTUP
+
+
+def list_services_resolved_once(scenario: Scenario, caller: str) -> list[str]:
+    """Return the services whose tasks a caller looks up only when it starts."""
+    calls = (x for x in get_call_graph(scenario).calls if x.source == caller)
+    return list(
+        dict.fromkeys(name for x in calls if keeps_first_tasks(x.spec) for name in x.callees)
+    )
 
 
 def _propose_discovery(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator
+from functools import reduce
 
 from netsim.analysis.capacity.bottlenecks.base import TARGET_UTILIZATION, get_proposed
 from netsim.analysis.capacity.bottlenecks.connections import MAX_POOL_SIZE
@@ -23,6 +24,10 @@ from netsim.analysis.recommend.change import (
     change_workers,
     list_scaled_counts,
     propose_more_nodes,
+)
+from netsim.analysis.recommend.proposals.discovery import (
+    list_services_resolved_once,
+    propose_resolving_again,
 )
 from netsim.core.messages import message
 from netsim.network.build import build_model
@@ -151,9 +156,14 @@ def propose_second_replica(scenario: Scenario, where: str) -> Iterator[ScenarioC
     service = scenario.services.get(where)
     if service is None or service.replicas != 1 or service.is_global:
         return
-    if can_scale(scenario, where):
-        note = message("change.must_be_stateless", service=where)
-        yield change_replicas(where, 1, 2)._replace(notes=(note,))
+    if not can_scale(scenario, where):
+        return
+    note = message("change.must_be_stateless", service=where)
+    change = change_replicas(where, 1, 2)._replace(notes=(note,))
+    # A replica that outlives a failure would keep the addresses of the tasks that did not.
+    for callee in list_services_resolved_once(scenario, where):
+        change = reduce(ScenarioChange.combine, propose_resolving_again(scenario, callee), change)
+    yield change._replace(parts=())
 
 
 def propose_spare_replicas(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:

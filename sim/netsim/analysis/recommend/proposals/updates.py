@@ -9,17 +9,18 @@ from typing import Any
 from netsim.analysis.capacity.bottlenecks.base import get_proposed
 from netsim.analysis.experiment.run_length import estimate_settling_ps
 from netsim.analysis.recommend.change import ScenarioChange, can_scale, propose_settings
-from netsim.analysis.recommend.proposals.discovery import find_services_discovered_by_polling
+from netsim.analysis.recommend.proposals.discovery import (
+    find_services_discovered_by_polling,
+    keeps_first_tasks,
+)
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.call_graph import list_callers_of
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.safety import has_two_writers, is_singleton
-from netsim.scenario.schema.client import ClientSpec
 from netsim.scenario.schema.events import parse_service_update
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import ServiceSpec, estimate_startup_ps
-from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 
 MIN_GRACE_PERIOD_S = 60
 # A long start period costs nothing, while a short one kills a task that starts more slowly.
@@ -137,18 +138,12 @@ def propose_serving_after_sigterm(scenario: Scenario, where: str) -> Iterator[Sc
     """Propose that stopping tasks keep serving until no caller sends them requests."""
     if where in scenario.services and scenario.operations:
         callers = [each for _, each in list_callers_of(scenario, where)]
-        if callers and all(map(_keeps_first_tasks, callers)):
+        if callers and all(map(keeps_first_tasks, callers)):
             return
         period_s = get_proposed("drain_time_s")
         if polled := find_services_discovered_by_polling(scenario).get(where):
             period_s = math.ceil(polled[1] / PS_PER_S + PROXY_TASK_LIST_UPDATE_DELAY_S)
         yield _change_shutdown(scenario, where, period_s)
-
-
-def _keeps_first_tasks(caller: ClientSpec) -> bool:
-    """Return whether a caller never stops sending to the tasks that it found at its start."""
-    sees_tasks = any(target.is_tasks for target in caller.to.members)
-    return sees_tasks and getattr(caller, "discovery", None) == DISCOVERY_ONLY_AT_STARTUP
 
 
 def propose_graceful_shutdown(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:
