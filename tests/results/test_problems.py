@@ -5,7 +5,7 @@ from __future__ import annotations
 from netsim.core.cause import Cause
 from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import message
-from netsim.results.problems import list_problems
+from netsim.results.problems import list_problems, sort_recommendations
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Problem, Summary
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding, make_finding
@@ -80,3 +80,24 @@ def test_problem_is_dropped_with_its_finding() -> None:
     problems = list_problems(Summary(), [find("single-replica", "api")])
 
     assert (len(problems), list_problems(Summary(problems=problems), [])) == (1, ())
+
+
+def test_first_recommendation_is_for_the_first_row_whichever_was_found_first() -> None:
+    def recommend(row: int) -> dict[str, object]:
+        goal = {"goal": "failure_matrix", "failure_matrix_index": row}
+        return {"title": TEXT, "set": {}, "before": {}, "after": {}, **goal}
+
+    def solve(row: int, index: int) -> Problem:
+        harm = HarmLevel.BRIEF_OUTAGE
+        return Problem(source="failure_matrix", harm=harm, failure_matrix_index=row, cures=(index,))
+
+    rows = (2, 0, 1)
+    problems = [solve(row, index) for index, row in enumerate(rows)]
+    found = Summary.model_validate(
+        {"recommendations": [*map(recommend, rows)], "problems": problems}
+    )
+
+    summary = sort_recommendations(found)
+
+    assert [each.failure_matrix_index for each in summary.recommendations] == [0, 1, 2]
+    assert [each.cures for each in summary.problems] == [(2,), (0,), (1,)]

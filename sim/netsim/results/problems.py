@@ -13,6 +13,7 @@ from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding
 
 #: A finding about hundreds of services stands for their further rows, which would each repeat it.
 MAX_PROBLEMS_PER_FINDING = 5
+_SOURCES = ("thresholds", "final_state", "fault", "failure_matrix", "capacity")
 
 
 def list_problems(summary: Summary, findings: Sequence[Finding]) -> tuple[Problem, ...]:
@@ -41,6 +42,28 @@ def list_problems(summary: Summary, findings: Sequence[Finding]) -> tuple[Proble
         if all(x is not each.finding for each in problems)
     ]
     return tuple(sorted(problems, key=lambda each: each.rank))
+
+
+def list_simulated_problems(summary: Summary) -> list[Problem]:
+    """Return the problems that runs have shown, in the order of a report's sections and rows."""
+
+    def locate(problem: Problem) -> tuple[int, bool, int]:
+        section = _SOURCES.index(problem.source)
+        return section, not problem.is_present, problem.failure_matrix_index or 0
+
+    return sorted((x for x in summary.problems if x.source != "finding"), key=locate)
+
+
+def sort_recommendations(summary: Summary) -> Summary:
+    """Return a summary whose recommendations are in the order of their problems."""
+    indices = [index for each in list_simulated_problems(summary) for index in each.cures]
+    order = list(dict.fromkeys([*indices, *range(len(summary.recommendations))]))
+    recommendations = tuple(summary.recommendations[index] for index in order)
+    problems = tuple(
+        each.model_copy(update={"cures": tuple(map(order.index, each.cures))})
+        for each in summary.problems
+    )
+    return summary.model_copy(update={"recommendations": recommendations, "problems": problems})
 
 
 def _iter_row_problems(rows: Sequence[FailureImpact]) -> Iterator[Problem]:

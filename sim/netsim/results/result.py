@@ -17,7 +17,7 @@ from netsim.results.metrics.resource_columns import (
     convert_resource_metrics_to_columns,
 )
 from netsim.results.metrics.timeseries import WorkloadTimeSeriesRow
-from netsim.results.problems import list_problems
+from netsim.results.problems import list_problems, sort_recommendations
 from netsim.results.schema.base import ResultModel, SamplesByMetric
 from netsim.results.schema.failovers import FailoverMetrics, TimelineEvent
 from netsim.results.schema.manifest import Manifest, ScenarioIdentity
@@ -175,7 +175,7 @@ class ResultData(ResultModel):
         """Return a copy whose `summary.result` and `summary.problems` match its other parts."""
         problems = list_problems(self.summary, self.findings)
         summary = self.summary.model_copy(update={"result": self.status, "problems": problems})
-        return self.model_copy(update={"summary": summary})
+        return self.model_copy(update={"summary": sort_recommendations(summary)})
 
     @property
     def has_jobs_or_autoscaling(self) -> bool:

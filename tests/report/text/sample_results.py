@@ -8,7 +8,7 @@ from netsim.core.cause import Cause
 from netsim.core.messages import Message, message
 from netsim.core.metrics import LATENCY_STATISTICS
 from netsim.core.stats.intervals import Estimate
-from netsim.results.problems import list_problems
+from netsim.results.problems import list_problems, sort_recommendations
 from netsim.results.result import ResultData
 from netsim.scenario.findings import Finding, load_finding_kinds
 
@@ -176,7 +176,7 @@ def make_result(summary: dict[str, Any] | None = None, **sections: Any) -> Resul
     }
     result = ResultData.model_validate(defaults | sections)
     problems = list_problems(result.summary, result.findings)
-    summary = result.summary.model_copy(update={"problems": problems})
+    summary = sort_recommendations(result.summary.model_copy(update={"problems": problems}))
     return result.model_copy(update={"summary": summary}).with_tables(None, [], "shop.yaml")
 
 

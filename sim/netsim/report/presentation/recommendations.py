@@ -36,16 +36,16 @@ from netsim.report.presentation.view import (
     UntestedChangeView,
 )
 from netsim.results.impact.outcome import is_missed
+from netsim.results.problems import list_simulated_problems
 from netsim.results.result import ResultData
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.outcome import Outcome
-from netsim.results.schema.summary import Performance, Problem, Recommendation
+from netsim.results.schema.summary import Performance, Recommendation
 
 # A figure that gets worse by less than this factor is probably noise, not a trade-off.
 MIN_WORSENING_FACTOR_FOR_TRADE_OFF = 1.05
 # A recommendation for a fault mentions latency only if it multiplies the p99 by this much.
 MIN_REPORTED_P99_SLOWDOWN_FACTOR = 1.5
-_SOURCES = ("thresholds", "final_state", "fault", "failure_matrix", "capacity")
 #: The notes that even a full screen shows.
 _CAVEAT_CODES = (
     "change.next_problem",
@@ -63,22 +63,9 @@ _JOB_AND_SESSION_EFFECT_FORMATS: tuple[tuple[str, str, str, Callable[[float], st
 )
 
 
-def _list_problems(result: ResultData) -> list[Problem]:
-    """Return the simulated problems in the order of the report's sections and of their rows."""
-
-    def locate(problem: Problem) -> tuple[int, bool, int]:
-        section = _SOURCES.index(problem.source)
-        return section, not problem.is_present, problem.failure_matrix_index or 0
-
-    return sorted((x for x in result.summary.problems if x.source != "finding"), key=locate)
-
-
 def list_recommendations(result: ResultData) -> list[RecommendationView]:
     """Describe the recommended changes: for the verdict, then for each row, then for more load."""
-    recommendations = result.summary.recommendations
-    order = [index for problem in _list_problems(result) for index in problem.cures]
-    order += range(len(recommendations))
-    return [describe_recommendation(result, recommendations[x]) for x in dict.fromkeys(order)]
+    return [describe_recommendation(result, each) for each in result.summary.recommendations]
 
 
 def describe_data_loss_hint(result: ResultData) -> str:
@@ -99,7 +86,7 @@ def describe_data_loss_hint(result: ResultData) -> str:
 
 def find_first_answer(result: ResultData) -> AnswerKind:
     """Return what the search has found for the first problem that it has looked at."""
-    for problem in _list_problems(result):
+    for problem in list_simulated_problems(result.summary):
         if problem.cures:
             break
         if problem.untested_cure:
@@ -112,7 +99,7 @@ def find_first_answer(result: ResultData) -> AnswerKind:
 def list_recommendation_notes(result: ResultData) -> list[str]:
     """Say why the verdict or the worst failure has no recommendation, or that none is needed."""
     texts = []
-    problems = _list_problems(result)
+    problems = list_simulated_problems(result.summary)
     first_by_reason = {each.reason: each for each in reversed(problems)}
     for each in problems:
         if each.reason is None or first_by_reason[each.reason] is not each:
@@ -124,6 +111,8 @@ def list_recommendation_notes(result: ResultData) -> list[str]:
         elif each.failover_index is not None:
             event = refer_to_event(result, result.failovers[each.failover_index])
             reason = f"For {event}: {reason}"
+        elif each.source == "thresholds" and result.summary.recommendations:
+            reason = f"For the failed thresholds: {reason}"
         texts.append(reason)
     if _has_unsolved_goal(result):
         texts.append("To search for a patch that passes, run `netsim fix` with the same goals.")
@@ -209,7 +198,7 @@ def describe_recommendation(
             effect = effects[index]
             effects[index] = effect._replace(label=effect.label.replace(condition, ""))
     title = to_sentence(render(recommendation.title))
-    settings = [] if recommendation.edits_stack else list_real_settings(recommendation.set)
+    settings = tuple(x for x in list_real_settings(recommendation.set) if x not in title)
     return RecommendationView(
         title,
         " ".join(notes),
@@ -218,9 +207,10 @@ def describe_recommendation(
         _format_command(result, recommendation.set),
         recommendation.diff,
         bool(recommendation.manual_steps),
-        tuple(each for each in settings if each not in title),
+        () if recommendation.edits_stack else settings,
         _describe_caveat(recommendation),
         recommendation.is_first_step,
+        settings if recommendation.edits_stack else (),
     )
 
 
@@ -251,7 +241,7 @@ def _format_command(result: ResultData, overrides: Mapping[str, str]) -> str:
 def list_untested_changes(result: ResultData) -> list[UntestedChangeView]:
     """Describe the changes whose simulation did not fit the budget, each once."""
     views: dict[str, UntestedChangeView] = {}
-    for problem in _list_problems(result):
+    for problem in list_simulated_problems(result.summary):
         change = problem.untested_cure
         if change is None:
             continue

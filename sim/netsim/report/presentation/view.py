@@ -246,6 +246,7 @@ class RecommendationView(NamedTuple):
         steps: What to set in the real system, unless `diff` shows that in a stack file.
         caveat: What the change risks or leaves wrong, which even a short report says.
         is_first_step: Whether a change that goes further follows.
+        settings_in_diff: The keys that `diff` sets in a stack file.
     """
 
     title: str
@@ -258,6 +259,7 @@ class RecommendationView(NamedTuple):
     steps: tuple[str, ...] = ()
     caveat: str = ""
     is_first_step: bool = False
+    settings_in_diff: tuple[str, ...] = ()
 
 
 class AssumptionRow(NamedTuple):
