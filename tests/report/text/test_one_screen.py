@@ -8,11 +8,12 @@ from hypothesis import strategies as st
 
 from netsim.analysis.capacity.assumption_ranges import describe_guesses
 from netsim.analysis.loading import loads
+from netsim.core.cause import Cause
 from netsim.report.presentation import build_run_view
 from netsim.report.presentation.view import Essential
 from netsim.report.text.screen import count_lines, fit_sections
 from netsim.report.text.sections import Rank, TextSection
-from netsim.report.text.terminal import render_run
+from netsim.report.text.terminal import IncrementalRunText, render_run
 from tests.report.text import sample_results as samples
 from tests.report.text.sample_results import make_matrix_row, make_result
 
@@ -68,6 +69,62 @@ def test_crowded_result_fits_45_lines_of_100_columns(name_length: int) -> None:
     assert len(lines) <= 45
     assert max(map(len, lines)) <= 100
     assert lines[-1].split()[0] == result.status.upper()
+
+
+@pytest.mark.parametrize("crowd", ["risks", "events"])
+def test_printed_pieces_leave_room_for_the_four_answers(crowd: str) -> None:
+    stack = samples.make_stack_estimate()
+    first = samples.make_near_capacity().summary.recommendations[0]
+
+    def crash(node: str) -> dict[str, object]:
+        text = samples.fixed_text(f"calls to {node} hang" + " for a long time" * 6)
+        cause = Cause(code="dead_connection", where=node, share=1, message=text)
+        return make_matrix_row(node, 9, 90, cause=cause, causes=[cause])
+
+    nodes = [f"worker-{number}" for number in range(1, 4)]
+    summary = dict(stack.summary) | {
+        "is_load_assumed": False,
+        "failure_matrix": [*map(crash, nodes)],
+        "notes": [samples.fixed_text("This is a note. " * 10)] * 3,
+        "recommendations": [first],
+    }
+    sections = {
+        "risks": {
+            "findings": [x.model_copy(update={"code": "pinned-data"}) for x in stack.findings]
+        },
+        "events": {"failovers": samples.make_with_faults().failovers},
+    }
+    thresholds = samples.make_near_capacity().thresholds
+    result = make_result(summary, thresholds=thresholds, **sections[crowd])
+    pieces = IncrementalRunText(verbose=False)
+
+    early = pieces.render_finished_sections(result)
+    text = f"{early}\n{pieces.render_remaining_sections(result, None)}"
+
+    assert "Max load" not in early
+    assert all(f"calls to {node} hang" in text for node in nodes)
+    assert all(each in text for each in ("Max load", "Bottleneck", "--set"))
+    assert len(text.splitlines()) <= 45
+
+
+def test_stack_key_takes_the_place_of_a_diff_without_room() -> None:
+    first = samples.make_near_capacity().summary.recommendations[0]
+    edit = {"set": {"services.web.replicas": "2"}, "edits_stack": True, "diff": "+" + "x" * 200}
+
+    text = render_run(samples.make_near_capacity(recommendations=[first.model_copy(update=edit)]))
+
+    assert "web: deploy.replicas: 2" in text
+
+
+def test_event_and_row_agree_on_late_jobs() -> None:
+    late = Cause(code="slow_redelivery", where="worker", message=samples.fixed_text("jobs wait"))
+    causes = {"cause": late, "outcome_cause": late}
+    row = make_matrix_row("worker-1", 0, 0, outcome="degraded", result="degraded", **causes)
+    event = samples.make_failover("crash worker-1", "degraded", **causes)
+
+    view = build_run_view(make_result({"failure_matrix": [row]}, failovers=[event]))
+
+    assert view.events.rows[0].result == view.matrix.rows[0].result
 
 
 def test_last_line_names_the_threshold_that_decides() -> None:

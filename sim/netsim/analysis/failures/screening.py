@@ -294,7 +294,10 @@ class Screener:
                 moves[index] = move._replace(targets=())
                 causes.append(failing)
             elif move.error:
-                text = message("matrix.no_node", service=move.service, error=move.error)
+                rules = self._scenario.services[move.service].placement.constraints
+                text = message(
+                    "matrix.no_node", service=move.service, constraints=rules, error=move.error
+                )
                 code = CauseCode.NO_SUITABLE_NODE
                 causes.append(Cause(code=code, where=move.service, message=text))
             for network in networks:

@@ -18,7 +18,10 @@ only_screened: >-
 unfinished: the swarm had not settled when its run reached the bound of {{ observed_s | duration }} ({{ target }})
 nothing_left: >-
   {% if service %}no task of {{ service }} is left{% else %}no node is left to receive the external traffic{% endif %}
-no_node: '{{ service }} cannot be replaced, because no other node suits it. Docker reports "{{ error }}"'
+no_node: >-
+  {{ service }} cannot be replaced, because no other node
+  {%- if constraints %} that matches {{ constraints | join(' and ') }}{% endif %} can run it.
+  Docker reports "{{ error }}"
 no_address: "{{ service }} cannot be replaced, because network {{ network }} has too few free addresses"
 never_healthy: "no new task of {{ service }} starts, because {{ reason }}"
 overloaded: "the {{ resource | resource }} needs {{ utilization | percent }} of its capacity afterward"

@@ -137,6 +137,8 @@ def _format_interval(summary: Summary) -> str:
         return f"{ends}, depending on the assumptions" if summary.estimates else ends
     if not (rps.low and rps.high):
         return f"at least {format_rps(rps.low)}" if rps.low else ""
+    if format_rps(rps.low) == format_rps(rps.high):  # More users cannot raise the rate.
+        return ""
     return format_rps_range(rps.low, rps.high).removesuffix(" req/s")
 
 
@@ -396,8 +398,8 @@ def _iter_max_load_notes(result: ResultData, capacity: Capacity) -> Iterator[str
     if spread and spread.closing_callers:
         names = join_with_conjunction(spread.closing_callers, limit=3)
         yield Essential(
-            f"The range is wide because {names} opens a new connection for each request, and may "
-            "run out of ports. Keep-alive connections to its upstreams prevent that."
+            f"Within this range, {names} may run out of ports, because it opens a new connection "
+            "for each request. Keep-alive connections to its upstreams prevent that."
         )
     elif capacity.low_end_reason in _LOW_END_REASONS and capacity.rps.low and not spread:
         reason = _LOW_END_REASONS[capacity.low_end_reason]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from netsim.core.cause import CauseCode
 from netsim.core.formatting import (
     MISSING_VALUE_TEXT,
     format_count,
@@ -18,6 +19,7 @@ from netsim.report.presentation.view import EventRow, EventsView, Tone
 from netsim.results.docker_releases import list_bugs_fixed_in_later_releases
 from netsim.results.records.accounts import BACKGROUND_KINDS
 from netsim.results.result import ResultData
+from netsim.results.schema.causes import ExplainedEvent
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.outcome import RecoveryState
@@ -31,6 +33,7 @@ TEXT_AND_TONE_BY_RECOVERY_STATE: dict[RecoveryState | None, tuple[str, Tone]] = 
     None: ("still recovering at the end", "warning"),
     "recovered": ("recovered", "good"),
 }
+LATE_JOBS_TEXT = "recovers, but jobs run late"
 # Operations that change a service on purpose, so that there is nothing to recover from.
 _PLANNED_SERVICE_CHANGE_KINDS = ("update", "rollback", "scale", "reload")
 # A recovery that ends this soon after the last task started is attributed to the tasks.
@@ -94,6 +97,11 @@ def format_recovery_outcome(outcome: RecoveryState | None, recovered_s: float | 
     if outcome == "recovered" and recovered_s is not None:
         return f"recovered in {format_seconds(recovered_s)}"
     return TEXT_AND_TONE_BY_RECOVERY_STATE[outcome][0]
+
+
+def has_late_jobs(event: ExplainedEvent) -> bool:
+    """Return whether the lasting harm of an event is that a broker redelivers jobs slowly."""
+    return event.outcome_cause is not None and event.outcome_cause.code == CauseCode.SLOW_REDELIVERY
 
 
 def _describe_recovery(
@@ -218,6 +226,8 @@ def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
         text += f" in {len(samples) - samples.count(None)} of {len(samples)} runs"
     if event.outcome == "recovered" and event.superseded:
         text = "superseded before it completed"
+    if event.outcome == "degraded" and has_late_jobs(event):
+        text = LATE_JOBS_TEXT
     if event.outcome == "degraded" and any(each.is_ongoing for each in event.harms):
         text = "errors continue"
     if event.outcome == "degraded" and event.rolled_back:

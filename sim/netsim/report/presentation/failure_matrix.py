@@ -21,7 +21,12 @@ from netsim.report.presentation.case_names import (
     name_target,
 )
 from netsim.report.presentation.causes import describe_causes, keep_first_sentence, name_main_cause
-from netsim.report.presentation.events import WORK_NOUNS, describe_job_and_session_effects
+from netsim.report.presentation.events import (
+    LATE_JOBS_TEXT,
+    WORK_NOUNS,
+    describe_job_and_session_effects,
+    has_late_jobs,
+)
 from netsim.report.presentation.matrix_figures import (
     count_failures,
     format_error_duration,
@@ -96,7 +101,6 @@ _TEXT_WITHOUT_RUN = {
     Outcome.FEWER_REPLICAS: "leaves tasks missing",
     Outcome.NO_QUORUM: "loses quorum",
 }
-_LATE_JOBS_TEXT = "recovers, but jobs run late"
 _HOT_SPOT_TEXT = "leaves a hot spot"
 _STATE_BY_MISSED_CHECK = {
     "latency": "stays too slow",
@@ -190,7 +194,7 @@ def _describe_harm(result: ResultData, row: FailureImpact) -> str:
         effects.append("the swarm has not settled when the run ends")
     elif row.loses_only_sessions:
         effects.append(outcome)
-    elif outcome == _LATE_JOBS_TEXT and row.jobs:
+    elif outcome == LATE_JOBS_TEXT and row.jobs:
         effects.append(f"some jobs run {format_seconds(row.jobs.longest_redelivery_s)} late")
     elif tone in ("warning", "bad") and not is_said:
         is_unfinished = row.result in (Outcome.STUCK, Outcome.ROLLED_BACK)
@@ -457,9 +461,8 @@ def describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
         return "risks its data", tone
     if row.loses_only_sessions:
         return "sessions stay disconnected", tone
-    lasting = row.outcome_cause.code if row.outcome_cause else None
-    if row.result == Outcome.DEGRADED and lasting == CauseCode.SLOW_REDELIVERY:
-        return _LATE_JOBS_TEXT, tone
+    if row.result == Outcome.DEGRADED and has_late_jobs(row):
+        return LATE_JOBS_TEXT, tone
     if row.is_ongoing and row.ends_within_s:
         return "hangs on dead connections", tone
     if row.method == "screened":

@@ -119,7 +119,11 @@ def _list_all_sections(result: ResultData, view: RunView, *, verbose: bool) -> l
         _build_thresholds_section(result, view),
         _build_assumptions_section(view, verbose=verbose),
         TextSection(
-            "Capacity", _describe_capacity_scope(result, view), list(capacity), rests_on=("cpu",)
+            "Capacity",
+            _describe_capacity_scope(result, view),
+            list(capacity),
+            rests_on=("cpu",),
+            is_protected=True,
         ),
         workloads,
         TextSection(
@@ -314,7 +318,8 @@ def _list_capacity_section_content(
             if times_s[p] is not None
         )
         figures[0] = view.current_load._replace(detail="   ".join(latencies))
-    figures[1:1] = view.service_limits
+    if not view.max_load:
+        figures += view.service_limits
     width = max((len(each.value) for each in figures if each), default=0)
     rows = [(each.label, f"{each.value:{width}}   {each.detail}") for each in figures if each]
     if view.bottleneck:
@@ -322,6 +327,8 @@ def _list_capacity_section_content(
     required = len(rows)
     if limit := describe_next_limit(summary.capacity):
         rows.append(("Next limit", limit))
+    if view.max_load:
+        rows += [(each.label, f"{each.value}, {each.detail}") for each in view.service_limits]
     yield from list_table((), rows, min_rows=required)
     notes = [*view.capacity_notes, *view.slowdowns]
     yield from sorted(notes, key=lambda note: not isinstance(note, Essential))
@@ -468,7 +475,7 @@ def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[SectionCo
             details.append(each.caveat)
         details += each.steps
         if each.diff and (verbose or not each.steps):
-            details.append(DiffText(each.diff, each.flags))
+            details.append(DiffText(each.diff, each.flags, each.settings_in_diff))
         if verbose or each.is_manual or each.steps or not each.diff:
             details.append(UnwrappedCommandText(each.flags))
         yield ListEntry(f"{number}.", each.title, details)

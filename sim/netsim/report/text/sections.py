@@ -35,10 +35,11 @@ class UnwrappedCommandText(NamedTuple):
 
 
 class DiffText(NamedTuple):
-    """The lines of a diff, and the options that say the same in one line."""
+    """The lines of a diff. Without room for it, its `settings` and options take its place."""
 
     text: str
     flags: str
+    settings: Sequence[str] = ()
 
 
 class ListEntry(NamedTuple):
@@ -156,6 +157,10 @@ class TextSection(NamedTuple):
 def _shorten_entry(block: SectionContentBlock, length: Length) -> SectionContentBlock:
     if length.has_diffs or not isinstance(block, ListEntry):
         return block
-    details = [x for x in block.details if not (length.is_brief and isinstance(x, Detail))]
-    short = (UnwrappedCommandText(x.flags) if isinstance(x, DiffText) else x for x in details)
+    short: list[str | UnwrappedCommandText | DiffText] = []
+    for detail in block.details:
+        if isinstance(detail, DiffText):
+            short += [*detail.settings, UnwrappedCommandText(detail.flags)]
+        elif not (length.is_brief and isinstance(detail, Detail)):
+            short.append(detail)
     return block._replace(details=list(dict.fromkeys(short)))

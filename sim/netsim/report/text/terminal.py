@@ -11,6 +11,7 @@ from typing import get_args
 from netsim.core.portability import IS_WINDOWS
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.presentation import build_run_view
+from netsim.report.presentation.findings import list_risks
 from netsim.report.presentation.view import RunView, UnknownsView, Verdict
 from netsim.report.text.layout import (
     INDENT_COLUMNS,
@@ -28,6 +29,7 @@ from netsim.report.text.sections import (
     MINIMAL,
     DiffText,
     ListEntry,
+    Rank,
     SectionContentBlock,
     TextSection,
     TextTable,
@@ -120,12 +122,17 @@ class IncrementalRunText:
 
 def _is_known(title: str, result: ResultData) -> bool:
     """Return whether no later step of an unfinished answer changes a section."""
-    summary = result.summary
     if any(each.needs_matrix for each in result.thresholds):
         return title == "Header"
     # A later step adds its explanation of unhealthy tasks to the capacity section.
-    has_capacity = summary.capacity and all(each.kind != "health" for each in result.thresholds)
-    return title in (SECTIONS_KNOWN_WITH_CAPACITY if has_capacity else SECTIONS_KNOWN_AFTER_RUNS)
+    is_final = all(each.kind != "health" for each in result.thresholds)
+    is_early = is_final and _has_room_for_capacity(result)
+    return title in (SECTIONS_KNOWN_WITH_CAPACITY if is_early else SECTIONS_KNOWN_AFTER_RUNS)
+
+
+def _has_room_for_capacity(result: ResultData) -> bool:
+    """Return whether there is a max load, which need not share its lines with events or risks."""
+    return bool(result.summary.capacity) and not (result.failovers or list_risks(result))
 
 
 def _render_parts(
@@ -160,9 +167,8 @@ def _render_parts(
         height = MAX_LINES_WITHOUT_INPUTS if knows_nothing else MAX_LINES
         parts = _fit_with_risks(parts, sections, view, height - closing_lines)
     else:
-        has_search = result.summary.capacity is not None
-        max_lines = MAX_LINES - closing_lines
-        parts = _fit(parts, sections, max_lines, has_search=has_search)
+        is_early = _has_room_for_capacity(result)
+        parts = _fit(parts, sections, MAX_LINES - closing_lines, is_capacity_early=is_early)
     titles = ("Header", *(each.title for each in sections))
     parts = {title: parts[title] for title in titles if title in parts}
     report = report_path and f"Report: {report_path}"
@@ -193,10 +199,11 @@ def _fit_with_risks(
         if not view.unknowns:
             needed = count_headline_lines(view.risks, _format_narrow_section)
             min_lines = min(needed, MAX_RISK_LINES_WITH_INPUTS)
-        # The worst rows and the first recommendation come before the further risks.
-        shortest = {
-            x.title: _format_narrow_section(x.shorten(MINIMAL)) for x in others if x.is_protected
-        }
+        # The max load, the worst rows and the first recommendation come before the further risks.
+        needed_first = (
+            x for x in others if x.is_protected or (x.rank is Rank.MAIN and not view.unknowns)
+        )
+        shortest = {x.title: _format_narrow_section(x.shorten(MINIMAL)) for x in needed_first}
         spare = max_lines - count_lines(parts) - count_lines(shortest) - RESERVED_LINES
         min_lines = min(min_lines, spare)
         usual = fit_risks(view.risks, _format_narrow_section, min_lines)
@@ -209,12 +216,16 @@ def _fit_with_risks(
 
 
 def _fit(
-    parts: dict[str, str], sections: Sequence[TextSection], max_lines: int, *, has_search: bool
+    parts: dict[str, str],
+    sections: Sequence[TextSection],
+    max_lines: int,
+    *,
+    is_capacity_early: bool,
 ) -> dict[str, str]:
     """Fit the sections in the order in which they become known."""
     titles = ("Header", *(each.title for each in sections))
     stages = [(SECTIONS_KNOWN_AFTER_RUNS, LINES_AFTER_RUNS)]
-    if has_search:
+    if is_capacity_early:
         stages.append((SECTIONS_KNOWN_WITH_CAPACITY, LINES_WITH_CAPACITY))
     stages.append((titles, (max_lines, max_lines)))
     for known, (usual, most) in stages:
@@ -263,7 +274,10 @@ def _narrow_entry(entry: ListEntry) -> ListEntry:
         if isinstance(detail, str) or _fits(detail.text, width):
             details.append(detail)
             continue
-        options = detail.flags if isinstance(detail, DiffText) else detail.text
+        options = detail.text
+        if isinstance(detail, DiffText):
+            details += detail.settings
+            options = detail.flags
         if not _fits(options, width):
             continuation = "`" if IS_WINDOWS else "\\"
             options = options.replace(" --set ", f" {continuation}\n--set ")

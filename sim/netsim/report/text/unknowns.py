@@ -64,6 +64,7 @@ def _iter_forms(risks: Sequence[FindingRow]) -> Iterator[_Form]:
     for packed in range(count - fewest - 1, -1, -1):
         yield _Form(fewest, 1, 1, packed)
     yield _Form(fewest, 1, 0)
+    yield _Form(fewest, 0, 0)
 
 
 def count_headline_lines(
