@@ -184,6 +184,16 @@ def test_store_without_a_client_is_called_by_its_only_backend(other: str, callee
     assert list_callees(API, DB, other) == callees
 
 
+@pytest.mark.parametrize(
+    ("flags", "callees"), [("", "copy main"), ("--replicaof main 6379", "main")]
+)
+def test_replica_without_a_client_gets_no_calls(flags: str, callees: str) -> None:
+    web = "web: {image: a, environment: {REDIS_URL: 'redis://main'}}"
+    copy = f"copy: {{image: valkey/valkey, command: valkey-server {flags}}}"
+
+    assert list_callees(web, "main: {image: redis}", copy) == callees
+
+
 def test_proxy_without_routes_calls_the_applications_that_nothing_else_exposes() -> None:
     callees = list_callees(
         depend("nginx", "grafana"),

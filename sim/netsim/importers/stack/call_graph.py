@@ -25,7 +25,12 @@ from netsim.importers.stack.host_names import (
     count_shared_prefix,
 )
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.programs import identify_service, infer_service_role, read_config_files
+from netsim.importers.stack.programs import (
+    identify_service,
+    infer_service_role,
+    read_config_files,
+    read_service_options,
+)
 from netsim.importers.stack.proxies import OUTER_TRAEFIK, StackProxy, read_proxies
 from netsim.importers.stack.replica_sets import (
     StackReplicaSet,
@@ -278,6 +283,8 @@ def _add_calls_to_unused_data_stores(graph: CallCollector) -> None:
         is_unused = lasting.keys().isdisjoint(clients) and not graph.list_callees(store)
         if graph.roles[store] not in ("database", "cache", "search") or not is_unused:
             continue
+        if read_service_options(stack, service).values.get("primary", store) != store:
+            continue  # A replica has a purpose without any client.
         apps = [
             name
             for name, each in lasting.items()
