@@ -104,7 +104,7 @@ not_ready: {proposals: [enable_healthcheck, healthcheck], findings: [missing-hea
 single_replica: {proposals: [start_first, one_at_a_time, spread, first_replica, second_replica, remove_constraints],
   reason: no_change.one_task, findings: [single-replica, single-point.service]}
 task_stopped: {proposals: [detect_close, serve_after_sigterm, graceful_shutdown, one_at_a_time, faster_balancer_check,
-  proxy_retries, call_retries, retries]}
+  proxy_retries, call_retries, routing_mesh, retries]}
 grace_period: {proposals: [grace_period]}
 undetected_node: {traits: [holds_workers], proposals: [usual_heartbeat, faster_active_check, proxy_retries, active_check,
   usual_polling, balancer_check, faster_balancer_check, faster_vrrp, balancer_algorithm, entry_nodes, call_retries,

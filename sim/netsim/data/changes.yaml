@@ -62,7 +62,7 @@ changes:
   change.host_mode: {side_effects: [change.host_mode_needs_task]}
   change.host_network: {side_effects: [change.no_isolation], manual: application}
   change.jumbo_frames: {side_effects: [change.switches_need_mtu, change.recreate_network], manual: hosts}
-  change.routing_mesh: {}
+  change.routing_mesh: {side_effects: [change.hides_client_address]}
   change.balancer_algorithm: {manual: hosts}
   change.entry_nodes: {manual: hosts}
   change.offloads: {manual: hosts}
@@ -298,6 +298,7 @@ real_settings:
   services.*.healthcheck*: &service "{name}: {key}: {value}"
   services.*.stop_grace_period: *service
   services.*.ulimits.*: *service
+  services.*.ports*.mode: *service
   services.*.image.shutdown_time: "{name}: handle SIGTERM in the application, and run it as PID 1 or with init: true"
   services.*.active_check*: "{name}: check inter and fall (HAProxy), or the labels loadbalancer.healthcheck.* (Traefik)"
   services.*.passive_check*: "{name}: max_fails and fail_timeout (nginx), or max_fails and fail_duration (Caddy)"

@@ -262,6 +262,7 @@ no_isolation: >-
   The host network has no isolation, service names or port mappings. Each program must listen on its published port,
   and is reached at the address of its node.
 switches_need_mtu: Each switch between the nodes must forward frames of this size.
+hides_client_address: "Risk: {{ service }} then no longer sees the addresses of its clients."
 recreate_network: Docker cannot change an existing network. Remove the stack and deploy it again.
 standby_assumptions: This assumes a failover time of {{ failover_s | duration }}.
 next_limit: >-

@@ -52,6 +52,7 @@ _CAVEAT_CODES = (
     "change.not_enough",
     "change.false_node_failures",
     "change.false_failovers",
+    "change.hides_client_address",
 )
 # The effects on jobs and sessions: the section of `Performance`, its field, a caption and a format.
 _JOB_AND_SESSION_EFFECT_FORMATS: tuple[tuple[str, str, str, Callable[[float], str]], ...] = (
