@@ -519,6 +519,25 @@ def test_row_without_a_fix_has_the_reason_of_a_major_cause(
     assert explain_unchanged_row(problem, [message("change.assume")]).code == reason
 
 
+@pytest.mark.parametrize(
+    ("api", "reason"),
+    [
+        ("placement: {constraints: [node.role == manager]}", "no_change.not_only_managers"),
+        ("", "no_change.none_helped"),
+    ],
+)
+def test_lost_quorum_names_the_service_that_more_managers_cannot_move(
+    api: str, reason: str
+) -> None:
+    series = make_row("node", 500, "no_majority", screening=Mock(services_down=("api",)))
+    series.peak = Experiment(make_swarm(api=api))
+    series.screener.model = build_model(series.peak.system)
+
+    problem = RowProblem(0, series, parse_cause("no_majority"))
+
+    assert explain_unchanged_row(problem, [message("change.assume")]).code == reason
+
+
 def test_rolled_back_update_leaves_no_damage_that_must_be_repaired_first() -> None:
     event = make_event(9, "not_ready", outcome="degraded", lasting="exit_code", rolled_back=True)
 

@@ -27,8 +27,9 @@ from netsim.analysis.recommend.performance import compare_performance
 from netsim.analysis.recommend.search import Attempt
 from netsim.analysis.recommend.violations import Misses, create_goal
 from netsim.analysis.recommend.worth import is_about_requests, is_worth_recommending
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import Message, message
+from netsim.network.model.rescheduling import can_change_node
 from netsim.results.impact.outcome import is_missed
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Problem, Recommendation
@@ -229,7 +230,18 @@ def explain_unchanged_row(problem: RowProblem, tried: Iterable[Message]) -> Mess
         stores = list_stores_with_local_data(scenario)
         risk = next((each.detail for each in list_risks_of_other_nodes(scenario)), None)
         return message("no_change.only_node", stores=stores, risk=risk)
+    pinned = _list_pinned_services(problem.series)
+    if pinned and problem.cause.code == CauseCode.NO_MAJORITY:
+        reason = explain_lack_of_change(scenario, [(CauseCode.NO_SUITABLE_NODE.value, pinned[0])])
+        return message("no_change.not_only_managers", reason=reason)
     return explain_lack_of_change(scenario, causes, tried)
+
+
+def _list_pinned_services(series: CaseSeries) -> list[str]:
+    """Return the services that an event takes down, and that no other node may run."""
+    down = series.row.screening.services_down if series.row.screening else ()
+    model = series.screener.model
+    return [x for x in down if x in model.scenario.services and not can_change_node(model, x)]
 
 
 def explain_unsearched_row(row: FailureImpact) -> Message:

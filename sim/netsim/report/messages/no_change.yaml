@@ -12,6 +12,7 @@ pinned: >-
   {%- else %}It needs a second node that its constraints allow
   {{- ", with its certificates" if storage == "certificates" }}.
   {%- endif %}
+not_only_managers: More managers are not enough. {{ reason }}
 external: No setting of Docker makes {{ where }} respond. Cache its responses, or give the calls a fallback.
 degraded: Only a fallback in its callers keeps requests from failing while {{ where }} is degraded.
 no_image: Pull the images in advance, or run a registry mirror. netsim does not simulate either.
