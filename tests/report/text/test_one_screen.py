@@ -116,6 +116,21 @@ def test_stack_key_takes_the_place_of_a_diff_without_room() -> None:
     assert "web: deploy.replicas: 2" in text
 
 
+@pytest.mark.parametrize(("code", "is_named"), [("stale_backends", True), ("no_majority", False)])
+def test_lasting_outage_also_names_another_cause_of_its_failures(
+    code: str, *, is_named: bool
+) -> None:
+    lasting = Cause(code="no_majority", where="managers", message=samples.fixed_text("no quorum"))
+    cause = Cause(code=code, where="web", share=1, message=samples.fixed_text("web is gone"))
+    causes = {"cause": cause, "causes": [cause], "outcome_cause": lasting}
+    row = make_matrix_row("manager-1", 60, 900, outcome="not_recovered", is_ongoing=True, **causes)
+
+    (shown,) = build_run_view(make_result({"failure_matrix": [row]})).matrix.rows
+
+    assert "no quorum" in shown.short_cause
+    assert ("web is gone" in shown.short_cause) == is_named
+
+
 def test_event_and_row_agree_on_late_jobs() -> None:
     late = Cause(code="slow_redelivery", where="worker", message=samples.fixed_text("jobs wait"))
     causes = {"cause": late, "outcome_cause": late}

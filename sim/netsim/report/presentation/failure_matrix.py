@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterator, Sequence
 
-from netsim.core.cause import CauseCode
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.criteria import MAX_NEGLIGIBLE_FAILURES
 from netsim.core.formatting import (
     format_count,
@@ -541,13 +541,23 @@ def _summarize_cause(result: ResultData, row: FailureImpact) -> str:
         return (
             f"{cause}. At the end of the run, {share} of requests still failed" if share else cause
         )
-    if others := [x for x in row.causes[1:2] if (x.share or 0) >= MIN_SECOND_CAUSE_SHARE]:
-        second = keep_first_sentence(render(others[0].message))
-        if second != cause and not row.has_lasting_errors:
+    if other := _find_second_cause(row):
+        second = keep_first_sentence(render(other.message))
+        if second != cause:
             return f"{cause}. Also, {second}"
     is_long = len(cause.split()) > MAX_WORDS_BEFORE_PHASES
     phases = [] if row.is_ongoing or is_long else list_longest_phases(row)
     return f"{cause} ({', '.join(phases)})" if phases else cause
+
+
+def _find_second_cause(row: FailureImpact) -> Cause | None:
+    """Return what else has failed many requests, besides the cause that a row names first."""
+    if not row.has_lasting_errors:
+        return next((x for x in row.causes[1:2] if (x.share or 0) >= MIN_SECOND_CAUSE_SHARE), None)
+    # The tasks that Swarm cannot replace need not be what fails the requests.
+    lasting = row.outcome_cause.code if row.outcome_cause else None
+    is_unreplaced = lasting in (CauseCode.NO_MAJORITY, CauseCode.NO_SUITABLE_NODE)
+    return row.cause if is_unreplaced and all(x.code != lasting for x in row.causes) else None
 
 
 def _list_effects(row: FailureImpact) -> Iterator[str]:

@@ -10,7 +10,16 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from netsim.report.text.layout import wrap
-from netsim.report.text.sections import BRIEF, BRIEFER, LENGTHS, MINIMAL, Length, Rank, TextSection
+from netsim.report.text.sections import (
+    BRIEF,
+    BRIEFER,
+    LENGTHS,
+    MINIMAL,
+    Length,
+    Rank,
+    TextSection,
+    TextTable,
+)
 
 #: Each step gives the sections up to a rank a length. None leaves them out.
 _CUTS: tuple[tuple[Rank, Length | None], ...] = (
@@ -60,7 +69,8 @@ def fit_sections(
     while count_lines(texts) > max_lines and any(texts.values()):
         shown = [each for each in reversed(sections) if texts[each.title]]
         loser = max(shown, key=lambda x: (not x.is_protected, len(texts[x.title].splitlines())))
-        texts[loser.title] = _drop_line(texts[loser.title])
+        has_header = any(isinstance(x, TextTable) and x.header for x in loser.blocks[:1])
+        texts[loser.title] = _drop_line(texts[loser.title], title_lines=1 + has_header)
     return texts
 
 
@@ -85,14 +95,14 @@ def _iter_cuts(sections: Sequence[TextSection]) -> Iterator[tuple[TextSection, L
                 yield section, length
 
 
-def _drop_line(text: str) -> str:
+def _drop_line(text: str, title_lines: int) -> str:
     """Drop the last lines of a section, up to the end of a sentence or a table row."""
     lines = text.splitlines()
     end = len(lines) - 2
     # A line with a deeper indent continues a row or an entry.
     while end > 1 and not (_is_whole(lines[end - 1]) and not lines[end].startswith("   ")):
         end -= 1
-    return "\n".join([*lines[:end], _ELLIPSIS]) if end > 1 else ""
+    return "\n".join([*lines[:end], _ELLIPSIS]) if end > title_lines else ""
 
 
 def _is_whole(line: str) -> bool:
