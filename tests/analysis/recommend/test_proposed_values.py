@@ -502,6 +502,19 @@ def test_sentinel_waits_five_seconds_unless_it_is_faster(old_ms: int, expected: 
     assert values == expected
 
 
+@pytest.mark.parametrize(
+    ("event", "helps"), [({"faults": CRASH}, True), ({"operations": UPDATE}, False)]
+)
+def test_ttl_of_patroni_does_not_shorten_a_switchover(
+    event: dict[str, str], *, helps: bool
+) -> None:
+    sets = "{db: {members: [api], software: patroni}}"
+
+    changes = propose("faster_failover", where="db", api="replicas: 3", replica_sets=sets, **event)
+
+    assert bool(changes) == helps
+
+
 def test_jobs_are_acknowledged_late_by_the_library_or_else_by_the_queue() -> None:
     services = """{web: {ports: ['80:80']}, broker: {software: redis},
         jobs: {consume: mail, software: celery}}"""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 
 from netsim.analysis.recommend.change import ScenarioChange, propose_settings
@@ -21,6 +22,14 @@ def propose_faster_failover(scenario: Scenario, where: str) -> Iterator[Scenario
     values = {(*path, key): value for key, value in recommendation["options"].items()}
     step = message("change.faster_failover", replica_set=where, settings=recommendation["settings"])
     for change in propose_settings(scenario, values, step):
-        faster = change.apply_to(scenario).replica_sets[where].failover
-        if faster and spec.failover and faster.mean < spec.failover.mean:
+        before, after = (_get_promotion_ps(x, where) for x in (scenario, change.apply_to(scenario)))
+        if after < before:
             yield change
+
+
+def _get_promotion_ps(scenario: Scenario, name: str) -> float:
+    """Return how long the events leave a set without a primary. One that is stopped hands over."""
+    spec = scenario.replica_sets[name]
+    is_planned = scenario.operations and not scenario.faults
+    time = spec.switchover if is_planned and spec.switchover else spec.failover
+    return time.mean if time else math.inf
