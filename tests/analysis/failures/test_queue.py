@@ -34,6 +34,7 @@ AVAILABLE = {
     "availability.node": "{mtbf: 999400s, mttr: 600s}",
     "thresholds": "[users.availability > 99.9982%]",
 }
+DRAIN_RATE = {"availability.drain": "{every: 30d}"}
 CRASHES = ("worker-1", "worker-2", "leader", "manager-1")
 
 
@@ -439,3 +440,14 @@ def test_thresholds_need_no_further_run_once_all_have_failed() -> None:
     decide_thresholds(matrix)
 
     assert len(count_runs(matrix)) == BATCH_SIZE < len(matrix.series)
+
+
+@pytest.mark.parametrize(("rates", "method"), [({}, "partial"), (DRAIN_RATE, "simulated")])
+def test_requested_row_with_a_rate_gets_a_whole_run(rates: dict[str, str], method: str) -> None:
+    matrix = screen(rates)
+    drain = find_series(matrix, "all")
+    add_runs(drain, Errors(3), part=Part())
+
+    RunQueue(matrix, [drain]).work(Reason.REQUIRED)
+
+    assert drain.row.method == method

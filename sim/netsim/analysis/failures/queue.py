@@ -140,6 +140,11 @@ class RunQueue:
         """Yield the runs that a case could get next."""
         runner = self._runner
         runs = len(series.runs)
+        if not runs and series in self._asked and self._has_rate(series):
+            # A few steps of an event do not give its downtime.
+            stake = series.row.projected_failures
+            yield _Entry(Reason.REQUIRED, stake, series, plan_plain_run(runner, series))
+            return
         if not series.during:
             reason, stake = self._weigh_first_run(series, ranked, coverage)
             if series in required or series in self._asked:
