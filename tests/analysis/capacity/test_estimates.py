@@ -10,6 +10,7 @@ from unittest import mock
 
 import pytest
 
+from netsim.analysis.capacity import interval
 from netsim.analysis.capacity.bisection import SearchResult
 from netsim.analysis.capacity.bound import LoadBound, compute_load_bound
 from netsim.analysis.capacity.caveats import list_capacity_caveats
@@ -85,10 +86,13 @@ def estimate(
     kind: str = "latency",
     bound: LoadBound | None = None,
     unsettled: float | None = None,
+    missed: float | None = None,
 ) -> tuple[float | None, ...]:
     trial = make_no_fault_trial()
     evidence = {passing: judge(trial, make_check(0.5))}
     evidence[failing or 9] = judge(trial, make_check(-0.5, kind))
+    if missed:
+        evidence[missed] = judge(trial, make_check(-0.1))
     if unsettled:
         full = make_check(0, "capacity").model_copy(update={"status": "inconclusive"})
         evidence[unsettled] = judge(trial, make_check(0.4), full)
@@ -112,6 +116,16 @@ def test_crossing_counts_only_below_the_loads_whose_queues_had_not_settled(
 ) -> None:
     """The short runs of the `racks` benchmark cross at 22,200 req/s, and long ones at 14,000."""
     assert estimate(failing=8, crossing=7, unsettled=unsettled) == (value, 2, 8)
+
+
+@pytest.mark.parametrize(("missed", "low"), [(None, 1.8), (3, 2)])
+def test_collapse_counts_only_at_the_first_load_that_misses(
+    missed: float | None, low: float
+) -> None:
+    with mock.patch.object(interval, "find_feedback_period_ps", return_value=10**12):
+        ends = estimate(failing=8, crossing=2.5, kind="errors", missed=missed)
+
+    assert ends == (2.5, low, 8)
 
 
 def test_errors_at_a_load_with_few_requests_leave_no_safe_load() -> None:

@@ -87,9 +87,10 @@ def lower_low_end(tester: LoadTester, found: MaxLoad, verdict: Sequence[Evidence
         return found
     if _may_fail_at_any_load(tester, low, tester.evidence[high]):
         return replace(found, factor=Estimate(value, 0.0, high), low_end_reason="rare")
-    if any(_has_collapsed(each) for load, each in tester.evidence.items() if low < load <= high):
-        # A cliff cannot be interpolated. A current load that passed must not be called too high.
-        value = max(math.sqrt(COLLAPSE_SAFETY_FACTOR) * low, 1.0 if low >= 1 else 0.0)
+    # Far beyond the first missed threshold, any swarm collapses.
+    first_miss = min(x for x in tester.evidence if x >= (found.bracket.crossing or high))
+    near = (each for load, each in tester.evidence.items() if low < load <= first_miss)
+    if any(map(_has_collapsed, near)):
         factor = Estimate(value, COLLAPSE_SAFETY_FACTOR * low, high)
         found = replace(found, factor=factor, low_end_reason="bursts")
     return _test_deployments(tester.runner, found, verdict) if verdict else found

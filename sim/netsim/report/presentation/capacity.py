@@ -62,7 +62,7 @@ _EXCESS_TEXT_BY_LIMIT_CODE = {
     "implicit.piles_up": _QUEUEING_TEXT,
 }
 _LOW_END_REASONS = {
-    "bursts": "a run has collapsed in a way that could sustain itself down to that load",
+    "bursts": "above that load, retries or restarts can turn a burst into a lasting overload",
     "deployment": "some deployments miss a threshold above that load",
 }
 _METHOD_NOTE_CODES = ("summary.coarse_search", "summary.at_peak")
