@@ -2,8 +2,7 @@
 # uploads to the archive on it fill the switch port's 12 MiB buffer, which is 10 s of traffic.
 # Heartbeat responses and gossip probes wait in that queue, but the agent times out after 5 s. After
 # half a minute, the managers mark the node down. It cannot register again while the queue is full,
-# so its archive task keeps running, and the uploads go on. About one run in seven has an upload
-# that is reset, which leaves the default check of its errors inconclusive.
+# so its archive task keeps running, and the uploads go on.
 # At 40 s, an update makes the workers pull a 100 MB image over the links that also carry page
 # uploads. For ten seconds, those uploads take a sixth longer.
 netsim: 1

@@ -188,9 +188,16 @@ def test_quickstart_is_about_70_percent_utilized_without_failures() -> None:
 
 @pytest.mark.full
 def test_error_rate_of_long_uploads_counts_those_that_are_still_running() -> None:
-    result = simulate_shipped("saturated-uplink")
+    overrides = {
+        "services.archive.replicas": "2",
+        "faults": "[{at: 10s, kill_task: archive.1}]",
+        "operations": "[]",
+        "thresholds": "[upload.errors < 1%]",
+    }
+    scenario = netsim.load(EXAMPLE_FILES["saturated-uplink"], overrides)
+    result = netsim.run(scenario, runs=2, effort="verdict")
 
     upload = result.workload_metrics["upload"]
     (check,) = (each for each in result.thresholds if each.metric == "upload.errors")
-    assert upload.completed == 0 < upload.failed
+    assert upload.completed == 0 < upload.failed < upload.sent
     assert check.value == upload.error_rate.value == pytest.approx(upload.failed / upload.sent)
