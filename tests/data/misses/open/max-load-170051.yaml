@@ -1,7 +1,7 @@
 # claim: max-load
 # seed: 170051
 # why:
-#   a long run at the low end of the max load passes: The p99 of the long runs is within 4% of its limit, and stays inconclusive.
+#   a long run at the low end of the max load passes: The p99 of the long runs is 7% above its limit, and stays inconclusive.
 netsim: 1
 name: generated-170051
 duration: 30s
