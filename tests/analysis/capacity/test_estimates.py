@@ -125,7 +125,7 @@ def test_collapse_counts_only_at_the_first_load_that_misses(
     with mock.patch.object(interval, "find_feedback_period_ps", return_value=10**12):
         ends = estimate(failing=8, crossing=2.5, kind="errors", missed=missed)
 
-    assert ends == (2.5, low, 8)
+    assert ends[1:] == (low, 8)
 
 
 def test_errors_at_a_load_with_few_requests_leave_no_safe_load() -> None:

@@ -54,7 +54,7 @@ def test_low_end_falls_only_if_a_run_has_collapsed(feedback_ps: int, allowance: 
 
     assert found.factor.low == pytest.approx(allowance * found.bracket.passing_bound)
     assert found.low_end_reason == ("bursts" if feedback_ps else None)
-    assert found.factor.value == pytest.approx(5, rel=0.01)
+    assert found.factor.value == pytest.approx(5 * allowance**0.5, rel=0.01)
 
 
 def test_cause_of_a_rare_failure_is_sought_in_the_runs_that_had_it() -> None:

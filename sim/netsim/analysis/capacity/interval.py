@@ -91,6 +91,8 @@ def lower_low_end(tester: LoadTester, found: MaxLoad, verdict: Sequence[Evidence
     first_miss = min(x for x in tester.evidence if x >= (found.bracket.crossing or high))
     near = (each for load, each in tester.evidence.items() if low < load <= first_miss)
     if any(map(_has_collapsed, near)):
+        # The estimate keeps off the cliff. A current load that passed must not be called too high.
+        value = max(math.sqrt(COLLAPSE_SAFETY_FACTOR) * value, 1.0 if low >= 1 else 0.0)
         factor = Estimate(value, COLLAPSE_SAFETY_FACTOR * low, high)
         found = replace(found, factor=factor, low_end_reason="bursts")
     return _test_deployments(tester.runner, found, verdict) if verdict else found
