@@ -26,7 +26,7 @@ def evades_fault(system: Scenario, change: ScenarioChange) -> bool:
 
     The loss of its new node would do the same harm.
     """
-    if not (system.faults and only_places(change.cli_overrides)):
+    if change.adds_nodes or not (system.faults and only_places(change.cli_overrides)):
         return False
     try:
         before, after = (build_model(x, audit=True) for x in (system, change.apply_to(system)))
