@@ -13,7 +13,7 @@ from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER, Finding
 
 #: A finding about hundreds of services stands for their further rows, which would each repeat it.
 MAX_PROBLEMS_PER_FINDING = 5
-_SOURCES = ("thresholds", "final_state", "fault", "failure_matrix", "capacity")
+_SOURCES = ("final_state", "thresholds", "fault", "failure_matrix", "capacity")
 
 
 def list_problems(summary: Summary, findings: Sequence[Finding]) -> tuple[Problem, ...]:
