@@ -110,12 +110,14 @@ def test_estimate_is_the_crossing_or_else_the_middle_of_the_bracket() -> None:
     assert estimate(failing=8) == (4, 2, 8)
 
 
-@pytest.mark.parametrize(("unsettled", "value"), [(3, 4), (7.5, 7)])
+@pytest.mark.parametrize(
+    ("unsettled", "crossing", "value"), [(3, 7, 4), (7.5, 7, 7), (3, 3.5, 3.5)]
+)
 def test_crossing_counts_only_below_the_loads_whose_queues_had_not_settled(
-    unsettled: float, value: float
+    unsettled: float, crossing: float, value: float
 ) -> None:
     """The short runs of the `racks` benchmark cross at 22,200 req/s, and long ones at 14,000."""
-    assert estimate(failing=8, crossing=7, unsettled=unsettled) == (value, 2, 8)
+    assert estimate(failing=8, crossing=crossing, unsettled=unsettled) == (value, 2, 8)
 
 
 @pytest.mark.parametrize(("missed", "low"), [(None, 1.8), (3, 2)])

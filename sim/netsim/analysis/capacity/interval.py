@@ -49,19 +49,22 @@ def estimate_max_load(bracket: SearchResult, tester: LoadTester) -> Estimate:
     if low is None or high is None:  # Among loads that are all undecided, a crossing is noise.
         return Estimate(None, low, high or (bound.factor if bound.factor < math.inf else None))
     if bracket.crossing or high < bound.factor:
-        return Estimate(_find_crossing(bracket, tester) or math.sqrt(low * high), low, high)
+        return Estimate(_interpolate(tester, low, high, bracket.crossing), low, high)
     value = bound.factor if bound.exhausted else _extrapolate(tester.evidence[low], low, high)
     return Estimate(value, low, high)
 
 
-def _find_crossing(bracket: SearchResult, tester: LoadTester) -> float | None:
-    """Return where a check reaches its limit, unless a backlog may already grow at a lower load.
+def _interpolate(tester: LoadTester, low: float, high: float, crossing: float | None) -> float:
+    """Return the load at which a check reaches its limit, or else the middle of the bracket.
 
-    Runs that end before a queue has settled meet their thresholds far beyond the max load.
+    Runs that end before a queue has settled meet their thresholds far beyond the max load, so the
+    crossing is then only an upper bound.
     """
-    low = bracket.passing_bound or 0.0
-    below = (x for load, x in tester.evidence.items() if low < load < (bracket.crossing or 0.0))
-    return None if any(each.needs_longer_runs for each in below) else bracket.crossing
+    middle = math.sqrt(low * high)
+    if crossing is None:
+        return middle
+    below = (each for load, each in tester.evidence.items() if low < load < crossing)
+    return min(crossing, middle) if any(each.needs_longer_runs for each in below) else crossing
 
 
 def _extrapolate(passed: Evidence, low: float, bound: float) -> float:
@@ -88,7 +91,8 @@ def lower_low_end(tester: LoadTester, found: MaxLoad, verdict: Sequence[Evidence
     if _may_fail_at_any_load(tester, low, tester.evidence[high]):
         return replace(found, factor=Estimate(value, 0.0, high), low_end_reason="rare")
     # Far beyond the first missed threshold, any swarm collapses.
-    first_miss = min(x for x in tester.evidence if x >= (found.bracket.crossing or high))
+    crossing = found.bracket.crossing or high
+    first_miss = min((x for x in tester.evidence if x >= crossing), default=high)
     near = (each for load, each in tester.evidence.items() if low < load <= first_miss)
     if any(map(_has_collapsed, near)):
         # The estimate keeps off the cliff. A current load that passed must not be called too high.

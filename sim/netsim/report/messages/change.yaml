@@ -185,7 +185,7 @@ longer_connect_timeout: give {{ names | listed(limit=3) }} more time to connect 
 longer_user_timeout: let {{ names | listed(limit=3) }} wait longer before it closes a silent connection ({{ settings | join(", ") }})
 detect_close: let {{ names | listed(limit=3) }} discard pooled connections that {{ callees | listed(limit=3) }} has closed
 close_on_timeout: let {{ names | listed(limit=3) }} close a connection on which a request has timed out
-follow_primary: let {{ names | listed(limit=3) }} close its connections when another member becomes the primary
+follow_primary: let {{ names | listed(limit=3) }} close the connections when another member becomes the primary
 shorter_backoff: let {{ names | listed(limit=3) }} reconnect sooner ({{ settings | join(", ") }})
 hold_per_request: let {{ names | listed(limit=3) }} release its place after each request, as in transaction pooling
 keep_window: set the sysctl net.ipv4.tcp_slow_start_after_idle=0 in {{ names | listed(limit=3) }}
