@@ -181,7 +181,7 @@ def test_cache_key_covers_only_imported_modules() -> None:
 
 @pytest.mark.full
 @pytest.mark.parametrize("is_writable", [True, False])
-def test_first_runs_with_empty_cache_compile_once_each(
+def test_first_runs_with_empty_cache_compile_at_most_once(
     tmp_path: Path, *, is_writable: bool
 ) -> None:
     """Two processes share a writable cache. One suffices for the case without a cache."""
@@ -196,8 +196,9 @@ def test_first_runs_with_empty_cache_compile_once_each(
     ]
     outputs = [process.communicate() for process in processes]
     assert {process.returncode for process in processes} == {0}, outputs
+    # The slower process may find all that it needs in the cache.
+    assert max(stderr.count("Compiling the simulation engine") for _, stderr in outputs) == 1
     for _, stderr in outputs:
-        assert stderr.count("Compiling the simulation engine") == 1
         assert stderr.count("Set NETSIM_CACHE_DIR") == (not is_writable)
     assert re.sub(r'"wall_s".*', "", outputs[0][0]) == re.sub(r'"wall_s".*', "", outputs[-1][0])
 
