@@ -329,6 +329,7 @@ class _Past:
         order = opened_s.argsort(kind="stable")
         rows[order] = self._replay(rows, order)
         longest_idle_first = (-rows["idle_ps"]).argsort(kind="stable")
+        self.memory.reserve_events_and_queue_entries(2 * len(rows))  # For their idle timers.
         self.memory.call(return_to_pools, _pack(rows, longest_idle_first), len(rows))
         server_ids: Int64Array = rows["server_id"]
         return server_ids
