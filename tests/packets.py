@@ -15,12 +15,12 @@ from netsim.results.records.run_record import ResourceRecord
 from netsim.simulation.dataplane.driver.memory import DataPlaneMemory
 from netsim.simulation.dataplane.handlers.devices import skb as skb_handlers
 from netsim.simulation.dataplane.handlers.engine.opcodes import PacketKind
-from netsim.simulation.dataplane.handlers.engine.primitives import allocate_row
 from netsim.simulation.dataplane.measurement.collect import collect_resource_table
 from netsim.simulation.dataplane.setup.packed_routes import pack_hop, pack_route_ends
 from netsim.simulation.dataplane.setup.route import PacketRoute
 from netsim.simulation.dataplane.setup.route_rows import RouteTables
 from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.dataplane.tables.allocation import allocate_row
 from netsim.simulation.dataplane.tables.hosts import ResourceCounters
 from tests.helpers import load_scenario_text
 
@@ -63,8 +63,6 @@ class PacketHarness:
             )
             for stages in paths
         ]
-        # Tests enqueue thousands of packets at once.
-        self.memory.row_capacity_by_table |= dict.fromkeys(("skbs", "events", "queued"), 8192)
         self.memory.copy_builder_changes_to_tables()
         self.sent = 0
         # The packets are resets of a closed connection, which their receiver ignores.

@@ -153,7 +153,6 @@ def test_pattern_routes_equal_routes_built_stage_by_stage(scenario_name: str) ->
             for candidate_index, name in enumerate(reachability.candidates):
                 if rng.random() > share:
                     continue
-                memory.grow_tables()  # The event loop does this before it runs out of records.
                 memory.build_routes(reach_id, entry_index, candidate_index)
                 connection_routes_id = memory.run.connection_routes_table.free - 1
                 entry = reachability.entry_nodes[entry_index] if reachability.entry_nodes else None

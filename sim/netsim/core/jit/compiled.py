@@ -9,6 +9,7 @@ from __future__ import annotations
 import ctypes
 import inspect
 import threading
+import weakref
 from collections.abc import Callable
 from contextvars import ContextVar
 from functools import update_wrapper
@@ -20,6 +21,7 @@ from netsim.core.cache_dir import get_or_create_cache_dir
 from netsim.core.jit import types as jit_types
 from netsim.core.jit.backend import load_llvm
 from netsim.core.jit.code_cache import hash_module_and_imports, load_cached_code, store_cached_code
+from netsim.core.jit.exceptions import PYTHON_CALLS_IR, RAISED_RESULT, UNLIKELY_METADATA
 from netsim.core.jit.expressions import FLOOR_DIVMOD_IR, ExpressionEmitter
 from netsim.core.jit.intrinsics import register_intrinsic
 from netsim.core.jit.python_binding import (
@@ -154,8 +156,9 @@ def emit_wrapper_for_native_callers(
     """
     body = ExpressionEmitter({}, set())
     args = [IrValue(kind, f"%a{n}") for n, kind in enumerate(arg_types)]
-    result = body.emit_call(function.name, function.return_type, args)
-    returned = "0" if result.kind == VOID else body.to_int(result).text
+    result, has_raised = body.emit_call(function, args)
+    number = "0" if result.kind == VOID else body.to_int(result).text
+    returned = body.emit(f"select i1 {has_raised}, i64 {RAISED_RESULT}, i64 {number}")
     parameters = ", ".join(f"{arg.kind.llvm} {arg.text}" for arg in args)
     lines = "\n".join(map(str, body.lines))
     return (
@@ -187,8 +190,9 @@ def build_module_ir(function: TranslatedFunction, entry_ir: str) -> str:
             functions[callee.name] = callee
             declared |= callee.declarations
             pending += callee.callees
+    metadata = LLVM_METADATA + UNLIKELY_METADATA
     texts = [functions[name].text for name in sorted(functions)]
-    return "\n".join([*sorted(declared), FLOOR_DIVMOD_IR, *texts, entry_ir, LLVM_METADATA])
+    return "\n".join([*sorted(declared), FLOOR_DIVMOD_IR, *texts, entry_ir, metadata])
 
 
 class CompileJob(NamedTuple):
@@ -406,10 +410,46 @@ def call_at(address: int, memory: Any, a: Any, b: Any, c: Any) -> Any:
 
 
 @register_intrinsic(call_at)
-def _emit_indirect_call(body: ExpressionEmitter, args: list[IrValue]) -> IrValue:
+def _emit_indirect_call(body: FunctionEmitter, args: list[IrValue]) -> IrValue:
     function = body.emit(f"inttoptr i64 {body.to_int(args[0]).text} to ptr")
     operands = ", ".join(f"i64 {body.to_int(arg).text}" for arg in args[2:])
-    return IrValue(INT, body.emit(f"call i64 {function}(ptr {args[1].text}, {operands})"))
+    result = body.emit(f"call i64 {function}(ptr {args[1].text}, {operands})")
+    body.emit_return_if_raised(body.emit(f"icmp eq i64 {result}, {RAISED_RESULT}"))
+    return IrValue(INT, result)
+
+
+class PythonCallback:
+    """A method without arguments that compiled code can call with `call_python`.
+
+    It does not keep the method's object alive, so that the object can own it without a cycle.
+
+    Attributes:
+        address: The argument for `call_python`. It is valid as long as this object lives.
+    """
+
+    def __init__(self, method: Callable[[], None]) -> None:
+        self._method = weakref.WeakMethod(method)
+        self.address = id(self)
+
+    def __call__(self) -> None:
+        """Call the method, if its object still exists."""
+        if method := self._method():
+            method()
+
+
+def call_python(address: int) -> None:
+    """Call a `PythonCallback`. If it raises, so does the entry point from which this was called.
+
+    The callback may change the memory of its callers, but must not move any of it.
+    """
+    ctypes.cast(int(address), ctypes.py_object).value()
+
+
+@register_intrinsic(call_python)
+def _emit_python_call(body: FunctionEmitter, args: list[IrValue]) -> IrValue:
+    body.declarations.add(PYTHON_CALLS_IR)
+    body.emit_return_if_raised(body.emit(f"call i1 @call_python(i64 {args[0].text})"))
+    return IrValue(VOID, "")
 
 
 def find_lowest_set_bit(number: Any) -> int:

@@ -119,10 +119,12 @@ def emit_wrapper_for_python_callers(
     if function.releases_gil:
         body.declare("PyEval_SaveThread", "ptr")
         body.lines.append("%thread = call ptr @PyEval_SaveThread()")
-    result = body.emit_call(function.name, function.return_type, args)
+    result, has_raised = body.emit_call(function, args)
     if function.releases_gil:
         body.declare("PyEval_RestoreThread", "void", "ptr")
         body.lines.append("call void @PyEval_RestoreThread(ptr %thread)")
+    body.lines.append(f"br i1 {has_raised}, label %raised, label %returned")
+    body.lines.append("raised:\nret ptr null\nreturned:")
     if result.kind == VOID:
         body.lines.append(f"call void @Py_IncRef(ptr {none})\nret ptr {none}")
     else:

@@ -6,6 +6,7 @@ The supported subset of Python is:
   can take a bool, and a float variable can take a small integer constant.
 - A variable must be assigned on every path to its use. A loop counts as possibly empty.
 - `if`, `while`, and `for` over a `range` or a tuple.
+- `assert` with a constant message. It is checked in every build.
 - Calls of other functions in this subset, with keyword arguments and defaults, but no recursion.
 - Module-level constants, class attributes and enum members, which are inlined.
 - Type annotations, which are ignored. A function is translated once for each combination of
@@ -29,6 +30,7 @@ from typing import Any
 
 from netsim.core.jit import types as jit_types
 from netsim.core.jit.branches import BranchEmitter
+from netsim.core.jit.exceptions import PYTHON_CALLS_IR, UNLIKELY, format_result_type
 from netsim.core.jit.intrinsics import INTRINSIC_EMITTER_BY_FUNCTION, emit_bit_length
 from netsim.core.jit.records import DistinctInt
 from netsim.core.jit.types import INT, VOID, CompileError, IrValue, JitType, make_constant
@@ -52,6 +54,7 @@ class TranslatedFunction:
         callees: The functions that it calls directly.
         declarations: The declarations of the external functions that it calls.
         releases_gil: Whether a call from Python releases the GIL.
+        may_raise: Whether it also returns a flag for an exception. See `exceptions`.
     """
 
     name: str
@@ -60,6 +63,7 @@ class TranslatedFunction:
     callees: tuple[TranslatedFunction, ...]
     declarations: frozenset[str]
     releases_gil: bool
+    may_raise: bool
 
 
 class _VariableTypeWidenedError(Exception):
@@ -133,6 +137,7 @@ def translate_function(
             tuple(body.callees),
             frozenset(body.declarations),
             releases_gil=hasattr(function, "releases_gil"),
+            may_raise=body.may_raise,
         )
 
 
@@ -165,6 +170,9 @@ class FunctionEmitter(BranchEmitter):
         allocas: The instructions that reserve the stack slots of the locals.
         loops: The `continue` and `break` labels of the enclosing loops.
         line: The source line of the current statement, for error messages.
+        may_raise: Whether any code so far can raise an exception.
+        returns: The place in `lines` and the operand of each return. Its form depends on
+            `may_raise`, so it is filled in at the end.
     """
 
     def __init__(
@@ -186,6 +194,8 @@ class FunctionEmitter(BranchEmitter):
         self.allocas: list[str] = []
         self.loops: list[tuple[str, str]] = []
         self.line = node.lineno
+        self.may_raise = False
+        self.returns: list[tuple[list[str], str]] = []
 
     def emit_body(self, node: ast.FunctionDef, arg_types: Sequence[JitType]) -> None:
         """Emit the LLVM IR for a function's parameters and statements, given its argument types."""
@@ -205,12 +215,16 @@ class FunctionEmitter(BranchEmitter):
                 self.assign_local(item, value)
         self.emit_statements(node.body)
         if not self.is_terminated:
-            self.unify_variable_type("return", VOID)
-            self.terminate_block("ret void")
+            self.emit_return(IrValue(VOID, ""))
 
     def format_definition(self, name: str, arg_types: Sequence[JitType]) -> str:
         """Return the text of the function's LLVM definition. Call `emit_body` first."""
-        result = self.variable_types["return"]
+        result = format_result_type(self.variable_types["return"], may_raise=self.may_raise)
+        for place, operand in self.returns:
+            place += self._format_return(operand)
+        if self.may_raise:
+            self.lines.append(f".raised:\n%.flag = insertvalue {result} poison, i1 true, 0")
+            self.lines.append(f"ret {result} %.flag")
         parameters_ir = ", ".join(
             f"{kind.llvm} %{item}" for item, kind in zip(self.parameters, arg_types, strict=True)
         )
@@ -218,10 +232,35 @@ class FunctionEmitter(BranchEmitter):
             "\n".join(line) if isinstance(line, list) else line for line in self.lines
         )
         allocas = "\n".join(self.allocas)
-        header = (
-            f'define internal {result.llvm} @"{name}"({parameters_ir}) {self.attributes} nounwind'
-        )
+        header = f'define internal {result} @"{name}"({parameters_ir}) {self.attributes} nounwind'
         return f"{header} {{\n.begin:\n{allocas}\n{inside}\n}}\n"
+
+    def _format_return(self, operand: str) -> list[str]:
+        kind = self.variable_types["return"]
+        result = format_result_type(kind, may_raise=self.may_raise)
+        if not self.may_raise:
+            return ["ret void" if kind == VOID else f"ret {result} {operand}"]
+        if kind == VOID:
+            return [f"ret {result} zeroinitializer"]
+        pair = f"%.{self.next_id()}"
+        return [
+            f"{pair} = insertvalue {result} zeroinitializer, {kind.llvm} {operand}, 1",
+            f"ret {result} {pair}",
+        ]
+
+    def terminate_with_return(self, operand: str) -> None:
+        """End the current block with the return of an operand of the function's result type."""
+        place: list[str] = []
+        self.returns.append((place, operand))
+        self.lines.append(place)
+        self.is_terminated = True
+
+    def emit_return_if_raised(self, has_raised: str) -> None:
+        """Emit code that passes an exception on to the caller, if an LLVM boolean is true."""
+        self.may_raise = True
+        label = self.new_label()
+        self.terminate_block(f"br i1 {has_raised}, label %.raised, label %{label}{UNLIKELY}", label)
+        self.start_block(label)
 
     def _emit_call(self, node: ast.Call) -> IrValue:
         if isinstance(node.func, ast.Attribute) and node.func.attr == "bit_length":
@@ -264,7 +303,10 @@ class FunctionEmitter(BranchEmitter):
         finally:
             _callers.reset(token)
         self.callees.append(translated)
-        return self.emit_call(translated.name, translated.return_type, args)
+        result, has_raised = self.emit_call(translated, args)
+        if translated.may_raise:
+            self.emit_return_if_raised(has_raised)
+        return result
 
     # Statements
 
@@ -288,15 +330,32 @@ class FunctionEmitter(BranchEmitter):
 
     def _emit_return(self, node: ast.Return) -> None:
         if node.value is None:
-            self.unify_variable_type("return", VOID)
-            self.terminate_block("ret void")
+            self.emit_return(IrValue(VOID, ""))
             return
         self.emit_return(self.emit_expression(node.value))
 
     def emit_return(self, value: IrValue) -> None:
         """Emit the return of a value from the function."""
         kind = self.unify_variable_type("return", value.kind)
-        self.terminate_block(f"ret {kind.llvm} {self.to_operand(self.widen(value, kind))}")
+        self.terminate_with_return(self.to_operand(self.widen(value, kind)))
+
+    def _emit_assert(self, node: ast.Assert) -> None:
+        if not isinstance(node.msg, ast.Constant):
+            raise CompileError("an assertion needs a constant message")
+        end_label = self.new_label()
+        wrong_label = self.new_label()
+        self.branch_on_condition(node.test, end_label, wrong_label)
+        self.start_block(wrong_label)
+        if not self.is_terminated:
+            self.emit_assertion_error(f"{node.msg.value!s}, in {self.function.__name__}")
+        self.start_block(end_label)
+
+    def emit_assertion_error(self, text: str) -> None:
+        """End the current block by raising an `AssertionError`."""
+        self.may_raise = True
+        self.declarations.add(PYTHON_CALLS_IR)
+        self.lines.append(f"call void @raise_assertion_error(ptr {self.declare_string(text)})")
+        self.terminate_block("br label %.raised")
 
     def unify_variable_type(self, name: str, kind: JitType) -> JitType:
         """Widen a variable's inferred type so that it can hold a `kind` value. Return that type.

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from netsim.core.jit import types as jit_types
+from netsim.core.jit.exceptions import format_result_type
 from netsim.core.jit.types import (
     BOOL,
     FLOAT,
@@ -205,11 +206,28 @@ class ValueEmitter:
 
     # Calls
 
-    def emit_call(self, name: str, result: JitType, args: Sequence[IrValue]) -> IrValue:
-        """Emit a call to another compiled function, given its symbol name and `result` type."""
+    def emit_call(self, function: Any, args: Sequence[IrValue]) -> tuple[IrValue, str]:
+        """Emit a call to a `TranslatedFunction`.
+
+        Return its result, and the LLVM boolean that says whether it has raised an exception.
+        """
+        result = function.return_type
         operands = ", ".join(f"{element.kind.llvm} {self.to_operand(element)}" for element in args)
-        text = f'call {result.llvm} @"{name}"({operands})'
+        kind = format_result_type(result, may_raise=function.may_raise)
+        text = f'call {kind} @"{function.name}"({operands})'
+        if function.may_raise:
+            pair = self.emit(text)
+            register = "" if result == VOID else self.emit(f"extractvalue {kind} {pair}, 1")
+            return IrValue(result, register), self.emit(f"extractvalue {kind} {pair}, 0")
         if result == VOID:
             self.lines.append(text)
-            return IrValue(VOID, "")
-        return IrValue(result, self.emit(text))
+            return IrValue(VOID, ""), "false"
+        return IrValue(result, self.emit(text)), "false"
+
+    def declare_string(self, text: str) -> str:
+        """Declare a constant C string in the LLVM module, and return its name."""
+        escaped = "".join(f"\\{byte:02X}" for byte in text.encode())
+        name = f"@s.{text.encode().hex()}"
+        kind = f"[{len(text.encode()) + 1} x i8]"
+        self.declarations.add(f'{name} = private constant {kind} c"{escaped}\\00"')
+        return name

@@ -19,6 +19,7 @@ from netsim.network.drivers.validation import NetworkDriverValidator
 from netsim.network.linux.conntrack import batches
 from netsim.scenario.loader import parse_scenario
 from netsim.scenario.schema.root import Scenario
+from netsim.simulation.dataplane.driver import growth
 from netsim.simulation.dataplane.handlers import (
     changes,
     lazy_units,
@@ -59,6 +60,7 @@ faults: [{at: 1s, crash: node-3}]
 ALWAYS_PRECOMPILED_FUNCTIONS = (
     loop.run_events_until,
     aggregate_requests,
+    growth.unmark_free_rows,
     senders.schedule_closed_loop_user_request,
     arrivals.schedule_request_arrival,
     meters.update_utilization_counters_to_now,
@@ -133,6 +135,8 @@ JIT_TYPE_BY_PARAMETER_NAME: dict[str, jit_types.JitType] = {
         ("outcomes", "finished", "latency", "outage"), jit_types.get_array_type("i64", 3)
     ),
     "histogram": jit_types.get_array_type("i32", 3),
+    "marks": jit_types.get_array_type("i1", 1),
+    "links": jit_types.get_array_type("i32", 1),
     "is_used": jit_types.get_array_type("i8", 2),
     "breakdowns": jit_types.get_array_type("double", 3),
 }

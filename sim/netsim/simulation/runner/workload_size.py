@@ -11,8 +11,6 @@ from collections import defaultdict
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-import numpy as np
-
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits.conntrack import find_exhausted_connection_table
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
@@ -25,9 +23,10 @@ from netsim.network.path.trace import trace
 from netsim.scenario.call_graph import AnyEdge, Member, get_call_graph
 from netsim.scenario.fan_out import get_fan_out
 from netsim.scenario.schema.connection import ConnectionPolicy
-from netsim.scenario.schema.load import ArrivalRate, WorkloadSpec
+from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import Target
+from netsim.simulation.dataplane.randomness.arrival_process import compute_mean_rate
 from netsim.simulation.runner.work import load_unit_costs
 
 NS_PER_S = 1_000_000_000
@@ -229,7 +228,7 @@ def _estimate_request_rate(model: Model, workload: str) -> float:
             load.bulk / _compute_simulated_time_s(scenario), all_nics_bytes_per_s
         ) / _estimate_skb_bytes(model, load, target)
     if load.rate is not None:
-        return _compute_mean_rate(load.rate, -scenario.warmup_ps, scenario.duration)
+        return compute_mean_rate(load.rate.points, -scenario.warmup_ps, scenario.duration)
     try:
         traced = trace(
             model, load.from_, target, max(load.request_size.mean, load.response_size.mean)
@@ -246,14 +245,6 @@ def _estimate_request_rate(model: Model, workload: str) -> float:
     backends = sum(len(model.tasks_of(member.name)) for member in members) or 1
     max_rate = backends * NS_PER_S / max([1e-3, *ns_by_resource.values()])
     return float(min((load.users or 0) / max(cycle_s, 1e-9), max_rate))
-
-
-def _compute_mean_rate(arrivals: ArrivalRate, start_ps: int, end_ps: int) -> float:
-    """Return the mean of a piecewise-linear arrival rate over an interval, in req/s."""
-    times_ps, rates = zip(*arrivals.points, strict=True)
-    edges_ps = np.unique(np.clip([start_ps, end_ps, *times_ps], start_ps, end_ps))
-    middles_ps = (edges_ps[:-1] + edges_ps[1:]) / 2
-    return float(np.average(np.interp(middles_ps, times_ps, rates), weights=np.diff(edges_ps)))
 
 
 def _estimate_skb_bytes(model: Model, load: WorkloadSpec, target: Target) -> float:

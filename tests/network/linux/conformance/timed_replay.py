@@ -73,7 +73,6 @@ class ConntrackTestHarness(FlowTable):
 
     def call(self, step: Callable[..., Any], *args: int) -> Any:
         """Run a function of the `conntrack` package, given its arguments after `tables`."""
-        self.reserve_records(8)
         return compile_once(step)(self.tables, *args)
 
     def advance_balancer(self, balancer_id: int, now_ps: int) -> None:

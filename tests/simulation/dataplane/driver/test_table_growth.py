@@ -39,6 +39,7 @@ def run_overloaded() -> tuple[RunSummary, bool]:
 def test_moving_single_tables_equals_moving_all_to_a_new_array(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
+    monkeypatch.setattr(layout, "SPARE_INTS_AFTER_COMPACT_TABLES", 1 << 25)
     expected, has_stayed = run_overloaded()
     monkeypatch.setattr(layout, "SPARE_INTS_AFTER_COMPACT_TABLES", 0)
     monkeypatch.setattr(layout, "SPARE_SPACE_FACTOR", 0)

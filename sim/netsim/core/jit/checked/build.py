@@ -154,7 +154,7 @@ class BoundsCheckingRunner:
         """
         self._follow_arrays(memory)
         if memory.root is not None:
-            self._follow_tables(memory)
+            self.follow_tables(memory)
         self._follow_units()
         tag = len(memory.arrays)
         for position, argument in enumerate(args, start=1):
@@ -194,7 +194,7 @@ class BoundsCheckingRunner:
             size = len(memory.arrays[name])
             if self._arrays.get(name) is memory.arrays[name]:
                 continue
-            if name in with_root:  # `_follow_tables` copies the stamps of each table.
+            if name in with_root:  # `follow_tables` copies the stamps of each table.
                 self._stamps[name] = _allocate_shadow(2 * size)
             else:
                 self._stamps[name] = _allocate_shadow(2 * size, self._stamps.get(name))
@@ -207,7 +207,7 @@ class BoundsCheckingRunner:
         self._state.root_address = root_address
         self._arrays = dict(memory.arrays)
 
-    def _follow_tables(self, memory: BoundsCheckedMemory) -> None:
+    def follow_tables(self, memory: BoundsCheckedMemory) -> None:
         """Take note of the tables that have grown or moved. New rows of a pooled one are free."""
         root = memory.root
         places = _get_table_places_reader(root.ROW)(int64_view_at(self._state.root_address))

@@ -14,7 +14,7 @@ from netsim.core.jit import types as jit_types
 from netsim.core.jit.checked import runtime
 from netsim.core.jit.checked.runtime import Frame, Violation
 from netsim.core.jit.checked.stamps import CALLER_FRAME, FRAME, StampEmitter
-from netsim.core.jit.compiled import call_at
+from netsim.core.jit.compiled import call_at, call_python
 from netsim.core.jit.records import (
     Table,
     list_table_fields,
@@ -24,7 +24,7 @@ from netsim.core.jit.records import (
     mark_row_freed,
     view_as_int64_array,
 )
-from netsim.core.jit.types import FLOAT, INT, UINT, VOID, IrValue, JitType, make_constant
+from netsim.core.jit.types import FLOAT, INT, UINT, IrValue, JitType, make_constant
 from netsim.core.jit.values import MAX_EXACT_FLOAT_INTEGER
 
 _OVERFLOW_INTRINSIC_BY_OPERATOR = {ast.Add: "sadd", ast.Sub: "ssub", ast.Mult: "smul"}
@@ -63,20 +63,19 @@ class BoundsCheckingEmitter(StampEmitter):
             pointer = self.emit_field_pointer(FRAME, field)
             self.lines.append(f"store i64 {value.text}, ptr {pointer.text}")
         super().emit_body(node, arg_types)
-        result = self.variable_types.get("return", VOID)
-        self.lines.append(
-            f".failed:\nret {result.llvm} {'' if result == VOID else 'zeroinitializer'}"
-        )
+        self.lines.append(".failed:")
+        self.terminate_with_return("zeroinitializer")
+
+    def emit_assertion_error(self, text: str) -> None:
+        """Emit an `AssertionError`, unless a failed check has caused it and explains it better."""
+        self.emit_return_if_check_failed()
+        super().emit_assertion_error(text)
 
     # Calls of the runtime
 
     def emit_string(self, text: str) -> IrValue:
         """Declare a constant C string in the LLVM module, and return its address as an IR value."""
-        escaped = "".join(f"\\{byte:02X}" for byte in text.encode())
-        name = f"@s.{text.encode().hex()}"
-        kind = f"[{len(text.encode()) + 1} x i8]"
-        self.declarations.add(f'{name} = private constant {kind} c"{escaped}\\00"')
-        return self.to_address(name)
+        return self.to_address(self.declare_string(text))
 
     def describe_expression(self) -> IrValue:
         """Emit the source text of the expression being compiled as a C string, for error messages.
@@ -241,6 +240,8 @@ class BoundsCheckingEmitter(StampEmitter):
             return self.emit_marking(args, is_free=function in (mark_row_freed, mark_cells_freed))
         if function is call_at:
             return self.emit_call_by_address(*args)
+        if function is call_python:
+            self.emit_return_if_check_failed()  # The address may not be the real one.
         if function in (int, np.int64) and args[0].kind == FLOAT:
             is_large = self.emit_abs_comparison("oge", args[0], 1 << 63)
             is_nan = self.emit(f"fcmp uno double {args[0].text}, 0.0")

@@ -103,8 +103,7 @@ def change_on_nodes(
         offset = STEP_CELLS * index
         number, kind, weight = changes[offset], changes[offset + 1], changes[offset + 2]
         start, end = changes[offset + 3], changes[offset + 4]
-        needed = destinations.RECORDS_RESERVED_PER_BACKEND_CHANGE * (end - start)
-        if tables.free_record_count < needed:
+        if tables.is_short_of_space:
             return index
         for i in range(start, end):
             balancer_id = _read_balancer_id(addresses[index], nodes[i])

@@ -29,9 +29,6 @@ from netsim.network.linux.ipvs.service import (
 )
 from netsim.network.linux.linked_list import remove_from_list
 
-#: A change to a lazy list can allocate or reserve the record of its destination.
-RECORDS_RESERVED_PER_BACKEND_CHANGE = 1
-
 
 def get_destination_id(tables: ConntrackState, balancer: IpvsBalancer, number: int) -> int:
     """Return the record ID of the backend with the given number in an IPVS load balancer.
@@ -108,7 +105,6 @@ def schedule_destination_change(
     """
     tables.has_destination_changes = 1
     change_id = allocate_record(tables)
-    tables.free_record_count -= RECORDS_RESERVED_PER_BACKEND_CHANGE
     init_row(destination_change_at(tables, change_id), kind=kind, dest_number=number, weight=weight)
     insert_by_due_time(tables, balancer_at(tables, balancer_id).changes, change_id, due_ps)
 
@@ -123,6 +119,5 @@ def apply_due_destination_changes(tables: ConntrackState, balancer_id: int, now_
         change_id = changes.head
         remove_from_list(tables, changes, change_id)
         change = destination_change_at(tables, change_id)
-        tables.free_record_count += RECORDS_RESERVED_PER_BACKEND_CHANGE
         change_destination(tables, balancer_id, change.dest_number, change.kind, change.weight)
         free_record(tables, change_id)

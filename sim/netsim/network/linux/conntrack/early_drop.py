@@ -41,8 +41,6 @@ EARLY_DROP_ENTRIES_SEARCHED = 16
 BOOKMARK_CLIENT = -2
 #: A shorter search is not worth a new bookmark.
 MIN_FLOWS_BEFORE_BOOKMARK = 16
-#: Bookmarks are optional, so they leave these records to the event in progress.
-MIN_SPARE_RECORDS = 256
 
 
 def find_early_drop_victim(tables: ConntrackState, namespace_id: int) -> int:
@@ -89,7 +87,7 @@ def _find_oldest_flow(tables: ConntrackState, namespace_id: int, state: int) -> 
         if passed_count > 0:
             cancel_flow_timeout(tables, bookmark_id)
             _insert_bookmark(tables, bookmark_id, passed_id)
-    elif passed_count >= MIN_FLOWS_BEFORE_BOOKMARK and tables.free_record_count > MIN_SPARE_RECORDS:
+    elif passed_count >= MIN_FLOWS_BEFORE_BOOKMARK:
         _insert_bookmark(tables, _create_bookmark(tables, namespace_id, state), passed_id)
     return flow_id
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from netsim.core.jit.records import mark_cells_allocated, mark_cells_freed
+from netsim.core.jit.compiled import call_python
+from netsim.core.jit.records import NULL_ROW_INDEX, mark_cells_allocated, mark_cells_freed
 from netsim.network.linux.conntrack.layout import (
     ConntrackState,
     TrackedFlow,
@@ -11,7 +12,9 @@ from netsim.network.linux.conntrack.layout import (
 
 
 def allocate_record(tables: ConntrackState) -> int:
-    """Take an unused conntrack record from the non-empty free list, and return its ID."""
+    """Take an unused conntrack record, and return its ID. If there is none, the pool grows."""
+    if tables.first_free_record_id == NULL_ROW_INDEX:
+        call_python(tables.grow_callback_address)
     row_id = mark_cells_allocated(tables, tables.first_free_record_id, TrackedFlow.WIDTH)
     tables.first_free_record_id = get_record_with_due_time(tables, row_id).next
     tables.free_record_count -= 1

@@ -31,6 +31,7 @@ class ConntrackState(Row, line=False):
     next_ipvs_drop_entry_scan_ps: int  # The next pass of IPVS's drop_entry, or NEVER_PS.
     first_free_record_id: int  # The first free record. The others are linked by `next`.
     free_record_count: int  # The number of free records.
+    is_short_of_space: int  # See `FlowTable.restore_spare_space`.
     hash_table_offset: int  # The offset of the hash table.
     hash_slot_mask: int  # The number of hash slots minus one.
     random_draw_count: int  # The number of random numbers drawn.
@@ -50,6 +51,7 @@ class ConntrackState(Row, line=False):
     entries_per_flow: int  # The `entry_count` of new flows.
     packets_without_ipvs_entry_count: int  # Packets of open connections that had no IPVS entry.
     empty_namespace_list_offset: int
+    grow_callback_address: int  # The `PythonCallback` that adds free records.
     last_full_node_id: int  # The node whose full table has dropped the latest packet.
 
 

@@ -9,9 +9,11 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from netsim.core.arrays import Int64Array, allocate_aligned_zeros
+from netsim.core.errors import InternalError
+from netsim.core.jit.compiled import PythonCallback
 from netsim.core.jit.records import NULL_ROW_INDEX, get_address, init_row
 from netsim.core.time_units import NEVER_PS, PS_PER_S
-from netsim.network.linux.conntrack import destinations, layout
+from netsim.network.linux.conntrack import layout
 from netsim.network.linux.conntrack.address_lists import (
     ABSENT,
     LISTED,
@@ -49,9 +51,11 @@ INITIAL_FLOW_RECORD_COUNT = 4096
 MIN_SLOTS_PER_RECORD = 3
 #: Untouched pages use no memory, whereas growing the array copies all of it.
 INITIAL_TABLE_MEMORY_INTEGERS = 1 << 23
-MIN_TABLE_MEMORY_GROWTH_INTEGERS = 1 << 26
+MIN_MOVED_TABLE_MEMORY_INTEGERS = 1 << 26
+#: The array cannot move while compiled code runs, so it keeps this multiple of its used part free.
+SPARE_SPACE_FACTOR = 2
 
-_FREE_RECORD_COUNT_OFFSET = layout.ConntrackState.PLACES["free_record_count"]
+_IS_SHORT_OF_SPACE_CELL = layout.ConntrackState.PLACES["is_short_of_space"]
 
 
 def _round_up_to_power_of_two(count: int) -> int:
@@ -91,6 +95,7 @@ class FlowTable:
 
     Attributes:
         run_compiled: Calls a compiled function with its arguments. The checked build replaces it.
+        on_move: Called when `memory` has been replaced.
     """
 
     def __init__(self, clients: int, gateway_idle_ps: int = 0, gateway_reuse_ps: int = 0) -> None:
@@ -100,6 +105,8 @@ class FlowTable:
             layout.ConntrackState.WIDTH + layout.TIMED_STATE_COUNT * layout.FlowExpiryQueue.WIDTH
         )
         self.run_compiled: Callable[..., Any] = operator.call
+        self.on_move: Callable[[], None] = lambda: None
+        self._grow_callback = PythonCallback(self._grow_in_place)
         self._chunks: list[int] = []
         self._sets: dict[tuple[int, ...], int] = {}
         self.record_count = 0
@@ -116,6 +123,7 @@ class FlowTable:
             next_timeout_or_scan_ps=NEVER_PS,
             next_gc_scan_ps=NEVER_PS,
             next_ipvs_drop_entry_scan_ps=NEVER_PS,
+            grow_callback_address=self._grow_callback.address,
             packet_id=packet,
             entries_per_flow=1,
             empty_namespace_list_offset=empty_list,
@@ -148,14 +156,38 @@ class FlowTable:
 
     def _allocate_zeroed_integers(self, cells: int) -> int:
         """Reserve `cells` zeroed integers at the end of the state array. Return their offset."""
+        if self._lacks_spare_space(cells):
+            self._move(cells)
+        return self._take_spare_integers(cells)
+
+    def _take_spare_integers(self, cells: int) -> int:
+        """Like `_allocate_zeroed_integers`, but the array stays where it is."""
+        if self._used + cells > len(self.memory):
+            raise InternalError(f"one step needs more than {self.record_count:,} conntrack records")
         first, self._used = self._used, self._used + cells
-        if self._used > len(self.memory):
-            growth = max(len(self.memory), MIN_TABLE_MEMORY_GROWTH_INTEGERS, cells)
-            grown = allocate_aligned_zeros(len(self.memory) + growth)
-            # The unused part is not copied, so it stays unmapped.
-            grown[:first] = self.memory[:first]
-            self.memory = grown
         return first
+
+    def _lacks_spare_space(self, added_cells: int = 0) -> bool:
+        return (1 + SPARE_SPACE_FACTOR) * (self._used + added_cells) > len(self.memory)
+
+    def _move(self, added_cells: int = 0) -> None:
+        size = 2 * (1 + SPARE_SPACE_FACTOR) * (self._used + added_cells)
+        grown = allocate_aligned_zeros(max(size, MIN_MOVED_TABLE_MEMORY_INTEGERS))
+        grown[: self._used] = self.memory[: self._used]  # The rest stays unmapped.
+        self.memory = grown
+        self.tables.is_short_of_space = 0
+        self.on_move()
+
+    def restore_spare_space(self) -> None:
+        """Move to a larger array, if compiled code has used up much of this one."""
+        if self.memory[_IS_SHORT_OF_SPACE_CELL]:
+            self._move()
+
+    def _call(self, function: Any, *args: Any) -> Any:
+        """Call a compiled function with `memory` and `args`, and return its result."""
+        result = self.run_compiled(function, self.memory, *args)
+        self.restore_spare_space()
+        return result
 
     def _add_free_flow_records(self, rows: int, first: int | None = None) -> None:
         """Add `rows` unused flow records to the pool of free records.
@@ -164,7 +196,7 @@ class FlowTable:
         reserved.
         """
         if first is None:
-            first = self._allocate_zeroed_integers(rows * layout.TrackedFlow.WIDTH)
+            first = self._take_spare_integers(rows * layout.TrackedFlow.WIDTH)
         else:
             self.memory[first : first + rows * layout.TrackedFlow.WIDTH] = 0
         cells = self.memory[first : first + rows * layout.TrackedFlow.WIDTH]
@@ -177,7 +209,7 @@ class FlowTable:
         self._chunks += first, rows
 
     def _allocate_hash_table(self, size: int) -> None:
-        slots = self._allocate_zeroed_integers(size)
+        slots = self._take_spare_integers(size)
         self.tables.hash_table_offset = slots
         self.tables.hash_slot_mask = size - 1
 
@@ -352,9 +384,7 @@ class FlowTable:
         rows["number"] = np.arange(len(listed))
         rows["addr"] = listed[:, 0]
         rows["next"] = -1
-        self.run_compiled(
-            start_virtual_service, self.memory, virtual_service_id, dest_ids, listed[numbers, 1]
-        )
+        self._call(start_virtual_service, virtual_service_id, dest_ids, listed[numbers, 1])
         return balancer_id
 
     def _store_order(self, order: Sequence[int] | Int64Array) -> int:
@@ -365,8 +395,7 @@ class FlowTable:
 
     def skip_destinations(self, balancer_id: int, count: int) -> None:
         """Move a balancer's round robin on, as `count` connections would have done."""
-        self.reserve_records(count)
-        self.run_compiled(advance_scheduler, self.memory, balancer_id, count)
+        self._call(advance_scheduler, balancer_id, count)
 
     def read_newest_balancer(self, balancer_id: int) -> Int64Array:
         """Return the records that `add_balancer` has just created, for `copy_balancer`."""
@@ -465,20 +494,16 @@ class FlowTable:
         self.memory[blocks[:, None] + cells] = self.memory[old_blocks[:, None] + cells]
         self.memory[offset_fields] = blocks
 
-    def grow(self) -> None:
-        """Allocate more flow records, and enlarge the hash table if necessary."""
+    def _grow_in_place(self) -> None:
+        """Add flow records for `allocate_record`, and enlarge the hash table if necessary."""
         self._add_free_flow_records(max(INITIAL_FLOW_RECORD_COUNT, self.record_count // 8))
         size = self.tables.hash_slot_mask + 1
         old = self.tables.hash_table_offset
         if MIN_SLOTS_PER_RECORD * self.record_count > size:
             self._allocate_hash_table(2 * size)
-            self.run_compiled(rehash_slots, self.memory, self.memory[old : old + size])
+            rehash_slots(self.memory, self.memory[old : old + size])
             self._add_free_flow_records(size // layout.TrackedFlow.WIDTH, old)
-
-    def reserve_records(self, rows: int) -> None:
-        """Allocate more flow records until at least `rows` of them are free."""
-        while self.memory[_FREE_RECORD_COUNT_OFFSET] < rows:
-            self.grow()
+        self.tables.is_short_of_space = self._lacks_spare_space()
 
     def _grow_backend_state_arrays(self, balancers: Int64Array, number: int) -> None:
         """Enlarge the load balancers' arrays of backend states, so that backend `number` fits.
@@ -486,9 +511,7 @@ class FlowTable:
         Only balancers that allocate their backend records on first use have such an array.
         """
         while (
-            balancer_id := self.run_compiled(
-                find_balancer_lacking_backend_slot, self.memory, balancers, number
-            )
+            balancer_id := self._call(find_balancer_lacking_backend_slot, balancers, number)
         ) >= 0:
             service_id = layout.balancer_at(self.memory, balancer_id).virtual_service_id
             old = virtual_service_at(self.memory, service_id)
@@ -512,12 +535,8 @@ class FlowTable:
 
         Each change consists of the backend's number, a `CHANGE_*` constant and a weight.
         """
-        records = destinations.RECORDS_RESERVED_PER_BACKEND_CHANGE * len(changes)
-        self.reserve_records(records * len(balancers))
         self._grow_backend_state_arrays(balancers, max(changes)[0])
-        self.run_compiled(
-            change_destinations, self.memory, balancers, np.array(changes, np.int64).ravel()
-        )
+        self._call(change_destinations, balancers, np.array(changes, np.int64).ravel())
 
     def change_backends_on_nodes(
         self, balancers: Sequence[Int64Array], steps: Sequence[int], nodes: Int64Array
@@ -533,14 +552,12 @@ class FlowTable:
         addresses = np.array(list(map(get_address, balancers)), np.int64)
         changes = np.array(steps, np.int64)
         nodes = np.ascontiguousarray(nodes, np.int64)
-        index = self.run_compiled(change_on_nodes, self.memory, addresses, changes, nodes, 0)
+        index = self._call(change_on_nodes, addresses, changes, nodes, 0)
         while index < len(balancers):
             number, kind, weight, start, end = steps[STEP_CELLS * index : STEP_CELLS * (index + 1)]
             ids = balancers[index][nodes[start:end]]
             self.change_backends(ids[ids != 0], [(number, kind, weight)])  # It adds the memory.
-            index = self.run_compiled(
-                change_on_nodes, self.memory, addresses, changes, nodes, index + 1
-            )
+            index = self._call(change_on_nodes, addresses, changes, nodes, index + 1)
 
     def schedule_backend_change(
         self,
@@ -561,19 +578,13 @@ class FlowTable:
         """
         lists = np.atleast_1d(np.asarray(balancers, np.int64))
         dues = np.atleast_1d(np.asarray(due_ps, np.int64))
-        self.reserve_records(
-            8 + (1 + destinations.RECORDS_RESERVED_PER_BACKEND_CHANGE) * len(lists)
-        )
         self._grow_backend_state_arrays(lists, number)
-        self.run_compiled(
-            schedule_destination_changes, self.memory, lists, dues, number, kind, weight
-        )
+        self._call(schedule_destination_changes, lists, dues, number, kind, weight)
 
     def remove_entries_of_node(self, node: int, balancers: Sequence[int], now_ps: int) -> None:
         """Remove all conntrack entries, IPVS entries and sticky sessions of a rebooted node."""
-        self.run_compiled(
+        self._call(
             clear_node_connections,
-            self.memory,
             np.array(self._chunks),
             np.array(balancers, np.int64),
             node,

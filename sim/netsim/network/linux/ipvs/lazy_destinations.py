@@ -58,9 +58,6 @@ def set_state(
     `state` is a `STATE_*` constant, such as `STATE_DRAINED` (weight 0) or `STATE_ABSENT` (not in
     the service). `number` must be below `service.backend_state_capacity`.
     """
-    # One scheduling decision can pass many drained destinations, so each reserves a record.
-    was_drained = get_state(tables, service, number) == STATE_DRAINED
-    conntrack_state_at(tables).free_record_count += int(was_drained) - int(state == STATE_DRAINED)
     cells = view_ints_at(tables, service.dest_states_offset)
     index = number // DEST_STATES_PER_INT64
     shift = 2 * (number % DEST_STATES_PER_INT64)

@@ -50,7 +50,7 @@ def _set_startup_cpu_use(plane: DataPlaneState, command: DataPlaneCommand) -> No
     get_server_row(memory, command.subject).is_using_startup_cpu = command.value
     if command.value:
         server_id = memory.builder.server_ids[command.subject]
-        memory.call_after_reserving_rows(handlers.start_startup_thread, server_id)
+        memory.call(handlers.start_startup_thread, server_id)
 
 
 @register_handler(CommandKind.TASK_PORT_OPENED)
@@ -74,7 +74,7 @@ def _start_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
         start_processes(memory, command.subject)
         if is_held_back:
             server_id = memory.builder.server_ids[command.subject]
-            memory.call_after_reserving_rows(handlers.start_workers, server_id)
+            memory.call(handlers.start_workers, server_id)
         memory.start_background_threads(command.subject)
         memory.builder.workload_sources.activate_task_clients(command.subject)
         if memory.builder.pending_updates:
@@ -112,13 +112,11 @@ def _drain_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     memory.run.servers[server_id].is_listening = 0
     plane.redelivery.on_task_stopping(command.subject)
     if Drain.DROP_QUEUED in drain:
-        memory.call_handler_until_done(
-            handlers.reset_queued_requests, server_id, memory.find_connections(server_id)
-        )
+        memory.call(handlers.reset_queued_requests, server_id, memory.find_connections(server_id))
     closes = int(Drain.CLOSE_IDLE in drain), int(Drain.CLOSE_BUSY in drain)
     if any(closes):
         conn_ids = memory.find_connections(server_id)
-        memory.call_handler_until_done(handlers.drain_connections, server_id, conn_ids, *closes)
+        memory.call(handlers.drain_connections, server_id, conn_ids, *closes)
 
 
 @register_handler(CommandKind.TASK_DEGRADED)
@@ -162,7 +160,7 @@ def _end_task(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     memory.call(threads.kill_threads, memory.builder.node_ids[exited_task.node], server)
     memory.call(handlers.stop_workers, server)
     if memory.run.units.udp:
-        memory.call_handler_until_done(handlers.drop_buffered_datagrams, server)
+        memory.call(handlers.drop_buffered_datagrams, server)
     if memory.run.units.queues:
         memory.call(message_queues.discard_broker_queues, server)
     for client in (*exited_task.call_clients, *exited_task.other_clients):
@@ -254,7 +252,6 @@ def _set_cpu_steal(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     after = validate_cpu_steal(command)
     node.cpu_steal_ppm = plane.link_conditions.cpu_steal_ppm[command.subject] = after
     if before != after:
-        memory.reserve_rows_to_reschedule_events()
         time_factor = (MILLION - before) / (MILLION - after)
         memory.call(
             rate_changes.change_cpu_speed, memory.builder.node_ids[command.subject], time_factor
@@ -322,11 +319,7 @@ def _change_backend_lists(plane: DataPlaneState, command: DataPlaneCommand) -> N
     The command's kind says whose list changes: that of the nodes' IPVS and DNS, of the external
     load balancer, or of callers that poll the Swarm API for tasks.
     """
-    flow_tables = plane.topology.flow_tables
-    array = flow_tables.table.memory
-    flow_tables.apply_backend_command(command)
-    if flow_tables.table.memory is not array:
-        plane.memory.update_external_array_addresses()
+    plane.topology.flow_tables.apply_backend_command(command)
 
 
 @register_handler(CommandKind.DOCKERD_WORK)
@@ -341,7 +334,7 @@ def _run_dockerd_work(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     if node not in plane.link_conditions.down_nodes:
         plane.dockerd_job_count += 1
         key = derive_key(hash_name(node), RandomKeyPurpose.DOCKERD, plane.dockerd_job_count)
-        plane.memory.call_after_reserving_rows(
+        plane.memory.call(
             handlers.start_dockerd_work, plane.memory.builder.node_ids[node], key, command.value
         )
 
@@ -392,7 +385,6 @@ def _set_link_state(plane: DataPlaneState, command: DataPlaneCommand) -> None:
     for link, old in zip(links, before, strict=True):
         new = memory.run.links[link].rate_bps
         if old and new and old != new:
-            memory.reserve_rows_to_reschedule_events()
             memory.call(rate_changes.change_link_rate, link, old / new)
 
 

@@ -23,7 +23,7 @@ def start_health_checks(memory: DataPlaneMemory, task: str, *, has_random_phase:
     """
     memory.load_unit("health_checks")
     check_id = memory.builder.health_check_ids[task]
-    memory.call_after_reserving_rows(schedule_first_health_check, check_id, int(has_random_phase))
+    memory.call(schedule_first_health_check, check_id, int(has_random_phase))
 
 
 class HealthForecast:

@@ -12,4 +12,4 @@ def start_processes(memory: DataPlaneMemory, task: str, *, is_long_running: bool
     if work.spare_workers or work.recycle:
         memory.load_unit("life_cycles")
         server_id = memory.builder.server_ids[task]
-        memory.call_after_reserving_rows(start_life_cycle, server_id, int(is_long_running))
+        memory.call(start_life_cycle, server_id, int(is_long_running))

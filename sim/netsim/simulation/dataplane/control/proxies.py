@@ -16,7 +16,7 @@ def start_proxies(memory: DataPlaneMemory) -> None:
         memory.load_unit("route_choice")
     while builder.unstarted_probes:
         memory.load_unit("proxy_checks")
-        memory.call_after_reserving_rows(schedule_probe, builder.unstarted_probes.pop())
+        memory.call(schedule_probe, builder.unstarted_probes.pop())
 
 
 def collect_limit_records(memory: DataPlaneMemory) -> list[CallLimitRecord]:

@@ -330,7 +330,6 @@ class Redelivery:
         queue_id = memory.run.clients[self._get_id(client)].delivery.message_queue_id
         for published_at_ps, number, _ in sorted(messages, key=lambda each: -each[0]):
             if number is not None:
-                memory.reserve_events_and_queue_entries(1)
                 memory.call(
                     message_queues.requeue_unacked_message, queue_id, published_at_ps, number
                 )

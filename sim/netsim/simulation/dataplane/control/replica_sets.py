@@ -65,7 +65,7 @@ def _set_member_state(plane: DataPlaneState, command: DataPlaneCommand) -> None:
 
 @register_handler(CommandKind.MEMBERS_RECHECKED)
 def _recheck_held_messages(plane: DataPlaneState, _: DataPlaneCommand) -> None:
-    plane.memory.call_after_reserving_rows(schedule_recheck, plane.memory.run.held_attempt_count)
+    plane.memory.call(schedule_recheck, plane.memory.run.held_attempt_count)
 
 
 @register_handler(CommandKind.PRIMARY_CHANGED)
@@ -158,6 +158,4 @@ def _point_client_at_primary(
     use_next_reach(memory.run, pool)
     policy = _get_promotion_policy(client)
     if policy != "keep":
-        memory.call_handler_until_done(
-            changes.close_connections_to_old_primary, old_id, int(policy == "close")
-        )
+        memory.call(changes.close_connections_to_old_primary, old_id, int(policy == "close"))

@@ -39,7 +39,6 @@ _PATH_COMMANDS = frozenset(
 
 def start_sessions(memory: DataPlaneMemory) -> None:
     """Schedule the first connection attempt of every long-lived session, such as a WebSocket."""
-    memory.reserve_events_and_queue_entries(memory.run.sessions.rows)
     memory.call(sessions.start_sessions)
 
 
@@ -76,7 +75,6 @@ def _update_sessions_of(memory: DataPlaneMemory, conn_ids: Int64Array) -> None:
 
 
 def _update_sessions(memory: DataPlaneMemory, session_ids: Int64Array) -> None:
-    memory.reserve_events_and_queue_entries(len(session_ids))
     memory.call(sessions.update_sessions_connectivity, session_ids)
 
 

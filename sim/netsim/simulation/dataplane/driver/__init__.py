@@ -2,7 +2,7 @@
 
 Read in this order:
 
-1. `layout` places the tables in one array, and grows them.
+1. `layout` places the tables in one array, and grows them as `growth` says.
 2. `memory` runs the event loop, and does for it what compiled code cannot, such as building routes.
    `row_index` lets it find the connections and requests of many tasks with one pass over a table.
 3. `steady_start` opens the connections with which a run begins.

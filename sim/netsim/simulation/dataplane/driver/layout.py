@@ -11,13 +11,16 @@ import numpy.typing as npt
 
 from netsim.core.arrays import (
     HUGE_PAGE_BYTES,
+    BoolArray,
     Int64Array,
     allocate_aligned_zeros,
     allocate_sparse_zeros,
     release_pages,
     trim_heap,
 )
+from netsim.core.errors import InternalError
 from netsim.core.jit.checked.build import BoundsCheckedMemory, BoundsCheckingRunner
+from netsim.core.jit.compiled import PythonCallback
 from netsim.core.jit.interpreted import Interpreter
 from netsim.core.jit.records import (
     INT64_WORDS_PER_CACHE_LINE,
@@ -30,7 +33,8 @@ from netsim.core.jit.records import (
 )
 from netsim.results.records.histogram import BUCKET_COUNT
 from netsim.simulation.dataplane import tables
-from netsim.simulation.dataplane.handlers import lazy_units, loop
+from netsim.simulation.dataplane.driver import growth
+from netsim.simulation.dataplane.handlers import lazy_units
 from netsim.simulation.dataplane.handlers.devices import route_cache
 from netsim.simulation.dataplane.handlers.dispatch import UNITS
 from netsim.simulation.dataplane.setup.builder import TableBuilder
@@ -41,22 +45,6 @@ from netsim.simulation.dataplane.setup.row_buffer import (
 from netsim.simulation.dataplane.setup.run_settings import write_run_settings
 from netsim.simulation.dataplane.setup.topology import Topology
 
-#: The tables whose rows are reused, and the offset in bytes of the 32 bits that link free rows.
-FREE_LIST_LINK_OFFSET_BY_TABLE = {
-    **dict.fromkeys(("skbs", "attempts", "requests", "transfers", "connections"), 0),
-    **dict.fromkeys(("pool_slots", "subchannels", "threads", "workers", "limit_buckets"), 0),
-    **dict.fromkeys(("tcp_streams", "congestion_states", "datagrams", "flow_queues"), 0),
-    "queue_entries": tables.QueueEntry.SPANS["next_id"].offset_bytes,
-    "events": tables.QueuedEvent.SPANS["next_id"].offset_bytes,
-}
-#: Each table of rarely used fields, and the table whose row IDs it shares.
-PARENT_TABLE_BY_SIDE_TABLE = {
-    f"{owner}_breakdowns": f"{owner}s" for owner in ("skb", "attempt", "request")
-} | {"request_failures": "requests", "idle_entries": "connections", "ties": "connections"}
-#: Free rows use memory too, so a table with more rows than this grows by only a part of its size.
-MAX_ROWS_TO_DOUBLE = 1 << 11
-LARGE_TABLE_GROWTH_DIVISOR = 16
-FINISHED_REQUEST_BUFFER_ROWS = 4096
 #: The initial capacity of each route table in cells, at least.
 MIN_ROUTE_TABLE_CAPACITY_INTS = 1 << 16
 #: The capacity per node of those that grow with the nodes, or with the pairs of nodes in use.
@@ -73,6 +61,8 @@ MAX_COMPACT_TABLE_GAP_INTS = 1 << 12
 #: The size of that end, at least, and as a multiple of the tables. It needs no memory until used.
 SPARE_INTS_AFTER_COMPACT_TABLES = 1 << 23
 SPARE_SPACE_FACTOR = 3
+#: A growing table that moves gets this multiple of the spare rows that it needs.
+SPARE_ROWS_FACTOR = 3
 #: Up to this size, a run takes so little memory that saving some is not worth any time.
 MAX_TASKS_OF_SMALL_SWARM = 100
 #: In a larger swarm, the steady start would move these tables several times, so they get room.
@@ -93,6 +83,16 @@ TableRowsOrInts = RowBuffer[Any] | Sequence[int] | Sequence[Sequence[int]]
 #: The row width of each table in cells, in the initial memory order.
 INTS_PER_ROW_BY_TABLE: dict[str, int] = {
     name: table.ITEM_WIDTH for name, (_, table) in list_table_fields(tables.RunState).items()
+}
+
+
+def _round_up_to_cache_line(cells: int) -> int:
+    return -(-cells // INT64_WORDS_PER_CACHE_LINE) * INT64_WORDS_PER_CACHE_LINE
+
+
+#: Each table follows a row of zeros. A write through `NULL_ROW_INDEX` lands there, and is noticed.
+GUARD_CELLS_BY_TABLE = {
+    name: _round_up_to_cache_line(width) for name, width in INTS_PER_ROW_BY_TABLE.items()
 }
 
 
@@ -123,9 +123,7 @@ class TableLayout:
     Attributes:
         cells: The array. It is replaced when the tables outgrow it.
         run: The root row at the start of the array.
-        reserve_rows: The most rows of any table that one event can allocate.
-        row_capacity_by_table: The capacity in rows of each table in
-            `FREE_LIST_LINK_OFFSET_BY_TABLE`.
+        rows_by_growing_table: The number of rows of each of `growth.GROWING_TABLES`.
     """
 
     def __init__(
@@ -136,10 +134,7 @@ class TableLayout:
         self.topology = topology
         self.interpreter = interpreter
         self.builder = builder = TableBuilder(topology)
-        self.reserve_rows = builder.count_max_rows_per_event()
-        first = max(1024, 4 * self.reserve_rows)
-        self.row_capacity_by_table = dict.fromkeys(FREE_LIST_LINK_OFFSET_BY_TABLE, 2 * first)
-        self.max_finished = 0
+        self.rows_by_growing_table = dict.fromkeys(growth.GROWING_TABLES, growth.INITIAL_ROWS)
         self._is_large = len(topology.servers) > MAX_TASKS_OF_SMALL_SWARM
         #: The tables that both the builder and compiled code append to during the run.
         self.route_tables: dict[str, RowBuffer[Any]] = {
@@ -158,7 +153,6 @@ class TableLayout:
             ROUTE_CACHE_ENTRIES_PER_NODE << self._route_node_count.bit_length(),
         )
         self.histograms: npt.NDArray[np.int32] = np.zeros(0, np.int32)
-        topology.flow_tables.table.reserve_records(self._spare_rows)
         self.used_cells: dict[str, int] = {}  # By table.
         self.capacity_cells: dict[str, int] = {}  # By table.
         self.cells = allocate_aligned_zeros(tables.RunState.WIDTH)
@@ -168,40 +162,115 @@ class TableLayout:
         units = lazy_units.select_lazy_handlers_needed_at_start(topology.scenario)
         uses_prefetch = "prefetch" in units and not isinstance(interpreter, Interpreter)
         write_run_settings(self.run, builder, uses_prefetch=uses_prefetch)
+        self._grow_callback = PythonCallback(self._grow_full_tables)
+        self.run.grow_callback_address = self._grow_callback.address
+        topology.flow_tables.table.on_move = PythonCallback(self._update_external_array_addresses)
         for unit in units:
             self.load_unit(unit)
         self.copy_builder_changes_to_tables()
         if isinstance(interpreter, BoundsCheckingRunner):
             topology.flow_tables.table.run_compiled = self._call_with_checks
 
-    @property
-    def _spare_rows(self) -> int:
-        """The number of free rows with which a table lets the event loop go on for a while."""
-        return (loop.MIN_EVENTS_BETWEEN_TABLE_CHECKS + 1) * self.reserve_rows
-
     def call(self, handler: Any, *args: Any) -> Any:
-        """Call an event handler with the simulation state and `args`, and return its result."""
-        if isinstance(self.interpreter, BoundsCheckingRunner):
-            return self._call_with_checks(handler, self.run, *args)
-        return (handler if self.interpreter is None else self.interpreter(handler))(self.run, *args)
+        """Call an event handler with the simulation state and `args`, and return its result.
+
+        If it has made a table grow, that may move the tables, and replace `run` and `cells`.
+        """
+        if self.interpreter is None:
+            result = handler(self.run, *args)
+        elif isinstance(self.interpreter, BoundsCheckingRunner):
+            result = self._call_with_checks(handler, self.run, *args)
+        else:
+            result = self.interpreter(handler)(self.run, *args)
+        if self.run.is_short_of_space:
+            self._resize_tables()
+        self.topology.flow_tables.table.restore_spare_space()
+        return result
 
     def _call_with_checks(self, function: Any, *args: Any) -> Any:
-        """Call a compiled function in the checked build, with the arrays that it may access."""
         assert isinstance(self.interpreter, BoundsCheckingRunner)
+        return self.interpreter.call(self._describe_memory(), function, *args)
+
+    def _describe_memory(self) -> BoundsCheckedMemory:
+        """Return the arrays and tables that the checked build lets compiled code access."""
         arrays = {
             "cells": self.cells,
             "flow_tables": self.topology.flow_tables.table.memory,
             "histograms": self.histograms,
             "floats": self.floats,
         }
-        memory = BoundsCheckedMemory(
+        return BoundsCheckedMemory(
             arrays,
             self.run,
-            FREE_LIST_LINK_OFFSET_BY_TABLE,
-            PARENT_TABLE_BY_SIDE_TABLE,
+            growth.FREE_LIST_LINK_OFFSET_BY_TABLE,
+            growth.PARENT_TABLE_BY_SIDE_TABLE,
             pooled_arrays=["flow_tables"],
         )
-        return self.interpreter.call(memory, function, *args)
+
+    def _grow_full_tables(self) -> None:
+        """Add rows to each full table where it is. A handler is waiting for one of them.
+
+        Raises:
+            InternalError: A table has no spare addresses left, or a free list is damaged.
+        """
+        names = [name for name in growth.GROWING_TABLES if growth.is_full(self.run, name)]
+        if not names:
+            raise InternalError("a free row has been overwritten; --engine checked locates it")
+        for name in names:
+            self._grow_table(name)
+        self.run.is_short_of_space = bool(self._list_outgrown_tables())
+        if isinstance(self.interpreter, BoundsCheckingRunner):
+            self.interpreter.follow_tables(self._describe_memory())
+
+    def _grow_table(self, leader: str) -> None:
+        old_rows = self.rows_by_growing_table[leader]
+        names = [name for name, other in growth.LEADER_BY_TABLE.items() if other == leader]
+        room = min(self.capacity_cells[name] // INTS_PER_ROW_BY_TABLE[name] for name in names)
+        rows = min(old_rows + growth.count_rows_to_add(old_rows), room, MAX_INT32)
+        if rows == old_rows:
+            raise InternalError(f"one step needs more than the {rows:,} rows of the table {leader}")
+        self.rows_by_growing_table[leader] = rows
+        for name in names:
+            getattr(self.run, name).rows = rows
+            self.used_cells[name] = rows * INTS_PER_ROW_BY_TABLE[name]
+        if leader in growth.FREE_LIST_LINK_OFFSET_BY_TABLE:
+            growth.start_free_list(self.cells, getattr(self.run, leader), leader, old_rows)
+
+    def _count_spare_cells(self) -> dict[str, int]:
+        """Return the space that each growing table needs behind its rows."""
+        spare = growth.count_spare_rows(self.rows_by_growing_table, len(self.builder.sessions))
+        fan_out = self.builder.count_rows_of_largest_fan_out()
+        return {
+            name: (spare[leader] + fan_out) * INTS_PER_ROW_BY_TABLE[name]
+            for name, leader in growth.LEADER_BY_TABLE.items()
+        }
+
+    def _list_outgrown_tables(self, *, moves_routes: bool = False) -> list[str]:
+        """Return the tables that must move. See `_resize_tables`."""
+        spare = self._count_spare_cells()
+        if moves_routes:
+            spare |= {name: self.used_cells[name] for name in self.route_tables}
+        return [
+            name
+            for name, size in self.used_cells.items()
+            if size + spare.get(name, 0) > self.capacity_cells.get(name, -1)
+        ]
+
+    def check_tables(self) -> None:
+        """Raise `InternalError` if a handler has used a row that was not its own."""
+        for name in INTS_PER_ROW_BY_TABLE:
+            self._check_guard(self.cells, getattr(self.run, name).first, name)
+        for name in growth.FREE_LIST_LINK_OFFSET_BY_TABLE:
+            self.mark_used_rows(name)
+
+    def mark_used_rows(self, name: str) -> BoolArray:
+        """Return for each row of a table with a free list whether it is in use."""
+        return growth.mark_used_rows(self.cells, getattr(self.run, name), name)
+
+    @staticmethod
+    def _check_guard(cells: Int64Array, first: int, name: str) -> None:
+        if cells[first - GUARD_CELLS_BY_TABLE[name] : first].any():
+            raise InternalError(f"row -1 of {name} was written; --engine checked locates it")
 
     def load_unit(self, name: str) -> None:
         """Make the handlers of a unit, such as "udp", available. They are compiled if needed."""
@@ -262,23 +331,18 @@ class TableLayout:
         outside = self.topology.scenario.outside
         return {
             **{name: len(rows) for name, rows in contents.items()},
-            **self.row_capacity_by_table,
             **{
-                name: self.row_capacity_by_table[owner]
-                for name, owner in PARENT_TABLE_BY_SIDE_TABLE.items()
+                name: self.rows_by_growing_table[leader]
+                for name, leader in growth.LEADER_BY_TABLE.items()
             },
             "busy_ps_by_time_slice": len(self.builder.resources) * self.run.timeline.slice_count,
             "client_links": outside.clients if outside.rate else 0,
             "flow_buckets": self.builder.flow_bucket_count,
-            "event_heap": self.row_capacity_by_table["events"],
             "timing_wheel_buckets": tables.TIMING_WHEEL_BUCKET_COUNT,
             "occupied_wheel_buckets_bitmap": tables.TIMING_WHEEL_BUCKET_COUNT >> 6,
             "stage_sum_cache": tables.STAGE_SUM_CACHE_SIZE,
             "prefetch_queue": tables.PREFETCH_QUEUE_SIZE,
             "pending_histogram_cells": tables.MAX_PENDING_HISTOGRAM_CELLS,
-            "finished_requests": self.max_finished,
-            "failed_requests": self.max_finished + 1,  # The search for a reason needs a row.
-            "operation_stack": 16 * self.reserve_rows,
             "route_cache": self.route_cache_size,
         }
 
@@ -295,12 +359,8 @@ class TableLayout:
         self.used_cells = {
             name: counts[name] * width for name, width in INTS_PER_ROW_BY_TABLE.items()
         }
-        if outgrown := [
-            name
-            for name, size in self.used_cells.items()
-            if size * (2 if moves_routes and name in self.route_tables else 1)
-            > self.capacity_cells.get(name, -1)
-        ]:
+        self.run.is_short_of_space = 0
+        if outgrown := self._list_outgrown_tables(moves_routes=moves_routes):
             self._move_tables(outgrown, used_cells)
         for name, width in INTS_PER_ROW_BY_TABLE.items():
             old_cells = used_cells.get(name, 0)
@@ -317,26 +377,28 @@ class TableLayout:
             if name in self.route_tables:
                 table.free = table.rows
                 table.left = self.capacity_cells[name] // width - table.rows
-            if name in FREE_LIST_LINK_OFFSET_BY_TABLE:
-                self._extend_free_list(
-                    name, FREE_LIST_LINK_OFFSET_BY_TABLE[name], old_cells // width
-                )
-        self.update_external_array_addresses()
+            if name in growth.FREE_LIST_LINK_OFFSET_BY_TABLE:  # This is its first layout.
+                growth.start_free_list(self.cells, table, name, 0)
+        self._update_external_array_addresses()
 
-    def _compute_table_capacity_ints(self, name: str, *, is_compact: bool) -> int:
+    def _compute_table_capacity_ints(
+        self, name: str, spare_cells: dict[str, int], *, is_compact: bool
+    ) -> int:
         """Return how many integers to reserve for a table, including room to grow."""
         size = self.used_cells[name]
         if name in self.route_tables:
             per_node = ROUTE_TABLE_INTS_PER_NODE.get(name, 0)
             size = max(MIN_ROUTE_TABLE_CAPACITY_INTS, per_node * self._route_node_count, 3 * size)
-        elif name in TABLES_WITH_CONNECTIONS and self._is_large:
-            rows = CONNECTIONS_RESERVED_PER_TASK * len(self.topology.servers)
-            size = max(4 * size, rows * INTS_PER_ROW_BY_TABLE[name])
+        elif name in spare_cells:
+            size += SPARE_ROWS_FACTOR * spare_cells[name]
+            if name in TABLES_WITH_CONNECTIONS and self._is_large:
+                rows = CONNECTIONS_RESERVED_PER_TASK * len(self.topology.servers)
+                size = max(size, 2 * rows * INTS_PER_ROW_BY_TABLE[name])
         elif name in TABLES_WITH_TASKS and self._is_large:
             size += size // TASK_TABLE_GAP_DIVISOR if is_compact else size
         elif name != "route_cache":  # The hash table is rebuilt when its size changes.
             size += min(size, MAX_COMPACT_TABLE_GAP_INTS) if is_compact else 3 * size
-        return -(-size // INT64_WORDS_PER_CACHE_LINE) * INT64_WORDS_PER_CACHE_LINE
+        return _round_up_to_cache_line(size)
 
     def _move_tables(self, names: Iterable[str], used_cells: dict[str, int]) -> None:
         """Move tables to the unused end of the array, with room for them to grow.
@@ -347,10 +409,15 @@ class TableLayout:
         old = self.cells
         header = tables.RunState.WIDTH
         is_compact = not used_cells
-        capacity = partial(self._compute_table_capacity_ints, is_compact=is_compact)
-        if self._first_unused_cell + sum(map(capacity, names)) > len(old):
+        capacity = partial(
+            self._compute_table_capacity_ints,
+            spare_cells=self._count_spare_cells(),
+            is_compact=is_compact,
+        )
+        guards = sum(GUARD_CELLS_BY_TABLE.values())
+        if self._first_unused_cell + guards + sum(map(capacity, names)) > len(old):
             names, self._first_unused_cell = INTS_PER_ROW_BY_TABLE, header
-            size = header + sum(map(capacity, names))
+            size = header + guards + sum(map(capacity, names))
             spare = max(SPARE_INTS_AFTER_COMPACT_TABLES, SPARE_SPACE_FACTOR * size)
             self.cells = allocate_aligned_zeros(size if used_cells else size + spare)
             self.cells[:header] = old[:header]
@@ -360,6 +427,9 @@ class TableLayout:
         for name in names:
             table = getattr(run, name)
             size = used_cells.get(name, 0)
+            if used_cells:
+                self._check_guard(old, table.first, name)
+            self._first_unused_cell += GUARD_CELLS_BY_TABLE[name]
             old_first, table.first = table.first, self._first_unused_cell
             old_end = old_first + self.capacity_cells.get(name, 0)
             self.capacity_cells[name] = _align_end(
@@ -385,24 +455,6 @@ class TableLayout:
         if self._is_large:
             trim_heap()
 
-    def _extend_free_list(self, name: str, link_offset_bytes: int, first: int) -> None:
-        """Make the newly added rows of a table available for allocation.
-
-        Args:
-            name: The table.
-            link_offset_bytes: The position within a row of the ID of the next free row.
-            first: The ID of the first new row.
-        """
-        table = getattr(self.run, name)
-        count = table.rows
-        if count > first:
-            following = np.arange(first + 1, count + 1)
-            following[-1] = table.free if first else NULL_ROW_INDEX
-            rows = view_table_rows_as_numpy(self.cells, table, first, count).view(np.int32)
-            rows[:, link_offset_bytes // rows.itemsize] = following
-            table.free = first
-            table.left += count - first
-
     def list_queue_entries(self, head_id: int) -> list[tuple[int, int, int]]:
         """Return the three values of each entry of the linked queue that starts at `head_id`."""
         entries = []
@@ -415,8 +467,6 @@ class TableLayout:
     def copy_builder_changes_to_tables(self) -> None:
         """Copy the rows that `TableBuilder` has added or changed into the simulation's tables."""
         builder = self.builder
-        self.reserve_rows = max(self.reserve_rows, builder.count_max_rows_per_event())
-        self.max_finished = FINISHED_REQUEST_BUFFER_ROWS + self._spare_rows
         if len(builder.floats) > len(self.floats):
             self.floats = np.concatenate([self.floats, builder.floats[len(self.floats) :]])
         if len(builder.resources) * BUCKET_COUNT > len(self.histograms):
@@ -479,36 +529,7 @@ class TableLayout:
         self._resize_tables(moves_routes=True)
         return True
 
-    def reserve_events_and_queue_entries(self, count: int) -> None:
-        """Make sure that a handler can add `count` events and as many linked queue entries."""
-        for name in ("events", "queue_entries"):
-            while getattr(self.run, name).left < count + self.reserve_rows:
-                self.row_capacity_by_table[name] *= 2
-                self._resize_tables()
-
-    def grow_tables(self) -> None:
-        """Enlarge every table that has few free rows left."""
-        for name in FREE_LIST_LINK_OFFSET_BY_TABLE:
-            left = (
-                getattr(self.run, name).left
-                if name != "events"
-                else loop.count_free_event_rows(self.run)
-            )
-            if left < self._spare_rows:
-                rows = self.row_capacity_by_table[name]
-                step = max(MAX_ROWS_TO_DOUBLE, self._spare_rows, rows // LARGE_TABLE_GROWTH_DIVISOR)
-                self.row_capacity_by_table[name] += min(rows, step)
-        self.topology.flow_tables.table.reserve_records(self._spare_rows)
-        self._resize_tables()
-
-    def reserve_rows_to_reschedule_events(self) -> None:
-        """Make sure that the event table can hold a second copy of every event.
-
-        A change of a link's or a CPU's speed may have to queue every pending event again.
-        """
-        self.reserve_events_and_queue_entries(self.run.events.rows - self.run.events.left)
-
-    def update_external_array_addresses(self) -> None:
+    def _update_external_array_addresses(self) -> None:
         """Tell compiled code the current memory addresses of the arrays outside the main array.
 
         These arrays hold the conntrack and IPVS tables, the histograms and the floating-point

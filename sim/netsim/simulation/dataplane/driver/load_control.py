@@ -56,7 +56,7 @@ class LoadControl:
         next_index = row.next_arrival_index
         memory.builder.floats += self._rates[workload].to_floats(previous_s)
         memory.copy_builder_changes_to_tables()
-        memory.call_after_reserving_rows(arrivals.schedule_request_arrival, workload_id, next_index)
+        memory.call(arrivals.schedule_request_arrival, workload_id, next_index)
 
     def set_user_count(self, workload: str, users: int) -> None:
         """Change the number of users of a closed-loop workload.
@@ -71,9 +71,7 @@ class LoadControl:
         row.first_active_user_index = max(row.first_active_user_index, next_index - users)
         self._next_user_index[workload] = row.first_active_user_index + users
         for user_index in range(next_index, self._next_user_index[workload]):
-            memory.call_after_reserving_rows(
-                schedule_closed_loop_user_request, workload_id, user_index, 0, 0
-            )
+            memory.call(schedule_closed_loop_user_request, workload_id, user_index, 0, 0)
 
     def send_request(self, workload: str) -> int:
         """Send one extra request of a workload now, and return a number that identifies it.
@@ -83,7 +81,5 @@ class LoadControl:
         """
         self._request_count += 1
         workload_id = self.workload_ids[workload]
-        self.memory.call_after_reserving_rows(
-            arrivals.schedule_awaited_request, workload_id, self._request_count
-        )
+        self.memory.call(arrivals.schedule_awaited_request, workload_id, self._request_count)
         return self._request_count

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from typing import Any
 
 from netsim.core import watchdog
 from netsim.core.arrays import Int64Array
@@ -37,7 +36,7 @@ from netsim.simulation.dataplane.setup.row_buffer import (
     pack_int64_row,
 )
 from netsim.simulation.dataplane.setup.topology import Topology
-from netsim.simulation.dataplane.tables import ConnectionRow, RequestAttempt
+from netsim.simulation.dataplane.tables import ConnectionRow, RequestAttempt, RunState
 
 # Events between two progress reports and checks for Ctrl-C.
 EVENTS_BETWEEN_PROGRESS_REPORTS = 500_000
@@ -78,34 +77,17 @@ class DataPlaneMemory(TableLayout):
     def break_connections(self, target: int, server_socket_state: int) -> None:
         """Break the connections to a task or external host. See `break_server_connections`."""
         conn_ids = self.find_connections(max(target, NULL_ROW_INDEX))  # A host has no server ID.
-        self.call_handler_until_done(
-            changes.break_server_connections, target, server_socket_state, conn_ids
-        )
+        self.call(changes.break_server_connections, target, server_socket_state, conn_ids)
         if self.run.units.replica_sets and server_socket_state == ServerSocketState.RESET:
-            self.call_handler_until_done(changes.reset_connections_tied_to, target)
+            self.call(changes.reset_connections_tied_to, target)
 
     def stop_client(self, client_id: int) -> None:
         """Close the connection pool of a process that has exited, and fail its requests."""
-        self.call_handler_until_done(changes.stop_client, client_id, self.find_attempts(client_id))
-
-    def call_handler_until_done(self, handler: Any, *args: Any) -> None:
-        """Call a handler repeatedly until it returns True to report that it has finished.
-
-        A handler returns False when it lacks table space or routes, which it gets before the next
-        call.
-        """
-        while not self.call(handler, *args, self.reserve_rows, self.max_finished):
-            if routing.is_route_missing(self.run):
-                self.build_missing_routes()
-            elif loop.count_free_rows_in_fullest_table(self.run) < self.reserve_rows:
-                self.grow_tables()
-            else:
-                self.flush_finished_requests()
+        self.call(changes.stop_client, client_id, self.find_attempts(client_id))
 
     def deliver_queued_messages(self) -> None:
         """Deliver the waiting messages of all message queues after a consumer has started."""
         if self.run.units.queues:
-            self.reserve_events_and_queue_entries(self.run.message_queues.rows)
             self.call(message_queues.deliver_pending_messages)
 
     def build_routes(self, reach_id: int, ingress_node_index: int, backend_index: int) -> None:
@@ -163,7 +145,9 @@ class DataPlaneMemory(TableLayout):
         self.cache_routes(reach_id, ingress_node_index, backend_index, connection_routes_id)
 
     def build_missing_routes(self) -> None:
-        """Build the routes for which a handler has returned early."""
+        """Build the routes for which a handler has returned early, if that was its reason."""
+        if not routing.is_route_missing(self.run):
+            return
         missing = self.run.missing_route
         self.build_routes(missing.reach_id, missing.ingress_index, missing.backend_index)
         self.run.missing_route.reach_id = NULL_ROW_INDEX
@@ -199,30 +183,20 @@ class DataPlaneMemory(TableLayout):
                 self.call(schedule_request_arrival, number, 0)
             else:
                 for user in range(load.users or 0):
-                    self.call_after_reserving_rows(
-                        schedule_closed_loop_user_request, number, user, 0, 0
-                    )
+                    self.call(schedule_closed_loop_user_request, number, user, 0, 0)
                 for flow in range(load.flows if load.bulk is not None else 0):
-                    self.call_after_reserving_rows(schedule_bulk_flow, number, flow, load.start)
+                    self.call(schedule_bulk_flow, number, flow, load.start)
 
     def start_background_threads(self, task: str) -> None:
         """Start the background threads of a task whose process has just started."""
         server = self.topology.servers[task]
         if cost_ps := round(server.work.background_cpu * BACKGROUND_PERIOD_PS):
             server_id = self.builder.server_ids[task]
-            self.call_after_reserving_rows(changes.start_background_cpu, server_id, cost_ps)
+            self.call(changes.start_background_cpu, server_id, cost_ps)
         for _ in range(
             server.work.background_threads if self.run.now_ps < self.run.duration_ps else 0
         ):
-            self.call_after_reserving_rows(
-                changes.start_background_cpu_load_thread, self.builder.server_ids[task]
-            )
-
-    def call_after_reserving_rows(self, handler: Any, *args: Any) -> Any:
-        """Call a handler that adds events or threads, after making room for them."""
-        while min(self.run.events.left, self.run.threads.left) < self.reserve_rows:
-            self.grow_tables()
-        return self.call(handler, *args)
+            self.call(changes.start_background_cpu_load_thread, self.builder.server_ids[task])
 
     def flush_finished_requests(self) -> None:
         """Add the buffered finished requests to the run's statistics, and empty the buffer."""
@@ -243,16 +217,16 @@ class DataPlaneMemory(TableLayout):
 
     def _run_event_batch(self, until_ps: int) -> int:
         """Call the event loop once, in view of the watchdog, and return its `LoopStatus`."""
-        run = self.run
+        # Unlike `self.run`, this view keeps the array alive if the call replaces it.
+        run = RunState.VIEW.from_buffer(self.cells)
         self._indexes.clear()
 
         def read_clock_ps() -> int | None:
             return run.now_ps if run.handled_resource_event_count else None
 
         watchdog.running_clocks.add(read_clock_ps)
-        limits = self.reserve_rows, EVENTS_BETWEEN_PROGRESS_REPORTS, self.max_finished
         try:
-            return int(self.call(loop.run_events_until, until_ps, *limits))
+            return int(self.call(loop.run_events_until, until_ps, EVENTS_BETWEEN_PROGRESS_REPORTS))
         finally:
             watchdog.running_clocks.discard(read_clock_ps)
 
@@ -277,9 +251,7 @@ class DataPlaneMemory(TableLayout):
             if status == LoopStatus.NEEDS_PACKET_ROUTES_BUILT:
                 self.build_missing_routes()
                 continue  # This pause is in the middle of an event.
-            if status == LoopStatus.NEEDS_LARGER_TABLES:
-                self.grow_tables()
-            elif status == LoopStatus.NEEDS_STATISTICS_FLUSH:
+            if status == LoopStatus.NEEDS_STATISTICS_FLUSH:
                 self.flush_finished_requests()
             adopt_optimized_code()
             if progress(self.run.now_ps):

@@ -329,7 +329,6 @@ class _Past:
         order = opened_s.argsort(kind="stable")
         rows[order] = self._replay(rows, order)
         longest_idle_first = (-rows["idle_ps"]).argsort(kind="stable")
-        self.memory.reserve_events_and_queue_entries(2 * len(rows))  # For their idle timers.
         self.memory.call(return_to_pools, _pack(rows, longest_idle_first), len(rows))
         server_ids: Int64Array = rows["server_id"]
         return server_ids
@@ -362,7 +361,8 @@ class _Past:
         self.replayed_count += len(rows)
         are_many = self.replayed_count > MAX_UNOPTIMIZED_CONNECTIONS
         replay = replay_many_connections if are_many else replay_connections
-        self.memory.call_handler_until_done(replay, past, len(rows), self.start_ps)
+        while not self.memory.call(replay, past, len(rows), self.start_ps):
+            self.memory.build_missing_routes()
         results: _Rows = past[ReplayProgress.WIDTH :].view(PastConnection.DTYPE)
         return results
 
@@ -397,7 +397,6 @@ class _Past:
                     )
         for balancer_id, count in counts.items():
             tables.table.skip_destinations(balancer_id, count)
-        self.memory.update_external_array_addresses()
 
     def _draw_connection_totals(self, group: _PoolGroup) -> list[int]:
         """Draw how many connections each pool has opened since the last update.

@@ -1,7 +1,6 @@
 """Applies changes of the swarm, such as a task exit, to the traffic that is in flight.
 
-`dataplane.control.apply_commands` calls these functions between two events. A function that can
-finish many requests returns False when memory runs short, and is then called again.
+`dataplane.control.apply_commands` calls these functions between two events.
 
 The arguments `conn_ids` and `attempt_ids` are the rows to look at, so that a task's exit does not
 cost a pass over a whole table. They may include free rows.
@@ -56,7 +55,6 @@ from netsim.simulation.dataplane.handlers.devices.routing import get_connection_
 from netsim.simulation.dataplane.handlers.engine import primitives
 from netsim.simulation.dataplane.handlers.engine.opcodes import DisconnectFlag, ServerSocketState
 from netsim.simulation.dataplane.handlers.engine.registry import Event
-from netsim.simulation.dataplane.handlers.loop import are_tables_nearly_full
 from netsim.simulation.dataplane.handlers.transport.listener import (
     leave_accept_queue,
     release_held_connection,
@@ -77,6 +75,7 @@ from netsim.simulation.dataplane.tables import (
     RunState,
     has_exited,
 )
+from netsim.simulation.dataplane.tables.allocation import free_row
 from netsim.simulation.dataplane.tables.failures import ServingPhase
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
@@ -189,13 +188,8 @@ def count_open_connections(run: RunState, server_id: ServerId, conn_ids: Int64Ar
 
 @entry_point
 @accesses_free_rows
-def reset_queued_requests(
-    run: RunState, server_id: ServerId, conn_ids: Int64Array, reserve_rows: int, max_finished: int
-) -> bool:
-    """Reset the connections whose requests wait for a worker of a stopping task.
-
-    Return False if it must be called again with more memory, like `break_server_connections`.
-    """
+def reset_queued_requests(run: RunState, server_id: ServerId, conn_ids: Int64Array) -> None:
+    """Reset the connections whose requests wait for a worker of a stopping task."""
     for index in range(len(conn_ids)):
         conn_id = ConnectionId(conn_ids[index])
         conn = run.connections[conn_id]
@@ -204,47 +198,33 @@ def reset_queued_requests(
             and conn.app.attempt_id != NULL_ROW_INDEX
             and run.attempts[conn.app.attempt_id].serving_phase == ServingPhase.QUEUED
         ):
-            if are_tables_nearly_full(run, reserve_rows, max_finished):
-                return False
             conn.server_socket_state = ServerSocketState.RESET
             track_server_reset(run, conn_id)
             send_reset(run, conn_id, conn.entity_key)
     drop_worker_queue(run, server_id)
-    return True
 
 
 @entry_point
 @accesses_free_rows
 def drain_connections(
-    run: RunState,
-    server_id: ServerId,
-    conn_ids: Int64Array,
-    closes_idle: int,
-    closes_busy: int,
-    reserve_rows: int,
-    max_finished: int,
-) -> bool:
+    run: RunState, server_id: ServerId, conn_ids: Int64Array, closes_idle: int, closes_busy: int
+) -> None:
     """Close the idle connections of a stopping task, or those that are busy after their response.
 
     A request that is still on its way counts as busy, because HTTP clients repeat a request that
     crosses the server's FIN (RFC 9112, section 9.3.1). Channels get a GOAWAY instead (see
     `streams`), and sessions last until the exit.
-
-    Return False if it must be called again with more memory, like `break_server_connections`.
     """
     for index in range(len(conn_ids)):
         conn_id = ConnectionId(conn_ids[index])
         conn = run.connections[conn_id]
         if not is_open_to_server(conn, server_id) or conn.is_shared or conn.app.session_number:
             continue
-        if are_tables_nearly_full(run, reserve_rows, max_finished):
-            return False
         is_idle = conn.app.attempt_id == NULL_ROW_INDEX
         if closes_busy or (is_idle and closes_idle):
             conn.server_socket_state = ServerSocketState.CLOSING
         if is_idle and closes_idle:
             close_connection(run, conn_id)
-    return True
 
 
 @entry_point
@@ -266,19 +246,8 @@ def restart_workers(run: RunState, server_id: ServerId) -> None:
 
 @entry_point
 @accesses_free_rows
-def stop_client(
-    run: RunState,
-    client_id: ClientId,
-    attempt_ids: Int64Array,
-    reserve_rows: int,
-    max_finished: int,
-) -> bool:
-    """Close the connection pool of a process that has exited, and fail its requests with a reset.
-
-    Return False if the work is unfinished because the simulator needs more memory: a table has
-    fewer than `reserve_rows` free rows, or the buffer of `max_finished` finished requests is nearly
-    full. The caller must then make room and call again.
-    """
+def stop_client(run: RunState, client_id: ClientId, attempt_ids: Int64Array) -> None:
+    """Close the connection pool of a process that has exited, and reset its requests."""
     client = run.clients[client_id]
     if not has_exited(client.process_epoch):
         client.process_epoch += 1
@@ -290,8 +259,7 @@ def stop_client(
         if slot.connection_id != NULL_ROW_INDEX:
             close_connection(run, slot.connection_id)
         slot_id = slot.next_free_id
-    if not close_udp_sockets(run, client_id, reserve_rows, max_finished):
-        return False
+    close_udp_sockets(run, client_id)
     for index in range(len(attempt_ids)):
         attempt_id = AttemptId(attempt_ids[index])
         attempt = run.attempts[attempt_id]
@@ -301,13 +269,10 @@ def stop_client(
             and attempt.client_id == client_id
             and not attempt.is_finished
         ):
-            if are_tables_nearly_full(run, reserve_rows, max_finished):
-                return False
             if is_bulk_flow(run, attempt_id):
                 finish_bulk_flow(run, attempt_id, RequestOutcome.RESET)
             else:
                 fail_attempt_without_retry(run, attempt_id)
-    return True
 
 
 def fail_attempt_without_retry(run: RunState, attempt_id: AttemptId) -> None:
@@ -329,44 +294,27 @@ def fail_attempt_without_retry(run: RunState, attempt_id: AttemptId) -> None:
     release_attempt(run, attempt_id)
 
 
-def close_udp_sockets(
-    run: RunState, client_id: ClientId, reserve_rows: int, max_finished: int
-) -> bool:
-    """Close the UDP sockets of a sender that has exited, and drop their unsent datagrams.
-
-    Return False if the work is unfinished because the simulator needs more memory: a table has
-    fewer than `reserve_rows` free rows, or the buffer of `max_finished` finished requests is nearly
-    full. The caller must then make room and call again.
-    """
+def close_udp_sockets(run: RunState, client_id: ClientId) -> None:
+    """Close the UDP sockets of a sender that has exited, and drop their unsent datagrams."""
     for socket_id in SocketId.range(run.udp_sockets.rows):
         socket = run.udp_sockets[socket_id]
         if socket.client_id != client_id or socket.slot_id == NULL_ROW_INDEX:
             continue
         while socket.unsent_datagrams.head != NULL_ROW_INDEX:
-            if are_tables_nearly_full(run, reserve_rows, max_finished):
-                return False
             attempt_id, _, _ = primitives.pop_linked_queue_front(run, socket.unsent_datagrams)
             fail_attempt_without_retry(run, attempt_id)
         slot = run.pool_slots[socket.slot_id]
         if slot.connection_id != NULL_ROW_INDEX:
             close_pooled_connection(run, slot)
-        primitives.free_row(run, run.pool_slots, socket.slot_id)
+        free_row(run, run.pool_slots, socket.slot_id)
         socket.slot_id = NULL_ROW_INDEX
         socket.last_latency_ps = UNSET
-    return True
 
 
 @entry_point
 @accesses_free_rows
-def drop_buffered_datagrams(
-    run: RunState, server_id: ServerId, reserve_rows: int, max_finished: int
-) -> bool:
-    """Drop the datagrams that an exited task had buffered or was processing.
-
-    Return False if the work is unfinished because the simulator needs more memory: a table has
-    fewer than `reserve_rows` free rows, or the buffer of `max_finished` finished requests is nearly
-    full. The caller must then make room and call again.
-    """
+def drop_buffered_datagrams(run: RunState, server_id: ServerId) -> None:
+    """Drop the datagrams that an exited task had buffered or was processing."""
     for attempt_id in AttemptId.range(run.attempts.rows):
         attempt = run.attempts[attempt_id]
         if (
@@ -379,32 +327,20 @@ def drop_buffered_datagrams(
             run.datagrams[attempt.datagram_id].receiver_process_epoch != UNSET
             and get_server_id(run, attempt_id) == server_id
         ):
-            if are_tables_nearly_full(run, reserve_rows, max_finished):
-                return False
             fail_attempt_without_retry(run, attempt_id)
-    return True
 
 
 @entry_point
 @accesses_free_rows
 def break_server_connections(
-    run: RunState,
-    target: int,
-    server_socket_state: int,
-    conn_ids: Int64Array,
-    reserve_rows: int,
-    max_finished: int,
-) -> bool:
+    run: RunState, target: int, server_socket_state: int, conn_ids: Int64Array
+) -> None:
     """Break all open connections to a server that has exited or become unreachable.
 
     `target` is a task's server ID or an external host, as in `route_cache.get_target_node`.
 
     `server_socket_state` is `ServerSocketState.RESET` if the process has exited, so that its kernel
     sends RST. It is `ServerSocketState.SILENT` if the task's address no longer responds.
-
-    Return False if the work is unfinished because the simulator needs more memory: a table has
-    fewer than `reserve_rows` free rows, or the buffer of `max_finished` finished requests is nearly
-    full. The caller must then make room and call again.
     """
     for index in range(len(conn_ids)):
         conn_id = ConnectionId(conn_ids[index])
@@ -418,8 +354,6 @@ def break_server_connections(
             is_affected = host_id == FIRST_EXTERNAL_TARGET - target and conn.handshake_rtt_ps > 0
         if not is_affected:
             continue
-        if are_tables_nearly_full(run, reserve_rows, max_finished):
-            return False
         if server_socket_state == ServerSocketState.SILENT:
             conn.server_socket_state = ServerSocketState.SILENT
         elif (
@@ -432,29 +366,20 @@ def break_server_connections(
             if conn.app.server_request_phase != ServerRequestPhase.IDLE:
                 track_server_reset(run, conn_id)
             send_reset(run, conn_id, conn.entity_key)
-    return True
 
 
 @entry_point
 @accesses_free_rows
-def close_connections_to_old_primary(
-    run: RunState, reach_id: ReachId, fails_requests: int, reserve_rows: int, max_finished: int
-) -> bool:
+def close_connections_to_old_primary(run: RunState, reach_id: ReachId, fails_requests: int) -> None:
     """Close a client's connections to the former primary of a replica set after a failover.
 
     `reach_id` is the client's way to that primary. A pooled connection that a request is using
     stays open, unless `fails_requests` is nonzero.
-
-    Return False if the work is unfinished because the simulator needs more memory: a table has
-    fewer than `reserve_rows` free rows, or the buffer of `max_finished` finished requests is nearly
-    full. The caller must then make room and call again.
     """
     for conn_id in ConnectionId.range(run.connections.rows):
         conn = run.connections[conn_id]
         if conn.reference_count <= 0 or conn.is_closed or conn.reach_id != reach_id:
             continue
-        if are_tables_nearly_full(run, reserve_rows, max_finished):
-            return False
         if conn.is_shared:
             primitives.call_unit(run, Event.fail_connection(conn_id, RequestOutcome.RESET))
         elif conn.app.attempt_id == NULL_ROW_INDEX:
@@ -468,26 +393,17 @@ def close_connections_to_old_primary(
                 derive_key(conn.entity_key, RandomKeyPurpose.RESET, 0),
                 Event.handle_attempt_end(conn.app.attempt_id, RequestOutcome.RESET),
             )
-    return True
 
 
 @entry_point
 @accesses_free_rows
-def reset_connections_tied_to(
-    run: RunState, server_id: ServerId, reserve_rows: int, max_finished: int
-) -> bool:
-    """Let the proxies pass a member's resets on to the connections that are tied to it.
-
-    Return False if it must be called again with more memory, like `break_server_connections`.
-    """
+def reset_connections_tied_to(run: RunState, server_id: ServerId) -> None:
+    """Let the proxies pass a member's resets on to the connections that are tied to it."""
     for conn_id in ConnectionId.range(run.connections.rows):
         tie = run.ties[conn_id]
         is_tied = run.connections[conn_id].reference_count > 0 and tie.client_number > 0
         if is_tied and tie.server_id == server_id:
-            if are_tables_nearly_full(run, reserve_rows, max_finished):
-                return False
             reset_client_connection(run, conn_id)
-    return True
 
 
 @entry_point

@@ -29,20 +29,16 @@ from netsim.simulation.dataplane.handlers.engine.registry import (
 from netsim.simulation.dataplane.tables import RunState
 from netsim.simulation.dataplane.tables.ids import Ps
 
-#: The tables grow before they are full, because checking all of them at every event is slow.
-MIN_EVENTS_BETWEEN_TABLE_CHECKS = 4
+#: The loop pauses to have this many finished requests added to the statistics.
+FINISHED_REQUESTS_PER_FLUSH = 4000
 #: More operations in one event are taken for an endless cycle.
 MAX_OPERATIONS_PER_EVENT = 100_000_000
-#: Returned by `check_table_space` in place of a `LoopStatus`.
-ENOUGH_SPACE = -1
 
 
 @entry_point
 @hot
 @releases_gil
-def run_events_until(
-    run: RunState, until_ps: Ps, reserve_rows: int, max_events: int, max_finished: int
-) -> int:
+def run_events_until(run: RunState, until_ps: Ps, max_events: int) -> int:
     """Run the simulation's main loop, which handles events in time order until `until_ps`.
 
     It stops early when something happens that a SimPy process must be notified of.
@@ -50,16 +46,13 @@ def run_events_until(
     Args:
         run: The data plane's memory.
         until_ps: The simulation time to advance to.
-        reserve_rows: The most rows of any table that one event can allocate.
         max_events: The number of events after which to return, so that Python can report progress.
-        max_finished: The capacity of `run.finished_requests`.
 
     Returns:
         A `LoopStatus`. Unless it is `DONE`, the caller resolves it and calls again.
     """
     if run.notifications.head == NULL_ROW_INDEX:  # Otherwise the batch is about to end.
         run.advance_until_ps = until_ps
-    run.spare_rows = 0
     operation_count = 0
     while True:
         if run.operation_stack_depth > 0:
@@ -77,11 +70,10 @@ def run_events_until(
             if event_id == NULL_ROW_INDEX or run.events[event_id].time_ps >= run.advance_until_ps:
                 run.now_ps = max(run.now_ps, run.advance_until_ps)
                 return LoopStatus.DONE
-            if max_events == 0:
+            if max_events == 0 or is_short_of_space(run):
                 return LoopStatus.EVENT_BATCH_FINISHED
-            status = check_table_space(run, reserve_rows, max_finished)
-            if status != ENOUGH_SPACE:
-                return status
+            if run.finished_request_count >= FINISHED_REQUESTS_PER_FLUSH:
+                return LoopStatus.NEEDS_STATISTICS_FLUSH
             if run.event_queue.events_until_wheel_resize <= 0:
                 resize_timing_wheel_buckets(run)
                 continue
@@ -108,17 +100,10 @@ def run_events_until(
 
 
 @always_inline
-def check_table_space(run: RunState, reserve_rows: int, max_finished: int) -> int:
-    """Return `ENOUGH_SPACE` if another event fits, or else the `LoopStatus` that makes room."""
-    free_records = conntrack_state_at(run.conntrack_tables_address).free_record_count
-    if min(run.spare_rows, free_records) < reserve_rows:
-        spare_rows = count_free_rows_in_fullest_table(run)
-        if spare_rows < MIN_EVENTS_BETWEEN_TABLE_CHECKS * reserve_rows:
-            return LoopStatus.NEEDS_LARGER_TABLES
-        run.spare_rows = min(spare_rows, max_finished - run.finished_request_count)
-        if run.spare_rows < MIN_EVENTS_BETWEEN_TABLE_CHECKS * reserve_rows:
-            return LoopStatus.NEEDS_STATISTICS_FLUSH
-    return ENOUGH_SPACE
+def is_short_of_space(run: RunState) -> int:
+    """Return nonzero if a long loop should let `TableLayout.call` move the tables apart."""
+    conntrack = conntrack_state_at(run.conntrack_tables_address)
+    return run.is_short_of_space | conntrack.is_short_of_space
 
 
 @always_inline
@@ -141,48 +126,3 @@ def trace_operation(run: RunState, op: int, subject_id: int, first_operand: int)
     """Report an operation on a request's attempt to the request tracer, if there is one."""
     if run.request_tracer_callback_address and op & HOLDS_OWNER:
         call_at(run.request_tracer_callback_address, run, op, subject_id, first_operand)
-
-
-def count_free_event_rows(run: RunState) -> int:
-    """Return how many more events fit in the event table.
-
-    If any task has a CPU limit, one place is reserved for each thread, because each thread that is
-    unthrottled can need an event.
-    """
-    throttled_count = run.threads.rows - run.threads.left if run.cpu_quotas.rows > 0 else 0
-    return run.events.left - throttled_count
-
-
-def count_free_rows_in_fullest_table(run: RunState) -> int:
-    """Return the number of free rows in whichever growable simulation table has the fewest."""
-    packet_rows = min(
-        run.skbs.left, run.queue_entries.left, count_free_event_rows(run), run.transfers.left
-    )
-    request_rows = min(
-        run.attempts.left, run.requests.left, run.connections.left, run.pool_slots.left
-    )
-    return min(
-        packet_rows,
-        request_rows,
-        run.tcp_streams.left,
-        run.datagrams.left,
-        run.flow_queues.left,
-        run.congestion_states.left,
-        run.threads.left,
-        run.workers.left,
-        run.subchannels.left,
-        run.limit_buckets.left,
-        conntrack_state_at(run.conntrack_tables_address).free_record_count,
-    )
-
-
-def are_tables_nearly_full(run: RunState, reserve_rows: int, max_finished: int) -> bool:
-    """Return whether the simulator must enlarge or empty a table before it can continue.
-
-    Each table needs `reserve_rows` free rows. `max_finished` is the capacity of the buffer of
-    finished requests.
-    """
-    return (
-        count_free_rows_in_fullest_table(run) < reserve_rows
-        or run.finished_request_count + reserve_rows > max_finished
-    )

@@ -44,7 +44,7 @@ from netsim.simulation.dataplane.handlers.devices.routing import (
 from netsim.simulation.dataplane.handlers.devices.skb import compute_hop_processing_time_ps, get_hop
 from netsim.simulation.dataplane.handlers.engine import primitives
 from netsim.simulation.dataplane.handlers.engine.registry import Event
-from netsim.simulation.dataplane.handlers.loop import are_tables_nearly_full
+from netsim.simulation.dataplane.handlers.loop import is_short_of_space
 from netsim.simulation.dataplane.handlers.transport.listener import (
     create_server_socket,
     is_at_connection_limit,
@@ -61,6 +61,7 @@ from netsim.simulation.dataplane.tables import (
     RunState,
     TcpSocket,
 )
+from netsim.simulation.dataplane.tables.allocation import allocate_row
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
     ClientId,
@@ -105,14 +106,12 @@ past_connection_at = make_row_accessor(PastConnection, ReplayProgress.WIDTH, Pas
 
 
 @entry_point
-def replay_connections(
-    run: RunState, past: Int64Array, count: int, start_ps: Ps, reserve_rows: int, max_finished: int
-) -> bool:
-    """Replay connections in order of time. Return False if table space or a route is missing."""
+def replay_connections(run: RunState, past: Int64Array, count: int, start_ps: Ps) -> bool:
+    """Replay connections in order of time. Return False to pause for a route or more space."""
     progress = progress_at(past)
     tables = conntrack_state_at(run.conntrack_tables_address)
     while progress.index < count:
-        if are_tables_nearly_full(run, reserve_rows, max_finished):
+        if is_short_of_space(run):
             return False
         row = past_connection_at(progress, progress.index)
         run.now_ps = row.at_ps
@@ -147,11 +146,9 @@ def replay_connections(
 
 @entry_point
 @hot
-def replay_many_connections(
-    run: RunState, past: Int64Array, count: int, start_ps: Ps, reserve_rows: int, max_finished: int
-) -> bool:
+def replay_many_connections(run: RunState, past: Int64Array, count: int, start_ps: Ps) -> bool:
     """Run `replay_connections` as optimized code, which takes seconds to compile."""
-    return replay_connections(run, past, count, start_ps, reserve_rows, max_finished)
+    return replay_connections(run, past, count, start_ps)
 
 
 def begin_attempt(run: RunState, row: PastConnection) -> AttemptId:
@@ -167,7 +164,7 @@ def begin_attempt(run: RunState, row: PastConnection) -> AttemptId:
         client.pool.connection_pool_size += 1
         row.slot_id = connection_pool.create_connection_pool_slot(run, row.client_id, row.number)
     else:
-        row.slot_id = attempt.abandoned_pool_slot_id = primitives.allocate_row(run, run.pool_slots)
+        row.slot_id = attempt.abandoned_pool_slot_id = allocate_row(run, run.pool_slots)
         slot = run.pool_slots[row.slot_id]
         init_row(slot, number=row.number, connection_id=NULL_ROW_INDEX, thread_id=NULL_ROW_INDEX)
     attempt.slot_id = row.slot_id

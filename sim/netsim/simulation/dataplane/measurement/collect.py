@@ -113,13 +113,13 @@ def collect_resource_table(
             stores the service's response times as its waiting times.
         with_waits: If False, leave out the histograms of waiting times and the time series.
     """
-    run = memory.run
     by_name = memory.topology.resources.by_name
     resources = [each for each in by_name.values() if (each.kind == "meter") == meters]
     count = len(resources)
     ids = np.array([resource.row_id for resource in resources], np.int64)
     if not meters:  # A meter has no work in progress.
         memory.call(update_utilization_counters_to_now)
+    run = memory.run
     rows = memory.view_table("resources", tables.ResourceCounters).take(ids)
     waits = _collect_wait_histograms(
         memory, ids[rows["wait_sum_ps"] != 0] if with_waits else ids[:0]
@@ -250,12 +250,7 @@ def list_open_requests(memory: DataPlaneMemory) -> tuple[list[int], npt.NDArray[
     table = memory.view_table("requests", tables.RequestRow)
     if requests.left == requests.rows:
         return [], table[:0]
-    used = np.ones(len(table), bool)
-    free = requests.free
-    next_free_ids = table["client_id"].tolist()
-    for _ in range(requests.left):
-        used[free] = False
-        free = next_free_ids[free]
+    used = memory.mark_used_rows("requests")
     is_open = used & (table["parent_attempt_id"] < 0) & (table["is_measured"] == 1)
     return np.flatnonzero(is_open).tolist(), table[is_open]
 
@@ -271,8 +266,6 @@ def _record_unfinished_requests(memory: DataPlaneMemory) -> dict[int, Int64Array
         return {}
     for request_id in request_ids:
         memory.call(record_unfinished_request, request_id)
-        if memory.run.failed_request_count == memory.max_finished:
-            memory.flush_failed_requests()
     memory.flush_failed_requests()
     routes = memory.view_table("workloads", tables.WorkloadRow)["first_url_route_stats_row_id"][
         open_rows["workload_id"]

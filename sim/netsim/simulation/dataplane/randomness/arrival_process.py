@@ -63,6 +63,14 @@ class PiecewiseLinearRate(NamedTuple):
         return [*header, *self.times_s, *self.rates_per_s]
 
 
+def compute_mean_rate(points: Sequence[tuple[int, float]], start_ps: int, end_ps: int) -> float:
+    """Return the mean over an interval of a rate that is given by (time in ps, req/s) pairs."""
+    times_ps, rates = zip(*points, strict=True)
+    edges_ps = np.unique(np.clip([start_ps, end_ps, *times_ps], start_ps, end_ps))
+    middles_ps = (edges_ps[:-1] + edges_ps[1:]) / 2
+    return float(np.average(np.interp(middles_ps, times_ps, rates), weights=np.diff(edges_ps)))
+
+
 def invert_rate_integral(
     times_s: Sequence[float], rates_per_s: Sequence[float], segment: int, at_s: float, amount: float
 ) -> tuple[int, float, bool]:

@@ -51,11 +51,11 @@ class TableBuilder(ClientRowBuilder):
         self._add_probe_rows()
         self._add_rows_for_shared_dns_names()
 
-    def count_max_rows_per_event(self) -> int:
-        """Return the most rows of any table that one event can allocate."""
+    def count_rows_of_largest_fan_out(self) -> int:
+        """Return the rows for all calls of a request, and for all connections of a channel."""
         pools = self.largest_pool_by_channel_backends.items()
         subchannels = max((len(backends.names) + pool for backends, pool in pools), default=0)
-        return 256 + 4 * (self.max_calls_per_request + subchannels)
+        return 4 * (self.max_calls_per_request + subchannels)
 
     def add_runtime_server(self, server: SimulatedServer, grown_sets: Sequence[BackendSet]) -> None:
         """Add the table rows for a task that was created during the run, and for its calls.

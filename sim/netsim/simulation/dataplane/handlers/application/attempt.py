@@ -5,9 +5,7 @@ from netsim.core.jit.records import NULL_ROW_INDEX, init_row
 from netsim.simulation.dataplane.handlers.engine import upcalls
 from netsim.simulation.dataplane.handlers.engine.draws import draw_size_bytes
 from netsim.simulation.dataplane.handlers.engine.primitives import (
-    allocate_row,
     clear_latency_breakdown,
-    free_row,
     release_connection,
 )
 from netsim.simulation.dataplane.handlers.engine.upcalls import implements
@@ -21,6 +19,7 @@ from netsim.simulation.dataplane.tables import (
     RunState,
     UrlRouteHandlerRow,
 )
+from netsim.simulation.dataplane.tables.allocation import allocate_row, free_row
 from netsim.simulation.dataplane.tables.clients import FIXED_SIZE, FORWARDED_SIZE
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
@@ -193,6 +192,7 @@ def release_attempt(run: RunState, attempt_id: AttemptId) -> None:
     attempt = run.attempts[attempt_id]
     attempt.reference_count -= 1
     if attempt.reference_count <= 0:
+        assert attempt.reference_count == 0, "a free attempt was released"
         free_attempt(run, attempt_id)
 
 

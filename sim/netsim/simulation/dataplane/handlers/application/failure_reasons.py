@@ -26,6 +26,7 @@ from netsim.simulation.dataplane.tables import (
     RequestRow,
     RunState,
 )
+from netsim.simulation.dataplane.tables.allocation import claim_buffer_row
 from netsim.simulation.dataplane.tables.failures import (
     CELLS_PER_HOP,
     FIRST_HOP_CELL,
@@ -58,11 +59,16 @@ class Step:
     POOL, TRANSPORT, WORKER_QUEUE, SERVER, DONE = range(5)
 
 
+def get_unused_failure_row(run: RunState) -> FailureRow:
+    """Return the first row of `run.failed_requests` that is not in use yet."""
+    return run.failed_requests[claim_buffer_row(run, run.failed_requests, run.failed_request_count)]
+
+
 @event(unit="failures")
 def explain_attempt(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
     """Store why an attempt is about to fail, or has stalled, as the reason of its request."""
     request_id = run.attempts[attempt_id].request_id
-    failure = run.failed_requests[run.failed_request_count]  # Not in use yet.
+    failure = get_unused_failure_row(run)
     start_failure(run, failure, request_id)
     trace_attempt(run, failure, attempt_id, outcome)
     view_as_int64_array(failure)[FIRST_HOP_CELL + 3] = run.now_ps
@@ -106,7 +112,7 @@ def record_failed_request(run: RunState, request_id: RequestId, outcome: int) ->
         call_unit(run, Event.explain_attempt(request.attempt_id, RequestOutcome.TIMEOUT))
     if not request.has_failure:
         explain_request_without_attempt(run, request_id)
-    row = run.failed_requests[run.failed_request_count]
+    row = get_unused_failure_row(run)
     run.failed_request_count += 1
     copy_failure(row, run.request_failures[request_id])
     row.workload_id = request.workload_id

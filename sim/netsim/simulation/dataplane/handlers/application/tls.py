@@ -20,10 +20,11 @@ from netsim.simulation.dataplane.handlers.cpu.threads import (
     start_cpu_work,
 )
 from netsim.simulation.dataplane.handlers.devices.routing import get_connection_routes
-from netsim.simulation.dataplane.handlers.engine.primitives import free_row, push_operation
+from netsim.simulation.dataplane.handlers.engine.primitives import push_operation
 from netsim.simulation.dataplane.handlers.engine.registry import Event, Work, event
 from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose
 from netsim.simulation.dataplane.tables import TCP, RunState
+from netsim.simulation.dataplane.tables.allocation import free_row
 from netsim.simulation.dataplane.tables.ids import AttemptId, NodeId, Ps, ThreadId
 
 

@@ -18,6 +18,7 @@ from netsim.simulation.dataplane.randomness.keys import (
     derive_key,
 )
 from netsim.simulation.dataplane.tables import NEVER, Operation, RunState, has_exited
+from netsim.simulation.dataplane.tables.allocation import allocate_row, free_row
 from netsim.simulation.dataplane.tables.ids import CoreId, NodeId, Ps, QuotaId, ServerId, ThreadId
 
 #: The CPU time after which a startup's thread checks whether it is still needed (5 ms).
@@ -38,7 +39,7 @@ def create_thread(
     `server_id` is the task that it belongs to and `quota_id` is that task's CPU limit, if there are
     any. `key` identifies the thread, so that simultaneous events have a reproducible order.
     """
-    thread_id = primitives.allocate_row(run, run.threads)
+    thread_id = allocate_row(run, run.threads)
     init_row(
         run.threads[thread_id],
         entity_key=key,
@@ -87,7 +88,7 @@ def finish_background_work(run: RunState, thread_id: ThreadId, is_startup: int =
     if is_startup and run.servers[run.threads[thread_id].server_id].is_using_startup_cpu:
         start_cpu_work(run, thread_id, STARTUP_STEP_PS, Event.finish_background_work(thread_id, 1))
     else:
-        primitives.free_row(run, run.threads, thread_id)
+        free_row(run, run.threads, thread_id)
 
 
 @event()
@@ -104,7 +105,7 @@ def finish_periodic_work(run: RunState, thread_id: ThreadId, cost_ps: Ps) -> Non
     thread = run.threads[thread_id]
     server_id = thread.server_id
     next_ps = max(run.now_ps, thread.work_started_ps + BACKGROUND_PERIOD_PS)
-    primitives.free_row(run, run.threads, thread_id)
+    free_row(run, run.threads, thread_id)
     schedule_periodic_work(run, server_id, next_ps, cost_ps)
 
 
@@ -122,7 +123,7 @@ def schedule_periodic_work(run: RunState, server_id: ServerId, at_ps: Ps, cost_p
 @event(work=Work.ENDS_THREAD)
 def finish_dockerd_work(run: RunState, thread_id: ThreadId) -> None:
     """End a thread of dockerd. While it runs, this event marks it as such a thread."""
-    primitives.free_row(run, run.threads, thread_id)
+    free_row(run, run.threads, thread_id)
 
 
 @event()
@@ -212,7 +213,7 @@ def discard_cpu_work(run: RunState, thread_id: ThreadId) -> None:
     op = thread.completion_opcode
     subject_id = thread.completion_object_id
     if op & Work.ENDS_THREAD:
-        primitives.free_row(run, run.threads, thread_id)
+        free_row(run, run.threads, thread_id)
     primitives.release_subject(run, op, subject_id)
 
 

@@ -26,17 +26,16 @@ from netsim.simulation.dataplane.handlers.devices.skb import get_next_hop
 from netsim.simulation.dataplane.handlers.devices.switch_port import drop_tail_packets
 from netsim.simulation.dataplane.handlers.engine.opcodes import PacketKind
 from netsim.simulation.dataplane.handlers.engine.primitives import (
-    allocate_row,
     append_queue_entry,
     count_arrival_at_resource,
     count_drop_at_resource,
-    free_row,
     pop_linked_queue_front,
     schedule_event,
 )
 from netsim.simulation.dataplane.handlers.engine.registry import Event
 from netsim.simulation.dataplane.randomness.keys import SimultaneousEventPriority
 from netsim.simulation.dataplane.tables import NEVER, RunState
+from netsim.simulation.dataplane.tables.allocation import allocate_row, free_row
 from netsim.simulation.dataplane.tables.hosts import FlowQueue, LinkTransmitQueue
 from netsim.simulation.dataplane.tables.ids import FlowQueueId, LinkId, Ps, SkbId
 from netsim.simulation.dataplane.tables.routes import HopRow

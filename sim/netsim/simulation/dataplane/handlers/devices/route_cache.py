@@ -62,6 +62,7 @@ def insert_into_route_cache(run: RunState, key_high: int, key_low: int, value: i
     """
     entry = run.route_cache[find_route_cache_bucket(run, key_high, key_low)]
     if entry.key_high == 0:
+        assert run.route_cache.left > 0, "the route cache is full"
         run.route_cache.left -= 1
     init_row(entry, key_high=key_high, key_low=key_low, value=value)
 

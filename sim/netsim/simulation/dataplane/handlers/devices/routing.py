@@ -122,6 +122,7 @@ def is_route_missing(run: RunState) -> bool:
 
 def append_rows(table: Table[Any, Any], count: int) -> Any:
     """Append rows to a table that never frees any, and return the ID of the first."""
+    assert count <= table.left, "a table of routes is full"
     first_row_id = table.free
     table.free += count
     table.left -= count

@@ -6,7 +6,6 @@ from netsim.core.jit.compiled import always_inline, find_lowest_set_bit, prefetc
 from netsim.core.jit.records import (
     NULL_ROW_INDEX,
     init_row,
-    mark_row_allocated,
     mark_row_freed,
     view_memory_after_struct,
 )
@@ -43,6 +42,7 @@ from netsim.simulation.dataplane.tables import (
     Skb,
     StageSumCacheEntry,
 )
+from netsim.simulation.dataplane.tables.allocation import take_first_free_row
 from netsim.simulation.dataplane.tables.ids import (
     ConnectionId,
     NodeId,
@@ -83,11 +83,9 @@ def create_skb(
     to, which is not freed while the skb is in flight. `key` seeds its random draws, and
     `transmission_id` tells retransmissions apart. With `tracks_latency`, it gets a breakdown.
     """
-    skb_id = mark_row_allocated(run.skbs, run.skbs.free)
+    skb_id = take_first_free_row(run, run.skbs)
     skb = run.skbs[skb_id]
     run.skbs.free = SkbId(skb.route_id)
-    run.skbs.left -= 1
-    run.spare_rows -= 1
     mss_bytes = run.routes[route_id].mss_bytes
     init_row(
         skb,

@@ -87,9 +87,8 @@ class LoopStatus:
 
     (
         DONE,
-        NEEDS_LARGER_TABLES,
         NEEDS_PACKET_ROUTES_BUILT,
         EVENT_BATCH_FINISHED,
         NEEDS_STATISTICS_FLUSH,
         STALLED,
-    ) = range(6)
+    ) = range(5)

@@ -1,4 +1,4 @@
-"""The basic operations of all handlers: allocate rows, schedule events, queue and count."""
+"""The basic operations of all handlers: schedule events, queue and count."""
 
 from __future__ import annotations
 
@@ -7,15 +7,11 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from netsim.core.jit.compiled import always_inline, call_at, entry_point
 from netsim.core.jit.records import (
     NULL_ROW_INDEX,
-    IdT,
     IntView,
     LinkedQueueHeadAndTail,
-    Table,
     init_row,
     int32_view_at,
-    mark_row_allocated,
     mark_row_freed,
-    view_as_int32_array,
     view_as_int64_array,
 )
 from netsim.network.linux.congestion import steps
@@ -31,11 +27,17 @@ from netsim.simulation.dataplane.handlers.engine.registry import (
     UNIT_SHIFT,
 )
 from netsim.simulation.dataplane.tables import (
+    EVENT_NOT_QUEUED,
     MAX_PENDING_HISTOGRAM_CELLS,
     NEVER,
     Operation,
     RunState,
     TcpStream,
+)
+from netsim.simulation.dataplane.tables.allocation import (
+    claim_buffer_row,
+    free_row,
+    take_first_free_row,
 )
 from netsim.simulation.dataplane.tables.ids import ConnectionId, EventId, Ps, ResourceId, StreamId
 
@@ -43,23 +45,6 @@ if TYPE_CHECKING:
     from netsim.simulation.dataplane.handlers.engine import event_types
 
 _ResultT = TypeVar("_ResultT")
-
-
-def allocate_row(run: RunState, table: Table[IdT, Any]) -> IdT:
-    """Take an unused row of a table, such as for a new request, and return the row's ID."""
-    row_id = mark_row_allocated(table, table.free)
-    table.free = view_as_int32_array(run)[2 * (table.first + row_id * table.width)]
-    table.left -= 1
-    run.spare_rows -= 1
-    return row_id
-
-
-def free_row(run: RunState, table: Table[IdT, Any], row_id: IdT) -> None:
-    """Return a row to its table's free list. The link overwrites the row's first 32 bits."""
-    mark_row_freed(table, row_id)
-    view_as_int32_array(run)[2 * (table.first + row_id * table.width)] = table.free
-    table.free = row_id
-    table.left += 1
 
 
 @always_inline
@@ -97,7 +82,8 @@ def release_stream(run: RunState, stream_id: StreamId) -> None:
     """Decrement a TCP stream's reference count, and free the stream when it reaches 0."""
     stream = run.tcp_streams[stream_id]
     stream.reference_count -= 1
-    if stream.reference_count == 0:
+    if stream.reference_count <= 0:
+        assert stream.reference_count == 0, "a free stream was released"
         free_stream(run, stream_id)
 
 
@@ -142,7 +128,8 @@ def release_connection(run: RunState, conn_id: ConnectionId) -> None:
     """Decrement a connection's reference count, and free the connection when it reaches 0."""
     conn = run.connections[conn_id]
     conn.reference_count -= 1
-    if conn.reference_count == 0:
+    if conn.reference_count <= 0:
+        assert conn.reference_count == 0, "a free connection was released"
         for congestion_id in (conn.client_socket.congestion_id, conn.server_socket.congestion_id):
             if congestion_id != NULL_ROW_INDEX:
                 free_row(run, run.congestion_states, congestion_id)
@@ -161,9 +148,10 @@ def push_operation(run: RunState, operation: Operation) -> None:
 
 def push_operation_without_retaining(run: RunState, operation: Operation) -> None:
     """Push an operation, and hand it the caller's reference to its subject."""
-    top = run.operation_stack[run.operation_stack_depth]
+    depth = claim_buffer_row(run, run.operation_stack, run.operation_stack_depth)
+    top = run.operation_stack[depth]
     top.opcode, top.subject_id, top.first_operand, top.second_operand = operation
-    run.operation_stack_depth += 1
+    run.operation_stack_depth = depth + 1
 
 
 @always_inline
@@ -216,6 +204,7 @@ def start_timer(run: RunState, wait_ps: Ps, phase: int, key: int, operation: Ope
 def cancel_timer(run: RunState, event_id: EventId) -> None:
     """Keep the operation of a `start_timer` from running."""
     timer = run.events[event_id]
+    assert timer.location != EVENT_NOT_QUEUED, "a timer was canceled after it had run"
     release_subject(run, timer.opcode, timer.subject_id)
     timer.opcode = NO_OP
 
@@ -228,11 +217,9 @@ def append_queue_entry(
     Their meaning depends on the queue. A link's queue, for example, holds the departure time, bytes
     and packet count of each packet buffer.
     """
-    entry_id = mark_row_allocated(run.queue_entries, run.queue_entries.free)
+    entry_id = take_first_free_row(run, run.queue_entries)
     entry = run.queue_entries[entry_id]
     run.queue_entries.free = entry.next_id
-    run.queue_entries.left -= 1
-    run.spare_rows -= 1
     init_row(entry, first=first, second=second, third=third, next_id=NULL_ROW_INDEX)
     if queue.head == NULL_ROW_INDEX:
         queue.head = entry_id

@@ -22,11 +22,7 @@ from netsim.simulation.dataplane.handlers.engine.opcodes import (
     IdleState,
     ServerSocketState,
 )
-from netsim.simulation.dataplane.handlers.engine.primitives import (
-    allocate_row,
-    push_operation,
-    schedule_event,
-)
+from netsim.simulation.dataplane.handlers.engine.primitives import push_operation, schedule_event
 from netsim.simulation.dataplane.handlers.engine.registry import Event
 from netsim.simulation.dataplane.handlers.transport.listener import (
     remove_connection_from_server_counts,
@@ -52,6 +48,7 @@ from netsim.simulation.dataplane.tables import (
     RunState,
     TcpTransfer,
 )
+from netsim.simulation.dataplane.tables.allocation import allocate_row
 from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import (
     ConnectionId,

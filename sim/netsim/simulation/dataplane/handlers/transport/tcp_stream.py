@@ -9,7 +9,7 @@ from netsim.network.linux.congestion import rtt, steps
 from netsim.network.linux.flow_hash import PORT_HASH_MASK
 from netsim.simulation.dataplane.handlers.engine import upcalls
 from netsim.simulation.dataplane.handlers.engine.opcodes import ServerSocketState
-from netsim.simulation.dataplane.handlers.engine.primitives import allocate_row, schedule_event
+from netsim.simulation.dataplane.handlers.engine.primitives import schedule_event
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
 from netsim.simulation.dataplane.randomness.keys import (
     RandomKeyPurpose,
@@ -27,6 +27,7 @@ from netsim.simulation.dataplane.tables import (
     TcpStream,
     has_exited,
 )
+from netsim.simulation.dataplane.tables.allocation import allocate_row
 from netsim.simulation.dataplane.tables.ids import (
     ConnectionId,
     NodeId,

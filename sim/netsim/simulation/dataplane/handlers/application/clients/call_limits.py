@@ -28,6 +28,7 @@ from netsim.simulation.dataplane.tables import (
     RequestRow,
     RunState,
 )
+from netsim.simulation.dataplane.tables.allocation import allocate_row
 from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
@@ -85,7 +86,7 @@ def find_bucket(run: RunState, limit_id: LimitId, request: RequestRow, source_ke
             idle_id = bucket_id
         bucket_id = bucket.next_id
     if idle_id == NULL_ROW_INDEX:
-        idle_id = primitives.allocate_row(run, run.limit_buckets)
+        idle_id = allocate_row(run, run.limit_buckets)
         init_row(
             run.limit_buckets[idle_id],
             next_id=chain[0],

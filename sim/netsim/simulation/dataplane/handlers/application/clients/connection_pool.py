@@ -15,7 +15,6 @@ from netsim.simulation.dataplane.handlers.application.connections import (
 from netsim.simulation.dataplane.handlers.cpu.threads import create_non_worker_thread, create_thread
 from netsim.simulation.dataplane.handlers.engine.opcodes import ServerSocketState
 from netsim.simulation.dataplane.handlers.engine.primitives import (
-    allocate_row,
     append_queue_entry,
     pop_linked_queue_front,
     push_operation,
@@ -36,6 +35,7 @@ from netsim.simulation.dataplane.tables import (
     RequestAttempt,
     RunState,
 )
+from netsim.simulation.dataplane.tables.allocation import allocate_row
 from netsim.simulation.dataplane.tables.clients import (
     POOL_ORDER_FIFO,
     POOL_ORDER_FIRST_FREE,

@@ -21,11 +21,7 @@ from netsim.simulation.dataplane.handlers.application.latency_breakdown import (
 from netsim.simulation.dataplane.handlers.cpu.threads import create_thread, start_cpu_work
 from netsim.simulation.dataplane.handlers.devices.namespaces import get_task_namespace_id
 from netsim.simulation.dataplane.handlers.engine.draws import draw_uniform
-from netsim.simulation.dataplane.handlers.engine.primitives import (
-    call_unit,
-    free_row,
-    schedule_after,
-)
+from netsim.simulation.dataplane.handlers.engine.primitives import call_unit, schedule_after
 from netsim.simulation.dataplane.handlers.engine.registry import Event, Work, event
 from netsim.simulation.dataplane.randomness.keys import (
     RandomKeyPurpose,
@@ -42,6 +38,7 @@ from netsim.simulation.dataplane.tables import (
     Reach,
     RunState,
 )
+from netsim.simulation.dataplane.tables.allocation import free_row
 from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import AttemptId, Ps, ThreadId
 

@@ -55,6 +55,7 @@ from netsim.simulation.dataplane.randomness.keys import (
     hash_name,
 )
 from netsim.simulation.dataplane.tables import UNSET, AttemptKind, RequestRow, RunState, has_exited
+from netsim.simulation.dataplane.tables.allocation import allocate_row, free_row
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
     BackendId,
@@ -83,7 +84,7 @@ def create_request(
     numbers it within its workload. `user_index` is the simulated user who waits for it, if any. A
     call between services has `NULL_ROW_INDEX` as its `workload_id`.
     """
-    request_id = primitives.allocate_row(run, run.requests)
+    request_id = allocate_row(run, run.requests)
     request = run.requests[request_id]
     client = run.clients[client_id]
     client.started_count += 1
@@ -431,7 +432,7 @@ def free_request(run: RunState, request_id: RequestId, outcome: int) -> None:
     if run.requests[request_id].held_bucket_id != NULL_ROW_INDEX:
         primitives.call_unit(run, Event.leave_concurrency_limit(request_id))
     primitives.clear_queue(run, run.requests[request_id].tried_backends)
-    primitives.free_row(run, run.requests, request_id)
+    free_row(run, run.requests, request_id)
 
 
 def resume_caller_after_downstream_call(run: RunState, request_id: RequestId, outcome: int) -> None:

@@ -53,6 +53,7 @@ from netsim.simulation.dataplane.tables import (
     RunState,
     Subchannel,
 )
+from netsim.simulation.dataplane.tables.allocation import allocate_row, free_row
 from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import AttemptId, ConnectionId, Ps, SubchannelId
 
@@ -237,7 +238,7 @@ def free_subchannel(run: RunState, channel: ConnectionManager, subchannel_id: Su
         abandon_connect_attempt(run, subchannel.connect_attempt_id)
     channel.subchannel_count -= 1
     channel.next_subchannel_id = NULL_ROW_INDEX
-    primitives.free_row(run, run.subchannels, subchannel_id)
+    free_row(run, run.subchannels, subchannel_id)
 
 
 def add_subchannel_if_pool_has_room(run: RunState, channel: ConnectionManager) -> None:
@@ -254,7 +255,7 @@ def add_subchannel(run: RunState, channel: ConnectionManager, backend_index: int
 
     `backend_index` is the position of its destination in the client's list of backends.
     """
-    subchannel_id = primitives.allocate_row(run, run.subchannels)
+    subchannel_id = allocate_row(run, run.subchannels)
     channel.subchannel_count += 1
     init_row(
         run.subchannels[subchannel_id],

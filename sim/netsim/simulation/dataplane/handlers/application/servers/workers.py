@@ -20,6 +20,7 @@ from netsim.simulation.dataplane.randomness.keys import (
     derive_key,
 )
 from netsim.simulation.dataplane.tables import NEVER, RunState, ServerRow, has_exited
+from netsim.simulation.dataplane.tables.allocation import allocate_row
 from netsim.simulation.dataplane.tables.failures import ServingPhase
 from netsim.simulation.dataplane.tables.ids import AttemptId, HealthCheckId, Ps, ServerId, WorkerId
 
@@ -62,7 +63,7 @@ def take_any_worker(run: RunState, server_id: ServerId) -> WorkerId:
         return worker_id
     if server.worker_count >= server.max_workers or has_exited(server.process_epoch):
         return NULL_ROW_INDEX
-    worker_id = primitives.allocate_row(run, run.workers)
+    worker_id = allocate_row(run, run.workers)
     key = derive_key(server.entity_key, RandomKeyPurpose.WORKER, server.worker_count)
     init_row(
         run.workers[worker_id],

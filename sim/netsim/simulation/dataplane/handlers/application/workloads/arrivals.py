@@ -15,7 +15,12 @@ from netsim.simulation.dataplane.handlers.engine.prefetch_queue import (
     PrefetchStep,
     prefetch_if_due_soon,
 )
-from netsim.simulation.dataplane.handlers.engine.primitives import call_unit, notify, schedule_event
+from netsim.simulation.dataplane.handlers.engine.primitives import (
+    call_unit,
+    is_in_measured_period,
+    notify,
+    schedule_event,
+)
 from netsim.simulation.dataplane.handlers.engine.registry import Event, event
 from netsim.simulation.dataplane.randomness.arrival_process import (
     RATE_PROFILE_HEADER_LENGTH,
@@ -95,13 +100,14 @@ def schedule_request_arrival(run: RunState, workload_id: WorkloadId, index: int)
     workload = run.workloads[workload_id]
     workload.next_arrival_index = index
     time_ps = draw_arrival_time_ps(run, workload_id, index)
+    workload.next_arrival_ps = max(time_ps, run.now_ps)
     if time_ps < NEVER:
         client_id = select_workload_client(run, workload, index)
         prefetch_if_due_soon(run, time_ps - run.now_ps, PrefetchStep.CLIENT, client_id, 0)
         key = derive_key(workload.entity_key, RandomKeyPurpose.ARRIVAL, index)
         schedule_event(
             run,
-            max(time_ps, run.now_ps),
+            workload.next_arrival_ps,
             SimultaneousEventPriority.ARRIVAL,
             key,
             Event.start_request_and_schedule_next(
@@ -125,13 +131,16 @@ def start_request_and_schedule_next(
     schedule_request_arrival(run, workload_id, index + 1)
     if workload.socket_list_offset >= 0:
         request_id = call_unit(run, Event.create_datagram(workload_id, index))
-        if request_id != NULL_ROW_INDEX:
-            count_request_if_after_warmup(run, request_id)
-        return
-    key = derive_key(workload.entity_key, RandomKeyPurpose.ARRIVAL, index)
-    client_id = select_workload_client(run, workload, index)
-    if client_id != NULL_ROW_INDEX:
-        count_request_if_after_warmup(run, start_request(run, client_id, key, workload_id, index))
+    else:
+        key = derive_key(workload.entity_key, RandomKeyPurpose.ARRIVAL, index)
+        client_id = select_workload_client(run, workload, index)
+        request_id = NULL_ROW_INDEX
+        if client_id != NULL_ROW_INDEX:
+            request_id = start_request(run, client_id, key, workload_id, index)
+    if request_id != NULL_ROW_INDEX:
+        count_request_if_after_warmup(run, request_id)
+    elif is_in_measured_period(run):
+        workload.unsent_count += 1
 
 
 @entry_point
@@ -174,6 +183,7 @@ def start_closed_loop_user_request(
     """
     workload = run.workloads[workload_id]
     if user_index < workload.first_active_user_index:
+        workload.present_user_count -= 1
         return
     client_id = select_workload_client(run, workload, user_index)
     if client_id == NULL_ROW_INDEX:

@@ -29,7 +29,6 @@ from netsim.simulation.dataplane.handlers.devices.external_lb import has_removed
 from netsim.simulation.dataplane.handlers.devices.routing import is_route_missing
 from netsim.simulation.dataplane.handlers.engine.opcodes import DisconnectFlag
 from netsim.simulation.dataplane.handlers.engine.primitives import (
-    allocate_row,
     append_queue_entry,
     pop_linked_queue_front,
     push_operation,
@@ -46,6 +45,7 @@ from netsim.simulation.dataplane.tables import (
     UdpSocket,
     has_exited,
 )
+from netsim.simulation.dataplane.tables.allocation import allocate_row
 from netsim.simulation.dataplane.tables.ids import (
     AttemptId,
     RequestId,

@@ -57,7 +57,11 @@ def schedule_closed_loop_user_request(
             run, workload.think_time_distribution, key, THINK_TIME_RANDOM_KEY
         )
     time_ps = max(run.now_ps, workload.start_ps) + think_ps + extra_delay_ps
-    if time_ps < workload.end_ps:
+    if index == 0:
+        workload.present_user_count += 1
+    if time_ps >= workload.end_ps:
+        workload.present_user_count -= 1
+    else:
         key = derive_key(key, RandomKeyPurpose.ARRIVAL, index)
         primitives.schedule_event(
             run,

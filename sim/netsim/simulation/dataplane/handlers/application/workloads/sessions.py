@@ -58,10 +58,7 @@ RECONNECT_RANDOM_KEY = hash_name("reconnect")
 
 @entry_point
 def start_sessions(run: RunState) -> None:
-    """Schedule the first connection attempt of every long-lived session, such as a WebSocket.
-
-    The caller must first reserve one row of the event table for each session.
-    """
+    """Schedule the first connection attempt of every long-lived session, such as a WebSocket."""
     for session_id in SessionId.range(run.sessions.rows):
         set_timer(run, session_id, run.sessions[session_id].timer_at_ps)
 
@@ -453,11 +450,7 @@ def mark_session_broken(run: RunState, session_id: SessionId, conn_id: Connectio
 
 @entry_point
 def update_sessions_connectivity(run: RunState, session_ids: Int64Array) -> None:
-    """Check which of these long-lived sessions have failed or recovered after a change.
-
-    The caller must first reserve one row of the event table and one linked queue entry for each
-    session.
-    """
+    """Check which of these long-lived sessions have failed or recovered after a change."""
     for index in range(len(session_ids)):
         session_id = SessionId(session_ids[index])
         state = run.sessions[session_id].state

@@ -7,6 +7,7 @@ from netsim.simulation.dataplane.handlers.application.failure_notes import needs
 from netsim.simulation.dataplane.handlers.engine import primitives
 from netsim.simulation.dataplane.handlers.engine.registry import Event
 from netsim.simulation.dataplane.tables import UNSET, RunState
+from netsim.simulation.dataplane.tables.allocation import claim_buffer_row
 from netsim.simulation.dataplane.tables.ids import RequestId, WorkloadId
 from netsim.simulation.dataplane.tables.request_stats import (
     COLUMN_ATTEMPT_COUNT,
@@ -45,9 +46,9 @@ def record_finished_request(
     counts only if the request succeeded.
     """
     request = run.requests[request_id]
-    row = run.finished_requests[run.finished_request_count]
-    run.finished_request_count += 1
-    run.spare_rows -= 1
+    index = claim_buffer_row(run, run.finished_requests, run.finished_request_count)
+    row = run.finished_requests[index]
+    run.finished_request_count = index + 1
     if needs_reason(run, request, outcome) and workload_id == request.workload_id:
         primitives.call_unit(run, Event.record_failed_request(request_id, outcome))
     row[COLUMN_WORKLOAD_ID] = workload_id
