@@ -118,15 +118,19 @@ def test_sarif_results_have_rules_and_locations() -> None:
 
 
 OUTPUTS = "-o out --sarif out/n.sarif --summary out/s.md"
+EARLIER_FILES = {
+    "junit.xml": '<?xml?><testcase classname="netsim.earlier"/>',
+    "result.json": '{"schema": 2, "earlier": 1}',
+    "s.md": "## netsim: earlier",
+    "n.sarif": '{"$schema": "earlier/sarif", "name": "netsim"}',
+}
 FULL_SUBNET = "--set services.web.replicas=400"
 
 
 def leave_earlier_files() -> None:
     Path("out").mkdir()
-    for name in ("junit.xml", "result.json", "report.html", "timeseries.csv", "resources.csv"):
-        Path("out", name).write_text("earlier")
-    Path("out/s.md").write_text("## netsim: earlier")
-    Path("out/n.sarif").write_text('{"$schema": "earlier/sarif"}')
+    for name, text in EARLIER_FILES.items():
+        Path("out", name).write_text(text)
 
 
 @pytest.mark.parametrize(
@@ -158,7 +162,12 @@ def test_ending_without_a_result_reaches_every_output(
     result = invoke(f"{RUN} {options} {OUTPUTS}")
 
     assert result.exit_code == exit_code
-    assert {each.name for each in Path("out").iterdir()} == {"junit.xml", "n.sarif", "s.md"}
+    assert {each.name for each in Path("out").iterdir()} == {
+        "junit.xml",
+        "n.sarif",
+        "s.md",
+        *(f"{name}.previous" for name in EARLIER_FILES),
+    }
     assert ElementTree.parse("out/junit.xml").find(f"testcase/{element}") is not None
     (run,) = json.loads(Path("out/n.sarif").read_text("utf-8"))["runs"]
     assert {each["ruleId"] for each in run["results"]} == {rule}
@@ -174,7 +183,7 @@ def test_other_gates_replace_their_summary(command: str) -> None:
 
     assert invoke(f"{command} -o out --summary out/s.md").exit_code == 3
     assert "exit code 3" in Path("out/s.md").read_text("utf-8")
-    assert (Path("out/junit.xml").read_text() == "earlier") == command.startswith("compare")
+    assert ("earlier" in Path("out/junit.xml").read_text()) == command.startswith("compare")
 
 
 def test_error_spares_the_baseline_and_a_file_named_by_mistake() -> None:

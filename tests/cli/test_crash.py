@@ -45,17 +45,16 @@ def run_with_plant(arguments: str) -> subprocess.CompletedProcess[str]:
 
 
 @skip_on_windows("the command does not catch a crash there")
-def test_run_names_the_command_that_locates_the_crash_and_removes_earlier_results() -> None:
+def test_run_names_the_command_that_locates_the_crash_and_sets_earlier_results_aside() -> None:
     Path("out").mkdir()
-    for name in ("result.json", "report.html", "junit.xml"):
-        Path("out", name).write_text("earlier")
+    Path("out/result.json").write_text('{"schema": 2, "earlier": 1}')
 
     process = run_with_plant("run web.yaml --jobs 1 -o out")
 
     assert process.returncode == 1
     assert "bug in netsim" in process.stderr
     assert "netsim run web.yaml --jobs 1 -o out --engine checked" in process.stderr
-    assert os.listdir("out") == ["junit.xml"]
+    assert sorted(os.listdir("out")) == ["junit.xml", "result.json.previous"]
     assert "SIGSEGV" in Path("out/junit.xml").read_text()
 
 

@@ -17,7 +17,8 @@ import pandas as pd
 import pytest
 
 from netsim import ResultError, load_result
-from netsim.results.io import build_json_schema, format_resources_csv, write_text_files
+from netsim.core.output_files import write_text_files
+from netsim.results.io import build_json_schema, format_resources_csv
 from tests.helpers import skip_on_windows
 from tests.results.fake_results import make_result
 
@@ -100,10 +101,10 @@ def test_to_dict_equals_the_saved_json_and_has_message_texts(saved: Path) -> Non
 
 
 @pytest.mark.slow
-def test_result_without_thresholds_removes_an_earlier_junit_file(saved: Path) -> None:
+def test_result_without_thresholds_replaces_an_earlier_junit_file(saved: Path) -> None:
     make_result().model_copy(update={"thresholds": []}).save(saved)
 
-    assert not (saved / "junit.xml").exists()
+    assert 'tests="1" failures="0" errors="0" skipped="1"' in (saved / "junit.xml").read_text()
 
 
 @pytest.mark.slow

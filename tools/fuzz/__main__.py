@@ -12,7 +12,7 @@ from typing import Annotated, Any
 
 import typer
 
-from netsim.results.io import write_text_files
+from netsim.core.output_files import write_text_files
 from netsim.scenario.yaml_tree import parse_yaml
 from netsim.simulation.runner.precompile import precompile_engine
 from tools.fuzz.harness import FUZZ_TARGETS, FuzzOutcome, run_isolated

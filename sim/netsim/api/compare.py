@@ -13,9 +13,10 @@ from netsim.analysis.compare.run import ComparisonInput
 from netsim.analysis.experiment.runner import Execution
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.api.json_document import JsonDocument
+from netsim.core.output_files import write_text_files
 from netsim.report.html.compare_page import render_comparison
 from netsim.report.text.compare import render_comparison_text
-from netsim.results.io import REPORT_FILE, write_text_files
+from netsim.results.io import REPORT_FILE
 from netsim.results.result import ResultData, flatten_metrics
 from netsim.scenario.overrides import Overrides
 

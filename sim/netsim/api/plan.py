@@ -17,10 +17,11 @@ from netsim.analysis.progress import ProgressCallbacks
 from netsim.api.json_document import JsonDocument
 from netsim.api.tables import flatten_threshold
 from netsim.core.errors import EngineError
+from netsim.core.output_files import write_text_files
 from netsim.report.html.plan_page import render_plan
 from netsim.report.messages import render
 from netsim.report.text.plan import render_plan_text
-from netsim.results.io import REPORT_FILE, write_text_files
+from netsim.results.io import REPORT_FILE
 from netsim.scenario.overrides import Overrides
 
 if TYPE_CHECKING:

@@ -51,7 +51,7 @@ class Result(ResultData):
         return result_to_json(self)
 
     def save(self, directory: str | os.PathLike[str]) -> list[str]:
-        """Write `result.json`, the CSV tables, the report and, with thresholds, `junit.xml`.
+        """Write `result.json`, the CSV tables, `junit.xml` and the report.
 
         Args:
             directory: The output directory, which is created if needed.

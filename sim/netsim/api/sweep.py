@@ -15,8 +15,8 @@ from netsim.analysis.sweep.result import SweepData
 from netsim.analysis.sweep.roles import list_numbers
 from netsim.analysis.sweep.sensitivity import Sensitivity
 from netsim.api.json_document import JsonDocument
-from netsim.core.atomic_write import write_files_atomically
 from netsim.core.extras import require_extra
+from netsim.core.output_files import write_files, write_text_files
 from netsim.report.ci.junit import render_sweep_junit
 from netsim.report.html.sweep_page import render_sweep
 from netsim.report.save import JUNIT_FILE
@@ -27,7 +27,6 @@ from netsim.results.io import (
     format_csv,
     read_document,
     validate_document,
-    write_text_files,
 )
 from netsim.scenario.overrides import Overrides
 
@@ -95,7 +94,7 @@ class Sweep(SweepData, JsonDocument):
         if parquet:
             require_extra("parquet", "Parquet output")
             paths.insert(0, str(Path(directory) / "points.parquet"))
-            write_files_atomically({paths[0]: self.frame.to_parquet()})
+            write_files({paths[0]: self.frame.to_parquet()})
         return paths
 
     def _build_table(self) -> tuple[list[str], list[list[Any]]]:

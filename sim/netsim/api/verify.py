@@ -6,8 +6,9 @@ import os
 
 from netsim.analysis.verify import VerificationData
 from netsim.api.json_document import JsonDocument
+from netsim.core.output_files import write_text_files
 from netsim.report.html.verify_page import render_verification
-from netsim.results.io import REPORT_FILE, write_text_files
+from netsim.results.io import REPORT_FILE
 
 
 class Verification(VerificationData, JsonDocument):

@@ -9,9 +9,13 @@ import typer
 from typer.core import TyperCommand, TyperGroup
 
 from netsim.cli.ci import CiOutputs
-from netsim.cli.errors import ExitCode, UsageError, report_error
+from netsim.cli.command_files import list_command_files
+from netsim.cli.errors import ExitCode, UsageError, print_stderr, print_warning, report_error
 from netsim.core.crash import earlier_crashes
 from netsim.core.errors import CrashError
+from netsim.core.output_files import PREVIOUS_SUFFIX, CommandOutputs
+
+_EXIT_CODES_WITH_RESULT = (ExitCode.OK, ExitCode.INCONCLUSIVE, ExitCode.FAIL)
 
 
 class NetsimGroup(TyperGroup):
@@ -68,23 +72,41 @@ class NetsimCommand(TyperCommand):
         ctx.resilient_parsing = True
         values, _, _ = parser.parse_args(list(args))
         ctx.resilient_parsing = False
+        files = list_command_files(str(self.name), values)
+        files.set_earlier_results_aside()
         CiOutputs(str(self.name), values).report_ending(UsageError(text), ExitCode.USAGE)
+        _print_moved_files(files)
 
     def invoke(self, ctx: Any) -> Any:
-        """Run the command, and turn any exception into messages and an exit code."""
-        outputs = CiOutputs(str(self.name), ctx.params)
-        outputs.remove_earlier_verdicts()
+        """Run the command. The earlier result is removed only if the command has a new one."""
+        files = list_command_files(str(self.name), ctx.params)
+        files.set_earlier_results_aside()
+        exit_code = self._run(ctx, files)
+        if exit_code in _EXIT_CODES_WITH_RESULT and files.is_rewritten:
+            files.remove_earlier_results()
+        else:
+            _print_moved_files(files)
+        for path, backup in files.backups.items():
+            print_warning(f"netsim did not write {path}, so that file is now {backup}")
+        raise typer.Exit(exit_code)
+
+    def _run(self, ctx: Any, files: CommandOutputs) -> int:
+        """Run the command's function, and turn any exception into messages and an exit code."""
         try:
             # A sweep starts over in worker processes, so that a crash costs only its point.
             if len(earlier_crashes) > (1 if self.name == "sweep" else 0):
                 raise CrashError(earlier_crashes[-1])  # noqa: TRY301
-            return super().invoke(ctx)
-        except (typer.Exit, typer.Abort, BrokenPipeError):
+            with files.protect_inputs():
+                super().invoke(ctx)
+        except typer.Exit as ending:
+            return int(ending.exit_code)
+        except (typer.Abort, BrokenPipeError):
             raise
         except (Exception, KeyboardInterrupt) as error:
             exit_code = report_error(error, debug=ctx.find_root().params["debug"])
-            outputs.report_ending(error, exit_code)
-            raise typer.Exit(exit_code) from None
+            CiOutputs(str(self.name), ctx.params).report_ending(error, exit_code)
+            return exit_code
+        return ExitCode.OK
 
     def collect_usage_pieces(self, ctx: Any) -> list[str]:
         """Return the parts of the usage line, which Typer formats differently in each version."""
@@ -110,3 +132,10 @@ class NetsimCommand(TyperCommand):
                 formatter.write_dl(rows)
         examples = "".join(f"  {line.strip()}\n" for line in self._examples.splitlines())
         formatter.write(f"\nExamples:\n{examples}")
+
+
+def _print_moved_files(files: CommandOutputs) -> None:
+    if folders := sorted({str(path.parent) for path in files.moved}):
+        print_stderr(
+            f"note: the earlier files in {' and '.join(folders)} are kept as *{PREVIOUS_SUFFIX}"
+        )

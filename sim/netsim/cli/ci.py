@@ -3,48 +3,33 @@
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import netsim
+from netsim.cli.command_files import FILES_BY_COMMAND, get_path
 from netsim.cli.errors import (
     PASSING_VERDICTS,
     ExitCode,
     IncompleteResultError,
     LimitExceededError,
-    UsageError,
     describe_write_error,
     is_github_actions,
     print_stderr,
     print_warning,
 )
-from netsim.cli.output import create_output_directory, write_output
-from netsim.core.atomic_write import DEVICE_FOLDERS
+from netsim.cli.output import write_output
 from netsim.core.errors import summarize_error
+from netsim.core.output_files import create_directory, write_if_vacant
 
 if TYPE_CHECKING:
     from netsim.report.ci.annotations import SourceAnnotation
     from netsim.results.result import ResultData
 
-#: The commands that report to CI services, and the files that each writes to `--out`.
-FILES_BY_COMMAND = {
-    "run": (
-        "junit.xml",
-        "report.html",
-        "result.json",
-        "timeseries.csv",
-        "resources.csv",
-        "traces.jsonl",
-        "metrics.txt",
-    ),
-    "sweep": ("junit.xml", "report.html", "sweep.json", "points.csv", "points.parquet"),
-    "compare": ("report.html", "comparison.json"),
-}
-#: How a summary and a SARIF log start. An empty file has nothing to lose either.
-_OWN_FILE_PATTERN = re.compile(rb'## netsim|\{\s*"\$schema": "[^"]*sarif|\Z')
+#: The commands that write the reason to all their outputs if they end without a result.
+_GATE_COMMANDS = ("run", "sweep", "compare")
 _VERDICT_BY_EXIT_CODE = {
     ExitCode.LIMIT_EXCEEDED: "FAIL",
     ExitCode.INCONCLUSIVE: "INCONCLUSIVE",
@@ -53,42 +38,27 @@ _VERDICT_BY_EXIT_CODE = {
 
 
 class CiOutputs:
-    """The files of a command, which must never show the verdict of an earlier one.
+    """The outputs through which a CI server learns why a command has ended without a result.
 
     Args:
-        command: The name of the command. One that is not in `FILES_BY_COMMAND` has only
-            annotations.
+        command: The name of the command. One that is no gate has only annotations.
         params: The values of its parameters, as far as they could be parsed.
     """
 
     def __init__(self, command: str, params: Mapping[str, Any]) -> None:
         self._command = command
-        self._has_summary = command in FILES_BY_COMMAND
-        self._summary = _get_path(params, "summary_file")
-        self._sarif = _get_path(params, "sarif_file")
-        self._source = _get_path(params, "files") or _get_path(params, "file")
-        directory = _get_path(params, "out")
-        names = FILES_BY_COMMAND.get(command, ())
-        files = {name: directory / name for name in names} if directory else {}
-        self._junit = files.pop("junit.xml", None)
-        baseline = _get_path(params, "baseline")
-        if baseline and directory and directory.resolve() in _list_folders_of(baseline):
-            files.pop("result.json", None)
-        self._earlier_files = {file: _identify(file) for file in files.values()}
-
-    def remove_earlier_verdicts(self) -> None:
-        """Remove the files that CI servers publish, in case the command gets killed."""
-        for file in (self._junit, *filter(_is_replaceable, (self._summary, self._sarif))):
-            if file is not None:
-                _remove(file)
+        self._has_summary = command in _GATE_COMMANDS
+        self._summary = get_path(params, "summary_file")
+        self._sarif = get_path(params, "sarif_file")
+        self._source = get_path(params, "files") or get_path(params, "file")
+        directory = get_path(params, "out")
+        has_junit = "junit.xml" in FILES_BY_COMMAND.get(command, ())
+        self._junit = directory / "junit.xml" if directory and has_junit else None
 
     def report_ending(self, error: BaseException, exit_code: ExitCode) -> None:
-        """Write an error that has ended the command to all outputs, and remove earlier results."""
+        """Write an error that has ended the command to all outputs."""
         if isinstance(error, IncompleteResultError):  # The outputs of the result have it.
             return
-        for file, identity in self._earlier_files.items():
-            if identity == _identify(file):
-                _remove(file)
         has_job_summary = self._has_summary and os.environ.get("GITHUB_STEP_SUMMARY")
         if not (
             self._junit or self._summary or self._sarif or has_job_summary or is_github_actions()
@@ -111,53 +81,18 @@ class CiOutputs:
         texts = {}
         if self._junit:
             texts[self._junit] = render_ending_junit(name, reasons)
-        if self._summary and _is_replaceable(self._summary):
+        if self._summary:
             texts[self._summary] = markdown
-        if self._sarif and _is_replaceable(self._sarif):
+        if self._sarif:
             source = str(self._source) if self._source else None
             texts[self._sarif] = format_sarif_log(
                 reasons, source, version=netsim.__version__, has_result=False
             )
         for file, text in texts.items():
-            with suppress(UsageError):  # The error that is being reported may be just this one.
-                create_output_directory(file.parent if file == self._junit else None)
-                write_output(text, file)
-
-
-def _get_path(params: Mapping[str, Any], name: str) -> Path | None:
-    """Return the path in a parameter, or the first one if it has several."""
-    value = params.get(name)
-    if isinstance(value, (list, tuple)):
-        value = value[0] if value else None
-    return Path(value) if isinstance(value, (str, Path)) else None
-
-
-def _list_folders_of(result: Path) -> tuple[Path, Path]:
-    """Return where a result may be that is named by its file or by its directory."""
-    return result.resolve(), result.resolve().parent
-
-
-def _identify(file: Path) -> tuple[int, int] | None:
-    """Return a value that changes when a file is replaced."""
-    with suppress(OSError):
-        status = file.stat()
-        return status.st_ino, status.st_mtime_ns
-    return None
-
-
-def _is_replaceable(file: Path | None) -> bool:
-    """Return False for a file of the user's, which a slip on the command line may have named."""
-    if file is None or not os.path.isfile(file):
-        return True
-    with suppress(OSError), file.open("rb") as stream:
-        return bool(_OWN_FILE_PATTERN.match(stream.read(200)))
-    return False
-
-
-def _remove(file: Path) -> None:
-    if os.path.isfile(file) and str(file.parent) not in DEVICE_FOLDERS:
-        with suppress(OSError):  # Writing the new file will fail too, and say why.
-            file.unlink()
+            with suppress(OSError):  # The error that is being reported may be just this one.
+                if file == self._junit:
+                    create_directory(file.parent)
+                write_if_vacant(file, text)
 
 
 def _list_reasons(error: BaseException, exit_code: ExitCode) -> list[SourceAnnotation]:

@@ -13,7 +13,7 @@ from netsim.cli.errors import ExitCode, UsageError
 from netsim.cli.options import OUTPUT_HELP_HEADING, OutputFormat, declare_option
 from netsim.cli.output import convert_write_errors_to_usage_errors, print_result
 from netsim.cli.progress import CompileProgress, show_steps
-from netsim.core.atomic_write import write_files_atomically
+from netsim.core.output_files import write_files
 from netsim.core.portability import make_relative_path, quote_arguments
 
 if TYPE_CHECKING:
@@ -101,7 +101,7 @@ def _save_changes(result: Fix, patch_file: Path | None, *, write: bool) -> str:
     """Write the patch or apply it, and return a sentence on what to do next."""
     if patch_file:  # An empty patch replaces that of an earlier run.
         with convert_write_errors_to_usage_errors(patch_file):
-            write_files_atomically({os.fspath(patch_file): result.patch.encode()})
+            write_files({os.fspath(patch_file): result.patch.encode()})
     if not result.patch:
         return ""
     if write:

@@ -215,5 +215,5 @@ def _write_scenario(imported: ImportedStack, file: Path) -> list[str]:
     if previous is not None and "# import: " not in previous:
         raise UsageError(f"{file} exists and was not written by netsim import; choose another name")
     text, edited = imported.to_yaml(os.path.dirname(os.path.abspath(file)), previous)
-    write_output(text, file)
+    write_output(text, file, is_edit=True)
     return edited

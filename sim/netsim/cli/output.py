@@ -15,7 +15,7 @@ import typer
 
 from netsim.cli.errors import UsageError, describe_write_error, print_warning
 from netsim.cli.options import OutputFormat
-from netsim.core.atomic_write import write_files_atomically
+from netsim.core.output_files import create_directory, write_files
 from netsim.core.portability import IS_WINDOWS
 
 if TYPE_CHECKING:
@@ -45,12 +45,10 @@ def create_output_directory(directory: Path | None) -> None:
     """Create the output directory, if any, so that a wrong path fails before a long simulation."""
     if directory is not None:
         with convert_write_errors_to_usage_errors(directory):
-            directory.mkdir(parents=True, exist_ok=True)
-            if not os.access(directory, os.W_OK | os.X_OK):
-                raise PermissionError(errno.EACCES, "permission denied")
+            create_directory(directory)
 
 
-def write_output(text: str, file: Path | None) -> None:
+def write_output(text: str, file: Path | None, *, is_edit: bool = False) -> None:
     """Write text with one final newline to a file, or to standard output if `file` is None."""
     text = text.removesuffix("\n") + "\n"
     if file is None:
@@ -62,7 +60,7 @@ def write_output(text: str, file: Path | None) -> None:
             raise
         return
     with convert_write_errors_to_usage_errors(file):
-        write_files_atomically({os.fspath(file): text.encode()})
+        write_files({os.fspath(file): text.encode()}, is_edit=is_edit)
 
 
 def print_warnings(warnings: Iterable[Message]) -> None:

@@ -12,6 +12,7 @@ from netsim.cli.errors import UsageError
 from netsim.cli.options import OUTPUT_HELP_HEADING, declare_option
 from netsim.cli.output import convert_write_errors_to_usage_errors, create_output_directory
 from netsim.core.formatting import format_count
+from netsim.core.output_files import write_text_files
 from netsim.core.portability import quote_arguments
 
 
@@ -52,7 +53,6 @@ def record_swarm(
     """
     from netsim.importers.live.anonymize import anonymize_swarm, anonymize_url_routes
     from netsim.importers.live.recording import SwarmRecording
-    from netsim.results.io import write_text_files
 
     directory = out or directory
     if directory is None:

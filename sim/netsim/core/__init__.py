@@ -9,6 +9,8 @@
 - `jit` compiles the data plane to machine code.
 - `packing` turns data into bytes, and `digests` hashes the parts that scenarios share only once.
 - `data_files`, `cache_dir`, `atomic_write` and `process_pool` deal with files and processes.
+- `output_files` is the one place that writes and removes files in the user's folders.
+- `secrets` recognizes text that must reach no output.
 - `garbage` frees finished answers.
 - `paging` moves large objects out of memory while they are not needed.
 - `portability` has what differs on Windows, such as the quoting of suggested commands.

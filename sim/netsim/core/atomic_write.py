@@ -1,4 +1,7 @@
-"""Writes files atomically, so that a killed process never leaves a partial file."""
+"""Writes files atomically, so that a killed process never leaves a partial file.
+
+Only caches use this directly. Files in the user's folders go through `output_files`.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +10,8 @@ import os
 import shutil
 import time
 from collections.abc import Mapping
+from contextlib import suppress
+from typing import NamedTuple
 
 from netsim.core.portability import IS_WINDOWS
 
@@ -18,8 +23,30 @@ DEVICE_FOLDERS = ("/dev", "/dev/fd")
 OPEN_FILE_TIMEOUT_S = 2.0
 
 
+class Replacement(NamedTuple):
+    """How a new file takes the place of an old one.
+
+    Attributes:
+        like: The file whose permissions and owner it gets.
+        backup: The name under which the old file is kept.
+    """
+
+    like: str | None = None
+    backup: str | None = None
+
+
+def is_device(path: str) -> bool:
+    """Return whether a path is a stream or a device, which can be written but not replaced."""
+    is_special = os.path.exists(path) and not (os.path.isfile(path) or os.path.isdir(path))
+    is_null = os.path.normcase(path) == os.devnull
+    return is_special or is_null or os.path.dirname(path) in DEVICE_FOLDERS
+
+
 def write_files_atomically(
-    contents: Mapping[str, bytes], *, fsync: bool = True, keep_mode: bool = False
+    contents: Mapping[str, bytes],
+    replacements: Mapping[str, Replacement] | None = None,
+    *,
+    fsync: bool = True,
 ) -> None:
     """Write several files under temporary names, then rename them all.
 
@@ -27,17 +54,18 @@ def write_files_atomically(
 
     Args:
         contents: The new contents, by path.
+        replacements: What to keep of the old files, by path. By default, nothing.
         fsync: Flush to disk before renaming, so that the files also survive a power failure.
-        keep_mode: Copy the permissions of the old files, which must exist.
 
     Raises:
         OSError: A file cannot be written. The old files are then unchanged.
     """
     temp_paths: dict[str, str] = {}
+    replacements = replacements or {}
     try:
         for path, content in contents.items():
             folder, name = os.path.split(path)
-            if folder in DEVICE_FOLDERS or os.path.normcase(path) == os.devnull:
+            if is_device(path):
                 with open(path, "ab") as device:
                     device.write(content)
                 continue
@@ -45,8 +73,8 @@ def write_files_atomically(
             # Containers that share a folder can have the same process ID.
             temp_paths[path] = os.path.join(folder, f".{name}.{os.urandom(6).hex()}.tmp")
             with open(temp_paths[path], "xb") as file:
-                if keep_mode:
-                    shutil.copymode(path, temp_paths[path])
+                if like := replacements.get(path, Replacement()).like:
+                    _copy_access_rights(like, temp_paths[path])
                 file.write(content)
                 if fsync:
                     file.flush()
@@ -55,12 +83,22 @@ def write_files_atomically(
             for path in filter(os.path.isfile, (*temp_paths, *temp_paths.values())):
                 _wait_until_closed(path)
         for path in list(temp_paths):
+            if backup := replacements.get(path, Replacement()).backup:
+                os.rename(path, backup)
             os.replace(temp_paths[path], path)
             del temp_paths[path]
     finally:
         for temp_path in temp_paths.values():
             if os.path.exists(temp_path):
                 os.unlink(temp_path)
+
+
+def _copy_access_rights(source: str, target: str) -> None:
+    shutil.copymode(source, target)
+    if not IS_WINDOWS:
+        status = os.stat(source)
+        with suppress(OSError):  # Only root may give a file away.
+            os.chown(target, status.st_uid, status.st_gid)
 
 
 def _wait_until_closed(path: str) -> None:

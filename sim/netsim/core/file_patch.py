@@ -8,15 +8,14 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from difflib import unified_diff
 
-from netsim.core.atomic_write import write_files_atomically
 from netsim.core.errors import InputFileError
+from netsim.core.output_files import write_files
 from netsim.core.portability import make_relative_path
+from netsim.core.secrets import mask_secrets
 from netsim.core.yaml_edit import parse_spans
 
-#: The value after a name that suggests a secret, and the password in a URL.
-_SECRET_PATTERN = re.compile(
-    r"""(?ix) ( (?:pass|pwd|secret|token|credential|auth|key|dsn) [\w.-]* ["']?
-    (?:[=:,]\ *|\ +) ["']?     | ://[^\s:/@]*: (?=[^\s@]+@) ) [^\s"'@,\]}\[{]+"""
+_LEADING_CONTEXT_PATTERN = (
+    r"(?m)^@@ -(\d+)(?:,(\d+))? \+(\d+)(?:,(\d+))? @@\n( .*\n)(?=-|(?:\+.*\n)+ )"
 )
 
 
@@ -41,7 +40,15 @@ class FilePatch:
 
     def format_diff(self) -> str:
         """Return a unified diff that `git apply` accepts. It is empty if nothing changes."""
-        return "".join(line for path in self.files for line in self._iter_lines(path, context=3))
+        return "".join(map(self._format_file_diff, self.files))
+
+    def _format_file_diff(self, path: str) -> str:
+        """Quote fewer unchanged lines if one may have a secret. Git needs one after a change."""
+        for context in (3, 2, 1):
+            lines = list(self._iter_lines(path, context))
+            if all(mask_secrets(line) == line for line in lines if line.startswith(" ")):
+                return "".join(lines)
+        return re.sub(_LEADING_CONTEXT_PATTERN, _drop_secret_context, "".join(lines))
 
     def format_excerpt(self) -> str:
         """Return the changed lines, for reports that others may read.
@@ -55,7 +62,7 @@ class FilePatch:
                 if hunk := re.match(r"@@ \S+ \+(\d+)", line):
                     line = f"{line.rstrip()} {_find_parent_key(self.new[path], int(hunk[1]))}"
                 elif not line.startswith(("--- a/", "+++ b/")):
-                    line = _SECRET_PATTERN.sub(r"\1***", line)
+                    line = mask_secrets(line)
                 lines.append(line.rstrip() + "\n")
         return "".join(lines)
 
@@ -73,13 +80,22 @@ class FilePatch:
                     "run the command again"
                 )
         contents = {path: self.new[path].encode() for path in self.files}
-        write_files_atomically(contents, keep_mode=True)
+        write_files(contents, is_edit=True)
 
     def _iter_lines(self, path: str, context: int) -> Iterator[str]:
         name = make_relative_path(path, self.folder)
         old, new = (re.findall(r"[^\n]*\n|[^\n]+", each[path]) for each in (self.old, self.new))
         for line in unified_diff(old, new, f"a/{name}", f"b/{name}", n=context):
             yield line if line.endswith("\n") else f"{line}\n\\ No newline at end of file\n"
+
+
+def _drop_secret_context(hunk: re.Match[str]) -> str:
+    """Return the start of a hunk without the unchanged line before it, if that has a secret."""
+    *numbers, line = hunk.groups()
+    if mask_secrets(line) == line:
+        return hunk[0]
+    old_start, old_count, new_start, new_count = (int(each or 1) for each in numbers)
+    return f"@@ -{old_start + 1},{old_count - 1} +{new_start + 1},{new_count - 1} @@\n"
 
 
 def _read_exact_text(path: str) -> str:

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 from typing import Any, NamedTuple
 
+from netsim.core.secrets import hide_token
 from netsim.importers.command_line import CommandLine, strip_comments
 from netsim.importers.repository.files import Location, SourceFile
 from netsim.scenario.hazards import Hazard, match_hazard
@@ -90,7 +91,7 @@ def _iter_flags(
         assignment = _ASSIGNMENT_PATTERN.fullmatch(value)
         if assignment and flag == facts.get("setting_flag"):
             flag, value = assignment.groups()
-        yield GivenOption(flag, _normalize(flag), value, location)
+        yield GivenOption(hide_token(flag), _normalize(flag), value, location)
 
 
 def is_harmless(program: Program, option: GivenOption) -> bool:

@@ -6,9 +6,9 @@ import io
 import json
 import os
 from functools import partial
-from pathlib import Path
 from typing import Any
 
+from netsim.core.output_files import write_text_files
 from netsim.report.messages import render
 from netsim.results.io import (
     REPORT_FILE,
@@ -17,7 +17,6 @@ from netsim.results.io import (
     TIMESERIES_FILE,
     format_csv,
     format_resources_csv,
-    write_text_files,
 )
 from netsim.results.metrics.timeseries import WorkloadTimeSeriesRow
 from netsim.results.result import ResultData
@@ -52,24 +51,19 @@ def result_to_json(result: ResultData) -> str:
 
 
 def save_result(result: ResultData, directory: str | os.PathLike[str]) -> list[str]:
-    """Write a result's JSON, CSV and HTML files to a directory, and return their paths.
+    """Write a result's JSON, CSV, JUnit and HTML files to a directory, and return their paths.
 
-    `junit.xml` is also written if the scenario has thresholds. See `netsim.Result.save` for
-    details.
+    See `netsim.Result.save` for details.
     """
     # The renderers are slow to import, and most callers of this module only need JSON.
     from netsim.report.ci.junit import render_junit
     from netsim.report.html.run_page import render_run
 
-    has_tests = bool(result.thresholds or result.summary.missing_parts)
     texts = {
         RESULT_FILE: result_to_json(result),
         TIMESERIES_FILE: format_csv(WorkloadTimeSeriesRow._fields, result.series),
         RESOURCES_FILE: format_resources_csv(result),
-        **({JUNIT_FILE: render_junit(result)} if has_tests else {}),
+        JUNIT_FILE: render_junit(result),
         REPORT_FILE: render_run(result),
     }
-    paths = write_text_files(directory, texts)
-    if not has_tests:  # A CI server must not pick up the verdicts of an earlier run.
-        Path(directory, JUNIT_FILE).unlink(missing_ok=True)
-    return paths
+    return write_text_files(directory, texts)

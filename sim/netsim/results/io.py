@@ -16,8 +16,8 @@ from typing import Any, TypeVar
 
 from pydantic import BaseModel, ValidationError
 
-from netsim.core.atomic_write import write_files_atomically
 from netsim.core.errors import ResultError
+from netsim.core.output_files import note_input
 from netsim.network.model.links import LinkKind
 from netsim.results.metrics.resource_columns import (
     ESTIMATE_COLUMNS,
@@ -43,24 +43,6 @@ _SPREADSHEET_FORMULA_PREFIXES = tuple("=+-@\t\r")
 _SIGNED_QUANTITY_PATTERN = re.compile(r"[+-]?[0-9.]+ ?[A-Za-z%/]*")
 
 _Model = TypeVar("_Model", bound=BaseModel)
-
-
-def write_text_files(
-    directory: str | os.PathLike[str], text_by_name: Mapping[str, str]
-) -> list[str]:
-    """Write related UTF-8 files into a directory, which is created if needed.
-
-    Returns:
-        The paths of the files, in the given order.
-
-    Raises:
-        OSError: A file cannot be written. No file is replaced then.
-    """
-    folder = Path(directory)
-    folder.mkdir(parents=True, exist_ok=True)
-    contents = {str(folder / name): text.encode() for name, text in text_by_name.items()}
-    write_files_atomically(contents)
-    return list(contents)
 
 
 def format_csv(
@@ -205,6 +187,7 @@ def _list_problems(problems: Sequence[str]) -> str:
 
 
 def _read_json(file: Path) -> Any:
+    note_input(file)
     try:
         return json.loads(
             file.read_bytes(),  # Windows PowerShell redirects output as UTF-16.

@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from netsim.core.data_files import load_data_table
 from netsim.core.errors import NetsimError
+from netsim.core.output_files import note_input
 
 #: Lists further directories, like `PATH`. `--allow-read` sets it, so that workers inherit it.
 ALLOWED_FOLDERS_VARIABLE = "NETSIM_ALLOW_READ"
@@ -60,6 +61,7 @@ class FileScope(NamedTuple):
             raise OutsideRepositoryError(errno.EACCES, "the file is outside the repository", path)
         if os.path.isdir(path):  # Windows would report a missing permission.
             raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR), path)
+        note_input(path)
         with open(path, "rb") as stream:
             return stream.read(max_bytes)
 

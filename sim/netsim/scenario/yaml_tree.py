@@ -15,6 +15,7 @@ from typing import Any, NamedTuple, TypeAlias
 
 import yaml
 
+from netsim.core.secrets import SECRET_NAME_PATTERN
 from netsim.scenario.problems import (
     PathTuple,
     Problem,
@@ -340,6 +341,7 @@ class _TreeBuilder:
             position = event.start_mark.line + 1, event.start_mark.column + 1
             if (tag := getattr(event, "tag", None)) not in _ALLOWED_TAGS:
                 name = format_yaml_value(str(tag).replace(_STANDARD_TAG_PREFIX, "!!"))
+                name = "in this value" if self._may_be_in_secret() else name
                 self._report("TAG", f"the YAML tag {name} is not supported", position, "remove it")
             if isinstance(event, yaml.DocumentStartEvent) and self.root is not None:
                 if self.dialect.ignores_later_documents:
@@ -460,12 +462,21 @@ class _TreeBuilder:
                 position,
                 f'move it out of the value that has the anchor "&{name}"',
             )
+        if anchor not in self.anchors and self._may_be_in_secret():
+            help = _HELP_BY_YAML_ERROR_PART["scanning an alias"]
+            raise_scenario_error(self.file, "UNKNOWN_ALIAS", "unknown YAML alias", position, help)
         if anchor not in self.anchors:
             help = f'define the anchor "&{name}" before this line'
             raise_scenario_error(
                 self.file, "UNKNOWN_ALIAS", f'unknown YAML alias "*{name}"', position, help
             )
         return self.anchors[anchor]
+
+    def _may_be_in_secret(self) -> bool:
+        """Return whether the next value may be a password that only lacks its quotes."""
+        keys = [outer.key[0] for outer in self.stack if outer.key]
+        is_variable = keys[-2:-1] == ["environment"] and keys[-1] != "<<"
+        return is_variable or any(map(SECRET_NAME_PATTERN.search, keys[-1:]))
 
     def _report(
         self, code: str, text: str, position: LineAndColumn, help: str | None = None, key: str = ""

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from netsim.importers.command_line import CommandLine, ProgramOptions
 from netsim.importers.given_options import list_given_options, select_unmodeled_options
-from netsim.importers.live.redact import hide_token, select_routing_labels
+from netsim.importers.live.redact import select_routing_labels
 from netsim.importers.proxies.traefik import list_effective_labels
 from netsim.importers.stack.not_modeled import is_runtime_variable
 from netsim.scenario.programs import Program
@@ -27,4 +27,4 @@ def list_dropped_options(
             names.append(name)
     recorded = select_routing_labels(labels)
     names += list_effective_labels({key: labels[key] for key in labels if key not in recorded})
-    return list(dict.fromkeys(map(hide_token, names)))
+    return list(dict.fromkeys(names))

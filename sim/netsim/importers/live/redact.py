@@ -5,14 +5,10 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping
 
+from netsim.core.secrets import SECRET_NAME_PATTERN, TOKEN_PATTERN
 from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
 
-_SECRET_NAME_PATTERN = re.compile(
-    r"pass|secret|token|credential|auth|private|api.?key|access.?key|\bkey\b|cert|dsn",
-    re.IGNORECASE,
-)
 _HARMLESS_VALUE_PATTERN = re.compile(r"[\w.:/-]{0,40}")
-_TOKEN_LIKE_VALUE_PATTERN = re.compile(r"(?=\w*\d)(?=\w*[A-Za-z])[\w-]{16,}")
 _TRAEFIK_ROUTING_LABEL_PATTERN = re.compile(
     r"traefik\.(enable|http\.routers\.[\w@-]+\.rule|http\.services\.[\w@-]+\..*server\.port"
     r"|(docker|swarm)\.lbswarm|http\.middlewares\.[\w-]+\.retry\.\w+"
@@ -27,15 +23,9 @@ def drop_secret_labels(labels: Mapping[str, str] | None) -> dict[str, str]:
         name: value
         for name, value in sorted((labels or {}).items())
         if _HARMLESS_VALUE_PATTERN.fullmatch(value)
-        and not _SECRET_NAME_PATTERN.search(name)
-        and not _TOKEN_LIKE_VALUE_PATTERN.search(value)
+        and not SECRET_NAME_PATTERN.search(name)
+        and not TOKEN_PATTERN.search(value)
     }
-
-
-def hide_token(name: str) -> str:
-    """Return the name of an option, unless it may be a secret value that starts with dashes."""
-    parts = re.split(r"[_.-]", name)
-    return "an option" if any(map(_TOKEN_LIKE_VALUE_PATTERN.search, parts)) else name
 
 
 def select_routing_labels(labels: Mapping[str, str] | None) -> dict[str, str]:

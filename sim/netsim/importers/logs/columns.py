@@ -12,6 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from netsim.core.arrays import Float64Array
+from netsim.core.secrets import is_identifier
 from netsim.importers.logs.formats import LogFormat, LogReadError
 
 _SECONDS_PER_UNIT = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
@@ -22,9 +23,6 @@ _MAX_UNIX_TIME_S = 1e11
 _MONTH_NUMBER_BY_NAME = {
     name: k for k, name in enumerate(b"Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(), 1)
 }
-_ID_PATH_SEGMENT_PATTERN = re.compile(
-    r"\d+|[0-9a-fA-F-]{16,}|(?=[^/]*\d)[\w.~=%-]{12,}|.*[@%:].*|.{40,}"
-)
 #: Routes beyond this number are counted as `/*`.
 MAX_DISTINCT_URL_ROUTES = 20_000
 #: The status with which a rate limit rejects a request (RFC 6585).
@@ -119,10 +117,7 @@ class RouteNumberByUrlPath(dict[bytes, int]):
     def __missing__(self, path: bytes) -> int:
         text = path.decode("utf-8", "replace")
         text = re.sub(r"^[a-z]+://[^/]*", "", text) or "/"
-        name = "/".join(
-            "*" if _ID_PATH_SEGMENT_PATTERN.fullmatch(part) else part
-            for part in text.split("/")[:6]
-        )
+        name = "/".join("*" if is_identifier(part) else part for part in text.split("/")[:6])
         number = self.names.setdefault(
             name if len(self.names) < MAX_DISTINCT_URL_ROUTES else "/*", len(self.names)
         )

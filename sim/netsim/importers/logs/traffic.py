@@ -11,6 +11,7 @@ import numpy as np
 from pydantic import Field, TypeAdapter
 
 from netsim.core.arrays import Float64Array
+from netsim.core.secrets import is_shared_segment
 from netsim.importers.logs.columns import (
     TOO_MANY_REQUESTS,
     RequestColumns,
@@ -36,8 +37,6 @@ SIZE_TOLERANCE = 0.05
 #: Only this many routes are kept, those with the most requests.
 MAX_REPORTED_ROUTES = 20
 MAX_REPORTED_BACKENDS = 200
-#: A path segment with fewer requests is replaced by `*`.
-MIN_REQUESTS_TO_KEEP_URL_SEGMENT = 5
 #: A cold start is looked for in this first part of the requests. It lasts until the last one that
 #: takes this many times as long as the p99 of the remaining requests.
 COLD_START_FRACTION, COLD_START_LATENCY_FACTOR = 0.2, 3.0
@@ -388,6 +387,7 @@ def redact_rare_url_segments(names: list[str], counts: Any) -> list[str]:
 
     `names` holds the URL paths, and `counts` is an array with the number of requests for each.
     """
+    total = counts.sum()
     parts = [name.split("/") for name in names]
     for place in range(1, max(map(len, parts), default=0)):
         seen: Counter[tuple[str, ...]] = Counter()
@@ -395,11 +395,8 @@ def redact_rare_url_segments(names: list[str], counts: Any) -> list[str]:
             if place < len(item):
                 seen[tuple(item[: place + 1])] += count
         for item in parts:
-            if (
-                place < len(item)
-                and item[place]
-                and seen[tuple(item[: place + 1])] < MIN_REQUESTS_TO_KEEP_URL_SEGMENT
-            ):
+            path = tuple(item[: place + 1])
+            if place < len(item) and path[-1] and not is_shared_segment(path, seen[path], total):
                 item[place] = "*"
     return ["/".join(item) for item in parts]
 

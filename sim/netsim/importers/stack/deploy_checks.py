@@ -98,7 +98,7 @@ def separate_unchecked(stack: Stack, findings: Sequence[Finding]) -> list[Findin
     files = [path for path in files if path]  # An unset variable can be the whole path.
     places = [(each.file, each.line) for each in missing] + list(stack.incomplete_lines)
     places += [(node.file, node.line) for node in stack.defaulted_variables.values()]
-    if not places:
+    if not (variables or files or stack.defaulted_variables):
         return kept
     defaults = list(stack.defaulted_variables)
     detail = message("stack.not_checked", variables=variables, files=files, defaults=defaults)

@@ -15,8 +15,10 @@ from typing import Any
 
 from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message, message
+from netsim.core.secrets import SECRET_NAME_PATTERN
 from netsim.importers.stack.finding_log import FindingLog
 from netsim.scenario.file_scope import FileScope
+from netsim.scenario.findings import FINDING_NOT_CHECKED
 from netsim.scenario.problems import PathTuple, ScenarioError
 from netsim.scenario.substituted import SubstitutedValues
 from netsim.scenario.text_files import read_text
@@ -28,6 +30,9 @@ _VARIABLE_REFERENCE_PATTERN = re.compile(
 )
 _TRUE_WORDS = ("y", "yes", "true", "on")
 _FALSE_WORDS = ("n", "no", "false", "off")
+_KEYS_WITHOUT_SECRETS = frozenset(
+    ("image", "deploy", "ports", "volumes", "networks", "env_file", "file", "name", "external")
+)
 #: Starts the stand-in for a host path or a constraint's value whose variable is not set.
 UNSET_PREFIX = "unset-"
 
@@ -106,13 +111,19 @@ class VariableInterpolator:
                     message("stack_fix.escape_dollar"),
                 )
                 return ""
-            filled, missing = self._evaluate_expression(name, node)
+            filled, missing = self._evaluate_expression(name)
             variable = re.split(r"\W", name)[0]
-            self._record_value(variable, filled, node, path)
-            if missing or name in self.unset_variables:
-                empty.append(variable)
-            if name in self.unset_variables:
+            is_unset = name == variable and name not in self.values
+            if is_unset:
                 self.unset_variable_paths.setdefault(name, []).append(path)
+            if variable not in self.values and _may_be_part_of_secret(match, variable, path):
+                if is_unset or missing:
+                    self._note_unnamed_variable(node)
+                return filled
+            self._record_value(variable, filled, node, path)
+            if missing or is_unset:
+                empty.append(variable)
+                self._note_missing_variable(variable, node, is_required=bool(missing))
             fix = message("stack_fix.export", from_dotenv=False, variables=[variable])
             error = (f"{format_key_path_like_docker(path)}: {missing}", fix) if missing else None
             return filled
@@ -131,9 +142,19 @@ class VariableInterpolator:
             detail = message("stack.incomplete_value", value=text, variable=first_empty)
             fix = message("stack_fix.export", from_dotenv=False, variables=[first_empty])
             self.findings.add_docker_rejection(node, detail, fix)
-        if first_empty not in self.missing_required_variables:
-            self.missing_required_variables.append(first_empty)
+        self._note_missing_variable(first_empty, node, is_required=True)
         return completed
+
+    def _note_missing_variable(self, variable: str, node: YamlNode, *, is_required: bool) -> None:
+        if not is_required:
+            self.unset_variables.setdefault(variable, node)
+        elif variable not in self.missing_required_variables:
+            self.missing_required_variables.append(variable)
+
+    def _note_unnamed_variable(self, node: YamlNode) -> None:
+        detail = message("stack.unescaped_dollar")
+        self.findings.add(FINDING_NOT_CHECKED, node, detail, message("stack_fix.escape_or_export"))
+        self.incomplete_lines.add((node.file, node.line))
 
     def _record_value(self, variable: str, value: str, node: YamlNode, path: PathTuple) -> None:
         if variable in self.values:
@@ -141,7 +162,7 @@ class VariableInterpolator:
         elif value and path[2:3] == ("deploy",) and "labels" not in path:
             self.defaulted_variables.setdefault(variable, node)
 
-    def _evaluate_expression(self, expression: str, node: YamlNode) -> tuple[str, str]:
+    def _evaluate_expression(self, expression: str) -> tuple[str, str]:
         """Evaluate a variable expression such as `NAME:-default`.
 
         Returns the value and, if a required variable is missing, Docker's error message.
@@ -155,11 +176,7 @@ class VariableInterpolator:
                 return value, ""
             if "-" in sign:
                 return rest, ""
-            if name not in self.missing_required_variables:
-                self.missing_required_variables.append(name)
             return "", f"required variable {name} is missing a value: {rest}"
-        if expression not in self.values:
-            self.unset_variables.setdefault(expression, node)
         return self.values.get(expression, ""), ""
 
     def _cast_value(self, text: str, node: YamlNode, path: PathTuple) -> Scalar:
@@ -173,6 +190,25 @@ class VariableInterpolator:
                 node, f"{format_key_path_like_docker(path)}: failed to cast to expected type", fix
             )
         return value
+
+
+def _may_be_part_of_secret(reference: re.Match[str], variable: str, path: PathTuple) -> bool:
+    """Return whether what Docker takes for a variable may be the rest of a password with a `$`."""
+    text = reference.string
+    is_braced = bool(reference[3])
+    before = text[: reference.start()]
+    starts_word = not re.search(r"[^\s=:/@,(`'\"}]$", before)
+    if is_braced and (starts_word or not SECRET_NAME_PATTERN.search(f"{path[-1]} {before}")):
+        return False
+    if _KEYS_WITHOUT_SECRETS.intersection(path[2:3]) and "labels" not in path:
+        return False
+    return not (starts_word and _is_conventional(variable, path, before))
+
+
+def _is_conventional(variable: str, path: PathTuple, before: str) -> bool:
+    """Return whether a name looks like that of a variable, and stands where no secret would."""
+    is_secret = SECRET_NAME_PATTERN.search(f"{path[-1]} {before}") or before.endswith(":")
+    return not is_secret and bool(re.fullmatch(r"[A-Z]+(_[A-Z0-9]+)*", variable))
 
 
 def _insert_placeholder(text: str, path: PathTuple, variable: str) -> str | None:

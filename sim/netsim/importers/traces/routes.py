@@ -8,6 +8,8 @@ from collections.abc import Iterator
 from functools import lru_cache
 from statistics import median
 
+from netsim.core.secrets import is_identifier, is_shared_segment
+
 #: Stands for a path segment that varies.
 ID_SEGMENT_PLACEHOLDER = "{id}"
 #: The distinct paths of one service from which its templates are inferred.
@@ -20,8 +22,6 @@ MIN_RARE_VALUES_FOR_ID_SEGMENT = 4
 #: the median value, such as `/users/me`.
 FREQUENT_SEGMENT_FACTOR = 10
 _MAX_SEGMENTS, _MAX_ROUTE_LENGTH = 12, 120
-#: Numbers, UUIDs, hashes, tokens and email addresses, but not `v2` or `oauth2`.
-_IDENTIFIER_PATTERN = re.compile(r"^\d|\d.*\d|[@%=;]|.{48}")
 #: A parameter in the syntax of Django's regular expressions, Flask, Spring or Express.
 _PARAMETER_PATTERN = re.compile(
     r"\(\?P<(\w+)>[^)]*\)|<(?:\w+:)?(\w+)>|\{\**(\w+)[^}]*\}|(?<![\w}]):(\w+)(?:\([^)]*\))?\??"
@@ -40,7 +40,7 @@ def normalize_route_template(template: str) -> str:
 def mask_identifiers(path: str) -> tuple[str, ...]:
     """Split a URL path into its segments, and replace those that look like identifiers."""
     return tuple(
-        ID_SEGMENT_PLACEHOLDER if _IDENTIFIER_PATTERN.search(segment) else segment
+        ID_SEGMENT_PLACEHOLDER if is_identifier(segment) else segment
         for segment in path.removeprefix("/").split("/")[:_MAX_SEGMENTS]
     )
 
@@ -63,7 +63,9 @@ class RouteInference:
 
     def find_route(self, path: str) -> str:
         """Return the route of a path, such as `/user/{id}` for `/user/alice`."""
-        self._prefixes = self._prefixes or set(_iter_template_prefixes(self._counts, ()))
+        self._prefixes = self._prefixes or set(
+            _iter_template_prefixes(self._counts, (), self._counts.total())
+        )
         template: tuple[str, ...] = ()
         for segment in mask_identifiers(path):
             template += (
@@ -73,7 +75,7 @@ class RouteInference:
 
 
 def _iter_template_prefixes(
-    counts: Counter[tuple[str, ...]], prefix: tuple[str, ...]
+    counts: Counter[tuple[str, ...]], prefix: tuple[str, ...], total: int
 ) -> Iterator[tuple[str, ...]]:
     """Infer route templates from URL paths, and yield all their prefixes as tuples of segments.
 
@@ -95,7 +97,11 @@ def _iter_template_prefixes(
     branches: dict[str, Counter[tuple[str, ...]]] = defaultdict(Counter)
     for segments, count in counts.items():
         if segments:
-            branch = segments[0] if totals[segments[0]] >= min_count else ID_SEGMENT_PLACEHOLDER
+            first = segments[0]
+            is_shared = not first or is_shared_segment(
+                (*prefix, first), totals[first], total, is_sample=True
+            )
+            branch = first if is_shared and totals[first] >= min_count else ID_SEGMENT_PLACEHOLDER
             branches[branch][segments[1:]] += count
     for segment, rest in branches.items():
-        yield from _iter_template_prefixes(rest, (*prefix, segment))
+        yield from _iter_template_prefixes(rest, (*prefix, segment), total)

@@ -54,6 +54,8 @@ def render_junit(result: ResultData) -> str:
     cases += map(_describe_missing_part, result.summary.missing_parts)
     if early_end := describe_early_end(result):
         cases.append(_describe_annotation(early_end))
+    if not cases:  # CI servers reject a report without tests.
+        cases.append(_TestCase("thresholds", "inconclusive", "there are none to check", {}))
     return _render_suite(result.name, cases, time=f"{result.manifest.wall_s:.3f}")
 
 

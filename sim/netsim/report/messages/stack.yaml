@@ -41,6 +41,8 @@ not_checked: >-
   {%- if files %}{{ files | listed(limit=2) }} {{ "is" if files | length == 1 else "are" }} not in this checkout{% endif %}.{{ " " if defaults }}{% endif %}
   {%- if defaults %}Replicas, limits and placement assume the defaults of {{ defaults | listed(limit=2) }}.{% endif %}
 
+unescaped_dollar: "Docker takes a $ in this line for a variable that is not set here, and drops that part of the value."
+
 # Problems after deployment.
 health_check_own_name: >-
   {{ service }} never becomes healthy on its first start: its health check connects to {{ host }},

@@ -4,6 +4,7 @@ export: >-
   Run `{{ "set -a; . ./.env; set +a" if from_dotenv }}{{ "; " if from_dotenv and variables }}
   {%- if variables %}export {{ variables | join("=... ") }}=...{% endif %}` first.
 escape_dollar: "Write $$ for a literal dollar sign."
+escape_or_export: "Write $$ for a literal dollar sign, or set the variable."
 use_type: >-
   Use {{ {"integer": "an integer", "number": "a number", "boolean": "true or false"}[expected] }}
   instead of {{ '"%s"' % value if value else "an empty string" }}.

@@ -1,0 +1,63 @@
+"""Recognizes text that may be a secret, so that it stays out of every output."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+#: The name of a variable, label or option whose value is likely a secret.
+SECRET_NAME_PATTERN = re.compile(
+    r"pass|pwd|secret|token|credential|auth|private|key|cert|dsn|salt", re.IGNORECASE
+)
+#: A long word with both letters and digits.
+TOKEN_PATTERN = re.compile(r"(?=\w*\d)(?=\w*[A-Za-z])[\w-]{16,}")
+#: The value after such a name, and the password in a URL.
+_SECRET_VALUE_PATTERN = re.compile(
+    rf"""(?ix) ( (?:{SECRET_NAME_PATTERN.pattern}) [\w.-]* ["']? (?:[=:,]\ *|\ +) ["']?
+    | ://[^\s:/@]*: (?=[^\s@]+@) ) [^\s"'@,\]}}\[{{]+"""
+)
+#: Numbers, UUIDs, hashes, tokens and email addresses, but not `v2`, `oauth2` or `getUserName`.
+_IDENTIFIER_PATTERN = re.compile(r"^\d|\d.*\d|[@%=;:]|.{40}|^(?=.{8})(?=.*[A-Z]).*\d[A-Za-z]")
+#: The segment after one of these is usually a person's name or a token.
+_PERSONAL_PARENT_PATTERN = re.compile(
+    r"u|~|(user|profile|member|account|people|invite|invitation|token|share|key|\w*hook)s?"
+    r"|.*(reset|verify|confirm|activate|unsubscribe).*",
+    re.IGNORECASE,
+)
+#: A path segment is shown only if this many requests have it, and this share of all.
+MIN_REQUESTS_PER_SEGMENT, MIN_SHARE_PER_SEGMENT = 5, 0.002
+MIN_SHARE_OF_SMALL_SAMPLE = 0.02
+#: The share that a segment needs where names and tokens are expected, as `me` in `/users/me`.
+MIN_SHARE_PER_PERSONAL_SEGMENT = 0.1
+
+
+def mask_secrets(text: str) -> str:
+    """Replace the likely secrets in a line of a file or in a command by `***`."""
+    return _SECRET_VALUE_PATTERN.sub(r"\1***", text)
+
+
+def hide_token(name: str) -> str:
+    """Return the name of an option, unless it may be a secret value that starts with dashes."""
+    return "an option" if any(map(TOKEN_PATTERN.search, re.split(r"[_.-]", name))) else name
+
+
+def is_identifier(segment: str) -> bool:
+    """Return whether a segment of a URL path looks like an ID or a token, however often it is."""
+    return bool(_IDENTIFIER_PATTERN.search(segment))
+
+
+def is_shared_segment(
+    path: Sequence[str], requests: float, total_requests: float, *, is_sample: bool = False
+) -> bool:
+    """Return whether so many requests start with a path that its last segment is no secret.
+
+    In a small sample of the requests (`is_sample`), each stands for many.
+    """
+    is_personal = len(path) > 1 and _PERSONAL_PARENT_PATTERN.fullmatch(path[-2])
+    if is_personal and re.search(r"[^a-z_-]", path[-1]):
+        return False
+    share = MIN_SHARE_PER_PERSONAL_SEGMENT if is_personal else MIN_SHARE_PER_SEGMENT
+    least: float = MIN_REQUESTS_PER_SEGMENT
+    if is_sample and not is_personal:
+        least = min(least, MIN_SHARE_OF_SMALL_SAMPLE * total_requests)
+    return requests >= max(least, share * total_requests)
