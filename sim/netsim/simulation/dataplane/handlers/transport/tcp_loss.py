@@ -70,14 +70,23 @@ def acknowledge_arrivals(run: RunState, stream: TcpStream, until_ps: Ps, ack_at_
     has_more = (
         arrivals.head != NULL_ROW_INDEX and run.queue_entries[arrivals.head].first <= until_ps
     )
+    # Unless it covers a retransmission, an ACK is timed from the oldest segment that it covers
+    # (tcp_clean_rtx_queue). So the loss of that segment's own ACK makes the sample too long.
+    oldest_sent_ps = NEVER
+    if has_more and run.queue_entries[arrivals.head].first <= stream.lost_ack_sent_ps:
+        oldest_sent_ps = run.queue_entries[arrivals.head].second
     while has_more:
         _, sent_ps, arrival = pop_linked_queue_front(run, arrivals)
+        if arrival & 1:
+            oldest_sent_ps = NEVER
         has_more = (
             arrivals.head != NULL_ROW_INDEX and run.queue_entries[arrivals.head].first <= until_ps
         )
-        # The ACK echoes the timestamp of the last copy. If ACKs were lost, the sample is too long.
+        # After a retransmission, the ACK echoes the timestamp of the last copy.
         is_echoed = sent_ps < stream.duplicate_sent_ps and stream.duplicate_arrived_ps <= until_ps
-        rtt_ps = ack_at_ps - (stream.duplicate_sent_ps if is_echoed else sent_ps)
+        rtt_ps = ack_at_ps - (
+            stream.duplicate_sent_ps if is_echoed else min(oldest_sent_ps, sent_ps)
+        )
         acknowledge_segment(run, stream, arrival, sent_ps, ack_at_ps, UNSET if has_more else rtt_ps)
     return before - stream.in_flight_packets
 
