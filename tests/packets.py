@@ -102,3 +102,9 @@ class PacketHarness:
     def get_link(self, name: str) -> Any:
         """Return the data plane's row for a NIC or switch port."""
         return self.memory.run.links[self.memory.builder.link_ids[name]]
+
+
+def is_only_for_messages(stage) -> bool:
+    """Return whether a stage is TCP's input or a conntrack lookup that bulk flows do not pay."""
+    has_other_costs = stage.fixed_ps or stage.per_packet_ps
+    return stage.stage in ("tcp.input", "conntrack.hit") and not has_other_costs

@@ -231,6 +231,10 @@ SIMPLIFICATIONS = """\
 - A profile's `poll` cost covers interrupts and cold caches. A receive queue pays it only if its CPU
   was idle and no interrupt occurred within `irq.moderation`. A sending thread pays it once per
   message, and never during a bulk transfer.
+- The `message` cost is paid once for each request or response, even on a busy CPU. It stands for
+  many connections, so it is a few microseconds too high for a single one. Bulk transfers, and
+  datagrams that wait behind one of their flow, do not pay it.
+- With `udp_hash: addresses`, only the NIC ignores the ports. RPS still sees them.
 - In a bulk transfer, GRO merges only the packets that one poll finds: those that arrived during
   interrupt moderation or while the CPU was busy, up to 64 shared among the waiting flows. Packets
   of competing flows arrive interleaved. Each additional skb costs the fixed time of the later
@@ -257,10 +261,11 @@ SIMPLIFICATIONS = """\
   packets.
 - A macvlan or ipvlan container can never reach its own node, not even through a router.
 - In ipvlan mode l3s, every packet costs a conntrack lookup, and the first packet creates no entry.
-- Netfilter is simulated only where it changes a packet's path: routing from a bridge, published
-  ports, load balancers and port redirects. Real hosts also track other traffic, such as the outer
-  VXLAN packets. Those lookups (about 0.2 µs each) are omitted, but their entries are counted.
-- Contention between CPUs and long hash chains slow down conntrack only during receive processing.
+- Every host has NAT rules, so it tracks all connections that pass its own stack: those of the host
+  network, of loopback, and both legs of docker-proxy. In a swarm, br_netfilter adds those within a
+  bridge. Containers with the embedded DNS server track theirs, and hosts track VXLAN packets.
+- Contention between CPUs and long hash chains slow down conntrack only where a node receives and
+  forwards a packet. The other lookups cost a fixed time for each message.
 - For `drop_entry`, IPVS counts two client packets for the handshake and two for each request.
 
 ### CPU scheduling
@@ -414,6 +419,7 @@ def _describe_extra_costs(cost: StageCost) -> str:
         (cost.per_core_slowdown_per_mille / 10, "% per other receiving CPU"),
         (cost.conntrack_collision_cost_ps / 1e3, " ns per entry in the conntrack bucket"),
         (cost.cross_core_slowdown_per_mille / 10, "% if read on another CPU"),
+        (cost.message_ps / 1e3, " ns per message"),
         (cost.cold_start_ps / 1e3, " ns on an idle CPU"),
         (cost.split_write_ps / 1e3, " ns per split write"),
     )

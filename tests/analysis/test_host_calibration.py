@@ -141,7 +141,7 @@ def test_row_has_the_predictions_before_and_after_the_fit() -> None:
         (HostCosts(factors={"idle": 2}), "core.wake fixed", 110_000),
         (HostCosts(factors={"idle": 2}), "core.wake shallow", None),
         (HostCosts(factors={"idle": 2}, has_busy_wakeup=True), "core.wake shallow", 110_000),
-        (HostCosts(factors={"container": 3}), "vxlan.decap poll", 3 * 550),
+        (HostCosts(factors={"container": 3}), "vxlan.decap poll", 3 * 250),
         (HostCosts(tunnel_ns=700), "geneve.decap per_packet", 700),
         (HostCosts(tunnel_ns=-50), "vxlan.encap per_packet", 90 - 50),
         (HostCosts("stock", {"data": 2}, 700, "encap"), "vxlan.encap per_packet", 2 * 90 + 700),

@@ -69,6 +69,11 @@ class MessagePath:
     wake_ps: int
     read_ps: int
     packets: int
+    message_ps: int
+
+    @property
+    def thread_send_ps(self) -> int:
+        return self.send_ps + self.cold_start_ps + self.message_ps
 
 
 @dataclass
@@ -296,9 +301,7 @@ class OracleSimulation:
             return
         request = self.get_path(client, connection, REQUEST, client.spec.request_size.mean)
         response = self.get_path(client, connection, RESPONSE, client.spec.response_size.mean)
-        yield from self.use_cpu(
-            self.get_client_node(client), client.thread, request.send_ps + request.cold_start_ps
-        )
+        yield from self.use_cpu(self.get_client_node(client), client.thread, request.thread_send_ps)
         self.note_sending(client, connection, REQUEST)
         yield from self.transmit(request, connection)
         yield from self.serve(connection, client, attempt, request, response)
@@ -344,7 +347,7 @@ class OracleSimulation:
             self.get_path(client, connection, message, 0) for message in (SYN, RESPONSE)
         )
         began_ps = self.clock.now_ps
-        yield from self.use_cpu(node, client.thread, syn.send_ps + syn.cold_start_ps)
+        yield from self.use_cpu(node, client.thread, syn.thread_send_ps)
         yield from self.transmit(syn, connection)
         yield self.send_from_softirq(syn_ack, connection, peer.node)
         yield from self.transmit(syn_ack, connection)
@@ -448,7 +451,7 @@ class OracleSimulation:
             for _ in range(call.count):
                 yield from self.send_with_retries(RequestSender(task.name, call, pool, worker))
         if not attempt.is_finished:
-            yield from self.use_cpu(node, worker, response.send_ps + response.cold_start_ps)
+            yield from self.use_cpu(node, worker, response.thread_send_ps)
         self.workers[task.name].put(worker)
 
     def sample_ps(self, distribution: Distribution) -> int:
@@ -550,7 +553,7 @@ class OracleSimulation:
         if packets > load_tcp_constants().initial_window_packets:
             raise ValueError(f"{size_bytes} bytes are more than TCP's initial window")
         last = size_bytes - (packets - 1) * path.mss_bytes
-        headers = send_ps = cold_start_ps = wake_ps = read_ps = 0
+        headers = send_ps = message_ps = cold_start_ps = wake_ps = read_ps = 0
         hops: list[Any] = []
         for stage in path.stages:
             headers += stage.bytes_added
@@ -570,6 +573,7 @@ class OracleSimulation:
                 )
             elif stage.context == StageExecutionContext.SOFTIRQ:
                 node = self.model.nodes[stage.node]
+                cost += stage.message_ps if size_bytes else 0
                 interrupt_ps = stage.cold_start_ps
                 if hops and isinstance(hops[-1], tuple) and hops[-1][0] is node:
                     before = hops.pop()[1]
@@ -581,11 +585,14 @@ class OracleSimulation:
             elif stage.context == StageExecutionContext.DELAY:
                 hops.append(cost)
             elif hops or wake_ps:
-                read_ps += cost
+                read_ps += cost + stage.message_ps
             else:
                 send_ps = send_ps + cost
                 cold_start_ps = cold_start_ps + stage.cold_start_ps
-        return MessagePath(send_ps, cold_start_ps, tuple(hops), wake_ps, read_ps, packets)
+                message_ps += stage.message_ps
+        return MessagePath(
+            send_ps, cold_start_ps, tuple(hops), wake_ps, read_ps, packets, message_ps
+        )
 
 
 def double_packets(path: MessagePath) -> MessagePath:

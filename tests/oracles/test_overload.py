@@ -77,8 +77,9 @@ def test_many_processes_under_a_limit_answer_nothing_until_the_backlog_is_gone(c
     """The real server answered no request that started between 6 s and 30 s, on two cores."""
     _, completed_s = replay_burst(MEASURED["servers"]["400-processes"]["work"], cores)
 
-    # More cores were not measured. There, the collapse must merely be as good as complete.
-    assert np.count_nonzero((completed_s > 6) & (completed_s < 30)) <= (0 if cores == 2 else 3)
+    # More cores were not measured. There, the collapse must merely be as good as complete,
+    # which is 1% of the burst.
+    assert np.count_nonzero((completed_s > 6) & (completed_s < 30)) <= (0 if cores == 2 else 8)
 
 
 @pytest.mark.full

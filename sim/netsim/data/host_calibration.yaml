@@ -16,7 +16,7 @@ factors:
       keys: [fixed]
       stages: [core.wake, irq.moderation]
     container:
-      keys: [fixed, poll]
+      keys: [fixed, message, poll]
       stages: [veth, bridge, ip.forward, conntrack.hit, conntrack.new, nat.dnat, nat.snat, nat.redirect, ipvs.hit, ipvs.new, vxlan.encap, vxlan.decap, geneve.encap, geneve.decap, macvlan, ipvlan, ipvlan.route]
     data:
       keys: [per_packet, per_byte]

@@ -21,6 +21,9 @@ udp.recv:
   optional: true
 ip.recv:
   description: "IP and TCP or UDP receive processing, up to the socket"
+tcp.input:
+  description: "TCP takes a message: it processes the ACK of its own last one, and resets its timers"
+  optional: true
 tcp.ack:
   description: "ACK for a multi-packet message, including its path out of the node"
   optional: true

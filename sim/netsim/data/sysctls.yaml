@@ -28,6 +28,7 @@ bridge-nf-call-iptables: {value: 1, unit: flag, source: "net.bridge.bridge-nf-ca
 tcp_syn_linear_timeouts: {value: 4, unit: count, source: "net.ipv4.tcp_syn_linear_timeouts; measured on Linux 7.3: SYNs are repeated after 1, 2, 3, 4, 5, 7 and 11 s", confidence: high, older: [{before: "6.5", value: 0, source: "ccce324dabfe, tcp: make the first N SYN RTO backoffs linear"}]}
 tcp_keepalive_time: {value: 7200, unit: s, source: "net.ipv4.tcp_keepalive_time. It affects only sockets that enable keepalive, so a node's value is not simulated: set it in a service's sysctls, or give the clients connection.keepalive", confidence: high}
 nf_conntrack_tcp_be_liberal: {value: 0, unit: flag, source: "Documentation/networking/nf_conntrack-sysctl.rst: with 1, packets outside the TCP window are not marked invalid", confidence: high}
+nf_conntrack_tcp_timeout_time_wait: {value: 120, unit: s, source: "tcp_timeouts in net/netfilter/nf_conntrack_proto_tcp.c. Each network namespace starts with this default, whatever the host has set; measured on Linux 7.3", confidence: high}
 gc_thresh3: {value: 1024, unit: entries, source: "net.ipv4.neigh.default.gc_thresh3: arp_tbl in net/ipv4/arp.c, one table for all network namespaces", confidence: high}
 netdev_max_backlog: {value: 1000, unit: skbs, source: "net.core.netdev_max_backlog, Documentation/admin-guide/sysctl/net.rst", confidence: high}
 rmem_default: {value: 212992, unit: B, source: "net.core.rmem_default: SK_RMEM_MAX in include/net/sock.h, 256 skbs of 256 B of data", confidence: high}

@@ -123,6 +123,13 @@ class PathBuilder:
             convert_to_per_packet_cost(cost) if self.is_segmented else cost
         )
 
+    def get_cost_per_message(self, name: str) -> StageCost:
+        """Return what one small packet pays for the step `name`, as a cost for each message."""
+        cost = self.node.profile.cost(name)
+        is_thread = self.context is StageExecutionContext.THREAD
+        cold_ps = cost.cold_start_ps if is_thread else 0
+        return StageCost(message_ps=cost.fixed_ps + cost.message_ps + cold_ps)
+
     def with_cross_core_penalty(self, cost: StageCost) -> StageCost:
         """Return `cost` plus the penalty for handing received data from one CPU core to another.
 
@@ -141,6 +148,7 @@ class PathBuilder:
             fixed_ps=cost.fixed_ps * factor_per_mille // 1000,
             per_packet_ps=cost.per_packet_ps * factor_per_mille // 1000,
             per_byte_fs=cost.per_byte_fs * factor_per_mille // 1000,
+            message_ps=cost.message_ps * factor_per_mille // 1000,
         )
 
     def add_cpu_stage(self, name: str, cost: StageCost | None = None, **fields: Any) -> None:
@@ -167,6 +175,7 @@ class PathBuilder:
             per_core_slowdown_per_mille=cost.per_core_slowdown_per_mille if is_softirq else 0,
             conntrack_collision_cost_ps=cost.conntrack_collision_cost_ps if is_softirq else 0,
             cold_start_ps=cost.cold_start_ps,
+            message_ps=cost.message_ps,
             split_write_ps=cost.split_write_ps,
             **fields,
         )

@@ -93,6 +93,7 @@ class PacketStage(NamedTuple):
         per_core_slowdown_per_mille: See `StageCost`. Zero outside softirq.
         conntrack_collision_cost_ps: See `StageCost`. Zero outside softirq.
         cold_start_ps: Extra time in softirq if the CPU was idle, or in a sender for each message.
+        message_ps: Extra time for the last skb of a message that is not part of a bulk flow.
         split_write_ps: Extra time for the sender if TCP splits the end of a write.
         fragments: The number of IP fragments of a packet above `max_payload_bytes` on a link.
         rps_mode: 0 without RPS. Otherwise the stage runs on the flow's CPU, whose backlog holds one
@@ -127,6 +128,13 @@ class PacketStage(NamedTuple):
     traffic_kind: int = 0
     hash_input: int = 0
     is_split: bool = False
+    message_ps: int = 0
+
+    @property
+    def busy_message_ps(self) -> int:
+        """The time for each message on a busy CPU, apart from that for its skbs and bytes."""
+        is_thread = self.context is StageExecutionContext.THREAD
+        return self.message_ps + (self.cold_start_ps if is_thread else 0)
 
     @property
     def has_contention_cost(self) -> bool:

@@ -45,4 +45,8 @@ def test_diagram_shows_the_stages_of_a_trace_in_order() -> None:
     trace = netsim.trace(REPOSITORY / "scenarios/quickstart.yaml", "outside", "web:8080")
     not_drawn = {"outside", "switch", "wire", "irq.moderation", "ip.recv", "core.wake", "tcp.recv"}
     expected = [stage.stage for stage in trace.request if stage.stage not in not_drawn]
+    # Nor does it show TCP's input, or the lookups for the outer packets of the tunnel.
+    text = " ".join(expected).removesuffix(" tcp.input")
+    text = text.replace("encap conntrack.hit", "encap").replace("conntrack.hit vxlan", "vxlan")
+    expected = text.split()
     assert re.findall(r'class="stage"[^>]*>([^<]+)<', diagram) == expected

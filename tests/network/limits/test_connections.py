@@ -4,6 +4,7 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
+from netsim.network.limits import check_limits
 from netsim.network.limits.connections import estimate_connection_usage
 from tests.network.limits.helpers import find_limit, find_limits, model_of, usage
 
@@ -143,6 +144,7 @@ def test_connections_idle_longer_than_the_ipvs_timeout_are_a_risk() -> None:
     assert {limit.path: usage(limit) for limit in limits} == {
         "load.pooled": (30, 900, "ok"),
         "load.slow": (960, 900, "risk"),
+        "services.api.calls[0]": (0, 900, "ok"),
     }
 
 
@@ -194,3 +196,26 @@ load: {calls: {from: web, to: outside, rate: 300/s, connection: %s}}
     limits = find_limits(text % (kernel, replicas, connection), "snat-race")
 
     assert [limit.used for limit in limits] == expected
+
+
+RARE_CALL = """nodes: {m: {role: manager}}
+services:
+  reports: {replicas: %d, ports: ['81:8000'], calls: [{to: db, connection: {%s}}]}
+  db: {}
+load: {staff: {from: outside, to: 'reports:81', rate: %s}}
+"""
+
+
+@pytest.mark.parametrize(
+    ("replicas", "pool", "rate", "expected"),
+    [
+        (1, "pool: 5", "2/h", (1800, 900, "risk")),
+        (1, "pool: 50", "1/m", (60, 900, "ok")),  # It never opens a second connection.
+        (20, "pool: 5", "1/m", (1200, 900, "risk")),  # Each task has its own pool.
+        (1, "pool: 5, idle: 5m", "2/h", (300, 900, "ok")),
+    ],
+)
+def test_pool_of_a_rare_call_is_idle_between_the_calls_of_one_task(replicas, pool, rate, expected):
+    limits = check_limits(model_of(RARE_CALL % (replicas, pool, rate)))
+
+    assert [usage(each) for each in limits if each.id == "ipvs-idle"] == [expected]

@@ -66,7 +66,7 @@ def test_lookups_take_longer_in_table_with_few_buckets(tmp_path: Path) -> None:
         lookup_times_ps.append([split["conntrack.hit"] for split in log.split[-100:]])
     cost = load_profile("stock").cost("conntrack.hit")
     for short_chain_ps, long_chain_ps in zip(*lookup_times_ps, strict=True):
-        assert short_chain_ps == 6 * cost.fixed_ps + 3 * cost.cold_start_ps
+        assert short_chain_ps == 6 * (cost.fixed_ps + cost.message_ps) + 3 * cost.cold_start_ps
         assert (
             long_chain_ps
             == short_chain_ps + 3 * cost.conntrack_collision_cost_ps * CONNTRACK_ENTRIES // 8

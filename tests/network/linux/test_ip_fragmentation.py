@@ -24,6 +24,7 @@ from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.route import PacketRoute
 from netsim.simulation.dataplane.setup.topology import Topology
 from tests.helpers import load_scenario_text, simulate_data_plane
+from tests.packets import is_only_for_messages
 from tests.simulation.dataplane.planes import run_to_completion
 
 SCENARIO_TEMPLATE = """netsim: 1
@@ -132,7 +133,10 @@ def test_reassembled_packets_are_merged_after_decapsulation(folder: Path) -> Non
     names = [stage.stage for stage in path.stages]
     tunnel = names.index("vxlan.decap")
     before = path.stages[names.index("nic.rx") + 1 : tunnel + 1]
-    after = path.stages[tunnel + 1 :]
+    before, after = (
+        [each for each in part if not is_only_for_messages(each)]
+        for part in (before, path.stages[tunnel + 1 :])
+    )
     assert path.packets_per_rx_batch == 0
     assert {s.fixed_ps for s in before} == {0}
     assert all(s.per_packet_ps for s in before)

@@ -11,6 +11,7 @@ from netsim.network.path.reachability import UnreachableError, determine_how_tar
 from netsim.network.path.routes import build_reply_packet_path, build_request_packet_path
 from netsim.network.stage import PacketPath, StageExecutionContext
 from netsim.scenario.schema.targets import Target
+from tests.packets import is_only_for_messages
 
 SCENARIO = """
 netsim: 1
@@ -70,7 +71,7 @@ UNMASQUERADE = "conntrack.hit nat.snat ip.forward bridge veth"
 
 #: Source, target, and the stages between the sockets for request and reply. "|" is the wire.
 EXPECTED_PATHS = [
-    # Bridges: no netfilter between containers, masquerading outbound, and DNAT inbound.
+    # Bridges: no NAT between containers, masquerading outbound, and DNAT inbound.
     ("br-a", "br-b", VETH, VETH),
     ("bridge-a", "bridge-b", VETH, VETH),
     ("inbr-a", "inbr-b", VETH, VETH),
@@ -235,7 +236,7 @@ def summarize_stages(path: PacketPath) -> str:
     names: list[str] = []
     skipped = {"nic.xmit", "nic.tx", "switch", "wire", "irq.moderation", "nic.rx", "outside"}
     for stage in path.stages:
-        if stage.stage == "tcp.ack":
+        if stage.stage == "tcp.ack" or is_only_for_messages(stage):
             continue
         if stage.stage in skipped:
             if names[-1:] != ["|"]:

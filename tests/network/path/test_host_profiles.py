@@ -147,5 +147,7 @@ def test_stock_costs_match_measurements_of_single_packets(
 
     costs = [load_profile("stock").cost(stage) for stage in stages]
 
-    model_ps = sum(cost.fixed_ps + cost.per_packet_ps + cost.cold_start_ps for cost in costs)
+    model_ps = sum(
+        cost.fixed_ps + cost.per_packet_ps + cost.message_ps + cost.cold_start_ps for cost in costs
+    )
     assert model_ps / 1000 == pytest.approx(measured_ns, rel=0.05)

@@ -21,6 +21,7 @@ from netsim.network.stage import PacketPath, PacketStage, StageExecutionContext
 from netsim.scenario.schema.targets import Target
 from netsim.simulation.dataplane.setup.route import compute_stage_cost_ps
 from tests.helpers import load_scenario_text
+from tests.packets import is_only_for_messages
 
 SCENARIO = """
 netsim: 1
@@ -49,7 +50,8 @@ MODEL = build_with_profile()
 
 
 def stage_names(path: PacketPath, context: StageExecutionContext | None = None) -> list[str]:
-    return [s.stage for s in path.stages if context is None or s.context == context]
+    stages = (s for s in path.stages if not is_only_for_messages(s))
+    return [s.stage for s in stages if context is None or s.context == context]
 
 
 def wire_bytes(path: PacketPath) -> list[tuple[str, int]]:
@@ -293,9 +295,16 @@ def test_unreachable_target_raises_with_the_reason(src: str, target: str, reason
 
 
 def test_idle_one_way_latency_is_80_us_when_stock_and_8_us_when_tuned() -> None:
-    """Published measurements between tuned hosts give 6.6 us."""
+    """Published measurements between tuned hosts give 6.6 us.
+
+    They have one connection, so they lack the costs per message that many connections cause.
+    """
     for profile, low, high in (("stock", 75_000, 90_000), ("tuned", 6_000, 10_000)):
-        ns = trace(build_with_profile(profile), "m-1", "m-2")["total_ns"] / 2
+        model = build_with_profile(profile)
+        reach = determine_how_target_is_reached(model, "m-1", Target.parse("m-2"))
+        stages = build_request_packet_path(model, reach, "m-1", "m-2", None).stages
+        message_ns = sum(each.message_ps for each in stages) / 1000
+        ns = trace(model, "m-1", "m-2")["total_ns"] / 2 - message_ns
         assert low < ns < high
 
 

@@ -119,7 +119,7 @@ def _sum_path_costs(model: Model, flow: Flow, hosts: list[str], handshakes: floa
     is_udp = len(flow.message_bytes) == 1
     paths = build_request_packet_path(*route, udp=is_udp), build_reply_packet_path(*route)
     for path, size_bytes in zip(paths, flow.message_bytes, strict=False):
-        cost.add_message(path, size_bytes, 1.0)
+        cost.add_message(path, size_bytes, 1.0, is_udp=is_udp)
     if handshakes:
         for path in (build_request_packet_path(*route, is_new=True), paths[1]):
             cost.add_message(path, 0, handshakes)
@@ -136,7 +136,9 @@ class _PathCost:
     def add_time(self, node: str, context: StageExecutionContext, time_ps: float) -> None:
         self.time_s[node, context] += time_ps / PS_PER_S
 
-    def add_message(self, path: PacketPath, size_bytes: int, count: float) -> None:
+    def add_message(
+        self, path: PacketPath, size_bytes: int, count: float, *, is_udp: bool = False
+    ) -> None:
         packets = max(1, -(-size_bytes // path.mss_bytes))
         skbs = max(1, -(-size_bytes // load_tcp_constants().unit_bytes))
         wire_ps = 0.0
@@ -147,6 +149,8 @@ class _PathCost:
                     wire_ps = max(wire_ps, 8 * size_bytes * PS_PER_S / link.rate_bps)
             elif size_bytes > stage.skip_up_to_payload_bytes:
                 fixed_ps = stage.fixed_ps * (skbs if stage.resource else 1)
+                if size_bytes and not is_udp:  # Datagrams may come in a burst, which is cheaper.
+                    fixed_ps += stage.busy_message_ps
                 data_ps = stage.per_packet_ps * packets + stage.per_byte_fs * size_bytes / 1000
                 self.add_time(stage.node, stage.context, count * (fixed_ps + data_ps))
         self.add_time("", StageExecutionContext.LINK, count * wire_ps)

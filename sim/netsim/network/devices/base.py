@@ -62,6 +62,8 @@ class Device:
     hides_flows: ClassVar[bool] = False
     #: The `TrafficKind` that firewalls see in its packets, or 0 if it does not change that.
     traffic_kind: ClassVar[int] = 0
+    #: Whether only messages pay for it, because the costs fitted to bulk flows already include it.
+    is_free_for_bulk: ClassVar[bool] = False
 
     @property
     def counter_name(self) -> str:
@@ -94,7 +96,8 @@ class Device:
         `fields` are passed on to the new `PacketStage`. Subclasses override this to change the
         packet.
         """
-        path.add_cpu_stage(name, **fields)
+        cost = path.get_cost_per_message(name) if self.is_free_for_bulk else None
+        path.add_cpu_stage(name, cost, **fields)
 
     def _read_traffic(self, direction: str = "", counter_name: str = "") -> Traffic:
         return require_counter_source(self.source).read_traffic(

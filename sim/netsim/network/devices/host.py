@@ -146,7 +146,8 @@ class Host:
             balancer: The routing mesh devices that the packet passes before `crossings`. They apply
                 if it enters the mesh on this node and IPVS selects a local task.
         """
-        stages = tuple(stage for crossing in crossings for stage in crossing.stages)
+        charged = (each for each in crossings if not each.device.is_free_for_bulk)
+        stages = tuple(stage for crossing in charged for stage in crossing.stages)
         if balancer:
             self._accept(path, balancer)
         path.set_cpu_context(self.node, StageExecutionContext.SOFTIRQ, is_destination=True)

@@ -7,12 +7,13 @@ port is in `netsim.network.linux.nat`.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Literal
+from typing import Any, Literal
 
 from typing_extensions import override
 
 from netsim.network.devices.base import Device, Direction, Stages
 from netsim.network.devices.counters import require_counter_source
+from netsim.network.path_builder import PathBuilder
 
 FORWARDING_STAGE = "ip.forward"
 
@@ -26,6 +27,34 @@ class Conntrack(Device):
     @override
     def list_stages(self, direction: Direction, *, is_new: bool) -> Stages:
         return ("conntrack.new" if is_new else "conntrack.hit", *self.stages)
+
+
+class ConntrackLookup(Device):
+    """The CPU time of conntrack in a container, or for the outer packets of a tunnel.
+
+    Their entries are not part of a path. See `conntrack.namespaces` and `conntrack.side_flows`.
+
+    Handlers in `simulation.dataplane.handlers`: `skb.sum_stage_costs` (CPU time).
+    """
+
+    stages = ("conntrack.hit",)
+    is_free_for_bulk = True
+
+
+class HostConntrack(Conntrack):
+    """Connection tracking for a host's own sockets, where no address is translated.
+
+    Handlers in `simulation.dataplane.handlers`: `conntrack.admit_packet`.
+    """
+
+    is_free_for_bulk = True
+
+    @override
+    def _add_stage(self, path: PathBuilder, name: str, **fields: Any) -> None:
+        if name == "conntrack.new":
+            path.add_cpu_stage(name, **fields)
+        else:
+            super()._add_stage(path, name, **fields)
 
 
 class Router(Conntrack):

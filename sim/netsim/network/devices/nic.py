@@ -13,6 +13,7 @@ from netsim.network.linux.qdisc import FIFO_LIMIT_SKBS
 from netsim.network.node import SwarmNode
 from netsim.network.path_builder import PathBuilder, convert_to_per_packet_cost
 from netsim.network.stage import LinkSpec, StageExecutionContext
+from netsim.network.traffic import TrafficKind
 from netsim.scenario.schema.nodes import NicSpec
 
 IP_HEADER_BYTES = 20  # IPv4 header without options (RFC 791)
@@ -160,7 +161,7 @@ class Nic:
             cost,
             bytes_added=-self.header_bytes,
             max_payload_bytes=limit_bytes,
-            hash_input=path.outer_hash_input,
+            hash_input=self._select_rss_hash_input(path),
         )
         # GRO does not merge fragments (inet_gro_receive).
         path.is_segmented = not path.udp and (not has_gro or path.fragments > 1)
@@ -179,6 +180,15 @@ class Nic:
             path.add_cpu_stage(name, convert_to_per_packet_cost(cost) if is_per_packet else cost)
             if name == "vhost":
                 self._add_rps_stages(path)
+
+    def _select_rss_hash_input(self, path: PathBuilder) -> int:
+        """Return the `HashInput` by which this NIC selects the receive queue of a packet."""
+        is_udp = path.udp or path.traffic_kind == TrafficKind.VXLAN
+        has_ports = path.outer_hash_input in (HashInput.PORTS, HashInput.SOCKET)
+        if is_udp and has_ports and self.node.nic.udp_hash == "addresses":
+            is_visible = path.has_container_ips and not path.traffic_kind
+            return HashInput.CONTAINERS if is_visible else path.address_hash_input
+        return path.outer_hash_input
 
     def _consume_max_payload_bytes(self, path: PathBuilder) -> int | None:
         """Return the largest payload in bytes that can reach this NIC, or None if unlimited.

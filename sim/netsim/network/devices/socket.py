@@ -39,6 +39,8 @@ class Socket:
         """Add the protocol processing that puts a packet in the socket's receive queue."""
         path.add_cpu_stage("ip.recv")
         path.add_extra_stages_after("ip.recv")
+        if not path.udp and self.node.profile.cost("tcp.input").has_cost:
+            path.add_cpu_stage("tcp.input")
 
     def acknowledge(self, path: PathBuilder, return_stages: Stages) -> None:
         """Append the CPU time of acknowledging a received TCP packet to its path.

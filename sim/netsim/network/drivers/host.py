@@ -4,12 +4,17 @@ from __future__ import annotations
 
 from typing_extensions import override
 
+from netsim.network.devices.base import Devices
+from netsim.network.devices.nat import HostConntrack
 from netsim.network.drivers.base import Driver
 from netsim.scenario.schema.networks import NetworkSpec
 
 
 class HostDriver(Driver):
-    """Driver of the host network. It also serves processes that run directly on a node."""
+    """Driver of the host network. It also serves processes that run directly on a node.
+
+    One NAT rule makes a namespace track all its connections, and Docker always adds some.
+    """
 
     name = "host"
     supports_services = True
@@ -28,3 +33,19 @@ class HostDriver(Driver):
     @override
     def isolation_reason(self, network: NetworkSpec, *, same_node: bool) -> str | None:
         return None
+
+    @override
+    def local_devices(self, network: NetworkSpec) -> Devices:
+        return (HostConntrack(),)
+
+    @override
+    def underlay_devices(self, network: NetworkSpec) -> Devices:
+        return (HostConntrack(),)
+
+    @override
+    def egress_devices(self, network: NetworkSpec) -> Devices:
+        return (HostConntrack(),)
+
+    @override
+    def published_port_devices(self, network: NetworkSpec) -> Devices:
+        return (HostConntrack(),)

@@ -14,6 +14,7 @@ from typing_extensions import override
 
 from netsim.network.devices import Bridge, IpsecTunnel, Ipvs, Veth
 from netsim.network.devices.base import Devices
+from netsim.network.devices.nat import ConntrackLookup
 from netsim.network.devices.vxlan import GeneveTunnel, VxlanTunnel
 from netsim.network.drivers.base import (
     DEFAULT_MTU_BYTES,
@@ -99,7 +100,7 @@ class OverlayDriver(Driver):
     def underlay_devices(self, network: NetworkSpec) -> Devices:
         # `validate` reports an unknown protocol, but other checks may need the MTU first.
         tunnel = TUNNELS_BY_PROTOCOL.get(get_tunnel_protocol(network), VxlanTunnel())
-        devices = (Veth(), Bridge(), tunnel)
+        devices = (Veth(), Bridge(), tunnel, ConntrackLookup())
         return (*devices, IpsecTunnel()) if is_encrypted(network) else devices
 
     @override

@@ -20,8 +20,13 @@ from netsim.network.flows import Flow, get_node_name, group_flows_by_path, list_
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.limits.connection_usage import ConnectionUsageEstimate
 from netsim.network.limits.nat_ports import NatClient, find_max_load_factor
-from netsim.network.limits.pools import estimate_held_connections
+from netsim.network.limits.pools import (
+    estimate_held_connections,
+    estimate_high_water_mark,
+    get_growth_time_s,
+)
 from netsim.network.linux.sysctl import (
+    TIME_WAIT_SYSCTL,
     can_evict_closing_nat_entries,
     count_ephemeral_ports,
     has_snat_port_race,
@@ -312,7 +317,6 @@ def get_port_hold_s(flow: Flow, kernel: Mapping[str, float]) -> float:
 
 def _describe_nat_client(model: Model, flow: Flow, task: str, per_s: float) -> NatClient:
     kernel = model.get_namespace_settings(task)
-    timeouts_ps = load_conntrack_timeouts_ps()
     open_ps = 0.0  # A pool's open connections are counted separately.
     if flow.client.connection.kind == "new":
         open_ps = estimate_handling_ps(model.scenario, flow.member.name)
@@ -321,7 +325,7 @@ def _describe_nat_client(model: Model, flow: Flow, task: str, per_s: float) -> N
         per_s,
         count_ephemeral_ports(kernel),
         open_ps / PS_PER_S + get_port_hold_s(flow, kernel),
-        (open_ps + lingers * timeouts_ps["time_wait"]) / PS_PER_S,
+        open_ps / PS_PER_S + lingers * kernel[TIME_WAIT_SYSCTL],
     )
 
 
@@ -375,6 +379,7 @@ def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
     if not model.scenario.swarm.uses_ipvs:
         return
     timeout_s = load_conntrack_timeouts_ps()["idle"] / PS_PER_S
+    rates = {name: peak_request_rate(load) for name, load in model.scenario.load.items()}
     for flow in list_flows(model):
         ends = filter(None, (model.tasks.get(stop[0]) for stop in flow.stops))
         if not flow.reachability.balancer or any(task.refreshes_ipvs_entries for task in ends):
@@ -389,13 +394,13 @@ def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
         handlers = (model.graph.get_handler(key) for key, _ in keys)
         wait_ps = min(each.cpu.mean + each.io_wait.mean for each in handlers)
         idle_s = min(wait_ps, probe_ps, client.timeout or math.inf) / PS_PER_S
-        rate = peak_request_rate(client) if isinstance(client, WorkloadSpec) else 0
+        rate = _estimate_rate_per_pool(model, flow, rates)
         has_response = len(flow.message_bytes) > 1
         if idle_s > timeout_s and has_response:
             detail = message("limit.ipvs_late", service=callee, idle_s=idle_s, timeout_s=timeout_s)
             fix = message("limit.fix_ipvs_late", service=callee)
         elif policy.kind == "pool" and rate:
-            idle_s = min(policy.size / rate, probe_ps / PS_PER_S)
+            idle_s = min(_count_connections_in_turn(model, flow, rate) / rate, probe_ps / PS_PER_S)
             if policy.idle is not None and policy.idle < timeout_s * PS_PER_S:
                 idle_s = min(idle_s, policy.idle / PS_PER_S)
             detail = message("limit.ipvs_idle", workload=name, idle_s=idle_s, timeout_s=timeout_s)
@@ -405,6 +410,30 @@ def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
         where = f"{flow.source} -> {callee}"
         used = round(idle_s, 1)
         yield make_limit("ipvs-idle", where, used, timeout_s, flow.key_path, detail, fix)
+
+
+def _estimate_rate_per_pool(model: Model, flow: Flow, rates: Mapping[str, float]) -> float:
+    """Return the requests per second on a workload's pool, or on that of one task of a caller."""
+    if isinstance(flow.client, WorkloadSpec):
+        return peak_request_rate(flow.client)
+    call = next(x for x in model.graph.calls_by_caller[flow.source] if x.path == flow.key_path)
+    by_path = group_flows_by_path(model)
+    flows = [x for each in model.graph.pools[call] for x in by_path.get(each.path, ())]
+    if not all(rates[name] for each in flows for name in each.visits):
+        return 0.0  # The rate of users without a think time is not known, but it is high.
+    return sum(x.compute_rps(rates) for x in flows if x.member == flow.member) / len(flow.stops[0])
+
+
+def _count_connections_in_turn(model: Model, flow: Flow, rate_per_s: float) -> int:
+    """Return how many connections of a pool share its requests, at a given rate."""
+    policy = get_effective_policy(model.scenario, flow.client)
+    if isinstance(flow.client, WorkloadSpec):
+        return policy.size
+    if policy.order != "fifo":  # The same connection serves all calls that do not overlap.
+        return 1
+    response_s = estimate_handling_ps(model.scenario, flow.member.name) / PS_PER_S
+    peak = estimate_high_water_mark(rate_per_s, max(response_s, 1e-3), get_growth_time_s(policy))
+    return min(policy.size, max(1, peak, policy.min_size))
 
 
 @limit_rule

@@ -1,7 +1,7 @@
 """The conntrack entries of each network namespace, to each of which nf_conntrack_max applies.
 
 A connection has an entry in the containers at its ends, in the load balancer sandbox that it
-passes, and in each host that translates its address. Only these decide whether a table is too
+passes, and in each host whose own network stack it passes. Only these decide whether a table is too
 small, because a full table evicts the entries of DNS queries and VXLAN packets.
 """
 
@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
-from netsim.network.flows import find_stops, share_by_node
+from netsim.network.flows import find_stops, get_node_name, share_by_node
 from netsim.network.limits import dns, egress
 from netsim.network.limits.alignment import reuses_tracked_ports
 from netsim.network.limits.base import Limit, limit_rule, make_limit
@@ -35,12 +35,13 @@ from netsim.network.limits.connections import (
 )
 from netsim.network.limits.nat_ports import NatClient, find_max_load_factor
 from netsim.network.linux.sysctl import (
+    TIME_WAIT_SYSCTL,
     count_ephemeral_ports,
     load_conntrack_entry_bytes,
     load_conntrack_timeouts_ps,
 )
 from netsim.network.model.entities import Model, cached_per_model
-from netsim.network.path.attachments import HOST_NETWORK_NAME
+from netsim.network.path.device_route import plan_route_through_devices
 from netsim.network.path.reachability import Reachability
 from netsim.scenario.problems import PathTuple
 
@@ -63,6 +64,7 @@ class _Table:
 
     Attributes:
         size: Its nf_conntrack_max.
+        hold_s: How long a closed connection keeps its entry.
         entries: The entries by workload or call, if no client came back to a tracked port.
         ceiling: The most entries that any load can cause.
         kept: The entries of connections that stay open.
@@ -70,6 +72,7 @@ class _Table:
     """
 
     size: float
+    hold_s: float
     entries: defaultdict[PathTuple, float] = field(default_factory=lambda: defaultdict(float))
     ceiling: float = 0.0
     kept: float = 0.0
@@ -103,7 +106,6 @@ def _find_fill_factor(size: float, *clients: tuple[NatClient, float]) -> float:
 @limit_rule
 def check_conntrack_table_capacity(model: Model) -> Iterator[Limit]:
     """Check that the connections fit in the conntrack table of the fullest namespace."""
-    hold_s = load_conntrack_timeouts_ps()["time_wait"] / PS_PER_S
     if not (found := _summarize_tables(model).fullest):
         return
     fullest, table = found
@@ -125,7 +127,7 @@ def check_conntrack_table_capacity(model: Model) -> Iterator[Limit]:
             network=fullest.network,
             used=used,
             max=maximum,
-            hold_s=hold_s,
+            hold_s=table.hold_s,
             memory_bytes=used * load_conntrack_entry_bytes(),
         ),
         message("limit.fix_conntrack"),
@@ -180,7 +182,7 @@ def _estimate_tables(model: Model) -> dict[_Namespace, _Table]:
     tables: dict[_Namespace, _Table] = {}
     for demand in estimate_connection_usage(model):
         kept = _count_kept_entries(model, demand)
-        if not (count := kept + demand.new_connections_per_s * hold_s):
+        if not (kept or demand.new_connections_per_s):
             continue
         client = NatClient(0, 1, 0, 0)
         ranges = 0
@@ -198,17 +200,20 @@ def _estimate_tables(model: Model) -> dict[_Namespace, _Table]:
         else:
             continue
         for namespace, share, most in shares:
-            # Open connections do not multiply with the load, but are worth showing at an entry.
-            is_entry = not (namespace.task or namespace.network)
+            is_host = not (namespace.task or namespace.network)
             if (table := tables.get(namespace)) is None:
-                size = model.nodes[namespace.node].profile.kernel["nf_conntrack_max"]
-                table = tables[namespace] = _Table(size)
-            table.ceiling += share * (most if is_entry or count > kept else kept)
+                kernel = model.nodes[namespace.node].profile.kernel
+                own_hold_s = kernel[TIME_WAIT_SYSCTL] if is_host else hold_s
+                table = tables[namespace] = _Table(kernel["nf_conntrack_max"], own_hold_s)
+            count = kept + demand.new_connections_per_s * table.hold_s
+            # Open connections do not multiply with the load, but are worth showing for a host.
+            table.ceiling += share * (most if is_host or count > kept else kept)
             can_fill = share * most >= table.size
             table.entries[demand.key_path] += share * (count if can_fill else min(count, most))
             table.kept += share * kept
             # A load balancer can have fewer ports than its clients.
-            table.clients[client] += share * (ranges if can_fill else most / client.port_count)
+            own = client if table.hold_s == hold_s else client._replace(nat_hold_s=table.hold_s)
+            table.clients[own] += share * (ranges if can_fill else most / client.port_count)
     return {key: each for key, each in tables.items() if each.ceiling >= each.size}
 
 
@@ -217,26 +222,31 @@ def _iter_shares(
 ) -> Iterator[tuple[_Namespace, float, float]]:
     """Yield each namespace on a path, its share of the connections, and the ports of them all."""
     senders = stops[0]
-    balancers = stops[-2]
     backends = stops[-1]
-    if reach.kind in ("nat", "routed") or reach.egress_network != HOST_NETWORK_NAME:
-        yield from _share_among_nodes(model, senders, ports)
-    if reach.kind in ("ingress", "host", "own") and reach.network != HOST_NETWORK_NAME:
-        yield from _share_among_nodes(model, stops[1], ports)
-    yield from _share_among_tasks(model, senders, ports)
+    nodes: list[str] = []  # If possible, the route that stands for all has another at each stop.
+    hosts: list[str] = []
+    for stop in stops:
+        hosts.append(next((x for x in stop if get_node_name(model, x) not in nodes), stop[0]))
+        nodes.append(get_node_name(model, hosts[-1]))
+    entry = hosts[1] if reach.entry_nodes else None
+    balanced_ports = ports
     if reach.balancer:
-        ports = min(ports, SNAT_PORT_COUNT * len(share_by_node(model, balancers)) * len(backends))
-        yield from _share_among_nodes(model, balancers, ports, reach.network)
+        pairs = len(share_by_node(model, stops[-2])) * len(backends)
+        balanced_ports = min(ports, SNAT_PORT_COUNT * pairs)
+    for visit in plan_route_through_devices(model, reach, hosts[0], hosts[-1], entry).visits:
+        if visit.node is None:
+            continue
+        index = nodes.index(visit.node.name)
+        shares = share_by_node(model, stops[index])
+        if index and reach.kind == "direct":  # A connection within a host has one entry there.
+            local = share_by_node(model, senders)
+            shares = {node: x * (1 - local.get(node, 0.0)) for node, x in shares.items()}
+        for network in sorted(visit.list_conntrack_namespaces()):  # The host wins a tie.
+            most = balanced_ports if network else ports
+            yield from ((_Namespace(node, network=network), x, most) for node, x in shares.items())
+    yield from _share_among_tasks(model, senders, ports)
     if reach.kind != "loopback":
-        yield from _share_among_tasks(model, backends, ports)
-
-
-def _share_among_nodes(
-    model: Model, names: Sequence[str], ports: float, network: str = ""
-) -> Iterator[tuple[_Namespace, float, float]]:
-    for node, share in share_by_node(model, names).items():
-        if node in model.nodes:
-            yield _Namespace(node, network=network), share, ports
+        yield from _share_among_tasks(model, backends, balanced_ports)
 
 
 def _share_among_tasks(

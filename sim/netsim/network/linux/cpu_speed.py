@@ -109,6 +109,7 @@ def scale_cost_to_speed(cost: StageCost, speed: float) -> StageCost:
         per_byte_fs=round(cost.per_byte_fs / speed),
         conntrack_collision_cost_ps=round(cost.conntrack_collision_cost_ps / speed),
         cold_start_ps=round(cost.cold_start_ps / speed),
+        message_ps=round(cost.message_ps / speed),
         split_write_ps=round(cost.split_write_ps / speed),
     )
 

@@ -52,6 +52,7 @@ TIME_FIELD_BY_KEY = {
     "per_packet": ("per_packet_ps", 1),
     "per_byte": ("per_byte_fs", FS_PER_PS),
     "chain": ("conntrack_collision_cost_ps", 1),
+    "message": ("message_ps", 1),
     "poll": ("cold_start_ps", 1),
     "held": ("split_write_ps", 1),
     "idle": ("full_after_idle_ps", 1),
@@ -98,6 +99,8 @@ class StageCost:
             received on one CPU and read on another.
         cold_start_ps: Extra cost if the CPU was doing something else before, for the interrupt and
             for cache misses.
+        message_ps: Extra cost once for each request, response or datagram. A bulk flow does not pay
+            it, because consecutive skbs find the state of their connection in the CPU's cache.
         split_write_ps: Extra cost for the sender if TCP splits the end of a write (see
             `segmentation`).
         full_after_idle_ps: For `core.wake`, the idle time after which the delay is paid in full.
@@ -117,11 +120,12 @@ class StageCost:
     split_write_ps: int = 0
     full_after_idle_ps: int = 0
     shallow_wakeup_ps: int = 0
+    message_ps: int = 0
 
     @property
     def has_cost(self) -> bool:
         """Whether this packet processing step takes any CPU time."""
-        return bool(self.fixed_ps or self.per_packet_ps or self.per_byte_fs)
+        return bool(self.fixed_ps or self.per_packet_ps or self.per_byte_fs or self.message_ps)
 
 
 @dataclass(frozen=True)

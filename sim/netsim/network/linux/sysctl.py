@@ -9,7 +9,10 @@ from functools import cache
 from typing import Any
 
 from netsim.core.data_files import extract_data_table_values, load_data_table
+from netsim.core.time_units import PS_PER_S
 
+#: Each network namespace has its own, so a node's value applies only to the host's table.
+TIME_WAIT_SYSCTL = "nf_conntrack_tcp_timeout_time_wait"
 #: The smallest and largest value that a profile can give for each setting.
 VALID_RANGE_BY_KERNEL_SETTING: dict[str, tuple[float, float]] = {
     "version": (3, 99),
@@ -33,6 +36,7 @@ VALID_RANGE_BY_KERNEL_SETTING: dict[str, tuple[float, float]] = {
     "tcp_syn_linear_timeouts": (0, 127),
     "tcp_keepalive_time": (1, 1 << 31),
     "nf_conntrack_tcp_be_liberal": (0, 1),
+    TIME_WAIT_SYSCTL: (1, 120),
     "gc_thresh3": (1, 1 << 31),
     "netdev_max_backlog": (1, 1 << 31),
     "rmem_default": (0, 1 << 31),
@@ -154,6 +158,11 @@ def load_conntrack_timeouts_ps() -> Mapping[str, int]:
     """Return the conntrack and IPVS timeouts by name, such as `syn` and `time_wait`."""
     rows = extract_data_table_values(load_data_table("conntrack.yaml")).items()
     return {name.removesuffix("_ps"): ps for name, ps in rows if name.endswith("_ps")}
+
+
+def get_host_time_wait_ps(kernel: Mapping[str, float]) -> int:
+    """Return for how long a closed connection keeps its entry in a host's conntrack table."""
+    return round(kernel[TIME_WAIT_SYSCTL] * PS_PER_S)
 
 
 @cache

@@ -20,7 +20,11 @@ from netsim.network.drivers.registry import (
     INGRESS_NETWORK_NAME,
     get_network_driver,
 )
-from netsim.network.linux.sysctl import load_conntrack_timeouts_ps, load_default_kernel_settings
+from netsim.network.linux.sysctl import (
+    ConfiguredValue,
+    load_conntrack_timeouts_ps,
+    load_default_kernel_settings,
+)
 from netsim.network.node import OUTSIDE_ENDPOINT, SwarmNode, nic_tx_queue_name, parallel_link_names
 from netsim.network.traffic import TrafficKind
 from netsim.scenario.call_graph import CallGraph, get_call_graph
@@ -269,6 +273,14 @@ class Model:
         Any NAT rule turns tracking on, such as those of the embedded DNS server or the mesh.
         """
         return self.has_embedded_dns(task)
+
+    def filters_bridged_packets(self, node: SwarmNode) -> bool:
+        """Return whether the packets between the containers of a bridge pass the host's conntrack.
+
+        That takes br_netfilter, which a swarm needs. A host without one may not have loaded it.
+        """
+        setting = node.profile.kernel["bridge-nf-call-iptables"]
+        return bool(setting) and (self.scenario.has_swarm or isinstance(setting, ConfiguredValue))
 
     def has_embedded_dns(self, task: Task) -> bool:
         """Return whether dockerd answers a task's lookups. The ingress network is enough."""

@@ -5,13 +5,21 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import NamedTuple
 
-from netsim.network.devices import Ipvs, VpnTunnel
+from netsim.network.devices import Bridge, Ipvs, Veth, VpnTunnel
 from netsim.network.devices.base import DeviceCrossing, DeviceCrossings, Devices, Direction, cross
-from netsim.network.devices.nat import FORWARDING_STAGE
+from netsim.network.devices.nat import (
+    FORWARDING_STAGE,
+    Conntrack,
+    ConntrackLookup,
+    HostConntrack,
+    PortRedirect,
+)
 from netsim.network.devices.proxy import DockerProxy
 from netsim.network.drivers.bridge import GATEWAY_MODE_OPTION
+from netsim.network.drivers.gwbridge import GWBRIDGE_NAME
 from netsim.network.drivers.ingress import IngressDriver
 from netsim.network.model.entities import DeployedNetwork, Model, SwarmNode
+from netsim.network.path.attachments import HOST_NETWORK_NAME
 from netsim.network.path.reachability import Reachability
 
 OUTBOUND = Direction.OUTBOUND
@@ -59,6 +67,18 @@ class DevicesPassedOnNode(NamedTuple):
     node: SwarmNode | None
     chains: tuple[DeviceChain, ...]
     balancer: tuple[DeviceChain, ...] = ()
+
+    def list_conntrack_namespaces(self) -> list[str]:
+        """Return the namespace of each entry that a new connection gets here, outside containers.
+
+        That is a network for its load balancer's sandbox, or "" for the host.
+        """
+        return [
+            chain.network if isinstance(device, Ipvs) else ""
+            for chain in (*self.balancer, *self.chains)
+            for device in chain.devices
+            if isinstance(device, Conntrack) and not isinstance(device, PortRedirect)
+        ]
 
 
 class PacketRouteThroughDevices(NamedTuple):
@@ -149,6 +169,9 @@ def plan_route_through_devices(
     elif kind in ("vip", "direct"):
         to_ipvs = (DeviceChain(name, driver.vip_devices(spec), OUTBOUND),) if kind == "vip" else ()
         visits = _plan_devices_between_endpoints(network, client, server, to_ipvs, ())
+        if client and driver.publishes_ports and model.filters_bridged_packets(client):
+            tracked = DeviceChain(name, (Veth(), HostConntrack(), Bridge(), Veth()), OUTBOUND)
+            visits = (DevicesPassedOnNode(client, (tracked._replace(is_symmetric=True),)),)
     elif client is not None and client is server:
         leaving = to_remote_port if reachability.uses_container_address else to_local_port
         visits = (
@@ -156,11 +179,34 @@ def plan_route_through_devices(
         )
     else:
         to_nic = DeviceChain(name, driver.egress_devices(spec), OUTBOUND)
-        visits = DevicesPassedOnNode(client, (to_nic,)), DevicesPassedOnNode(server, ())
+        to_host = DeviceChain(HOST_NETWORK_NAME, (HostConntrack(),), INBOUND)
+        visits = DevicesPassedOnNode(client, (to_nic,)), DevicesPassedOnNode(server, (to_host,))
+    visits = _add_lookups_in_containers(model, visits)
     is_between_node_addresses = not (driver.has_parent or egress.driver.has_parent)
     return PacketRouteThroughDevices(
         _add_vpn_devices(visits) if is_between_node_addresses else visits, entry
     )
+
+
+def _add_lookups_in_containers(
+    model: Model, visits: tuple[DevicesPassedOnNode, ...]
+) -> tuple[DevicesPassedOnNode, ...]:
+    """Add conntrack at each end that is a container with the NAT rules of the embedded DNS."""
+
+    def has_nat_rules(chain: DeviceChain) -> bool:
+        has_dns = model.networks[chain.network].driver.has_dns or chain.network == GWBRIDGE_NAME
+        return has_dns and not isinstance(chain.devices[0], PortRedirect)
+
+    result = list(visits)
+    first = next((chain for chain in result[0].chains if chain.devices), None)
+    last = next((chain for chain in reversed(result[-1].chains) if chain.devices), None)
+    if first and first.direction is OUTBOUND and has_nat_rules(first):
+        lookup = DeviceChain(first.network, (ConntrackLookup(),), OUTBOUND)
+        result[0] = result[0]._replace(chains=(lookup, *result[0].chains))
+    if last and (last.direction is INBOUND or last.is_symmetric) and has_nat_rules(last):
+        lookup = DeviceChain(last.network, (ConntrackLookup(),), INBOUND)
+        result[-1] = result[-1]._replace(chains=(*result[-1].chains, lookup))
+    return tuple(result)
 
 
 def _add_vpn_devices(visits: tuple[DevicesPassedOnNode, ...]) -> tuple[DevicesPassedOnNode, ...]:
@@ -215,9 +261,9 @@ def _plan_node_to_container_devices(network: DeployedNetwork, kind: str) -> Devi
     spec = network.spec
     if kind == "own":
         return DeviceChain(name, driver.published_port_devices(spec), INBOUND, is_forwarded=False)
-    devices = () if kind == "loopback" else driver.host_devices(spec)
-    if kind == "proxy":
-        devices = (*devices, DockerProxy())
+    devices = driver.local_devices(spec) if kind == "loopback" else driver.host_devices(spec)
+    if kind == "proxy":  # The connections to docker-proxy and from it have an entry each.
+        devices = (*devices, DockerProxy(), HostConntrack())
     return DeviceChain(name, devices, INBOUND if kind in ("node", "proxy") else OUTBOUND)
 
 

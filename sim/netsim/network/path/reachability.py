@@ -157,7 +157,9 @@ def _resolve_reachability(
     endpoint = target.name if target.name in model.services else name
     _require_known_name(model, endpoint)
     if name == src:
-        return Reachability("loopback", None, (src,))
+        # A container's own loopback passes neither a network nor the conntrack table of its host.
+        network = HOST_NETWORK_NAME if HOST_NETWORK_NAME in source.networks else "none"
+        return Reachability("loopback", None, (src,), network=network)
     return _resolve_through_shared_network(
         model, source, endpoint, requested_network, use_vip=not target.is_tasks
     )

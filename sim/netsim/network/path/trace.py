@@ -164,6 +164,7 @@ def _build_packet_path_trace_rows(
         ps = (
             stage.fixed_ps
             + stage.cold_start_ps
+            + stage.message_ps
             + stage.per_packet_ps * packets
             + stage.per_byte_fs * payload_bytes // 1000
         )

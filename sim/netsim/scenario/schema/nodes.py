@@ -171,6 +171,14 @@ class NicSpec(SchemaModel):
         default=None,
         description="Number of receive queues. Default: one per core, up to 8.",
     )
+    udp_hash: Annotated[str, choice("ports", "addresses")] = declare_key(
+        Effect.STEADY,
+        flow_engine=True,
+        default="ports",
+        description="What selects the receive queue of a UDP packet, as `ethtool -n eth0 "
+        "rx-flow-hash udp4` shows. With `addresses`, all VXLAN packets of one node arrive in one "
+        "queue, while plain TCP still spreads.",
+    )
     ring: Annotated[int, make_integer_range_parser(1, 65536)] = declare_key(
         Effect.STEADY,
         flow_engine=True,

@@ -44,6 +44,7 @@ _BUFFER_SCHEMA = build_any_of_json_schema(
 )
 BufferBytes = Annotated[int, ValueParser(parse_buffer_size, _BUFFER_SCHEMA)]
 TableSize = Annotated[int, make_integer_range_parser(1, MAX_SYSCTL_VALUE)]
+ConntrackTimeWaitS = Annotated[int, make_integer_range_parser(1, 120)]
 
 
 def format_sysctl(name: str, value: object) -> tuple[str, str]:
@@ -107,6 +108,12 @@ class NodeSysctls(TcpBuffers):
 
     nf_conntrack_max: TableSize | None = declare_key(
         Effect.STEADY, default=None, description="Most entries in a conntrack table."
+    )
+    nf_conntrack_tcp_timeout_time_wait: ConntrackTimeWaitS | None = declare_key(
+        Effect.STEADY,
+        default=None,
+        description="Seconds for which a closed connection stays in the host's conntrack table. "
+        "Containers and load balancers have their own namespaces, which keep the default of 120.",
     )
     gc_thresh3: TableSize | None = declare_key(
         Effect.STEADY, default=None, description="Most entries in the neighbor (ARP) table."

@@ -8,7 +8,8 @@ A TCP connection goes through these steps:
    A full table first evicts another entry (`early_drop`).
 4. `steps.send_request_on_connection` checks that IPVS still knows it, and `steps.end_connection`
    starts TIME_WAIT.
-5. `timers` and `steps.expire_entries` time entries out. `scan` and `boot` remove them early.
+5. `timers` and `steps.expire_entries` time entries out. `short_time_wait`, `scan` and `boot` remove
+   them early.
 
 `datagrams` does the same for UDP, and `side_flows` adds the entries of DNS queries and tunnels.
 `destinations` changes the lists of backends, and `names` answers DNS queries from them. `table`

@@ -53,6 +53,7 @@ class ConntrackState(Row, line=False):
     empty_namespace_list_offset: int
     grow_callback_address: int  # The `PythonCallback` that adds free records.
     last_full_node_id: int  # The node whose full table has dropped the latest packet.
+    first_time_wait_cursor_id: int  # Or 0.
 
 
 class FlowExpiryQueue(Row, line=False):
@@ -140,6 +141,15 @@ class ConntrackNamespace(Row, line=False):
     can_reuse_time_wait_nat_ports: int
     masquerade_port_count: int  # The size of the port range for outbound connections. 0: all.
     refreshes_ipvs_entries: int  # 1 if its TCP keepalive probes come within IPVS's idle timeout.
+    time_wait_ps: int  # For a host: its nf_conntrack_tcp_timeout_time_wait. Otherwise 0.
+
+
+class TimeWaitCursor(Row, line=False):
+    """Follows the flows in TIME_WAIT, for the hosts that have one timeout below the default."""
+
+    timeout_ps: int
+    flow_id: int  # The oldest flow that has not reached this timeout.
+    next_id: int  # The cursor of another timeout, or 0.
 
 
 class TimeWaitCounter(Row, line=False):
@@ -206,6 +216,7 @@ destination_change_at = make_row_accessor(DestinationChange)
 namespace_at = make_row_accessor(ConntrackNamespace)
 conntrack_node_at = make_row_accessor(ConntrackNode)
 time_wait_counter_at = make_row_accessor(TimeWaitCounter)
+time_wait_cursor_at = make_row_accessor(TimeWaitCursor)
 balancer_at = make_row_accessor(IpvsBalancer)
 
 #: The position of the server's namespace in a flow's list, after those of hosts and load balancers.

@@ -376,7 +376,7 @@ def send_request_on_connection(tables: ConntrackState, flow_id: int, now_ps: int
         else:
             drop_established_entry(tables, flow_id)
     if flow.state == STATE_UNTRACKED:
-        tables.packets_without_ipvs_entry_count += 1
+        tables.packets_without_ipvs_entry_count += flow.balancer_id != NULL_ROW_INDEX
         return False
     track_tunnel_packets(tables, flow)
     return True

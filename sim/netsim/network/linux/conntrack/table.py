@@ -227,6 +227,18 @@ class FlowTable:
             tables.ephemeral_port_cursors_offset = first
             tables.port_cursor_index_mask = 2 * count - 1
 
+    def add_time_wait_timeout(self, timeout_ps: int) -> None:
+        """Let the namespaces with this `time_wait_ps` forget closed connections after that time."""
+        if timeout_ps < load_conntrack_timeouts_ps()["time_wait"]:
+            cursor_id = self._allocate_zeroed_integers(layout.TimeWaitCursor.WIDTH)
+            init_row(
+                layout.time_wait_cursor_at(self.memory, cursor_id),
+                timeout_ps=timeout_ps,
+                flow_id=NULL_ROW_INDEX,
+                next_id=self.tables.first_time_wait_cursor_id,
+            )
+            self.tables.first_time_wait_cursor_id = cursor_id
+
     def add_node(self) -> int:
         """Create the record that counts a node's conntrack entries, and return its ID."""
         node_id = self._allocate_zeroed_integers(layout.ConntrackNode.WIDTH)

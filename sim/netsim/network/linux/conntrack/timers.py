@@ -34,14 +34,22 @@ from netsim.network.linux.conntrack.layout import (
     flow_expiry_queue_at,
     namespace_at,
     persistence_template_at,
+    time_wait_cursor_at,
     tracked_flow_at,
 )
 from netsim.network.linux.conntrack.namespaces import (
+    get_flow_namespace,
     get_namespace_id,
     mark_entries_assured,
     remove_conntrack_entries,
+    remove_conntrack_entry,
 )
 from netsim.network.linux.conntrack.ports import forget_port_block
+from netsim.network.linux.conntrack.short_time_wait import (
+    compute_cursor_due_ps,
+    move_cursors,
+    schedule_cursors,
+)
 from netsim.network.linux.ipvs.layout import dest_at
 from netsim.network.linux.ipvs.service import set_connection_active, unbind_connection
 from netsim.network.linux.linked_list import insert_after, remove_from_list
@@ -57,6 +65,7 @@ def set_flow_state_and_start_timeout(
     flow.due_ps = now_ps + timer_list.timeout_ps
     if state == STATE_TIME_WAIT:
         forget_port_block(tables, flow)
+        move_cursors(tables, NULL_ROW_INDEX, flow_id)
     if timer_list.flows.head == NULL_ROW_INDEX:
         tables.next_timeout_or_scan_ps = min(tables.next_timeout_or_scan_ps, flow.due_ps)
     insert_after(tables, timer_list.flows, timer_list.flows.tail, flow_id)
@@ -65,12 +74,15 @@ def set_flow_state_and_start_timeout(
 def cancel_flow_timeout(tables: ConntrackState, flow_id: int) -> None:
     """Cancel the timeout of a flow's current conntrack state, if that state has one."""
     state = tracked_flow_at(tables, flow_id).state
+    if state == STATE_TIME_WAIT:
+        move_cursors(tables, flow_id, tracked_flow_at(tables, flow_id).next)
     if state < TIMED_STATE_COUNT:
         remove_from_list(tables, flow_expiry_queue_at(tables, state).flows, flow_id)
 
 
 def expire_flows(tables: ConntrackState, now_ps: int) -> None:
     """Remove the conntrack and IPVS entries whose timeout has passed by `now_ps`."""
+    _expire_short_time_waits(tables, now_ps)
     for state in range(TIMED_STATE_COUNT):
         flows = flow_expiry_queue_at(tables, state).flows
         while flows.head != NULL_ROW_INDEX and tracked_flow_at(tables, flows.head).due_ps <= now_ps:
@@ -87,6 +99,26 @@ def expire_flows(tables: ConntrackState, now_ps: int) -> None:
     tables.now_ps = now_ps
 
 
+def _expire_short_time_waits(tables: ConntrackState, now_ps: int) -> None:
+    """Remove the entries of closed connections from the hosts that keep them for a shorter time."""
+    cursor_id = tables.first_time_wait_cursor_id
+    while cursor_id:
+        cursor = time_wait_cursor_at(tables, cursor_id)
+        while compute_cursor_due_ps(tables, cursor) <= now_ps:
+            flow = tracked_flow_at(tables, cursor.flow_id)
+            for i in range(SERVER_NAMESPACE_INDEX):
+                has_entry = flow.namespaces_with_entry_bitmask >> i & 1 == 1
+                if (
+                    has_entry
+                    and get_flow_namespace(tables, flow, i).time_wait_ps == cursor.timeout_ps
+                ):
+                    remove_conntrack_entry(tables, flow, i, 0)
+                    if i == 0 and flow.balancer_id == NULL_ROW_INDEX:  # It was masqueraded here.
+                        free_nat_tuple(tables, cursor.flow_id)
+            cursor.flow_id = flow.next
+        cursor_id = cursor.next_id
+
+
 def update_next_due_time(tables: ConntrackState) -> None:
     """Recompute when the next conntrack timeout or cleanup scan is due, and store that time."""
     tables.next_timeout_or_scan_ps = min(
@@ -98,6 +130,7 @@ def update_next_due_time(tables: ConntrackState) -> None:
             tables.next_timeout_or_scan_ps = min(
                 tables.next_timeout_or_scan_ps, tracked_flow_at(tables, flow_id).due_ps
             )
+    schedule_cursors(tables)
 
 
 def remove_ipvs_entry(tables: ConntrackState, flow: TrackedFlow) -> None:

@@ -84,6 +84,9 @@ class ConntrackAndIpvsRegistry:
         timeouts_ps = (gateway.idle_timeout or 0, gateway.reuse_delay) if gateway else ()
         self.table = FlowTable(model.outside.clients + len(model.tasks), *timeouts_ps)
         self.node_ids = {name: self.table.add_node() for name in model.nodes}
+        kernels = (node.profile.kernel for node in model.nodes.values())
+        for timeout_ps in sorted(set(map(sysctls.get_host_time_wait_ps, kernels))):
+            self.table.add_time_wait_timeout(timeout_ps)
         self._balancer_ids: dict[BackendListKey, int] = {}
         self._time_wait_counter_ids: dict[str, int] = {}  # By task or node.
         # By service, then by kind, backend set and network.

@@ -10,6 +10,7 @@ from netsim.network.linux.qdisc import FLOW_QUEUE_COUNT
 from netsim.network.linux.shaping import MILLION
 from netsim.network.linux.sysctl import (
     can_evict_closing_nat_entries,
+    get_host_time_wait_ps,
     marks_late_duplicates_invalid,
 )
 from netsim.network.model.fabric import iter_bond_and_ecmp_link_groups
@@ -186,6 +187,7 @@ def add_nodes(builder: TableRows) -> None:
             conntrack_node_id=state.node_ids[name],
             conntrack_buckets=int(kernel["nf_conntrack_buckets"]),
             conntrack_max=int(kernel["nf_conntrack_max"]),
+            conntrack_time_wait_ps=get_host_time_wait_ps(kernel),
             can_reuse_time_wait_nat_ports=can_evict_closing_nat_entries(kernel["version"]),
             masquerade_port_count=int(kernel["masquerade_ports"]),
             resolver_interval_ps=PS_PER_S // resolver.qps if resolver.qps else 0,

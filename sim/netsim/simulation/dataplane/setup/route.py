@@ -67,7 +67,7 @@ def _pack_stages(stages: Sequence[PacketStage]) -> PackedStages:
             s.per_core_slowdown_per_mille,
             s.conntrack_collision_cost_ps,
             s.skip_up_to_payload_bytes,
-            s.cold_start_ps if s.context == StageExecutionContext.THREAD else 0,
+            s.busy_message_ps,
             s.split_write_ps,
         )
         for s in stages

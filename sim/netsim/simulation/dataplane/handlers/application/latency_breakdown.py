@@ -153,7 +153,7 @@ def compute_and_record_message_cpu_ps(
     if size_bytes < skb_bytes and run.attempts[attempt_id].skips_latency_breakdown:
         packets = 1 if size_bytes <= mss_bytes else -(-size_bytes // mss_bytes)
         sums = sum_stage_costs(run, first_stage_id, stage_count, size_bytes, packets)
-        return sums.processing_time_ps + sums.cold_start_ps
+        return sums.processing_time_ps + sums.message_ps
     return compute_and_record_cpu_by_stage_ps(
         run, attempt_id, first_stage_id, stage_count, size_bytes, mss_bytes
     )
@@ -187,9 +187,9 @@ def compute_and_record_cpu_by_stage_ps(
                 run, stage_id, last_skb_bytes, last_skb_packets
             )
         stage = run.stages[stage_id]
-        total_ps += time_ps + stage.cold_start_ps
+        total_ps += time_ps + stage.message_ps
         if not attempt.skips_latency_breakdown:
-            breakdown[stage.component] += time_ps + stage.cold_start_ps
+            breakdown[stage.component] += time_ps + stage.message_ps
     attempt.pending_cpu_work_ps += total_ps
     return total_ps
 

@@ -38,6 +38,9 @@ def get_node_namespace_id(run: RunState, kind: int, node_id: NodeId) -> int:
     namespace_id = lookup_route_cache(run, key_high, node_id)
     if namespace_id == NULL_ROW_INDEX:
         namespace_id = create_namespace(run, node_id, has_ipvs=kind > HOST_NAMESPACE)
+        if kind == HOST_NAMESPACE:
+            namespace = namespace_at(conntrack_state_at(run.conntrack_tables_address), namespace_id)
+            namespace.time_wait_ps = run.nodes[node_id].conntrack_time_wait_ps
         insert_into_route_cache(run, key_high, node_id, namespace_id)
     return namespace_id
 

@@ -22,6 +22,7 @@ from netsim.simulation.dataplane.handlers.devices.skb import (
     compute_hop_processing_time_ps,
     count_train_parts,
     forward_skb,
+    sum_stage_costs,
 )
 from netsim.simulation.dataplane.handlers.engine.opcodes import PacketKind
 from netsim.simulation.dataplane.handlers.engine.primitives import (
@@ -204,6 +205,10 @@ def compute_receive_costs(
     payload_bytes = skb.payload_bytes
     merged_packets = skb.packet_count if payload_bytes else 1  # Empty ones are separate skbs.
     cost_ps = compute_hop_processing_time_ps(run, hop, payload_bytes, merged_packets)
+    if skb.ends_message:
+        first_id = hop.first_stage_id
+        sums = sum_stage_costs(run, first_id, hop.stage_count, payload_bytes, merged_packets)
+        cost_ps += sums.message_ps
     extra_ps = Ps(1 if cost_ps == 0 else 0)
     extra_ps += compute_unmerged_gro_extra_cost_ps(
         run, skb, hop, ring, get_core(run, node_id, core_index)
@@ -243,6 +248,14 @@ def compute_ack_cost_ps(run: RunState, hop: HopRow, core_index: int) -> Ps:
     return cost_ps
 
 
+def is_in_burst(run: RunState, skb: Skb, ring: ReceiveRing) -> bool:
+    """Return whether an skb waits right behind one of its own flow, which warms the caches."""
+    if ring.waiting_skbs.head == NULL_ROW_INDEX:
+        return False
+    previous = run.queue_entries[ring.waiting_skbs.tail]
+    return previous.third == hash_to_concurrent_flow_bucket(skb.flow_hash)
+
+
 def receive_skb(run: RunState, skb_id: SkbId, hop: HopRow) -> bool:
     """Receive an skb on a node: queue its softirq processing, then send it on to its next hop.
 
@@ -269,6 +282,8 @@ def receive_skb(run: RunState, skb_id: SkbId, hop: HopRow) -> bool:
     if ring.backlog_packets > 0 and ring.backlog_packets + ring_slots > ring.size_packets:
         count_drop_at_resource(run, resource_counters_id)
         return False
+    if skb.kind == PacketKind.UDP:
+        skb.ends_message = not is_in_burst(run, skb, ring)
     core_index = ring.core_index
     if node.uses_rfs:
         core_index = select_rfs_core(run, skb, node_id, core_index)

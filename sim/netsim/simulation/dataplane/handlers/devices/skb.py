@@ -98,6 +98,7 @@ def create_skb(
         last_packet_arrival_ps=run.now_ps,
         latency_recorded_until_ps=run.now_ps,
         kind=kind,
+        ends_message=0,
         owner_id=owner_id,
         acked_stream_id=NULL_ROW_INDEX,
         transmission_id=transmission_id,
@@ -193,12 +194,12 @@ def sum_stage_costs(
     ):
         sums.first_stage_id, sums.stage_count = first_stage_id, stage_count
         sums.payload_bytes, sums.packet_count = payload_bytes, packets
-        sums.processing_time_ps = sums.cold_start_ps = sums.contended_stage_mask = Ps(0)
+        sums.processing_time_ps = sums.message_ps = sums.contended_stage_mask = Ps(0)
         for stage_id in StageId.range(first_stage_id, first_stage_id + stage_count):
             stage = run.stages[stage_id]
             if stage.per_core_slowdown_per_mille or stage.conntrack_collision_cost_ps:
                 sums.contended_stage_mask |= 1 << (stage_id - first_stage_id)
-            sums.cold_start_ps += stage.cold_start_ps
+            sums.message_ps += stage.message_ps
             sums.processing_time_ps += compute_stage_processing_time_ps(
                 run, stage_id, payload_bytes, packets
             )
@@ -288,7 +289,7 @@ def add_hop_processing_to_skb_latency(
             cost_ps = compute_stage_time_with_contention_ps(
                 run, hop.link_or_node_id, stage_id, cost_ps, other_cores
             )
-        time_ps += cost_ps
+        time_ps += cost_ps + skb.ends_message * stage.message_ps
         if time_ps > latency_recorded_until_ps:
             breakdown[stage.component] += time_ps - latency_recorded_until_ps
             latency_recorded_until_ps = time_ps

@@ -100,6 +100,7 @@ def forward_part(
     part.last_packet_arrival_ps = first_packet_at_ps + (end - 1) * gap_ps
     part.next_hop_index = skb.next_hop_index
     part.sent_at_ps = skb.sent_at_ps + first
+    part.ends_message = skb.ends_message if end == skb.packet_count else 0
     part.accounting = skb.accounting
     part.interleaving = skb.interleaving
     part.packets_per_part = skb.packets_per_part

@@ -114,7 +114,7 @@ def prepare_syn(run: RunState, owner_id: OwnerId, conn_id: ConnectionId) -> None
     if handshake.thread_id != NULL_ROW_INDEX:
         route = run.routes[get_connection_routes(run, conn_id).syn_route_id]
         sums = sum_stage_costs(run, route.first_send_stage_id, route.send_stage_count, 0, 1)
-        cost_ps = handshake.port_search_cpu_ps + sums.processing_time_ps + sums.cold_start_ps
+        cost_ps = handshake.port_search_cpu_ps + sums.processing_time_ps + sums.message_ps
     start_cpu_work(run, handshake.thread_id, cost_ps, Event.send_syn(owner_id, conn_id, Ps(0)))
 
 
@@ -182,7 +182,7 @@ def send_syn(run: RunState, _owner_id: OwnerId, conn_id: ConnectionId, cpu_wait_
         ):
             stage = run.stages[stage_id]
             breakdown[stage.component] += (
-                compute_stage_processing_time_ps(run, stage_id, 0, 1) + stage.cold_start_ps
+                compute_stage_processing_time_ps(run, stage_id, 0, 1) + stage.message_ps
             )
         breakdown[LatencyComponent.QUEUE_CPU] += cpu_wait_ps
         breakdown[LatencyComponent.TCP_SOCKET] += handshake.port_search_cpu_ps
