@@ -79,7 +79,7 @@ def test_row_of_an_update_misses_the_threshold_that_its_derived_state_does(
     text += "outside: {load_balancer: {algorithm: round-robin}}\n"  # Its bursts fill the pools.
     update = {"just_updated": "[api]"}
     plain = netsim.run(load_scenario_text(text, tmp_path, update), effort="verdict")
-    set_effort(monkeypatch, minor_rows_s=4)  # As in a large swarm, the update is too long.
+    set_effort(monkeypatch, rows_s=4)  # As in a large swarm, the update is too long.
 
     result = netsim.run(load_scenario_text(text, tmp_path), effort="quick")
 

@@ -60,7 +60,7 @@ def test_overload_after_the_runs_shows_no_count(
         doubts=(),
     )
     fields = make_matrix_row("worker-1", 10, 300, outcome="not_recovered", is_ongoing=True)
-    row = FailureImpact(**fields, screening=screening)
+    row = FailureImpact(**fields | {"projected_failures": 0}, screening=screening)
 
     assert figure in format_failures(row, {}).value
 

@@ -646,6 +646,9 @@ def test_finding_on_the_request_path_prevents_a_pass(
     assert list_unmet(make_busy_run(), services="{web: {ports: ['80:80']}, idle: {}}") == unmet
 
 
+REPLACED_WEB = {"serving_tasks": {"web": [(-1, 1), (20, 0), (25, 1)]}}
+
+
 @pytest.mark.parametrize(
     ("storage", "order", "node", "overlaps"),
     [
@@ -664,7 +667,7 @@ def test_store_must_neither_move_nor_get_a_second_writer(
         "operations": "[{at: 20s, update: {web: {image: next}}}]",
     }
     spec = make_model(**sections).scenario.services["web"]
-    run = make_busy_run(final_services={"web": PlacedService(spec, (node,))})
+    run = make_busy_run(final_services={"web": PlacedService(spec, (node,))}, **REPLACED_WEB)
 
     checks = list(judge_data(make_metrics(run, **sections)))
 
@@ -809,7 +812,7 @@ def test_store_loses_its_data_if_it_moves_in_any_run_but_not_if_it_only_grows() 
 
 def test_update_empties_a_store_without_a_volume() -> None:
     metrics = make_metrics(
-        make_busy_run(),
+        make_busy_run(**REPLACED_WEB),
         services="{web: {ports: ['80:80'], storage: local}}",
         operations="[{at: 20s, update: {web: {image: next}}}]",
     )

@@ -303,14 +303,6 @@ def test_delay_counts_from_two_seconds_beyond_a_slow_request() -> None:
     assert measure_delay_s(5, rps=1) == 0
 
 
-def cut_off(run: RunRecord) -> RunRecord:
-    return replace(run, cut_short_by="steps")
-
-
-def test_errors_at_the_end_of_some_steps_are_no_lasting_problem() -> None:
-    assert measure(cut_off(crash(make_outage(20, 100)))).problem is None
-
-
 def test_asynchronous_calls_fail_or_hang_beyond_the_usual() -> None:
     def count(**totals: Any) -> float:
         run = crash(None, accounts={CALLS: make_account(10 * SECONDS + 30, **totals)})
@@ -467,15 +459,6 @@ def test_jobs_that_an_event_really_loses_degrade_a_recovery() -> None:
     assert [judge(20, is_assumed=True), judge(20, Outcome.STUCK)] == ["recovers", "stuck"]
 
 
-def test_update_that_was_cut_off_on_purpose_counts_as_recovered() -> None:
-    unfinished = crash(None, outcomes=[])
-    stuck = crash(None, outcomes=[RecoveryOutcome(Outcome.STUCK)])
-
-    assert measure_client_impact(unfinished, 0).outcome.result is None
-    assert measure_client_impact(cut_off(unfinished), 0).outcome.result == "recovers"
-    assert measure_client_impact(cut_off(stuck), 0).outcome.result == "stuck"
-
-
 def test_exhausted_limit_turns_a_recovery_into_an_overload() -> None:
     limit = Bottleneck(resource="ports", utilization=Estimate(1), headroom=Estimate(-0.2))
     stuck = ClientImpact(RecoveryOutcome(Outcome.STUCK), {})
@@ -561,10 +544,6 @@ def test_missed_threshold_is_the_cause_unless_the_event_explains_it() -> None:
         end(Outcome.RECOVERS, "health_check", harms, **known).outcome_cause.code == "health_check"
     )
     assert end(Outcome.DEGRADED, "cpu", **known).outcome_cause.code == "cpu"
-    assert (
-        end(Outcome.RECOVERS, has_hot_spot=True, **known).outcome_cause.message.code
-        == "matrix.hot_spot"
-    )
     assert not any(is_missed(check("errors", "inconclusive", margin)) for margin in (0, None))
 
 
@@ -642,9 +621,9 @@ def test_collapse_is_final_although_the_run_ends_within_a_minute() -> None:
 @pytest.mark.parametrize(
     ("run", "known", "result"),
     [
-        (Outcome.RECOVERS, {"method": "partial"}, Outcome.MAY_BE_OVERLOADED),
+        (Outcome.RECOVERS, {"method": "approximate"}, Outcome.MAY_BE_OVERLOADED),
         (Outcome.RECOVERS, {"method": "simulated"}, Outcome.MAY_BE_OVERLOADED),
-        (Outcome.RECOVERS, {"method": "partial", "has_passed": True}, Outcome.RECOVERS),
+        (Outcome.RECOVERS, {"has_passed": True}, Outcome.NO_IMPACT),
         (Outcome.FEWER_REPLICAS, {"has_passed": True}, Outcome.FEWER_REPLICAS),
         (Outcome.FEWER_REPLICAS, {}, Outcome.MAY_BE_OVERLOADED),
     ],

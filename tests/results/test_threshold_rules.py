@@ -396,13 +396,15 @@ def test_zero_failures_need_three_runs_of_a_finished_event() -> None:
     assert judge_zero(0, 0, 0, result=Outcome.ROLLED_BACK) == "fail"
 
 
-def test_estimate_can_only_fail() -> None:
+def test_approximate_row_can_fail_only_by_a_lasting_outage() -> None:
     def judge_row(limit: str, **fields: Any) -> str:
-        return judge_rows(f"node.errors_for < {limit}", make_row(method="partial", **fields)).status
+        return judge_rows(
+            f"node.errors_for < {limit}", make_row(method="approximate", **fields)
+        ).status
 
     assert [judge_row("6s"), judge_row("5s"), judge_row("6s", is_ongoing=True)] == [
         "inconclusive",
-        "fail",
+        "inconclusive",
         "fail",
     ]
 

@@ -26,7 +26,7 @@ SMALL_TASKS, SIZE_FACTOR, MAX_COST_FACTOR = 400, 4, 6
 ONE_JOB = netsim.Execution(jobs=1, cache=False)
 
 IS_COMPLETE = Figure(
-    "a large swarm gets a max load, a worst row, and a recommendation or a reason", 0.9
+    "a large swarm gets a max load, every row, and a recommendation or a reason", 0.9
 )
 IS_BOUNDED = Figure("its CPU time is at most twice the budget", 0.9)
 LARGE_PASS_HOLDS = Figure("its PASS does not clearly fail in a plain run of 60 s")
@@ -43,10 +43,10 @@ def list_gaps(result: ResultData) -> list[str]:
     if not summary.failure_matrix:
         return gaps if summary.load_status != "ok" else [*gaps, "the failure matrix"]
     worst = summary.failure_matrix[0]
-    if worst.method == "screened":
-        gaps.append("a run of the worst row")
+    if summary.failure_matrix_skipped:
+        gaps.append("a figure for every row")
     is_major = worst.harm.rank <= HarmLevel.LASTING_OUTAGE.rank and not worst.lost_data
-    answers = (x.cures or x.reason or x.untested_cure for x in summary.problems)
+    answers = (x.cures or x.reason for x in summary.problems)
     if is_major and not any(answers):
         gaps.append("a recommendation, or the reason why there is none")
     return gaps

@@ -45,7 +45,6 @@ LARGE_CPU_LIMIT_S = 1200
 SAME_ENDING = Figure("a first row of a large swarm ends as a long run does", at_least=33 / 36)
 NO_FALSE_RECOVERY = Figure("no collapse or lasting outage is called a recovery")
 IS_CLOSE = Figure("a count over 500 is within a factor of 1.5 of a long run's", at_least=0.9)
-BOUND_HOLDS = Figure("the lower bound of a partial row is at most a long run's count", at_least=0.9)
 RANGE_HOLDS = Figure("the range of a single run holds the count of a long run", at_least=0.0)
 
 Ending = Literal["recovers", "misses thresholds", "keeps failing", "unfinished"]
@@ -208,9 +207,6 @@ def compare_row(row: FailureImpact, long: LongRun) -> Iterator[Observation]:
     if long.ending == "keeps failing":
         yield NO_FALSE_RECOVERY.observe(ending != "recovers", detail)
     if ending != "recovers" or figure.value is None:
-        return
-    if row.method == "partial":  # It counts only the steps that were simulated, and says so.
-        yield BOUND_HOLDS.observe((figure.low or 0) <= long.failed, detail)
         return
     low, high = sorted((figure.value, long.failed))
     if high > MIN_COMPARED_COUNT:

@@ -1,17 +1,19 @@
-"""The claim that an answer with the few runs of a large swarm finds the worst failure.
+"""The claim that an answer with the light runs of a large swarm finds the worst failure.
 
 Every event of a small swarm is written out as a fault or as operations, without any merging, and
-its failures are counted for 30 minutes. The answer pays for each run as if the swarm were large.
+its failures are counted for 30 minutes. The answer has no budget for rows at the full load.
 """
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from dataclasses import replace
 from itertools import count
 from typing import NamedTuple
 from unittest.mock import patch
 
+from netsim.analysis.experiment.effort import EFFORTS
 from netsim.analysis.loading import loads
 from netsim.analysis.run import run
 from netsim.core.time_units import PS_PER_S
@@ -26,21 +28,17 @@ from netsim.results.schema.summary import Summary
 from netsim.simulation.controlplane.managers.raft import draw_first_leader
 from netsim.simulation.controlplane.random_streams import SwarmRandomStreams
 from netsim.simulation.run import simulate
-from netsim.simulation.runner.work import load_unit_costs
 from tools.consistency.case import Case
 from tools.consistency.claims import Figure, Observation, claim
 from tools.consistency.mixed_swarms import generate_mixed_swarm
 from tools.consistency.scenarios import Keys
 
 FINDS_WORST = Figure("the first row loses two thirds of what the worst event does", at_least=0.9)
-FEW_RUNS = Figure("the answer simulates at most eight events")
-NO_FALSE_RECOVERY = Figure("a lasting outage reads as recovering only if its own run recovered")
+ALL_ROWS = Figure("every row has a figure")
+NO_FALSE_RECOVERY = Figure("a lasting outage does not read as recovering", at_least=0.95)
 LASTS = Figure('a row that reads "until fixed" still fails after 30 minutes', at_least=0.95)
 COUNTS_DOWNTIME = Figure("the downtime is at least two thirds of that of all events", at_least=0.8)
 
-#: With this much work for each run, the budget of the matrix has room for five to eight. Little of
-#: it is setup, so a calculation takes only this share of it.
-RUN_WORK_S, CALCULATION_SHARE = 7.0, 0.02
 EVENT_AT_S, HORIZON_S = 10, 1800
 #: A run is counted only up to this time if nothing fails in its last minute.
 FIRST_LOOK_S, LAST_MINUTE_S = 200, 60
@@ -133,8 +131,8 @@ def _count_failures(record: RunRecord, since_ps: int) -> tuple[float, float]:
 
 
 def answer_as_large(document: Keys) -> Summary:
-    """Return the default answer without recommendations, with the runs of a large swarm."""
-    with patch.dict(load_unit_costs(), run_s=RUN_WORK_S, calculation_per_setup=CALCULATION_SHARE):
+    """Return the default answer without recommendations, with the light rows of a large swarm."""
+    with patch.dict(EFFORTS, quick=replace(EFFORTS["quick"], rows_s=0)):
         return run(loads(json.dumps(document)), tries_changes=False).summary
 
 
@@ -152,14 +150,12 @@ def compare_with_all_events(
     first = _identify(rows[0])
     detail = f"{first} loses {losses[first].failed:.0f}, {worst} {losses[worst].failed:.0f}"
     yield FINDS_WORST.observe(3 * losses[first].failed >= 2 * losses[worst].failed, detail)
-    simulated = sum(row.method != "screened" for row in rows)
-    yield FEW_RUNS.observe(simulated <= 8, simulated)
+    yield ALL_ROWS.observe(not summary.failure_matrix_skipped, summary.failure_matrix_skipped)
     for row in rows:
         event = _identify(row)
         detail = f"{event}: {row.method} {row.result}, {losses[event]}"
         if losses[event].is_lasting:
-            reassures = row.method == "screened" and row.has_recovered
-            yield NO_FALSE_RECOVERY.observe(not reassures, detail)
+            yield NO_FALSE_RECOVERY.observe(not row.has_recovered, detail)
         if format_error_duration(row).value == "until fixed":
             yield LASTS.observe(losses[event].fails_at_end, detail)
     if summary.availability:

@@ -7,12 +7,13 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
-from netsim.analysis.answer.figures import WORST_ROW
+from netsim.analysis.answer.figures import FIGURES
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.experiment.budget import spend
 from netsim.analysis.first_estimate import FirstEstimate
 from netsim.results.result import ResultData
+from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import StepName
 from netsim.simulation.runner.work import load_unit_costs
 
@@ -38,6 +39,8 @@ class ProgressCallbacks:
         on_partial_result: Receives the result so far: once after the runs, and again with its
             `summary.capacity`. Later steps only add to the summary.
         on_estimate: Receives the demand model's figures before anything is simulated.
+        on_row: Receives a row of the failure matrix after each of its runs, the number of rows
+            that have a run, and the number of all rows.
     """
 
     on_progress: Callable[[float], None] | None = None
@@ -46,6 +49,7 @@ class ProgressCallbacks:
     on_forecast: Callable[[float], None] | None = None
     on_partial_result: Callable[[ResultData], None] | None = None
     on_estimate: Callable[[FirstEstimate], None] | None = None
+    on_row: Callable[[FailureImpact, int, int], None] | None = None
 
 
 class ProgressTracker:
@@ -105,7 +109,7 @@ class ProgressTracker:
     def _estimate_work_s(self, step: Step) -> float:
         with spend(step.share), suppress(Exception):  # `run_steps` asks again, and records it.
             work_s = step.estimate_work_s(self._answer)
-            if step is WORST_ROW or step.name == "thresholds":
+            if step is FIGURES or step.name == "thresholds":
                 return work_s
             return min(work_s, max(0.0, self._answer.runner.left_s))
         return 0.0

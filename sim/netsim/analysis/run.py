@@ -26,6 +26,7 @@ from netsim.analysis.experiment.judging import judge_runs, list_reported_checks
 from netsim.analysis.experiment.replay import describe_command
 from netsim.analysis.experiment.runner import Execution, open_runner
 from netsim.analysis.experiment.stopping import Stopping, read_stopping_rule
+from netsim.analysis.failures.selection import parse_event_pattern
 from netsim.analysis.first_estimate import estimate_capacity
 from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.progress import ProgressCallbacks, ProgressTracker
@@ -72,6 +73,7 @@ def open_run(
     engine: str = "auto",
     effort: str | None = None,
     failure_matrix: bool | None = None,
+    events: Sequence[str] = (),
     baseline: ResultData | str | os.PathLike[str] | None = None,
     stopping: Stopping | None = None,
     execution: Execution | None = None,
@@ -89,6 +91,10 @@ def open_run(
     stopping = stopping or Stopping()
     limits = get_effort(effort)
     model = _load_model(scenario)
+    patterns = [parse_event_pattern(text, model) for text in events]
+    if patterns and failure_matrix is False:
+        raise EngineError("--event selects rows of the failure matrix, so that cannot be left out")
+    failure_matrix = bool(patterns) or failure_matrix
     if first_run < 1:
         raise EngineError(f"runs are numbered from 1, so the first run cannot be {first_run}")
     if isinstance(baseline, (str, os.PathLike)):
@@ -114,6 +120,7 @@ def open_run(
         engine=chosen if engine == "auto" and model.scenario.workloads else engine,
         effort=limits.level,
         failure_matrix=failure_matrix,
+        events=tuple(events),
     )
     limits = limits.for_tasks(len(model.tasks))
     with open_runner(replace(execution, jobs=workers), limits, command.seed, chosen) as runner:
@@ -123,7 +130,9 @@ def open_run(
             rule = runner.choose_rule(base, runs, stopping)
             run_size = _shorten(cost.run_size, runner.shorten(base, rule))
         runner.executor.call_time_s = run_size.work_s
-        answer = Answer(runner, base, run_size, rule, wants_all_figures=bool(failure_matrix))
+        answer = Answer(
+            runner, base, run_size, rule, bool(failure_matrix), patterns, progress.on_row
+        )
         steps = select_steps(
             limits, failure_matrix=failure_matrix, unknowns=unknowns, tries_changes=tries_changes
         )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Sequence
 
 from netsim.analysis import run as analysis
 from netsim.analysis.experiment.runner import Execution
@@ -24,6 +25,7 @@ def run(
     engine: str = "auto",
     effort: str | None = None,
     failure_matrix: bool | None = None,
+    events: Sequence[str] = (),
     baseline: ResultData | str | os.PathLike[str] | None = None,
     stopping: Stopping | None = None,
     execution: Execution | None = None,
@@ -42,8 +44,9 @@ def run(
             and a recommendation, within a budget of work. "full" confirms more with plain runs. As
             on the command line, the default is `$NETSIM_EFFORT`, or else "quick".
         failure_matrix: Whether to test the loss of each node and zone, a rolling update of each
-            service, and a drain of all nodes. With True, every row gets a figure. By default, only
-            the effort "verdict" leaves the matrix out.
+            service, and a drain of all nodes. With True, every row runs at the full load. By
+            default, only the effort "verdict" leaves the matrix out.
+        events: Only these rows of the matrix, at the full load, such as "zone=*" or "update=web".
         baseline: An earlier result, or its path, for thresholds that are relative to a baseline.
         stopping: A rule that adds runs until a target precision is reached, and a time limit.
         execution: The number of threads or a Dask address. By default, all cores are used.
@@ -78,6 +81,7 @@ def run(
         engine=engine,
         effort=effort,
         failure_matrix=failure_matrix,
+        events=events,
         baseline=baseline,
         stopping=stopping,
         execution=execution,

@@ -148,7 +148,8 @@ def plan_capacity(
         netsim plan scenario.yaml --min-nodes worker --n-plus 1 --threshold "p99 < 200ms"
         netsim plan scenario.yaml --cheapest worker --catalog hetzner --n-plus 1
     """
-    from netsim.analysis.plan.planner import DEFAULT_TOLERANCE, SearchOptions
+    from netsim.analysis.capacity.search import TOLERANCE
+    from netsim.analysis.plan.planner import SearchOptions
     from netsim.analysis.plan.result import PlanPoint
     from netsim.analysis.progress import ProgressCallbacks
     from netsim.api.plan import plan
@@ -160,7 +161,7 @@ def plan_capacity(
         precision = options.parse_quantity("--tolerance", tolerance, parse_relative_precision)
     create_output_directory(out)
     with (
-        show_search_progress(precision or DEFAULT_TOLERANCE, quiet=quiet) as show_point,
+        show_search_progress(precision or TOLERANCE, quiet=quiet) as show_point,
         prepare_report_in_background(out, "plan.html.j2") as prepare_report,
     ):
 

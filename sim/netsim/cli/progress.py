@@ -6,6 +6,7 @@ import math
 import os
 import sys
 import time
+from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
@@ -21,10 +22,13 @@ if TYPE_CHECKING:
     from netsim.analysis.plan.result import PlanPoint
     from netsim.analysis.progress import ProgressCallbacks
     from netsim.results.result import ResultData
+    from netsim.results.schema.failure_matrix import FailureImpact
 
 #: In the estimate of the time left, the forecast weighs as much as this fraction of observed work.
 INITIAL_TIME_FORECAST_WEIGHT = 0.1
 REFRESH_INTERVAL_S = 0.1
+#: The latest rows of the failure matrix stand above the bar.
+MAX_SHOWN_ROWS = 5
 LABEL_BY_STEP = {
     "thresholds": "Checking thresholds",
     "max_load": "Finding the max load",
@@ -117,6 +121,7 @@ def show_progress(
     `render_partial` returns the text to print for a partial result, with or without a terminal.
     """
     from netsim.analysis.progress import ProgressCallbacks
+    from netsim.report.presentation.failure_matrix import describe_finished_row
     from netsim.report.text.estimate import render_estimate
 
     def print_above_bar(text: str) -> None:
@@ -150,6 +155,7 @@ def show_progress(
 
     estimator = TimeLeftEstimator()
     steps = ["thresholds"]
+    rows = deque[str](maxlen=MAX_SHOWN_ROWS)
 
     def build_lines() -> Group:
         done = estimator.fraction_done
@@ -158,7 +164,10 @@ def show_progress(
         line = Table.grid(padding=(0, 1))
         label = LABEL_BY_STEP.get(steps[-1], "Testing changes")
         line.add_row(label, ProgressBar(1.0, done, width=30), f"{done:4.0%}", time_left)
-        return Group(*estimates, line)
+        return Group(*estimates, *(rows if steps[-1] == "figures" else ()), line)
+
+    def show_row(row: FailureImpact, done: int, total: int) -> None:
+        rows.append(f"  {done} of {total}: {describe_finished_row(row)}")
 
     console = Console(stderr=True, markup=False, highlight=False)
     live = Live(
@@ -174,6 +183,7 @@ def show_progress(
             on_progress=estimator.update,
             on_forecast=estimator.set_forecast,
             on_step=steps.append,
+            on_row=show_row,
         )
 
 

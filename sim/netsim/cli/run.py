@@ -66,8 +66,17 @@ def run_scenario(
         declare_option(
             "--failure-matrix/--no-failure-matrix",
             "Test the loss of each node and zone, a rolling update of each service, and a drain of "
-            "all nodes. The option simulates every row. By default, a large swarm gets only the "
-            "likely worst.",
+            "all nodes. The option simulates every row at the full load. By default, most rows of "
+            "a large swarm run at a share of it.",
+            options.ANALYSIS_HELP_HEADING,
+        ),
+    ] = None,
+    events: Annotated[
+        list[str] | None,
+        declare_option(
+            "--event EVENT",
+            "Simulate only these rows of the failure matrix, at the full load, such as 'zone=*', "
+            "update=web, node=app-3 or drain. Repeatable.",
             options.ANALYSIS_HELP_HEADING,
         ),
     ] = None,
@@ -204,6 +213,7 @@ def run_scenario(
                 engine=engine,
                 effort=effort,
                 failure_matrix=failure_matrix,
+                events=events or (),
                 baseline=baseline,
                 stopping=stopping,
                 execution=options.choose_execution(jobs, dask, no_cache=no_cache, quiet=quiet),

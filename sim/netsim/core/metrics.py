@@ -48,12 +48,11 @@ class Metric(NamedTuple):
         is_steady: Whether a shorter run of a constant load gives the same value.
         limits_load: Whether the search for the max load applies a threshold on it. That is wrong
             if the value depends on the length of a run, or on its events.
-        falls_with_load: Whether more load can violate a lower limit, and not an upper one.
         allows_baseline: Whether a threshold can be relative to a baseline.
         is_compared: Whether comparisons include it. For a workload, `baseline:` does too.
-        higher_is_worse: Whether an increase is a regression.
+        higher_is_worse: Whether an increase is a regression. More load makes a metric worse.
         follows_load: Whether it is proportional to the offered load, so that its change is no
-            regression if the load differs.
+            regression if the load differs, and a minimum says nothing about the max load.
         clear_difference: The absolute change above which a doubling counts in a comparison, even
             without statistical significance. None if it never does.
     """
@@ -68,7 +67,6 @@ class Metric(NamedTuple):
     grows_with_duration: bool = False
     is_steady: bool = False
     limits_load: bool = True
-    falls_with_load: bool = False
     allows_baseline: bool = False
     is_compared: bool = True
     higher_is_worse: bool = True
@@ -158,7 +156,7 @@ METRICS: dict[str, dict[str, Metric]] = {
     ),
     "bottleneck": _index(
         Metric("utilization", "share", "utilization", check="utilization", is_steady=True),
-        Metric("headroom", "ratio", "headroom", falls_with_load=True),
+        Metric("headroom", "ratio", "headroom", higher_is_worse=False),
     ),
     "failover": _index(
         _milestone("exit_detected", path="exit_detected_s"),

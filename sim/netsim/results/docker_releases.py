@@ -34,6 +34,7 @@ from netsim.scenario.fabric_parts import find_fabric_links
 from netsim.scenario.findings import FINDING_NEWER_ENGINE, Finding, make_finding
 from netsim.scenario.not_modeled import list_localhost_mesh_workloads
 from netsim.scenario.schema.attachments import get_aliases
+from netsim.scenario.schema.fault_spec import Damage
 from netsim.scenario.schema.root import Scenario
 
 MAX_LISTED_RELEASE_DIFFERENCES = 3
@@ -144,7 +145,7 @@ def _is_near_open_file_limit(model: Model) -> bool:
 #: Whether a scenario has a feature that the data files name under `relevant_to` or `condition`.
 USAGE_CHECK_BY_DOCKER_FEATURE: dict[str, Callable[[Model], bool]] = {
     "unreachable nodes": lambda model: any(
-        fault.kind.isolates_nodes
+        fault.kind.damage & Damage.ISOLATION
         and not any(x.spine for x in find_fabric_links(model.scenario, fault))
         for fault in model.scenario.faults
     ),

@@ -7,9 +7,6 @@ from typing import NamedTuple
 from netsim.scenario.schema.fault_spec import FaultSpec
 from netsim.scenario.schema.root import Scenario
 
-#: The faults that can be aimed at a part of the fabric.
-FABRIC_FAULTS = ("switch_down", "link_down", "flap", "link")
-
 
 class FabricLink(NamedTuple):
     """The link from a rack to a spine, which count from 1, or for spine 0 a site's WAN link."""
@@ -45,7 +42,8 @@ def find_fabric_links(scenario: Scenario, fault: FaultSpec) -> list[FabricLink]:
     """Return the links between switches that a fault is aimed at. A spine stands for all of its."""
     name = str(fault.target)
     links = list_fabric_links(scenario)
-    if fault.verb not in FABRIC_FAULTS or (fault.kind.targets_nodes and scenario.match_nodes(name)):
+    is_node = fault.kind.targets_nodes and scenario.match_nodes(name)
+    if is_node or fault.kind.target not in ("links", "switch"):
         return []
     if name in list_spines(scenario):
         return [link for link in links if link.name.endswith(f"/{name}")]

@@ -15,7 +15,7 @@ def group_lost_nodes(scenario: Scenario) -> dict[str, set[str]]:
 
     Targets that only a run can resolve, such as `leader`, are left out.
     """
-    losses = [(fault, _list_lost_nodes(scenario, fault)) for fault in scenario.faults]
+    losses = [(fault, list_lost_nodes(scenario, fault)) for fault in scenario.faults]
     groups: dict[str, set[str]] = {}
     for fault, own in losses:
         if not own:
@@ -25,7 +25,8 @@ def group_lost_nodes(scenario: Scenario) -> dict[str, set[str]]:
     return groups
 
 
-def _list_lost_nodes(scenario: Scenario, fault: FaultSpec) -> list[str]:
+def list_lost_nodes(scenario: Scenario, fault: FaultSpec) -> list[str]:
+    """Return the nodes whose tasks a fault keeps from serving the rest of the swarm."""
     is_total = (fault.loss == 1 and not fault.traffic) or fault.share == 1
     if fault.cable is not None or not (fault.kind.takes_nodes_away or is_total):
         return []

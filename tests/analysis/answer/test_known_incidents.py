@@ -167,13 +167,12 @@ def test_full_conntrack_table_gets_a_larger_one() -> None:
     assert list(summary.recommendations[0].set) == ["nodes.box.sysctls.nf_conntrack_max"]
 
 
-def test_change_is_named_as_untested_if_no_run_can_test_it(monkeypatch) -> None:
+def test_no_change_is_shown_if_no_run_can_test_it(monkeypatch) -> None:
     set_effort(monkeypatch, budget_s=0)
 
     summary = netsim.run(loads(SOCKETS), effort="quick", runs=1, failure_matrix=False).summary
 
-    (change,) = [each.untested_cure for each in summary.problems if each.source == "thresholds"]
-    assert ["nf_conntrack_max" in key for key in change.set] == [True]
+    assert (summary.recommendations, "cure" in summary.skipped_steps) == ((), True)
 
 
 @pytest.mark.full
@@ -222,9 +221,9 @@ def test_health_check_comes_first_although_a_second_event_still_fails_requests()
 @pytest.mark.full
 def test_link_that_an_estimated_row_overloads_gets_a_faster_nic(monkeypatch) -> None:
     """The responses need 220 Mbit/s, which three links carry and two do not."""
-    steps = (plan.THRESHOLDS, plan.WORST_ROW, plan.FIGURES, plan.POSSIBLE_PROBLEMS)
+    steps = (plan.THRESHOLDS, plan.FIGURES, plan.POSSIBLE_PROBLEMS)
     monkeypatch.setattr(plan, "STEPS", steps)
-    set_effort(monkeypatch, minor_rows_s=0.01, cheap_step_s=0, cheap_runs_s=0.01)
+    set_effort(monkeypatch, rows_s=0.01, cheap_step_s=0, cheap_runs_s=0.01)
 
     summary = netsim.run(loads(FULL_LINK), effort="quick", runs=1).summary
 

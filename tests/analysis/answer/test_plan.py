@@ -119,7 +119,7 @@ def test_higher_effort_has_the_same_thresholds_and_more_runs() -> None:
 
 
 @pytest.mark.full
-def test_answer_without_a_budget_has_a_max_load_the_worst_row_and_an_untested_change(
+def test_answer_without_a_budget_has_a_max_load_and_every_row(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     set_effort(monkeypatch, budget_s=0)
@@ -129,9 +129,7 @@ def test_answer_without_a_budget_has_a_max_load_the_worst_row_and_an_untested_ch
     assert result.thresholds == run_with("verdict").thresholds
     assert result.summary.capacity.factor.low < result.summary.capacity.factor.high
     assert result.summary.recommendations == ()
-    assert any(each.untested_cure for each in result.summary.problems)
-    worst, *others = result.summary.failure_matrix
-    assert (worst.method, {row.method for row in others}) == ("simulated", {"screened"})
+    assert "screened" not in {row.method for row in result.summary.failure_matrix}
     notes = build_run_view(result).recommendation_notes
     assert sum("--effort full" in note for note in notes) == 1
 
@@ -175,7 +173,7 @@ def test_threshold_on_the_matrix_gets_its_rows_at_any_effort_and_budget(
 
 @pytest.mark.full
 def test_option_gives_every_row_a_figure(monkeypatch: pytest.MonkeyPatch) -> None:
-    set_effort(monkeypatch, minor_rows_s=0, cheap_step_s=0)
+    set_effort(monkeypatch, rows_s=0, cheap_step_s=0)
 
     result = run(effort="verdict", failure_matrix=True)
 

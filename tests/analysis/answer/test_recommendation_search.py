@@ -76,21 +76,25 @@ def test_change_that_an_earlier_one_includes_is_not_repeated() -> None:
     [
         ({"work_s": 99}, True),
         ({"work_s": 101}, False),
-        ({"work_s": 9, "max_work_s": 8}, False),
+        pytest.param({"work_s": 9, "max_work_s": 8}, True, id="the first problem gets one trial"),
+        ({"work_s": 19, "max_work_s": 8}, False),
     ],
 )
-def test_search_beyond_the_budget_names_its_first_change_as_untested(
-    fields: dict[str, Any], *, is_tried: bool
-) -> None:
+def test_search_beyond_the_budget_is_skipped(fields: dict[str, Any], *, is_tried: bool) -> None:
     answer = start_answer()
 
-    changes = [change_replicas("web", 1, 7)]
+    problem = seek(answer, lambda _: [make_fix("seed")], **fields)
 
-    problem = seek(answer, lambda _: [make_fix("seed")], propose=lambda: changes, **fields)
+    expected = ((0,), ()) if is_tried else ((), ("cure",))
+    assert (problem.cures, answer.summary.skipped_steps) == expected
 
-    untested = problem.untested_cure and problem.untested_cure.set
-    expected = ((0,), None, ()) if is_tried else ((), {"services.web.replicas": "7"}, ("cure",))
-    assert (problem.cures, untested, answer.summary.skipped_steps) == expected
+
+def test_problem_lists_the_changes_that_have_a_veto() -> None:
+    change, reason = change_replicas("web", 1, 7), message("veto.memory")
+
+    problem = seek(start_answer(), lambda attempt: attempt.on_veto(change, reason) or [])
+
+    assert [(x.title, x.reason) for x in problem.untried_changes] == [(change.title, reason)]
 
 
 def test_only_the_first_search_may_use_all_of_the_share() -> None:
@@ -99,6 +103,7 @@ def test_only_the_first_search_may_use_all_of_the_share() -> None:
 
     def try_in_vain(attempt: Any) -> list[Recommendation]:
         while not attempt.stop():
+            attempt.on_try(change_replicas("web", 1, 2))
             answer.runner.work_s += 10
         spent_s.append(answer.runner.work_s)
         return []
@@ -143,7 +148,6 @@ def list_searched_rows(rows: list[tuple[str, str, int]], work_s: float = 1) -> d
             possible_problems,
             list_row_problems=lambda _: problems,
             iter_row_recommendations=iter_recommendations,
-            propose_row_changes=lambda *_: [],
             estimate_search_work_s=lambda *_: work_s,
         ),
     ):

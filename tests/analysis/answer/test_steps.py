@@ -36,8 +36,8 @@ def test_curve_gets_short_runs_at_the_fractions_of_the_max_load_that_it_lacks() 
     curve.fill_curve(runner, make_max_load(10, 9.9), is_thorough=False)
 
     assert [(x.load_factor, x.length.duration_ps) for x in runner.asked] == [
-        (5, pytest.approx(3 * S)),
-        (2.5, pytest.approx(3 * S)),
+        (5, pytest.approx(1.5 * S)),
+        (2.5, pytest.approx(1.5 * S)),
     ]
 
 

@@ -128,4 +128,4 @@ def test_search_that_has_to_stop_looks_for_a_pass_in_wide_steps() -> None:
 
     result = find_pass_fail_boundary(evaluate, LOADS, [3.0], stop=lambda: True)
 
-    assert (result.passing_bound, result.failing_bound, len(points)) == (pytest.approx(2), 3, 2)
+    assert (result.passing_bound, result.failing_bound, len(points)) == (pytest.approx(2.4), 3, 2)

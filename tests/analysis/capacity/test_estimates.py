@@ -85,23 +85,16 @@ def estimate(
     crossing: float | None = None,
     kind: str = "latency",
     bound: LoadBound | None = None,
-    unsettled: float | None = None,
-    missed: float | None = None,
 ) -> tuple[float | None, ...]:
     trial = make_no_fault_trial()
     evidence = {passing: judge(trial, make_check(0.5))}
     evidence[failing or 9] = judge(trial, make_check(-0.5, kind))
-    if missed:
-        evidence[missed] = judge(trial, make_check(-0.1))
-    if unsettled:
-        full = make_check(0, "capacity").model_copy(update={"status": "inconclusive"})
-        evidence[unsettled] = judge(trial, make_check(0.4), full)
     peaks = [mock.Mock(scaled_share=1)]
     tester = LoadTester(
         mock.Mock(), peaks, mock.Mock(), bound=bound or LoadBound(), evidence=evidence
     )
     bracket = SearchResult("found", passing, failing, crossing)
-    found = MaxLoad(estimate_max_load(bracket, tester), bracket, peaks, evidence)
+    found = MaxLoad(estimate_max_load(bracket, tester, 0.01), bracket, peaks, evidence)
     return get_ends(lower_low_end(tester, found, ()).factor if failing else found.factor)
 
 
@@ -110,24 +103,9 @@ def test_estimate_is_the_crossing_or_else_the_middle_of_the_bracket() -> None:
     assert estimate(failing=8) == (4, 2, 8)
 
 
-@pytest.mark.parametrize(
-    ("unsettled", "crossing", "value"), [(3, 7, 4), (7.5, 7, 7), (3, 3.5, 3.5)]
-)
-def test_crossing_counts_only_below_the_loads_whose_queues_had_not_settled(
-    unsettled: float, crossing: float, value: float
-) -> None:
-    """The short runs of the `racks` benchmark cross at 22,200 req/s, and long ones at 14,000."""
-    assert estimate(failing=8, crossing=crossing, unsettled=unsettled) == (value, 2, 8)
-
-
-@pytest.mark.parametrize(("missed", "low"), [(None, 1.8), (3, 2)])
-def test_collapse_counts_only_at_the_first_load_that_misses(
-    missed: float | None, low: float
-) -> None:
+def test_collapse_lowers_only_the_low_end() -> None:
     with mock.patch.object(interval, "find_feedback_period_ps", return_value=10**12):
-        ends = estimate(failing=8, crossing=2.5, kind="errors", missed=missed)
-
-    assert ends[1:] == (low, 8)
+        assert estimate(failing=8, crossing=2.5, kind="errors") == (2.5, 1.8, 8)
 
 
 def test_errors_at_a_load_with_few_requests_leave_no_safe_load() -> None:
@@ -151,12 +129,11 @@ def make_max_load(passed: Evidence, low: float = 2) -> MaxLoad:
     [
         (9, 9, 0.5, 2),
         (9, 1.7, 0.5, 1.7),
-        (1.7, 9, 0.5, 1.7),
         (9, 0.8, 0.5, 1),  # The verdict has shown that the current load passes.
         (9, 0.8, -0.5, 0.8),
     ],
 )
-def test_low_end_falls_until_the_typical_and_the_worst_sample_pass(
+def test_low_end_falls_until_the_worst_sample_passes(
     typical: float, sample: float, margin_now: float, holds_up_to: float
 ) -> None:
     trial = make_no_fault_trial()
@@ -175,13 +152,13 @@ def test_low_end_falls_until_the_typical_and_the_worst_sample_pass(
     )
     evidence = {2.4: judge(trial, make_check(-0.5))}
     tester = LoadTester(runner, [mock.Mock(scaled_share=1)], mock.Mock(), evidence=evidence)
+    tester.fit_rule = lambda _: tester.rule
 
     lowered = lower_low_end(tester, found, [judge(trial, make_check(margin_now))])
 
     assert holds_up_to / 1.12 <= lowered.factor.low <= holds_up_to
     assert lowered.low_end_reason == (None if holds_up_to == 2 else "deployment")
-    # Only a failure of the typical placement lowers the estimate itself.
-    assert (lowered.factor.value < 1.8) == (typical < 2)
+    assert lowered.factor.value == found.factor.value
 
 
 def test_rate_of_users_is_that_of_their_runs_and_no_more_than_the_resources_allow() -> None:

@@ -243,7 +243,7 @@ def test_table_that_fills_after_minutes_overloads_a_load_that_passes() -> None:
         runner.find_max_load(),
         factor=Estimate(0.8, 0.7, 0.8),
         exhausted=make_candidate("conntrack", 1.25),
-        is_low_precision=True,
+        is_costly=True,
     )
 
     summary, suspects = summarize(runner, found)

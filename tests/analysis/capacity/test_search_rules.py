@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable
 from dataclasses import replace
 from statistics import fmean
@@ -66,13 +65,12 @@ def test_intervals_cover_the_exact_max_load() -> None:
     assert fmean(each.high - each.low for each in found) / 2 < 0.1 * exact
 
 
-@pytest.mark.parametrize(("load_work_s", "runs"), [(math.inf, 8), (0, 1)])
-def test_load_gets_the_runs_that_fit_its_work(load_work_s: float, runs: int) -> None:
-    tester = replace(make_tester(), load_work_s=load_work_s)
+@pytest.mark.parametrize(("work_s", "runs"), [(0.5, 4), (2, 2), (9, 1)])
+def test_load_gets_the_runs_that_fit_its_work(work_s: float, runs: int) -> None:
+    tester = replace(make_tester(), rule=LOAD)
+    tester.runner.estimate_run_work_s = lambda _: work_s
 
-    tester.test(2)
-
-    assert (tester.evidence[2].runs, tester.has_saved_runs) == (runs, runs == 1)
+    assert (tester.fit_rule(2).runs, tester.is_costly) == (runs, runs < 4)
 
 
 @pytest.mark.parametrize(
@@ -83,11 +81,10 @@ def test_search_spans_a_heavy_overload_and_an_idle_swarm(capacity: float, value:
 
 
 @pytest.mark.parametrize(("capacity", "value"), [(3, 3), (1.1, 0)])
-def test_single_runs_locate_a_gain_without_an_interval(capacity: float, value: float) -> None:
+def test_single_runs_locate_a_gain(capacity: float, value: float) -> None:
     found = search_formula(capacity, LOAD.at_most(1), first_load=1.4, min_load=1.2)
 
     assert found.factor.value == pytest.approx(value, rel=TOLERANCE / 2)
-    assert found.factor.low is None
     assert min(found.evidence) >= 1.2
 
 
@@ -144,9 +141,9 @@ def undecided_between(low: float, high: float) -> Callable[[float], SearchPointV
     return judge
 
 
-def test_steps_from_a_poor_guess_double_up_to_four_times_the_load() -> None:
+def test_steps_from_a_poor_guess_double() -> None:
     points = list_points(undecided_between(999, 999), SearchSpace(1, 100, 0.1), 1)
-    assert points[:5] == pytest.approx([1.1, 1.1**3, 1.1**7, 1.1**15, 4 * 1.1**15])
+    assert points[:5] == pytest.approx([1.1, 1.1**2, 1.1**4, 1.1**8, 1.1**16])
 
 
 def test_too_few_nodes_are_doubled_first() -> None:

@@ -123,7 +123,13 @@ def test_figures_that_rest_on_assumed_inputs_are_withheld(
     [
         ({}, {}, ["failed_requests", "errors_for"], False),
         ({"method": "partial"}, {"method": "partial"}, ["failed_requests"], False),
-        ({"method": "partial"}, {}, [], True),
+        ({"method": "partial", "steps": (3, 9)}, {}, [], True),
+        (
+            {"method": "approximate"},
+            {"method": "approximate"},
+            ["failed_requests", "errors_for"],
+            False,
+        ),
         ({"method": "screened"}, {"method": "screened"}, [], True),
         ({}, {"method": "screened", "outcome": "not_simulated"}, [], False),
         ({}, UNFINISHED, [], False),
@@ -246,18 +252,6 @@ def test_row_of_a_new_event_is_noted() -> None:
     assert [each.params["target"] for each in note.params["rows"]] == ["db", "pay", "all"]
 
 
-@pytest.mark.parametrize(
-    ("before_s", "after_s", "is_open"), [(4, 5.9, False), (4, 6.1, True), (0.1, 0.3, False)]
-)
-def test_row_without_figures_is_undecided_if_it_has_become_riskier(
-    before_s: float, after_s: float, *, is_open: bool
-) -> None:
-    comparison = compare_results(*(with_rows(screen(for_s=x)) for x in (before_s, after_s)))
-
-    assert [note.code for note in comparison.notes] == ["analysis.rows_not_simulated"]
-    assert [each.code for each in comparison.undecided] == ["analysis.rows_riskier"] * is_open
-
-
 @pytest.mark.parametrize(("old", "is_open"), [({}, True), (UNFINISHED, False), (ENDLESS, False)])
 def test_event_that_no_longer_finishes_is_undecided(old: dict[str, Any], *, is_open: bool) -> None:
     comparison = compare_results(with_rows(make_row(**old)), with_rows(make_row(**UNFINISHED)))
@@ -276,32 +270,6 @@ def add_runs(*results: ResultData, has_budget: bool = True, is_saved: bool = Fal
 
 
 @pytest.mark.parametrize(
-    ("is_saved", "targets"),
-    [(False, {"riskier-1", "simulated-1", "worst-1", "web", "web-2"}), (True, {"simulated-1"})],
-)
-def test_rows_are_simulated_if_the_change_can_have_made_them_worse(
-    targets: set[str], *, is_saved: bool
-) -> None:
-    unchanged = [
-        screen("endless-1", 9000, **ENDLESS),
-        screen("web-1", 200, services=("web",)),
-        screen("web-2", 300, services=("web", "db")),
-        screen("worst-1", 800),
-        screen("other-1", 700),
-        screen("web", kind="update"),
-        screen("db", 2000, kind="update"),
-    ]
-    before = with_rows(*unchanged, screen("riskier-1"), screen("simulated-1", method="simulated"))
-    after = with_rows(*unchanged, screen("riskier-1", for_s=9), screen("simulated-1"))
-    inputs = after.inputs | {"services": {"web": after.inputs["services"]["web"] | {"replicas": 9}}}
-
-    side = add_runs(before, after.model_copy(update={"inputs": inputs}), is_saved=is_saved)
-
-    (rows,) = side.simulate_rows.call_args.args
-    assert {row.target for row in rows} == targets
-
-
-@pytest.mark.parametrize(
     ("new", "has_budget", "totals"),
     [
         ({"failed": [140]}, True, []),
@@ -309,7 +277,8 @@ def test_rows_are_simulated_if_the_change_can_have_made_them_worse(
         ({"failed": [160]}, False, [3]),
         ({"failed": [900]}, True, [3]),  # A regression is confirmed once.
         ({"failed": [100], "outcome": "degraded"}, True, [3]),
-        ({"failed": [100], "method": "partial"}, True, [1]),
+        ({"failed": [100], "method": "approximate"}, True, []),
+        ({"failed": [900], "method": "approximate"}, False, [1, 3]),
     ],
 )
 def test_row_that_looks_worse_gets_more_runs(
@@ -365,21 +334,24 @@ def test_exact_number_of_runs_is_kept_even_if_a_latency_is_undecided() -> None:
     sides[1].add_own_runs.assert_not_called()
 
 
-def test_side_simulates_and_repeats_only_the_rows_that_it_is_asked_for() -> None:
+def test_approximate_row_alone_is_no_regression() -> None:
+    light = make_row(failed=[9000], method="approximate", load_share=0.1)
+
+    comparison = compare_results(with_rows(make_row(failed=[100])), with_rows(light))
+
+    assert not comparison.regression
+
+
+def test_side_repeats_only_the_rows_that_it_is_asked_for() -> None:
     rows = screen("app-1"), screen("app-2"), screen("app-2", kind="update")
     run = Mock(**{"answer.matrix.series": [Mock(row=row) for row in rows]})
-    wanted = run.answer.matrix.series[1]
-    first, second = Side(with_rows(*rows), run), Side(with_rows(*rows), run)
+    side = Side(with_rows(*rows), run)
 
-    with (
-        patch("netsim.analysis.compare.side.RunQueue") as queue,
-        patch("netsim.analysis.compare.side.repeat") as repeat,
-    ):
-        first.simulate_rows([screen("app-2")])
-        second.repeat_rows([screen("app-2")], 5)
+    with patch("netsim.analysis.compare.side.simulate_in_full") as simulate:
+        side.repeat_rows([screen("app-2")], 5)
 
-    assert (queue.call_args.args[1], *repeat.call_args.args[1:]) == ([wanted], [wanted], 5)
-    assert first.result is second.result is run.build.return_value
+    assert simulate.call_args.args[1:] == ([run.answer.matrix.series[1]], 5)
+    assert side.result is run.build.return_value
 
 
 def test_saved_results_of_a_reordered_file_differ_only_by_chance() -> None:

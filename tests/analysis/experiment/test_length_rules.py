@@ -4,12 +4,9 @@ from __future__ import annotations
 
 import math
 from functools import cache
-from types import SimpleNamespace
-from typing import Any
 
 import pytest
 
-from netsim.analysis.answer import max_load
 from netsim.analysis.experiment import run_length, short_runs
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
@@ -19,7 +16,6 @@ from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.results.thresholds.verdict import build_condition_verdict
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.runner.work import RunSize
 from netsim.simulation.runner.workload_size import estimate_workload_size
 from tests.results import made_up
 from tests.results.made_up import S, Sent, near
@@ -219,14 +215,6 @@ def test_nic_that_can_spend_its_credit_keeps_the_duration(credit: str, *, is_sho
     scenario = make_scenario(nodes=f"{{node: {{role: manager, nic: {nic}}}}}", duration="")
 
     assert (short_runs.choose_first_period(build_model(scenario), 1e8) is not None) == is_short
-
-
-def test_search_of_a_large_swarm_is_budgeted_with_eight_runs_of_3_s() -> None:
-    """`datacenter.yaml` needs about that. With less, a search starts and cannot finish."""
-    size = RunSize(100, 3000, 10, events=60e6, length_s=60)
-    answer: Any = SimpleNamespace(run_size=size, base=Experiment(make_scenario()))
-
-    assert max_load._estimate_work_s(answer) == near(8 * size.with_steady_load(3e6).work_s)
 
 
 @pytest.mark.parametrize(

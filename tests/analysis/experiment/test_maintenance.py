@@ -13,7 +13,6 @@ from netsim.analysis.experiment.maintenance import (
     merge_drains,
 )
 from netsim.analysis.experiment.observation import CaseRun
-from netsim.analysis.experiment.part import Part
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.failures.cases import list_drains
 from netsim.results.records.run_record import RecoveryOutcome
@@ -61,8 +60,7 @@ def drain_three_nodes() -> CaseRun:
     runner = Runner()
     (peak,) = runner.list_peaks(Experiment(model.scenario))
     (case,) = list_drains(model)
-    part = Part(nodes=("node-1", "node-2", "node-3"))
-    return runner.decide(peak.during(case, part)).case_runs[0]
+    return runner.decide(peak.during(case)).case_runs[0]
 
 
 @pytest.mark.slow

@@ -37,7 +37,9 @@ def make_crash(**fields: Any) -> RunRecord:
 
 def prepare(scenario: Scenario, pilot: RunRecord | None = None, case: Case = CRASH) -> Any:
     pilot = pilot or made_up.make_busy_run()
-    return Observation(build_model(scenario), case, pilot, simulate=None, judge=None)
+    return Observation(
+        build_model(scenario), case, pilot, simulate=None, judge=None, full_load=scenario
+    )
 
 
 def plan(scenario: Scenario, pilot: RunRecord | None = None) -> Schedule:

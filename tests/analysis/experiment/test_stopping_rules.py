@@ -43,8 +43,7 @@ def list_batches(rule: StoppingRule, needed_runs: int) -> list[int]:
     ("name", "needed_runs", "batches"),
     [
         pytest.param("PROBE", 9, [1], id="a guide proves nothing"),
-        pytest.param("LOAD", 9, [4, 8], id="an undecided load only widens the interval"),
-        pytest.param("LOAD", 99, [4], id="a load right at its threshold is futile"),
+        pytest.param("LOAD", 9, [1, 4], id="a load near its threshold is averaged"),
         pytest.param("PEAK", 9, [4, 8, 18], id="a peak decides the verdict"),
         pytest.param("PEAK", 15, [4, 8, 20], id="a peak close to its threshold"),
         pytest.param("SHORT", 10, [1, 3, 5, 16], id="the verdict of a large swarm"),
@@ -52,7 +51,6 @@ def list_batches(rule: StoppingRule, needed_runs: int) -> list[int]:
         pytest.param("PATCH", 20, [1, 4, 12, 24], id="a patch is written to the user's file"),
         pytest.param("SPARES", 30, [4, 12, 36, 40], id="a threshold on the redundancy"),
         pytest.param("SPARES", 99, [4, 12, 36], id="few runs cannot show that it is futile"),
-        pytest.param("HOT_SPOT", 3, [1, 3], id="the hot spot after an update"),
     ],
 )
 def test_batches_of_an_undecided_threshold(name: str, needed_runs: int, batches: list[int]) -> None:

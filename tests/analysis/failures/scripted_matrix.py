@@ -51,13 +51,16 @@ def _measure(errors: Errors) -> tuple[RunRecord, ClientImpact]:
 def make_case_run(experiment: Experiment, errors: Errors, index: int = 0) -> CaseRun:
     record, impact = _measure(errors)
     scenario = experiment.case.add_to(experiment.observed, 20 * made_up.S)
-    return CaseRun(scenario, replace(record, replication=index), impact, experiment.case)
+    record = replace(record, replication=index)
+    return CaseRun(scenario, record, impact, experiment.case, experiment.event.load_share)
 
 
 class ScriptedRunner(Runner):
     """Takes each run of an event from `script`, by its case and index. It costs 1 s of work."""
 
     script: Callable[[Case, int], Errors] = staticmethod(lambda *_: Errors(3))
+    #: If given, it replaces the script in runs with a share of the load.
+    light_script: Callable[[Case, int], Errors] | None = None
     no_fault: RunRecord | None = None
 
     def decide(self, experiment: Experiment, rule: StoppingRule | None = None) -> Evidence:
@@ -67,7 +70,8 @@ class ScriptedRunner(Runner):
             record = self.no_fault or made_up.make_busy_run()
             return judge_runs(experiment, self.models.get(experiment.build()), [record])
         indexes = range(rule.runs if rule else 1)
-        runs = [make_case_run(experiment, self.script(experiment.case, k), k) for k in indexes]
+        script = (experiment.event.load_share < 1 and self.light_script) or self.script
+        runs = [make_case_run(experiment, script(experiment.case, k), k) for k in indexes]
         return Evidence(experiment, [], case_runs=runs)
 
 
@@ -106,11 +110,11 @@ def find_series(matrix: FailureMatrix, target: str) -> CaseSeries:
 def add_runs(
     series: CaseSeries,
     *errors: Errors,
-    part: Any = None,
+    load_share: float = 1,
     after: list[ThresholdResult] | None = None,
 ) -> CaseSeries:
     """Give a case some runs. `after` are the checks of the state that they leave."""
-    experiment = series.peak.during(series.case, part)
+    experiment = series.peak.during(series.case, load_share=load_share)
     runs = [make_case_run(experiment, each, index) for index, each in enumerate(errors)]
     tail = Evidence(experiment, after) if after else None
     series.add(Evidence(experiment, [], case_runs=runs, tail=tail))

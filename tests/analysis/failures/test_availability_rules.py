@@ -7,7 +7,6 @@ from dataclasses import replace
 
 import pytest
 
-from netsim.analysis.experiment.part import Part
 from netsim.analysis.failures.availability import compute_availability
 from netsim.analysis.failures.series import CaseSeries
 from netsim.core.messages import message
@@ -114,7 +113,7 @@ def test_range_of_a_lasting_outage_spans_the_shares_of_its_runs() -> None:
 
 
 def test_event_without_a_run_leaves_only_an_upper_bound() -> None:
-    found = weigh(add_runs(get("web"), Errors(2), part=Part()), get("worker-2"))
+    found = weigh(add_runs(get("web"), Errors(2)), get("worker-2"))
 
     assert (found.value, found.low, found.caveat.code) == (None, 0, "matrix.no_figure")
     assert 1 - 2e-5 < found.high < 1
@@ -130,11 +129,10 @@ def test_service_that_must_start_again_counts_without_a_run() -> None:
     assert (found.value, found.low) == (None, 0)
 
 
-def test_partial_event_is_named_and_leaves_only_an_upper_bound() -> None:
-    found = weigh(add_runs(get("web"), Errors(2), part=Part()))
+def test_approximate_row_counts_like_one_at_the_full_load() -> None:
+    light, full = (weigh(add_runs(get("web"), Errors(2), load_share=x)) for x in (0.1, 1))
 
-    assert (found.value, found.low, [x.target for x in found.missing]) == (None, 0, ["web"])
-    assert 1 - 2e-5 < found.high < 1
+    assert (light.value, light.missing) == (full.value, ())
 
 
 def test_update_of_a_service_without_requests_costs_nothing() -> None:
@@ -156,7 +154,7 @@ def test_unfinished_run_may_hide_an_outage_until_the_repair() -> None:
     series = add_runs(get("worker-2"), Errors(3))
     series.runs[0].record.cut_short_by = "bound"
 
-    found = weigh(add_runs(get("admin"), Errors(), part=Part()), series)
+    found = weigh(add_runs(get("admin"), Errors()), series)
 
     assert (1 - found.value, 1 - found.low) == near((2e-6 * 3, 2e-6 * 650))
     assert found.caveat.code == "matrix.unfinished"

@@ -57,18 +57,6 @@ def test_only_manager_is_always_the_leader() -> None:
     assert classes == {("worker-1",), ("worker-2", "worker-3"), ("leader", "manager-1")}
 
 
-def test_cases_that_take_down_a_whole_service_come_first() -> None:
-    cases = get_cases()
-
-    assert [case.label for case in cases[:4]] == [
-        "crash worker-1",
-        "update db",
-        "crash worker-2",
-        "update web",
-    ]
-    assert cases[0].services_only_on_this_node == ("db",)
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("target", ["leader", "manager-1"])
 def test_election_follows_only_the_crash_of_the_leader(target: str) -> None:

@@ -112,23 +112,6 @@ def test_threshold_on_an_unknown_case_or_metric_is_rejected(metric: str) -> None
 
 
 @pytest.mark.slow
-def test_large_matrix_simulates_only_the_likely_worst(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    set_effort(monkeypatch, minor_rows_s=0)
-
-    summary = simulate_matrix()
-
-    # db is the only service that can go down, and it runs on worker-1.
-    simulated = {row.target for row in summary.failure_matrix if row.method == "simulated"}
-    assert simulated == {"worker-1", "db", "all"}
-    skipped = {case.target for case in summary.failure_matrix_skipped}
-    assert skipped == {"worker-2", "leader", "manager-1", "web"}
-    assert summary.failure_matrix_note.code == "matrix.some_screened"
-    assert summary.skipped_steps == ()
-
-
-@pytest.mark.slow
 def test_interrupted_matrix_says_so() -> None:
     polls = count()
 

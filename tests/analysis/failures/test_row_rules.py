@@ -7,18 +7,13 @@ from dataclasses import replace
 import pytest
 import yaml
 
-from netsim.analysis.experiment.evidence import Evidence
-from netsim.analysis.experiment.part import Part
 from netsim.analysis.experiment.replay import list_commands
-from netsim.analysis.failures.extent import choose_part
-from netsim.analysis.failures.runs import plan_final_state
 from netsim.analysis.failures.series import CaseSeries
 from netsim.core.messages import message
 from netsim.network.model.entities import PlacedService
 from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.verdict import build_condition_verdict
-from tests.analysis.failures.scenarios import PINNED_DB
 from tests.analysis.failures.scripted_matrix import (
     Errors,
     add_runs,
@@ -27,7 +22,6 @@ from tests.analysis.failures.scripted_matrix import (
     screen,
 )
 from tests.analysis.failures.test_availability_rules import SWARM, get
-from tests.results import made_up
 from tests.results.made_up import T3, get_ends, near
 
 
@@ -57,15 +51,6 @@ def test_runs_without_a_failure_bound_it_by_the_poisson_limit() -> None:
     row = add_runs(get("worker-2"), *[Errors()] * 3).row
 
     assert get_ends(row.failed) == pytest.approx((0, 0, 3.689 / 3), rel=0.01)
-
-
-def test_part_of_a_drain_reports_what_it_saw_as_a_lower_bound() -> None:
-    drain = get("all")
-
-    row = add_runs(drain, Errors(12), part=Part(nodes=drain.case.drained[:1])).row
-
-    assert (row.method, row.steps) == ("partial", (1, len(drain.case.drained)))
-    assert (row.failed.value, row.failed.high, row.observed_s) == (near(200 * 12), None, 80)
 
 
 @pytest.mark.parametrize(
@@ -112,19 +97,6 @@ def test_lost_service_is_an_outage_unless_requests_succeed_without_it(
     assert (series.row.result, series.row.is_ongoing) == (result, result is Outcome.NO_RECOVERY)
 
 
-@pytest.mark.parametrize(("growth", "is_full"), [(1.6, False), (1.7, True)])
-def test_uneven_balancing_before_a_crash_scales_the_calculated_peak(
-    growth: float, *, is_full: bool
-) -> None:
-    """A CPU that was 60% busy is full if the crash raises the highest demand by two thirds."""
-    series = get("worker-2")
-    series = predict_utilization(series, growth * series.screener.peaks.peak_before)
-    run = made_up.make_busy_run(made_up.make_resource("node-1/cpu0", "cpu", 0.6))
-    series.no_fault = replace(series.no_fault, metrics=made_up.make_metrics(run))
-
-    assert series.is_nearly_full == is_full
-
-
 def test_row_has_only_the_checks_that_held_before_the_event() -> None:
     series = get("worker-2")
     series.no_fault = replace(
@@ -136,25 +108,6 @@ def test_row_has_only_the_checks_that_held_before_the_event() -> None:
 
     assert [each.text for each in row.thresholds] == ["new"]
     assert (row.result, row.outcome) == (Outcome.MISSES_THRESHOLDS, "degraded")
-
-
-@pytest.mark.parametrize(
-    ("target", "status", "checks", "result"),
-    [
-        ("web", "fail", 1, Outcome.MISSES_THRESHOLDS),
-        ("web", "pass", 0, Outcome.RECOVERS),
-        ("all", "pass", 1, Outcome.RECOVERS),
-    ],
-)
-def test_derived_state_can_clear_a_drain_but_not_an_update(
-    target: str, status: str, checks: int, result: Outcome
-) -> None:
-    series = add_runs(get(target), Errors(3), part=Part())
-
-    series.add(Evidence(series.peak, [make_check("new", status)]))
-
-    row = series.row
-    assert (len(row.thresholds), row.result, row.has_hot_spot) == (checks, result, target == "web")
 
 
 def read_events(series: CaseSeries, key: str) -> list[dict[str, object]]:
@@ -214,25 +167,6 @@ def test_drain_has_the_placement_that_its_run_leaves() -> None:
     assert (imbalance.max_tasks_before, imbalance.max_tasks_after) == (2, 4)
 
 
-@pytest.mark.parametrize(("max_age", "updated"), [("1h", ("db",)), ("5s", None)])
-def test_update_that_aligns_the_round_robins_is_followed_by_runs_of_the_hot_spot(
-    max_age: str, updated: tuple[str] | None
-) -> None:
-    """In the 90 s of the update, each node would have to connect to all nine tasks in turn."""
-    values = {
-        "services.db.replicas": "9",
-        "services.web.calls[0].connection": f"{{pool: 1, streams: 99, max_age: {max_age}}}",
-    }
-    matrix = screen(values, only_updates=True)
-    series = find_series(matrix, "db")
-
-    if plan := plan_final_state(matrix.runner, series):
-        plan.simulate()
-
-    assert (series.final_state and series.final_state.scenario.just_updated) == updated
-    assert not find_series(matrix, "web").leaves_hot_spot
-
-
 def test_update_that_starts_a_second_writer_loses_data() -> None:
     values = {"services.db.storage": "local", "services.db.update_config": "{order: start-first}"}
     matrix = screen(values, only_updates=True)
@@ -264,16 +198,6 @@ def test_run_rules_out_the_calculated_overload_of_an_update() -> None:
     assert series.row.result is Outcome.RECOVERS
 
 
-def test_zone_includes_the_crashes_of_its_nodes_but_not_that_of_the_leader() -> None:
-    matrix = screen({"nodes.worker.labels": "{zone: [a, b, c]}"})
-    zone = find_series(matrix, "zone=b")
-    targets = ("worker-2", "worker-1", "leader", "zone=a")
-
-    assert [zone.includes(find_series(matrix, x)) for x in targets] == [True, False, False, False]
-    assert find_series(matrix, "leader").includes(find_series(matrix, "manager-1"))
-    assert not find_series(matrix, "manager-1").includes(find_series(matrix, "leader"))
-
-
 def test_matrix_has_a_row_for_a_spine() -> None:
     values = {
         "nodes.worker.labels": "{rack: a}",
@@ -282,11 +206,3 @@ def test_matrix_has_a_row_for_a_spine() -> None:
     }
 
     assert [row.kind for row, _ in screen(values).list_rows()].count("spine") == 1
-
-
-def test_part_of_a_drain_has_nodes_of_each_kind() -> None:
-    """Each of twelve workers has one task of web, which stays there, and db runs on the first."""
-    values = {"nodes.manager.count": "1", "nodes.worker.count": "12", "services.web.mode": "global"}
-    drain = find_series(screen(values | PINNED_DB | {"services.web.replicas": "null"}), "all")
-
-    assert choose_part(drain).nodes == ("worker-1", "worker-2", "worker-3")

@@ -15,7 +15,6 @@ from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.network.demand import compute_demand
 from netsim.network.limits import check_limits
-from netsim.report.presentation.failure_matrix import describe_failure_matrix
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failure_matrix import FailureImpact, Screening
@@ -23,7 +22,7 @@ from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
 from netsim.scenario.thresholds import parse_threshold
 from tests.analysis.experiments import set_effort
-from tools.consistency.screening import compare_rows, simulate_every_case
+from tools.consistency.screening import compare_rows
 
 # Zones a and b have two app nodes each, and c has one. web needs 1.8 CPUs.
 ZONES = """
@@ -75,7 +74,7 @@ def predict(overrides: dict[str, Any] | None = None) -> dict[str, Prediction]:
 @cache
 def run_as_large_matrix() -> netsim.Result:
     with pytest.MonkeyPatch.context() as patch:
-        set_effort(patch, minor_rows_s=0)
+        set_effort(patch, rows_s=0)
         return netsim.run(loads(ZONES), effort="quick")
 
 
@@ -121,37 +120,6 @@ def test_zone_whose_tasks_cannot_be_replaced_does_not_recover(
     assert zone.cause.code == code
 
 
-@pytest.mark.parametrize(
-    ("connection", "held_s"),
-    [
-        ("{streams: 100}", 60),
-        ("{streams: 100, user_timeout: 20s}", 20),
-        ("{streams: 100, keepalive: {interval: 10s, timeout: 5s}}", 15),
-    ],
-)
-def test_channel_sends_to_a_lost_task_until_it_gives_up(connection: str, held_s: float) -> None:
-    call = f"[{{to: tasks.api, timeout: 1s, connection: {connection}}}]"
-    api = "{replicas: 5, networks: [shop], placement: {constraints: [node.role == worker]}}"
-    text = ZONES.replace("services:", f"services:\n  api: {api}")
-    model = build_model(loads(text, overrides={"services.web.calls": call}))
-
-    exposure = Screener(model, compute_demand(model)).traffic.estimate_crash("api", 0.2, 0)
-
-    assert exposure == pytest.approx((30 * 0.2 * held_s, held_s))
-
-
-def test_calls_to_a_replica_set_are_at_risk_until_its_promotion() -> None:
-    parts = "services:\n  db1: {networks: [shop]}\n  db2: {networks: [shop]}"
-    sets = "replica_sets: {db: {members: [db1, db2], voters: [], failover: 30s, switchover: 9s}}"
-    text = ZONES.replace("services:", parts) + sets
-    model = build_model(loads(text, overrides={"services.web.calls": "[{to: db, timeout: 1s}]"}))
-
-    traffic = Screener(model, compute_demand(model)).traffic
-
-    assert traffic.estimate_crash("db1", 1, 0).requests == pytest.approx(30 * 30)
-    assert traffic.estimate_restart("db1", 0) == pytest.approx(30 * 9, rel=0.01)
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize(("optional", "outages"), [("false", {"app-2"}), ("true", set())])
 def test_loss_of_a_needed_primary_is_an_outage(optional: str, outages: set[str]) -> None:
@@ -167,11 +135,6 @@ def test_loss_of_a_needed_primary_is_an_outage(optional: str, outages: set[str])
     found = {x.description.target: screener.predict(x) for x in list_cases(model, NO_RUN)}
 
     assert {x for x in ("app-2", "app-3") if "outage" in found[x].screening.doubts} == outages
-
-
-def test_client_without_a_timeout_is_a_doubt() -> None:
-    assert predict()["manager-1"].screening.doubts == ()
-    assert predict({"load.users.timeout": None})["manager-1"].screening.doubts == ("clients",)
 
 
 def test_check_names_the_undersized_zone() -> None:
@@ -206,33 +169,15 @@ def test_every_node_zone_and_service_has_a_row_in_a_large_matrix() -> None:
     nodes = {f"manager-{k}" for k in (1, 2, 3)} | {f"app-{k}" for k in range(1, 6)}
     others = {"leader", "zone=a", "zone=b", "zone=c", "web", "ledger", "all"}
     assert {name for row in rows for name in (row.target, *row.equivalent)} == nodes | others
-    coverage = result.summary.failure_coverage
-    assert coverage.simulated == coverage.calls
-    for shown in describe_failure_matrix(result).rows:
-        if (row := shown.impact).method == "screened":
-            assert (row.failed_requests.low, row.errors_for_s.high) == (None, None)
-            assert row.outcome not in ("unaffected", "recovered")
-
-
-@pytest.mark.full
-@pytest.mark.parametrize("target", ["zone=c", "leader", "web"])
-def test_screened_row_has_a_plain_run_that_simulates_it(target: str) -> None:
-    row = next(x for x in run_as_large_matrix().summary.failure_matrix if x.target == target)
-    run = row.typical_run
-
-    result = netsim.run(loads(ZONES, overrides=run.set), first_run=run.run)
-
-    assert row.method == "screened"
-    assert result.failovers[-1].outcome == "recovered"
-    assert result.failovers[0].kind == {"web": "update"}.get(target, "crash")
-    assert target != "leader" or result.failovers[0].leader_elected_s.value
+    assert {row.method for row in rows} <= {"simulated", "approximate"}
 
 
 @pytest.mark.full
 def test_screening_agrees_with_simulating_every_case() -> None:
     rows = run_as_large_matrix().summary.failure_matrix
 
-    observations = list(compare_rows(rows, simulate_every_case(loads(ZONES))))
+    full = netsim.run(loads(ZONES), effort="verdict", failure_matrix=True, seed=9).summary
+    observations = list(compare_rows(rows, full.failure_matrix))
 
     assert len(observations) >= 6
     assert [each for each in observations if not each.value] == []

@@ -15,7 +15,6 @@ from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.failures.availability import compute_availability
 from netsim.analysis.failures.by_service import estimate_rescheduling_s
 from netsim.analysis.failures.cases import list_drains
-from netsim.analysis.failures.extent import choose_part
 from netsim.analysis.failures.matrix import FailureMatrix
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.loading import loads
@@ -146,15 +145,6 @@ def test_drain_leaves_out_a_service_without_tasks() -> None:
     (drain,) = list_drains(build_model(scenario))
 
     assert drain.description.services == ("web",)
-
-
-@pytest.mark.slow
-def test_part_of_a_drain_has_three_of_many_equal_nodes() -> None:
-    values = {"nodes.manager.count": "1", "nodes.worker.count": "12", "services.web.replicas": "12"}
-    matrix = screen(values | {"services.db.mode": "global"})
-    drain = next(each for each in matrix.series if each.case.drained)
-
-    assert len(choose_part(drain).shorten(drain.case).drained) == 3
 
 
 def test_rescheduling_takes_from_two_heartbeats_to_an_election_and_a_long_grace_period() -> None:

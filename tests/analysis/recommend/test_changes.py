@@ -281,8 +281,8 @@ def test_load_generator_is_changed_only_on_request(
     change = set_key(f"load.users.{key}", 3)
     attempt = Attempt(lambda: False, Mock())
 
-    assert attempt.admits(scenario, change) == is_admitted
-    assert attempt._replace(may_edit_load=True).admits(scenario, change)
+    assert (attempt.find_veto(scenario, change) is None) == is_admitted
+    assert attempt._replace(may_edit_load=True).find_veto(scenario, change) is None
 
 
 @pytest.mark.parametrize(

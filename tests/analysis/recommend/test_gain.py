@@ -38,7 +38,7 @@ load: {users: {from: outside, to: "web:80", rate: 240/s, connection: new}}
 def add_workers(text: str, workers: int) -> MaxLoad | None:
     runner = Runner()
     peaks = runner.list_peaks(Experiment(loads(text)))
-    before = replace(LoadSearch(runner, peaks, LOAD, 0.12).run(), is_low_precision=True)
+    before = replace(LoadSearch(runner, peaks, LOAD, 0.12).run(), is_costly=True)
     values = {("services", "web", "work", "workers"): workers}
     return find_higher_max_load(runner, before, [x.with_values(values) for x in before.peaks], 1.1)
 

@@ -601,6 +601,7 @@ def test_fix_of_a_row_must_not_break_the_swarm_without_the_event(
 
     series = make_row(kind)
     series.during = script(series.peak, 1)
+    series.choose_trial.return_value = series.during
     series.peak = replace(series.peak, event="none")
     series.screen.return_value = series.prediction.overload = None
     problem = RowProblem(4, series, parse_cause("single_replica"))
@@ -611,13 +612,17 @@ def test_fix_of_a_row_must_not_break_the_swarm_without_the_event(
     assert places == [("failure_matrix", 4, None)] * count
 
 
-def test_row_that_leaves_a_threshold_missed_gets_a_recommendation_for_that_state() -> None:
+def test_row_that_leaves_a_threshold_missed_gets_a_recommendation_for_that_state(
+    monkeypatch,
+) -> None:
     def script(experiment: Experiment, runs: int) -> Evidence:
         value = 0.5 if experiment.system.services["web"].work.backlog > 8 else 3
         return observe(make_event(9, "backlog"), base=experiment, runs=runs, value=value)
 
     peak = Experiment(make_swarm("work: {backlog: 8}"))
-    series = Mock(peak=peak, runs=[], during=None, final_state=script(peak, 1))
+    series = Mock(runs=[Mock()], **{"peak.after.return_value": peak, "peak.system": peak.system})
+    series.choose_trial.return_value = None
+    monkeypatch.setattr("netsim.analysis.recommend.matrix_rows.find_worst_run", lambda x: x[0])
 
     fix = next(
         iter_row_recommendations(

@@ -147,7 +147,7 @@ def test_wide_interval_needs_a_change_only_within_a_quarter_of_its_limit(
 
 
 @pytest.mark.parametrize(
-    ("capacity", "failing", "is_low_precision", "load"),
+    ("capacity", "failing", "is_costly", "load"),
     [
         (0.6, [], False, 1),
         (2, [2.1, 2.3, 2.5], False, 2.3),
@@ -156,10 +156,10 @@ def test_wide_interval_needs_a_change_only_within_a_quarter_of_its_limit(
     ],
 )
 def test_change_aims_at_the_current_load_or_at_a_fifth_above_the_max(
-    capacity: float, failing: list[float], load: float, *, is_low_precision: bool
+    capacity: float, failing: list[float], load: float, *, is_costly: bool
 ) -> None:
     evidence = {each: make_evidence(BASE, 3, 2) for each in failing}
-    found = MaxLoad(Estimate(capacity), Mock(), [BASE], evidence, is_low_precision=is_low_precision)
+    found = MaxLoad(Estimate(capacity), Mock(), [BASE], evidence, is_costly=is_costly)
 
     assert choose_higher_load(found) == made_up.near(load)
 
@@ -186,15 +186,15 @@ def test_max_load_does_not_apply_once_its_bottleneck_is_scaled(
 
 
 @pytest.mark.parametrize(
-    ("capacity", "is_low_precision", "is_higher"),
+    ("capacity", "is_costly", "is_higher"),
     [(2.1, False, False), (2.8, False, True), (2.8, True, False), (4, True, True)],
 )
 def test_max_load_must_rise_by_a_tenth_and_with_single_runs_beyond_its_interval(
-    capacity: float, *, is_low_precision: bool, is_higher: bool
+    capacity: float, *, is_costly: bool, is_higher: bool
 ) -> None:
     runner = FakeRunner(lambda experiment: experiment.load_factor / capacity)
     peaks = runner.list_peaks(BASE)
-    before = MaxLoad(Estimate(2, 1.5, 3), Mock(), peaks, {}, is_low_precision=is_low_precision)
+    before = MaxLoad(Estimate(2, 1.5, 3), Mock(), peaks, {}, is_costly=is_costly)
 
     assert (find_higher_max_load(runner, before, peaks, 1.1) is not None) == is_higher
 

@@ -7,8 +7,9 @@ from pathlib import Path
 import pytest
 
 import netsim
+from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.recommend.change import ScenarioChange
-from netsim.analysis.recommend.search import Attempt
+from netsim.analysis.recommend.vetoes import find_veto
 from netsim.scenario.safety import can_leave_data_behind
 from tests.analysis.recommend.proposals import propose
 from tests.importers.stack.helpers import list_entry_points, write_services
@@ -175,7 +176,9 @@ def test_no_proposal_adds_a_node_that_lacks_a_mounted_file(
     scenario = netsim.load(stack, netsim.Overrides(nodes="3x4:1"))
     change = propose("managers", scenario, "managers")[0]
 
-    assert Attempt(lambda: False, print).admits(scenario, change) == is_admitted
+    veto = find_veto(change, Experiment(scenario), lambda: change.apply_to(scenario))
+
+    assert (veto and veto.code) == (None if is_admitted else "veto.needs_its_node")
 
 
 @pytest.mark.slow

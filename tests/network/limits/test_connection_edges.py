@@ -128,7 +128,8 @@ def test_sysctls_shorten_or_bound_time_wait() -> None:
 
     assert count_client_ports(workload, tcp_tw_reuse=1) == [(100, 1000, "ok")]
     assert count_client_ports(workload, tcp_max_tw_buckets=1000) == [(6000, 1000, "risk")]
-    assert count_client_ports(workload, tcp_max_tw_buckets=999) == []
+    assert count_client_ports(workload, tcp_max_tw_buckets=999) == [(999, 1000, "near")]
+    assert count_client_ports(workload, tcp_max_tw_buckets=500) == []
     pooled = workload + ", connection: {pool: 600, requests: 10}"
     assert count_client_ports(pooled, tcp_max_tw_buckets=900) == [(600 + 100, 1000, "near")]
 

@@ -13,7 +13,6 @@ import netsim
 from netsim.core.stats.intervals import Estimate
 from netsim.report.html.run_page import render_run
 from netsim.report.presentation import build_run_view
-from netsim.report.presentation.view import UntestedChangeView
 from netsim.results.schema.other_work import JobImpact
 from netsim.results.schema.summary import Capacity, CurvePoint
 from tests.network_limits import FOLDER, simulate_limit
@@ -330,17 +329,3 @@ def test_phone_lists_the_calls_instead_of_the_service_map(tab: ChromiumTab) -> N
 
     assert tab.evaluate(count_visible % ".service-map") == 0
     assert tab.evaluate(count_visible % ".call-list li") == 2
-
-
-@pytest.mark.slow
-def test_long_command_of_an_untested_change_fits_a_phone(
-    tab: ChromiumTab, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    change = UntestedChangeView("Untested", "netsim run" + " --set key=value" * 40)
-    view = build_run_view(simulate("steady"))._replace(untested_changes=[change])
-    monkeypatch.setattr("netsim.report.html.run_page.build_run_view", lambda _: view)
-    tab.open(render_run(simulate("steady")), PHONE_SIZE)
-
-    tab.evaluate("document.querySelectorAll('#summary details').forEach(x => x.open = true)")
-
-    assert tab.evaluate(LIST_LAYOUT_PROBLEMS) == []

@@ -59,7 +59,6 @@ def test_row_of_a_recommendation_is_in_the_table() -> None:
     [
         ({"cures": [1]}, "recommendation"),
         ({"reason": message("no_change.minor")}, "note"),
-        ({"untested_cure": {"title": message("change.assume"), "set": {}}}, "untested"),
     ],
 )
 def test_first_row_is_answered_before_a_later_one_that_loses_jobs(

@@ -167,7 +167,7 @@ def test_lasting_outage_shows_the_final_share_whatever_its_count(failed: int) ->
 
     view = build_run_view(samples.make_result({"failure_matrix": [row]}))
 
-    assert view.matrix.rows[0].failed_requests.value == "25%"
+    assert view.matrix.rows[0].failed_requests.value.endswith("000 (25%)")
     assert "25%" in view.verdict.sentence
 
 

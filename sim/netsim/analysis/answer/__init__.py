@@ -7,7 +7,7 @@
 | `max_load`          |               | With its bottleneck            | Never with low precision |
 | `capacity_range`    |               | If some inputs are assumed     | The same                 |
 | `node_loss`         |               | If the nodes are assumed       | The same                 |
-| `figures`           |               | The rows that matter most      | More rows, and repeated  |
+| `figures`           |               | Every row, lighter if needed   | All at the full load     |
 | `present_problems`  |               | One recommendation for each    | Several for the verdict  |
 | `other_values`      |               | Of defaults, as far as it fits | All                      |
 | `possible_problems` |               | A recommendation for the worst | Several                  |

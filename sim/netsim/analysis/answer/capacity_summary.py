@@ -91,7 +91,7 @@ def _explain_overload(found: MaxLoad) -> Message | None:
 
 def _list_notes(found: MaxLoad) -> list[Message]:
     notes = list(list_capacity_caveats(found.evidence[1.0].experiment.system, found))
-    if found.is_low_precision and found.factor.value and found.bracket.end_reason == "wide":
+    if found.factor.value and found.bracket.end_reason == "wide":
         notes.append(message("summary.low_precision"))
     checks = found.highest_pass.checks if found.highest_pass else ()
     return notes + [x.reason for x in checks if x.kind == "latency" and x.reason and not x.value]
@@ -102,7 +102,7 @@ def _describe_capacity(
 ) -> Capacity:
     current = found.evidence[1.0]
     _, first_miss = find_first_miss(found)
-    passed, failed = found.find_passed_and_failed()
+    passed, failed = found.bracket.passing_bound, found.bracket.failing_bound
     saturated = found.find_saturation()
     return Capacity(
         factor=found.factor,
@@ -130,7 +130,7 @@ def _describe_bottleneck(current: Evidence, cause: RootCause | None) -> dict[str
     if trial:
         same = bottleneck.find_candidate_for_same_resource(trial.bottleneck_candidates)
         bottleneck = same or bottleneck
-        if same and not same.is_detected_by_errors:
+        if same and not (same.is_detected_by_errors or same.wastes_cpu):
             utilization = trial.estimate_offered_utilization(same)
     return {
         "cause": cause._replace(bottleneck=bottleneck).to_cause(),

@@ -13,7 +13,7 @@ from netsim.results.schema.summary import CurvePoint
 #: The curve gets a point near each of these fractions of the max load. Queues are short there, so
 #: this fraction of the usual requests is enough.
 LOAD_FRACTIONS = (0.5, 0.8, 0.25)
-REQUEST_FRACTION = 1 / 3
+REQUEST_FRACTION = 1 / 6
 #: A load that was tested within this factor of one of them takes its place.
 MAX_LOAD_RATIO = 1.25
 
@@ -23,9 +23,11 @@ def fill_curve(runner: Runner, found: MaxLoad, *, is_thorough: bool) -> None:
     peak = found.limiting_peak
     if peak.length is None:
         return
-    if (found.is_low_precision or peak.length.is_expensive()) and not is_thorough:
+    if (found.is_costly or peak.length.is_expensive()) and not is_thorough:
         return
-    length = replace(peak.length, duration_ps=REQUEST_FRACTION * peak.length.duration_ps)
+    length = replace(
+        peak.length, duration_ps=REQUEST_FRACTION * peak.length.duration_ps, hold_events=0
+    )
     for fraction in LOAD_FRACTIONS:
         factor = fraction * (found.factor.value or 0)
         # A calculated limit can lie far beyond any load that can be simulated in time.
@@ -43,8 +45,8 @@ def draw_curve(found: MaxLoad, workload: str | None) -> tuple[CurvePoint, ...]:
         metrics = evidence.workloads.get(workload or "")
         if metrics and evidence.metrics:
             same = (x.value for x in evidence.checks if limiting and x.text == limiting.text)
-            is_filler = evidence.status != "pass" and factor < (found.bracket.passing_bound or 0)
-            status = None if is_filler else evidence.status
+            is_below = factor < (found.bracket.passing_bound or 0)
+            status = None if is_below and evidence.point_status != "pass" else evidence.point_status
             points.append(
                 CurvePoint(
                     factor=factor,

@@ -15,21 +15,20 @@ from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.answer.verdict_summary import describe_load
 from netsim.analysis.capacity.explain import list_failing_workloads
-from netsim.analysis.capacity.search import TOLERANCE, LoadSearch
+from netsim.analysis.capacity.search import LoadSearch
 from netsim.analysis.experiment.budget import FRACTIONS, Share
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.rates import has_only_users_without_think_time
 from netsim.analysis.experiment.run_length import EXPENSIVE_EVENTS
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.experiment.stopping import LOAD
 from netsim.analysis.recommend.load import CapacityLimit
 from netsim.results.schema.summary import Summary
 from netsim.results.thresholds import work_kinds
 
 #: A search for a large swarm has about this many runs, of about this length with their warm-up.
-USUAL_RUNS = 8
-USUAL_RUN_LENGTH_S = 3
+USUAL_RUNS = 5
+USUAL_RUN_LENGTH_S = 16
 #: The search may use this part of its share. The rest is for the runs that name the bottleneck.
 SEARCH_FRACTION = 0.6
 
@@ -45,7 +44,7 @@ def estimate_trial_work_s(answer: Answer) -> float:
     if work_kinds.needs_whole_warmup(answer.base.system):
         return size.work_s
     events = max(EXPENSIVE_EVENTS, size.events_per_s * USUAL_RUN_LENGTH_S)
-    return min(size.work_s, size.with_steady_load(events).work_s)
+    return min(size.setup_work_s + answer.effort.hold_s, size.with_steady_load(events).work_s)
 
 
 def _estimate_work_s(answer: Answer) -> float:
@@ -90,9 +89,7 @@ def prepare_search(runner: Runner, base: Experiment, original: Evidence) -> Load
         return None
     effort = runner.effort
     limit_s = runner.work_s + SEARCH_FRACTION * FRACTIONS[Share.MAX_LOAD] * effort.budget_s
-    return LoadSearch(
-        runner, peaks, LOAD, TOLERANCE, effort.load_s, stop=lambda: runner.work_s > limit_s
-    )
+    return LoadSearch(runner, peaks, stop=lambda: runner.work_s > limit_s)
 
 
 def _search(answer: Answer, base: Experiment, summary: Summary) -> CapacityLimit | None:

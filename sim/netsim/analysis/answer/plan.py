@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import operator
 from collections.abc import Callable, Collection, Sequence
 from contextlib import nullcontext
+from functools import partial
 from itertools import groupby
 
 from netsim.analysis.answer.capacity_range import CAPACITY_RANGE
-from netsim.analysis.answer.figures import FIGURES, WORST_ROW
+from netsim.analysis.answer.figures import FIGURES
 from netsim.analysis.answer.guesses import GUESSES
 from netsim.analysis.answer.max_load import MAX_LOAD
 from netsim.analysis.answer.node_loss import NODE_LOSS
@@ -33,20 +35,19 @@ STEPS = (
     GUESSES,
     MAX_LOAD,
     CAPACITY_RANGE,
-    WORST_ROW,
     MATRIX_THRESHOLDS,
-    REDUNDANCY,
     NODE_LOSS,
     FIGURES,
+    REDUNDANCY,
     FINAL_STATE,
     PRESENT_PROBLEMS,
     OTHER_VALUES,
     POSSIBLE_PROBLEMS,
 )
 #: The steps that give the failure matrix, without a recommendation.
-MATRIX_STEPS = (WORST_ROW, MATRIX_THRESHOLDS, NODE_LOSS, FIGURES)
-#: The worst row needs only the verdict, and no decision of these steps depends on its work.
-_BESIDE_WORST_ROW = (MAX_LOAD, CAPACITY_RANGE)
+MATRIX_STEPS = (MATRIX_THRESHOLDS, NODE_LOSS, FIGURES)
+#: The matrix needs only the verdict, and no decision of these steps depends on its work.
+_BESIDE_MATRIX = (MAX_LOAD, CAPACITY_RANGE)
 
 
 def select_steps(
@@ -77,7 +78,7 @@ def select_steps(
 
 
 def simulate_matrix(runner: Runner, original: Evidence) -> Summary:
-    """Return a summary with only the failure matrix, in which every row has a figure.
+    """Return a summary with only the failure matrix, with every row at the full load.
 
     Args:
         runner: Decides the experiments.
@@ -104,27 +105,29 @@ def run_steps(
         Interrupted: The user has pressed Ctrl-C. The answer keeps what is finished.
     """
 
-    def run_lane(lane: Sequence[Step]) -> None:
+    def run_lane(lane: Sequence[Step], *, is_announced: bool = True) -> None:
         for step in lane:
             _run_step(answer, step)
-            if step is not WORST_ROW:
+            if is_announced:
                 on_step(step)
 
-    for is_parallel, group in groupby(steps, (*_BESIDE_WORST_ROW, WORST_ROW).__contains__):
+    for is_parallel, group in groupby(steps, (*_BESIDE_MATRIX, *MATRIX_STEPS).__contains__):
         found = list(group)
-        if is_parallel and _may_start_row_early(answer, found):
-            # The first lane gets a free worker first, and one long run decides the wait.
-            answer.runner.map(run_lane, [found[-1:], found[:-1]])
-        else:
+        if not (is_parallel and _may_start_matrix_early(answer)):
             run_lane(found)
-        if WORST_ROW in found:
-            on_step(WORST_ROW)
+            continue
+        matrix_steps = [step for step in found if step in MATRIX_STEPS]
+        others = [step for step in found if step in _BESIDE_MATRIX]
+        # The first lane gets a free worker first, because each run of a search waits for the last.
+        lanes = [partial(run_lane, others), partial(run_lane, matrix_steps, is_announced=False)]
+        answer.runner.map(operator.call, lanes)
+        for step in matrix_steps:
+            on_step(step)
 
 
-def _may_start_row_early(answer: Answer, steps: Sequence[Step]) -> bool:
+def _may_start_matrix_early(answer: Answer) -> bool:
     # After a failure, the search for the max load finds the workloads that the matrix leaves out.
-    has_passed = answer.original.point_status != "fail"
-    return WORST_ROW in steps and has_passed and answer.runner.executor.uses_workers
+    return answer.original.point_status != "fail" and answer.runner.executor.uses_workers
 
 
 def _run_step(answer: Answer, step: Step) -> None:

@@ -20,7 +20,6 @@ from netsim.analysis.recommend.matrix_rows import (
     explain_unsearched_row,
     iter_row_recommendations,
     list_row_problems,
-    propose_row_changes,
 )
 from netsim.core.criteria import BUSY_UTILIZATION, MIN_FAR_WORSE_RATIO
 from netsim.core.harm_levels import HarmLevel
@@ -74,13 +73,12 @@ def _iter_rows(answer: Answer) -> Iterator[Search]:
             (lambda _: None) if is_explained else partial(explain_unchanged_row, row),
             estimate_search_work_s(runner, row),
             max_work_s=math.inf if is_major else further_s,
-            propose=partial(propose_row_changes, runner, row),
         )
         if not is_major:
             further_s -= runner.work_s - started_s
         is_explained |= not row.is_external  # An external outage hides none of the swarm's own.
         # Otherwise it had no proposal to try.
-        if runner.runs > runs or answer.summary.problems[-1].untested_cure:
+        if runner.runs > runs or "failure_fix" in answer.summary.skipped_steps:
             tried.append(row)
         if answer.summary.problems[-1].cures:
             max_improved = max(max_improved or 0.0, row.failed)
@@ -137,7 +135,6 @@ def _iter_limits(answer: Answer) -> Iterator[Search]:
             explain,
             # A change needs another search for the max load.
             min(answer.max_load_work_s, MAX_LOAD.estimate_work_s(answer)),
-            propose=limit.propose_changes,
         )
 
 

@@ -13,7 +13,6 @@ from netsim.analysis.experiment.budget import Share
 from netsim.analysis.recommend.catalog import explain_lack_of_change
 from netsim.analysis.recommend.final_state import judge_final_state, try_forced_update
 from netsim.analysis.recommend.harm import (
-    EventImpact,
     find_harmful_faults_and_operations,
     is_overload,
     iter_event_recommendations,
@@ -21,7 +20,6 @@ from netsim.analysis.recommend.harm import (
 from netsim.analysis.recommend.load import CapacityLimit, iter_verdict_recommendations
 from netsim.analysis.recommend.retry_storm import find_retry_storm, may_have_retry_storm
 from netsim.analysis.recommend.violations import (
-    Misses,
     list_causes_to_fix,
     list_exhausted,
     list_failed_findings,
@@ -113,7 +111,6 @@ def _iter_verdict(answer: Answer) -> Iterator[Search]:
         ),
         partial(explain_lack_of_change, answer.base.scenario, causes),
         work_s,
-        propose=limit.propose_changes if limit else Misses(answer.verdict).propose_changes,
         untested=_quote_fix_of_finding(answer),
     )
 
@@ -172,7 +169,6 @@ def _iter_events(answer: Answer) -> Iterator[Search]:
             partial(iter_event_recommendations, runner, original, cause, index, workload=workload),
             partial(explain_lack_of_change, answer.base.scenario, [(cause.code, cause.where)]),
             work_s,
-            propose=EventImpact(runner, original, index, cause).propose_changes,
         )
 
 

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from typing import NamedTuple
 
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.recommend.change import ScenarioChange
 from netsim.analysis.recommend.load_generator import edits_load_generator
-from netsim.analysis.recommend.search import Attempt, ChangeSearch
+from netsim.analysis.recommend.search import Attempt, OnVeto
 from netsim.core.messages import Message, message
-from netsim.results.schema.summary import Problem, Recommendation, StepName, UntestedChange
+from netsim.results.schema.summary import Problem, Recommendation, StepName, UntriedChange
 
 _STEP_BY_SOURCE: dict[str, StepName] = {
     "thresholds": "cure",
@@ -31,7 +32,6 @@ class Search(NamedTuple):
         explain: Returns why there is none, given the titles of those that were tried.
         work_s: The work of a search in which the first change helps.
         max_work_s: The most work for it, whatever budget is left.
-        propose: Yields the changes that the search begins with, and simulates nothing.
         untested: What to do about the problem, if that is known without a run.
     """
 
@@ -40,7 +40,6 @@ class Search(NamedTuple):
     explain: Callable[[Sequence[Message]], Message | None]
     work_s: float
     max_work_s: float = math.inf
-    propose: Callable[[], Iterable[ScenarioChange]] = tuple
     untested: Message | None = None
 
 
@@ -50,26 +49,39 @@ def seek_recommendations(answer: Answer, searches: Iterable[Search]) -> None:
     `searches` is read lazily, so it can leave out a problem that an earlier change has solved.
     """
     for search in searches:
-        problem = _seek(answer, search)
+        vetoes: dict[Message, Message] = {}
+        problem = _seek(answer, search, partial(_note_veto, vetoes))
+        untried = (UntriedChange(title=title, reason=why) for title, why in vetoes.items())
+        problem = problem.model_copy(update={"untried_changes": tuple(untried)})
         answer.update(problems=(*answer.summary.problems, problem))
 
 
-def _seek(answer: Answer, search: Search) -> Problem:
+def _note_veto(vetoes: dict[Message, Message], change: ScenarioChange, reason: Message) -> None:
+    vetoes.setdefault(change.title, reason)
+
+
+def _seek(answer: Answer, search: Search, on_veto: OnVeto) -> Problem:
     runner = answer.runner
     problem = search.problem
-    # Only the first problem, or that of the verdict, may leave nothing for the later ones.
+    # A later problem gets half of what is left, so that those after it have some too.
     is_first = problem.source == "thresholds" or not answer.summary.problems
     budget_s = runner.left_s if is_first else max(runner.left_s / 2, search.work_s)
     budget_s = min(budget_s, runner.left_s, search.max_work_s)
     last_start_s = runner.work_s + budget_s - search.work_s
     tried = list[ScenarioChange]()
-    attempt = Attempt(lambda: runner.work_s > last_start_s, tried.append)
+    # The worst problem gets a trial even if the budget is used up.
+    is_due = is_first and search.work_s <= answer.effort.experiment_s
+    attempt = Attempt(
+        lambda: runner.work_s > last_start_s and bool(tried or not is_due), tried.append, on_veto
+    )
     recommendations = (
         [] if search.work_s and attempt.stop() else _take_recommendations(answer, search, attempt)
     )
     if not recommendations and search.work_s and attempt.stop():
-        return _give_up(answer, search, attempt, tried)
-    if not recommendations and problem.source in ("thresholds", "fault"):
+        answer.skip(_STEP_BY_SOURCE[problem.source])
+        if not (tried or search.untested):
+            return problem
+    elif not recommendations and problem.source in ("thresholds", "fault"):
         with_clients = attempt._replace(may_edit_load=True, on_try=lambda change: None)
         recommendations = _take_recommendations(answer, search, with_clients)
     if not recommendations:
@@ -94,20 +106,3 @@ def _take_recommendations(answer: Answer, search: Search, attempt: Attempt) -> l
         if sum(not each.is_first_step for each in recommendations) == wanted:
             break
     return recommendations
-
-
-def _give_up(
-    answer: Answer, search: Search, attempt: Attempt, tried: Sequence[ScenarioChange]
-) -> Problem:
-    """Return a problem with the next change that a larger budget would have tested."""
-    base = answer.base
-    changes = ChangeSearch(base.with_changes, admits=lambda _, x: attempt.admits(base.system, x))
-    known = [each.cli_overrides for each in tried]
-    known += [each.set for each in answer.summary.recommendations]
-    for change in changes.iter_admitted(search.propose()):
-        if change.cli_overrides not in known:
-            answer.skip(_STEP_BY_SOURCE[search.problem.source])
-            untested = UntestedChange(title=change.title, set=dict(change.cli_overrides))
-            return search.problem.model_copy(update={"untested_cure": untested})
-    reason = search.untested or search.explain([each.title for each in tried])
-    return search.problem.model_copy(update={"reason": reason})

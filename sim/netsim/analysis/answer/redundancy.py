@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.analysis.answer.figures import WORST_ROW
+from netsim.analysis.answer.figures import estimate_row_s
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.experiment.budget import Share
@@ -21,7 +21,7 @@ def _list_thresholds(answer: Answer) -> list[Threshold]:
 
 
 def _estimate_work_s(answer: Answer) -> float:
-    return sum(WORST_ROW.estimate_work_s(answer) for _ in _list_thresholds(answer))
+    return sum(estimate_row_s(answer) for _ in _list_thresholds(answer))
 
 
 def _run(answer: Answer) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
 from netsim.analysis.answer.defaults.table import DefaultUse, describe_uses, find_in_matrix
@@ -12,6 +12,7 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import PROBE, StoppingRule
 from netsim.analysis.failures.matrix import FailureMatrix
+from netsim.analysis.failures.selection import EventPattern
 from netsim.analysis.failures.thresholds import has_matrix_thresholds
 from netsim.analysis.recommend.load import CapacityLimit
 from netsim.core.cause import Cause
@@ -31,7 +32,9 @@ class Answer:
         base: The experiment on the scenario itself.
         run_size: The size of one of its runs. It is an estimate until the verdict is known.
         rule: The stopping rule of those runs.
-        wants_all_figures: Whether every row of the failure matrix must get a figure.
+        wants_all_figures: Whether every row of the failure matrix must run at the full load.
+        events: If given, only these events get a row.
+        on_row: See `FailureMatrix`.
         verdict: The evidence of `Runner.iter_verdict`.
         summary: The conclusions so far, without the failure matrix and the defaults.
         limits: The max load, and then that without the workloads which fail at any load.
@@ -47,6 +50,8 @@ class Answer:
     run_size: RunSize
     rule: StoppingRule = PROBE
     wants_all_figures: bool = False
+    events: Sequence[EventPattern] = ()
+    on_row: Callable[[FailureImpact, int, int], None] | None = None
     verdict: list[Evidence] = field(default_factory=list)
     summary: Summary = field(default_factory=Summary)
     limits: list[CapacityLimit] = field(default_factory=list)
@@ -81,8 +86,13 @@ class Answer:
             if self.original.point_status == "fail":
                 base = replace(base, waived=self.summary.failing_workloads)
             self.matrix = FailureMatrix(
-                self.runner, base, self.original, only_updates=not self.simulates_nodes
+                self.runner,
+                base,
+                self.original,
+                only_updates=not self.simulates_nodes,
+                events=self.events,
             )
+            self.matrix.on_row = self.on_row or self.matrix.on_row
         return self.matrix
 
     def build_summary(self) -> Summary:

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from netsim.analysis.answer.defaults.table import find_in_own_runs
-from netsim.analysis.answer.figures import WORST_ROW
+from netsim.analysis.answer.figures import estimate_row_s
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.answer.verdict_summary import summarize_verdict
 from netsim.analysis.experiment.budget import Share
-from netsim.analysis.failures.queue import decide_thresholds
+from netsim.analysis.failures.schedule import decide_thresholds
 from netsim.analysis.failures.thresholds import (
     estimate_thresholds_work_s,
     has_matrix_thresholds,
@@ -48,13 +48,12 @@ def _estimate_matrix_s(answer: Answer) -> float:
     if not _needs_matrix(answer):
         return 0.0
     if answer.matrix is None:
-        return WORST_ROW.estimate_work_s(answer)
+        return estimate_row_s(answer)
     return estimate_thresholds_work_s(answer.matrix)
 
 
 def _decide_matrix(answer: Answer) -> None:
-    with answer.runner.outside_budget():
-        decide_thresholds(answer.screen_matrix())
+    decide_thresholds(answer.screen_matrix())
 
 
 THRESHOLDS = Step(

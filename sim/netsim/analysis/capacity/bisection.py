@@ -1,14 +1,13 @@
 """Searches for the boundary between passing and failing points when each evaluation is noisy.
 
-The caller tests a point until its confidence interval lies on one side of the limit, or gives up
-and calls it inconclusive. The search brackets the boundary with one passing and one failing point.
-Inconclusive points between them keep the bracket as wide as the uncertainty. The bracket is thus a
-confidence interval by test inversion (Lehmann and Romano, Testing Statistical Hypotheses, 3.5).
+The search brackets the boundary with one passing and one failing point. A load is always decided.
+A count of nodes needs a verdict, and inconclusive ones keep the bracket as wide as the uncertainty.
 """
 
 from __future__ import annotations
 
 import math
+from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from itertools import pairwise
 from typing import Literal, NamedTuple
@@ -22,7 +21,7 @@ MAX_SEARCH_POINTS = 40
 #: beyond the max load is slow, because its backlog grows.
 MAX_STEP_FACTOR = 4.0
 #: A search that has used up its budget ends with a bracket of this relative width.
-WIDE_TOLERANCE = 0.5
+WIDE_TOLERANCE = 0.25
 #: Each point should remove this part of the bracket. A smaller gap is not worth a test, and
 #: interpolation (regula falsi) may not creep along one side in smaller steps.
 MIN_GAP_SHARE = 0.25
@@ -122,7 +121,7 @@ class _Search:
         self.space = space
         self.sign = 1 if space.easiest <= space.hardest else -1
         self.verdicts: dict[float, SearchPointVerdict] = {}
-        self._step_by_end: dict[float, float] = {}
+        self._steps_by_end = Counter[int]()
 
     def list_points(self, *statuses: Status) -> list[float]:
         """Return the points with one of these statuses, the easiest first."""
@@ -158,6 +157,9 @@ class _Search:
         """Return the next point to test, or 0 if the search is complete."""
         passing, failing = self.get_bracket()
         points = self.list_bracket_points()
+        if passing and len(points) <= 1 + bool(failing):
+            # Small steps from the passing side avoid an overload, whose runs are slow.
+            return self._approach(passing, failing, 1)
         # Each end is approached from the nearest point that is not that end itself.
         has_several = len(points) > 1
         next_to_passing = points[1] if passing and has_several else points[0]
@@ -169,8 +171,8 @@ class _Search:
     def _approach(self, inner: float, bound: float | None, direction: int) -> float:
         """Return a point beyond `inner` that could become a new end of the bracket, or 0.
 
-        The step doubles each time, until it would pass the middle of the gap to the known `bound`.
-        `direction` is -1 for the passing end and 1 for the failing end.
+        From the third on, each step doubles, until it would pass the middle of the gap to the known
+        `bound`. `direction` is -1 for the passing end and 1 for the failing end.
         """
         space = self.space
         end = bound or space.clamp(space.hardest if direction > 0 else space.easiest)
@@ -184,8 +186,9 @@ class _Search:
             first_step = math.log1p(space.tolerance) * (
                 1 if is_decided else UNDECIDED_GAP_TOLERANCES
             )
-            step = max(self._step_by_end.get(direction, 0.0), first_step) or math.log(2)
-            self._step_by_end[direction] = min(2 * step, math.log(MAX_STEP_FACTOR))
+            growth = 2 ** max(0, self._steps_by_end[direction] - 1)
+            step = min(growth * (first_step or math.log(2)), math.log(MAX_STEP_FACTOR))
+            self._steps_by_end[direction] += 1
             gap = math.log(end / inner) / (2 if bound else 1)
             x = space.clamp(inner * math.exp(math.copysign(min(step, abs(gap)), gap)))
             if math.isclose(x, end):
@@ -242,11 +245,11 @@ def to_point_verdict(evidence: Evidence) -> SearchPointVerdict:
     """Return the status and the margins that guide a search."""
     # That a resource is full says nothing about how near the limit is.
     telling = (x for x in evidence.checks if x.kind != "capacity" or x.status != "inconclusive")
-    margins = {each.text: _straighten(each) for each in telling if each.margin}
+    margins = {each.text: straighten_margin(each) for each in telling if each.margin}
     return SearchPointVerdict(evidence.point_status, margins)
 
 
-def _straighten(check: ThresholdResult) -> float:
+def straighten_margin(check: ThresholdResult) -> float:
     """Return a margin that is linear in the load. In a queue, the inverse of the latency is."""
     margin = check.margin or 0.0
     return margin / (1 - margin) if check.kind == "latency" and 0 < margin < 1 else margin

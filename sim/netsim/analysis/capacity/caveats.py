@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator
+from dataclasses import replace
 
 from netsim.analysis.capacity.result import MaxLoad
 from netsim.core.messages import Message, message
@@ -14,22 +15,27 @@ from netsim.results.measured_load import (
 from netsim.scenario.clients import iter_approximated_policies
 from netsim.scenario.peaks import get_peak_rates
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.thresholds import parse_thresholds
 
 
 def list_capacity_caveats(scenario: Scenario, found: MaxLoad) -> Iterator[Message]:
-    """Yield notes that qualify the reported maximum load.
-
-    A note says that the maximum load refers to the peak rate of a varying workload, or to the
-    replica count before a scaling operation, or to fewer replicas than an autoscaler allows, or how
-    far it lies beyond the measured load, or that a lower load can fail too.
-    """
+    """Yield the notes that qualify a max load."""
     if found.factor.low == 0:
         yield message("summary.rare_failure")
+    if left_out := list_unsearched_thresholds(scenario, found):
+        yield message("summary.unsearched_thresholds", thresholds=left_out)
     for caller, policy, _ in iter_approximated_policies(scenario):
         yield message("summary.approximated_policy", caller=caller, policy=policy)
     yield from _iter_extrapolation_caveats(scenario, found)
     yield from _iter_peak_caveats(scenario)
     yield from _iter_replica_caveats(scenario, found)
+
+
+def list_unsearched_thresholds(scenario: Scenario, found: MaxLoad) -> list[str]:
+    """Return the thresholds that more load cannot violate, or that are about events."""
+    peaks = [replace(peak, waived=()) for peak in found.peaks]
+    judged = {text for peak in peaks for text in peak.list_thresholds()}
+    return [x.text for x in parse_thresholds(scenario) if x.text not in judged]
 
 
 def _iter_extrapolation_caveats(scenario: Scenario, found: MaxLoad) -> Iterator[Message]:

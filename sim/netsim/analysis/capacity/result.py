@@ -24,16 +24,14 @@ class MaxLoad:
     """The result of a search for the max load. Loads are multiples of the current load.
 
     Attributes:
-        factor: The max load with its 95% confidence interval. The value is 0 if every load failed.
-            It is None if no load failed; `low` is then the highest load tried. It is also None if
-            the loads below `high` stayed undecided. `low` is 0 if a lower load may only make the
-            failure rarer.
+        factor: The max load with its interval. The value is 0 if every load failed. It is None if
+            no load failed; `low` is then the highest load tried. `low` is 0 if a lower load may
+            only make the failure rarer.
         bracket: The loads between which the verdict changes.
         peaks: The experiments that each load had to pass.
         evidence: The worst evidence at each load that was tested.
         exhausted: The bottleneck, if it takes minutes to run out, so that a formula found it.
-        is_low_precision: Whether the search had fewer loads or runs, because each run took
-            seconds.
+        is_costly: Whether each load had only one run, because that takes seconds.
         low_end_reason: Why the low end is below the highest load that passed, if it is.
     """
 
@@ -42,7 +40,7 @@ class MaxLoad:
     peaks: Sequence[Experiment]
     evidence: dict[float, Evidence]
     exhausted: BottleneckCandidate | None = None
-    is_low_precision: bool = False
+    is_costly: bool = False
     low_end_reason: LowEndReason | None = None
 
     @property
@@ -72,14 +70,6 @@ class MaxLoad:
             if experiment.peak == decisive.experiment.peak:
                 return experiment
         return self.peaks[0]
-
-    def find_passed_and_failed(self) -> tuple[float | None, float | None]:
-        """Return the highest load that passed, and the lowest that failed."""
-        passed = self.bracket.passing_bound
-        high = self.factor.high
-        if passed and high and high <= passed:  # It failed just after a deployment.
-            return self.factor.low or None, high
-        return passed, self.bracket.failing_bound
 
     def find_saturation(self) -> float | None:
         """Return the load from which a resource is full, unless the thresholds fail before that.

@@ -17,7 +17,7 @@ from netsim.analysis.capacity.trial import Trial, get_trial
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.improvement import is_larger, is_reduced
 from netsim.analysis.experiment.runner import Runner
-from netsim.core.cause import Cause, get_cause_kind, has_trait
+from netsim.core.cause import Cause, has_trait
 from netsim.core.criteria import BUSY_UTILIZATION, SATURATED_UTILIZATION
 from netsim.core.messages import Message
 from netsim.network.model.names import parse_resource_name
@@ -126,7 +126,7 @@ def _find_limiting_resource(runner: Runner, search: MaxLoad) -> RootCause | None
     rivals = _list_equally_busy_candidates(get_trial(search.highest_pass))
     has_tie = len(rivals) > 1
     saturated = _find_saturated_hardware(search, rivals)
-    if saturated and search.is_low_precision:
+    if saturated and search.is_costly:
         return saturated
 
     load = _choose_overload(search, capacity, has_tie=has_tie)
@@ -185,7 +185,7 @@ def _find_failure_in_one_run(runner: Runner, known: Evidence) -> Evidence:
     without this control it would pass whichever resource is enlarged.
     """
     experiment = known.experiment
-    if known.runs <= 1 and not experiment.feedback_ps:
+    if known.runs <= 1 and not (experiment.feedback_ps or experiment.period):
         return known
     for step in range(MAX_CONTROL_RUNS):
         load = experiment.load_factor * CONTROL_LOAD_STEP_FACTOR**step
@@ -339,7 +339,7 @@ def _find_joint_bottleneck(
 
     if not passes_without(candidates):
         return None
-    needed = sorted(candidates, key=lambda each: get_cause_kind(each.cause_code).order)
+    needed = sorted(candidates, key=lambda each: each.causal_order)
     for candidate in needed[::-1]:
         others = [each for each in needed if each is not candidate]
         if others and passes_without(others):
@@ -429,8 +429,7 @@ def rank_bottleneck_candidates(trial: Trial) -> list[BottleneckCandidate]:
         return 3 if candidate.is_throttling else 4
 
     def rank(candidate: BottleneckCandidate) -> tuple[int, int, float]:
-        causal_order = get_cause_kind(candidate.cause_code).order
-        return find_tier(candidate), causal_order, -candidate.utilization
+        return find_tier(candidate), candidate.causal_order, -candidate.utilization
 
     measured = [
         candidate

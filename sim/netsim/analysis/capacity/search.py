@@ -1,11 +1,10 @@
 """The search for the max load: the highest at which the thresholds hold and no backlog grows.
 
 1. Judge the current load. Calculate from it a load that must fail, and one that should pass.
-2. Starting there, bisect until a passing and a failing load are close. The verdict judges each
-   load, and an undecided one stays between them. A poor start costs time but not correctness.
-3. That bracket is the interval. `interval` lowers its low end if a run gives a reason to.
+2. Starting there, hold each load in a long run, until a passing and a failing load are close.
+3. That bracket is the interval, which `interval` widens by the noise that the runs have shown.
 
-Every search takes these steps. Only its tolerance and the runs of each load differ.
+Every command takes these steps, for a swarm of any size.
 """
 
 from __future__ import annotations
@@ -23,16 +22,21 @@ from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.judging import judge_as
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.experiment.stopping import StoppingRule
+from netsim.analysis.experiment.stopping import LOAD, StoppingRule
 from netsim.network.demand import compute_demand
 from netsim.results.impact.health_checks import list_unhealthy_services
 from netsim.results.thresholds import work_kinds
+from netsim.simulation.runner.work import RunSize
 
 #: The search covers loads down to this fraction of its first guess. Queues are empty there, so what
 #: still fails does not depend on the load.
 MIN_FRACTION_OF_GUESS = 1 / 32
-#: The usual relative width of the max load's interval.
-TOLERANCE = 0.12
+#: The search ends when a load that failed is within this fraction of one that passed.
+TOLERANCE = 0.15
+#: The interval reaches at least this fraction of the tolerance to each side of the max load.
+FINE_FRACTION = 1 / 3
+#: A run has this multiple of the requests that its thresholds need, because it stands alone.
+REQUEST_FACTOR = 2
 #: The search starts at no more than this multiple of the load that fills the busiest resource.
 MAX_GAIN_FROM_BALANCING = 1.5
 #: However heavy a swarm is, the search covers loads up to this multiple of the current one.
@@ -48,9 +52,8 @@ class LoadSearch:
     Attributes:
         runner: Decides the experiments.
         peaks: The result of `Runner.list_peaks`. All of them must have a length.
-        rule: The stopping rule for each load. One run gives no interval.
-        tolerance: The relative width of the interval that is narrow enough.
-        load_work_s: A load gets only the runs that fit into this work, but at least one.
+        rule: The stopping rule for each load. Costly loads get fewer runs.
+        tolerance: The relative width of the bracket that is narrow enough.
         events: Yields the further evidence that a peak must pass, such as that after crashes.
         on_load: Receives each load, with all of its evidence.
         stop: Returns True once a wide interval is enough.
@@ -58,9 +61,8 @@ class LoadSearch:
 
     runner: Runner
     peaks: Sequence[Experiment]
-    rule: StoppingRule
-    tolerance: float
-    load_work_s: float = math.inf
+    rule: StoppingRule = LOAD
+    tolerance: float = TOLERANCE
     events: Callable[[Experiment, StoppingRule], Iterable[Evidence]] | None = None
     on_load: Callable[[float, Sequence[Evidence]], None] = lambda factor, evidence: None
     stop: Callable[[], bool] = lambda: False
@@ -95,29 +97,47 @@ class LoadSearch:
             ends = filter(None, (first_load, bracket.passing_bound, bracket.failing_bound))
             bracket = find_pass_fail_boundary(tester.test, space, ends, self.stop)
 
-        estimate = estimate_max_load(bracket, tester)
+        fine = FINE_FRACTION * self.tolerance
+        if (
+            bracket.passing_bound
+            and bracket.failing_bound
+            and not (bracket.crossing or tester.is_costly)
+        ):
+            # No margin shows where between them the limit is, and more runs cost little.
+            ends = bracket.passing_bound, bracket.failing_bound
+            bracket = find_pass_fail_boundary(
+                tester.test, space._replace(tolerance=fine), ends, self.stop
+            )
+        estimate = estimate_max_load(bracket, tester, fine)
         is_at_bound = (estimate.value or 0) * (1 + self.tolerance) >= tester.bound.factor
         exhausted = tester.bound.exhausted if is_at_bound else None
-        is_low_precision = tester.has_saved_runs or self.rule.runs == 1 or self.stop()
         found = MaxLoad(
-            estimate, bracket, tester.peaks, tester.evidence, exhausted, is_low_precision
+            estimate, bracket, tester.peaks, tester.evidence, exhausted, tester.is_costly
         )
-        if self.rule.runs == 1 and estimate.value:
-            return replace(found, factor=replace(estimate, low=None, high=None))
         return lower_low_end(tester, found, verdict)
 
     def _start(self, known: Sequence[Evidence], load: float) -> tuple[LoadTester, float]:
         """Measure the first load. Return a tester with what that shows, and the estimate."""
-        peaks = [replace(peak, scope="load") for peak in self.peaks]
-        tester = LoadTester(
-            self.runner, peaks, self.rule, self.load_work_s, self.events, self.on_load, load
-        )
+        peaks = [self._lengthen(replace(peak, scope="load")) for peak in self.peaks]
+        tester = LoadTester(self.runner, peaks, self.rule, self.events, self.on_load, load)
         first = [self._measure(peak.at_load(load), known) for peak in peaks]
         tester.record(load, first, self.rule.at_most(1))
         bound = min(map(compute_load_bound, first), key=lambda each: each.factor)
         tester.bound = bound._replace(factor=load * bound.factor)
         tester.fit_run_lengths(first)
         return tester, min(tester.bound.factor, load * min(map(_calculate_max_load, first)))
+
+    def _lengthen(self, peak: Experiment) -> Experiment:
+        length = peak.length
+        assert length is not None
+        if length.hold_events:  # It is from an earlier search.
+            return peak
+        event_s = RunSize.of_setup(self.runner.models.get(peak.loaded)).event_work_s
+        events = self.runner.effort.hold_s / event_s
+        longer = replace(
+            length, duration_ps=REQUEST_FACTOR * length.duration_ps, hold_events=events
+        )
+        return replace(peak, length=longer)
 
     def _measure(self, peak: Experiment, known: Sequence[Evidence]) -> Evidence:
         """Judge the latest known runs that fit a peak, or else simulate it once."""
@@ -136,14 +156,16 @@ def _can_stand_in_for(known: Experiment, peak: Experiment) -> bool:
 
 
 def _calculate_max_load(evidence: Evidence) -> float:
-    """Return the multiple of a load that fills a resource with even balancing. It is no bound."""
+    """Return the multiple of a load that fills the first resource. It is no bound."""
     peak = evidence.experiment
     if not evidence.metrics or peak.scaled_share != 1 or peak.system.is_autoscaled:
         return math.inf
     # The calculation can miss a hot spot, such as the uplink of one rack.
     utilization = evidence.metrics.bottleneck.utilization.value
     measured = MAX_GAIN_FROM_BALANCING / utilization if utilization else math.inf
-    return min(measured, compute_demand(evidence.metrics.model).max_load_factor)
+    demand = compute_demand(evidence.metrics.model)
+    busiest = demand.resources[0].utilization if demand.resources else 0.0
+    return min(measured, demand.max_load_factor, 1 / busiest if busiest else math.inf)
 
 
 def _build_space(

@@ -483,7 +483,7 @@ def _list_doubts(
     share_no_workload = bool(workloads) and workloads.isdisjoint(b.workload_metrics)
     if _share_no_service(a, b, renames) or share_no_workload or not (has_figures or rows):
         yield message("analysis.nothing_compared")
-    riskier = [pair for pair in rows if lacks_figures(pair) and is_riskier(pair)]
+    riskier = list(filter(is_riskier, rows))
     if riskier:
         yield message("analysis.rows_riskier", rows=name_rows(riskier))
     unfinished = list(filter(is_newly_unfinished, rows))

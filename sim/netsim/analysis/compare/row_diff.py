@@ -58,7 +58,7 @@ def list_row_changes(
     yield failed.withhold() if "load" in unknowns else failed
     if old.is_ongoing or new.is_ongoing:  # The other figures grow with the length of the run.
         return
-    if new.method == "simulated":
+    if new.method == old.method != "partial":
         verdict = _judge(_to_seconds(old.errors_for_s), _to_seconds(new.errors_for_s), tests)
         values = old.errors_for_s.value, new.errors_for_s.value
         duration = _build_change(pair, "errors_for", values, verdict, "s")
@@ -143,6 +143,8 @@ def _build_change(
 ) -> MetricChange:
     _, row = pair
     verdict, factor = judgment
+    if verdict == "worse" and row.method == "approximate":  # It must be repeated first.
+        verdict = "unclear"
     has_target = row.kind in ("update", "external")
     case = f"{row.kind}.{row.target}" if has_target else row.kind
     return MetricChange.between(
@@ -177,6 +179,8 @@ def describe_lasting_harm(pair: RowPair) -> Message | None:
     is_comparable = old.method != "screened" or new.method == "screened" or new.is_ongoing
     if not is_comparable or new.result is Outcome.UNFINISHED:
         return None
+    if new.method == "approximate" or (old.method == "approximate" and not new.is_ongoing):
+        return None  # A light run judges no threshold, and its outage must be confirmed.
     if _rank_lasting_harm(new) <= _rank_lasting_harm(old):
         return None
     cause = new.outcome_cause or new.cause
@@ -195,12 +199,16 @@ def _rank_lasting_harm(row: FailureImpact) -> tuple[bool, bool]:
     return row.is_ongoing, row.has_lasting_damage
 
 
+def is_approximate(pair: RowPair) -> bool:
+    """Return whether a side has its figures from a share of the load."""
+    return any(row.method == "approximate" for row in pair)
+
+
 def is_riskier(pair: RowPair) -> bool:
-    """Return whether screening expects an event to do notably more harm than before."""
-    old, new = (row.screening for row in pair)
-    if not (old and new):
-        return False
-    return new.at_risk_for_s > NOTABLE_OUTAGE_FACTOR * max(old.at_risk_for_s, MIN_COMPARED_OUTAGE_S)
+    """Return whether a row seems to end worse than before, but a side lacks the full load."""
+    old, new = pair
+    is_open = is_approximate(pair) and not describe_lasting_harm(pair)
+    return is_open and _rank_lasting_harm(new) > _rank_lasting_harm(old)
 
 
 def lacks_figures(pair: RowPair) -> bool:
@@ -215,7 +223,7 @@ def lacks_figures(pair: RowPair) -> bool:
 
 def _have_like_runs(pair: RowPair) -> bool:
     old, new = pair
-    return old.method == new.method != "screened" and old.steps == new.steps
+    return "screened" not in (old.method, new.method) and old.steps == new.steps
 
 
 def name_rows(pairs: Collection[RowPair]) -> list[Message]:

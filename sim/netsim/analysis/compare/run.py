@@ -11,17 +11,17 @@ from typing import Any
 
 from netsim.analysis.compare.alignment import align, find_renames, is_same_system
 from netsim.analysis.compare.diff import compare_results
-from netsim.analysis.compare.input_diff import is_only_renamed_or_reordered, list_changed_services
+from netsim.analysis.compare.input_diff import is_only_renamed_or_reordered
 from netsim.analysis.compare.matching import Renames, RowPair, pair_rows
 from netsim.analysis.compare.result import ComparisonData, MetricChange
 from netsim.analysis.compare.row_diff import (
     count_row_tests,
     count_runs,
     describe_lasting_harm,
+    is_approximate,
     is_riskier,
     lacks_figures,
     list_row_changes,
-    name_rows,
 )
 from netsim.analysis.compare.side import Side
 from netsim.analysis.experiment.replay import read_overrides
@@ -190,7 +190,6 @@ class _Gate:
         self._sides = sides
         self._names = names
         self._may_add_own_runs = may_add_own_runs
-        self._suspects: list[Message] = []
         before, after = sides
         self._renames = Renames.find(before.result.inputs, after.result.inputs)
         self._capacities = before.calculate_capacity_rps(), after.calculate_capacity_rps()
@@ -198,28 +197,23 @@ class _Gate:
     def compare(self) -> ComparisonData:
         """Return the comparison of the results so far."""
         before, after = (side.result for side in self._sides)
-        comparison = compare_results(before, after, self._names, self._renames, self._capacities)
-        # If the budget has paid for plain runs on one side only, their figures no longer compare.
-        lacking = name_rows(list(filter(lacks_figures, self._pair_rows())))
-        lost = [row for row in lacking if row in self._suspects]
-        if lost:
-            return _add_doubt(comparison, message("analysis.rows_riskier", rows=lost))
-        return comparison
+        return compare_results(before, after, self._names, self._renames, self._capacities)
 
     def add_runs(self) -> None:
         """Simulate what is missing. A certain regression needs no further runs to fail the gate."""
         if not all(side.run for side in self._sides):
-            self._simulate_rows(list(filter(_is_simulated_once, self._pair_rows())))
+            self._repeat_rows(
+                [*filter(_is_simulated_once, self._pair_rows()), *self._list_suspects()], 1
+            )
             return
         if all(_has_matrix(side.result) for side in self._sides):
             for side in self._sides:
-                side.screen_matrix()
-        self._simulate_rows(self._select_rows())
+                side.complete_matrix()
+        self._repeat_rows([pair for pair in self._pair_rows() if _is_simulated_once(pair)], 1)
+        self._repeat_rows([x for x in self._list_suspects() if is_approximate(x)], 1)
         for own_runs, row_runs in RUNS_BY_ROUND:
             # One run of a row can be far worse than another by chance.
-            suspects = self._list_suspects()
-            self._suspects += name_rows(suspects)
-            self._repeat_rows(suspects, row_runs)
+            self._repeat_rows(self._list_suspects(), row_runs)
             comparison = self.compare()
             if comparison.regression or not all(side.has_budget for side in self._sides):
                 return
@@ -228,24 +222,6 @@ class _Gate:
     def _pair_rows(self) -> list[RowPair]:
         before, after = (side.result.summary.failure_matrix for side in self._sides)
         return pair_rows(before, after, self._renames)
-
-    def _select_rows(self) -> list[RowPair]:
-        """Return the rows that lack figures, but are among the worst or may have become worse.
-
-        Screening does not know every setting. So each changed service also gets its update and the
-        riskiest crash that it recovers from, and any change gets the riskiest such crash of all.
-        """
-        pairs = self._pair_rows()
-        wanted = [pair for pair in pairs if is_riskier(pair)]
-        wanted += filter(_is_simulated_once, pairs)
-        crashes = [pair for pair in pairs if _is_uncertain_crash(pair)]
-        crashes.sort(key=_get_requests_at_risk, reverse=True)
-        wanted += crashes[:1]
-        before, after = (side.result for side in self._sides)
-        for name in list_changed_services(before, after, self._renames):
-            wanted += [pair for pair in pairs if (pair[1].kind, pair[1].target) == ("update", name)]
-            wanted += [pair for pair in crashes if name in pair[1].services][:1]
-        return list(filter(lacks_figures, wanted))
 
     def _list_suspects(self) -> list[RowPair]:
         """Return the rows that look worse, and whose runs are too few to be sure."""
@@ -259,16 +235,9 @@ class _Gate:
             is_open = any(change.deserves_runs for change in changes)
             if is_worse or describe_lasting_harm(pair):
                 is_open = 0 < count_runs(pair) < MIN_RUNS_FOR_T_INTERVAL
-            if is_open:
+            if is_open or is_riskier(pair):
                 suspects.append(pair)
         return suspects
-
-    def _simulate_rows(self, pairs: Sequence[RowPair]) -> None:
-        for index, side in enumerate(self._sides):
-            side.simulate_rows([pair[index] for pair in pairs])
-        # Runs can be compared only if they cover the same part of their events.
-        with_runs = (x for x in self._pair_rows() if all(row.method != "screened" for row in x))
-        self._repeat_rows([pair for pair in with_runs if lacks_figures(pair)], 1)
 
     def _repeat_rows(self, pairs: Sequence[RowPair], total: int) -> None:
         for index, side in enumerate(self._sides):
@@ -290,17 +259,6 @@ def _has_matrix(result: ResultData) -> bool:
 
 def _is_simulated_once(pair: RowPair) -> bool:
     return lacks_figures(pair) and pair[0].method != pair[1].method
-
-
-def _is_uncertain_crash(pair: RowPair) -> bool:
-    old, new = pair
-    is_certain = any(row.is_ongoing and row.method == "screened" for row in (old, new))
-    return new.kind == "node" and not (new.is_by_service or is_certain)
-
-
-def _get_requests_at_risk(pair: RowPair) -> float:
-    screening = pair[1].screening
-    return screening.requests_at_risk if screening else 0.0
 
 
 def _get_input_name(side: ComparisonInput) -> str:

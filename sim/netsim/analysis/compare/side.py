@@ -8,8 +8,7 @@ from dataclasses import dataclass
 from netsim.analysis.compare.calculated import calculate_capacity_rps
 from netsim.analysis.experiment.evidence import find_worst, take_until_failure
 from netsim.analysis.experiment.stopping import PEAK, StoppingRule
-from netsim.analysis.failures.queue import Reason, RunQueue
-from netsim.analysis.failures.runs import repeat
+from netsim.analysis.failures.schedule import simulate_all_rows, simulate_in_full
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.run import OpenRun
 from netsim.core.stats.intervals import Estimate
@@ -48,24 +47,20 @@ class Side:
         self.run.replace_own_runs(answer.runner.decide(answer.original.experiment, rule))
         self.result = self.run.build()
 
-    def screen_matrix(self) -> None:
-        """List the rows that `netsim run` leaves out if the load is assumed."""
+    def complete_matrix(self) -> None:
+        """Simulate the rows that `netsim run` leaves out if the load is assumed."""
         if self.run and self.run.answer.matrix is None:
-            self.run.answer.screen_matrix()
-            self.result = self.run.build()
-
-    def simulate_rows(self, rows: Sequence[FailureImpact]) -> None:
-        """Give some rows of the failure matrix a figure, as far as the budget allows."""
-        cases = self._find_cases(rows)
-        if self.run and cases:
-            RunQueue(self.run.answer.screen_matrix(), cases).work(Reason.REQUIRED)
+            matrix = self.run.answer.screen_matrix()
+            if matrix.series:
+                simulate_all_rows(matrix)
             self.result = self.run.build()
 
     def repeat_rows(self, rows: Sequence[FailureImpact], total: int) -> None:
-        """Give some rows this many plain runs, as far as the budget allows."""
+        """Give some rows this many runs at the full load."""
         cases = self._find_cases(rows)
         if self.run and cases:
-            repeat(self.run.answer.runner, cases, total)
+            matrix = self.run.answer.screen_matrix()
+            simulate_in_full(matrix, cases, total)
             self.result = self.run.build()
 
     def _find_cases(self, rows: Sequence[FailureImpact]) -> list[CaseSeries]:

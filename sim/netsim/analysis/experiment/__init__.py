@@ -5,7 +5,7 @@ experiment comes next, but changes neither the system nor the checks. Read these
 
 1. `experiment` decides what is simulated, for how long, and which thresholds apply. Its parts are
    `run_length`, `short_runs`, `slow_reactions` and `autoscaling`, and for events `case`,
-   `observation`, `recovery_watch`, `maintenance` and `part`. `new_values` loads changed values.
+   `observation`, `recovery_watch`, `maintenance` and `light_load`.
 2. `runner` chooses the runs, and `peak_rules` the peaks of a verdict. `batches` and `event_runs`
    get runs from `run_store` until `stopping`, with `one_run`, is satisfied.
    `judging` checks them.

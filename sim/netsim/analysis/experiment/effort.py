@@ -26,8 +26,8 @@ class Effort:
         budget_tasks: A swarm with more tasks gets a larger budget, in proportion.
         cheap_step_s: A step or a refinement of the matrix with at most this work is cheap.
         cheap_runs_s: The runs of an experiment with at most this work are cheap to repeat.
-        load_s: A load in the search for the max load gets the runs that fit into this work.
-        minor_rows_s: Rows that hit no new call are simulated while the matrix has taken less work.
+        load_s: A load in the search for the max load gets further runs within this work.
+        rows_s: The rows of the failure matrix get a share of the load if they would take more work.
         rare_cases_s: The work to find a run in which callers make the choices of the worst sample.
         large_scenario_events: A scenario whose runs have more events in total gets fewer or
             shorter ones. Only events count here, because no shorter run saves its setup.
@@ -45,8 +45,8 @@ class Effort:
     budget_tasks: int = 3_000
     cheap_step_s: float = 6
     cheap_runs_s: float = 2
-    load_s: float = 6
-    minor_rows_s: float = 20
+    load_s: float = 4
+    rows_s: float = 20
     rare_cases_s: float = 10
     large_scenario_events: float = 25e6
     lossless_events: float = 10e6
@@ -66,6 +66,11 @@ class Effort:
         """The most work for the runs of one peak, or for longer runs of an undecided load."""
         return self.budget_s / EXPERIMENTS_PER_BUDGET
 
+    @property
+    def hold_s(self) -> float:
+        """The most work for the first run of a load in the search for the max load."""
+        return max(self.load_s / 2, self.cheap_step_s)
+
     def for_tasks(self, tasks: int) -> Effort:
         """Return a copy with the budget for a swarm of this size."""
         return replace(self, budget_s=self.budget_s * max(1.0, tasks / self.budget_tasks))
@@ -77,8 +82,7 @@ EFFORTS: dict[str, Effort] = {
     "full": Effort(
         level="full",
         budget_s=1_800,
-        load_s=150,
-        minor_rows_s=900,
+        load_s=100,
         rare_cases_s=100,
         max_suspects=8,
         max_recommendations=4,

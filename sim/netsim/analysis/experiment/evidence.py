@@ -71,7 +71,7 @@ class Evidence:
 
     @property
     def point_status(self) -> Status:
-        """The status that guides a search. In a single run, values count instead of intervals."""
+        """The status that guides a search. In one run or held ones, values replace intervals."""
         return combine_statuses(map(self._get_point_status, self.checks))
 
     @property
@@ -128,7 +128,9 @@ class Evidence:
         return replace(self, experiment=experiment, checks=checks)
 
     def _get_point_status(self, check: ThresholdResult) -> Status:
-        if self.runs > 1 or check.status != "inconclusive" or check.margin is None:
+        length = self.experiment.length
+        is_by_values = self.runs <= 1 or bool(length and length.hold_events)
+        if not is_by_values or check.status != "inconclusive" or check.margin is None:
             return check.status
         return "pass" if check.margin >= 0 else "fail"
 

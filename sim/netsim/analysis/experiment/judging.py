@@ -115,10 +115,10 @@ def judge_matrix(base: Experiment, matrix: Summary) -> Evidence:
 def judge_event_runs(
     experiment: Experiment, event: Event, model: Model, runs: Sequence[CaseRun]
 ) -> Evidence:
-    """Return the evidence of runs during a crash, update or drain. A part gets no checks."""
+    """Return the evidence of runs during a crash, update or drain. Light ones get no checks."""
     checks: list[ThresholdResult] = []
     tail = None
-    if not event.part:
+    if event.load_share == 1:
         tail = _judge_tails(experiment, model, runs)
         checks += _find_failed_recovery_checks(model, runs)
         if event.is_lossless:

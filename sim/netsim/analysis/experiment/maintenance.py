@@ -52,6 +52,12 @@ def estimate_batch_s(spec: ServiceSpec) -> float:
     return time_s + config.delay / PS_PER_S
 
 
+def estimate_update_s(spec: ServiceSpec, tasks: int) -> float:
+    """Return the time that a rolling update of this many tasks takes."""
+    batches = math.ceil(tasks / (spec.update_config.parallelism or tasks or 1))
+    return max(0, batches - 1) * estimate_batch_s(spec) + estimate_replacement_s(spec)
+
+
 def estimate_failover_s(scenario: Scenario, spec: ServiceSpec, *, has_leader: bool) -> float:
     """Return the time from a crash until a service's replacement tasks get requests."""
     constants = load_swarm_constants()

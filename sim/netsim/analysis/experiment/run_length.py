@@ -40,6 +40,9 @@ from netsim.simulation.runner.workload_size import estimate_workload_size
 #: for a retransmission pile up for that long, however many requests a shorter run has.
 MIN_DURATION_PS = PS_PER_S // 4
 MAX_DURATION_PS = 86_400 * PS_PER_S
+#: A search holds each load for this long. Behind a full resource, latency can take that long to
+#: show whether it settles or keeps rising.
+HOLD_PS = 13 * PS_PER_S
 #: A run must outlast many requests, or it starts and ends with the same few.
 MIN_DURATION_TO_LATENCY_RATIO, MIN_BUSY_DURATION_TO_LATENCY_RATIO = 20, 5
 #: Busy queues fill far more slowly than a request is served, and each of many tasks sees only a few
@@ -160,6 +163,8 @@ class RunLength:
         pilot: The run at the current load from which this was derived.
         pilot_factor: That load, as a multiple of the one that the scenario gives.
         min_factor: Runs grow no further below this load.
+        hold_events: Runs last `HOLD_PS` if that takes at most this many events. They are then
+            judged by their values.
     """
 
     duration_ps: float
@@ -169,6 +174,7 @@ class RunLength:
     pilot: RunRecord = field(repr=False, compare=False)
     pilot_factor: float = 1.0
     min_factor: float = 0.0
+    hold_events: float = 0.0
 
     @classmethod
     def from_record(
@@ -256,7 +262,8 @@ class RunLength:
         if any(each.limits_latency and each.detail == "max" for each in thresholds):
             # A maximum grows with the run, so its limit refers to the scenario's own duration.
             duration_ps = min(scenario.duration, EXPENSIVE_EVENTS / events_per_ps)
-        return min(max(duration_ps, self.min_duration_ps), MAX_DURATION_PS)
+        held_ps = min(HOLD_PS, self.hold_events / events_per_ps / (1 + WARMUP_FRACTION))
+        return min(max(duration_ps, held_ps, self.min_duration_ps), MAX_DURATION_PS)
 
     def _choose_warmup_ps(self, scenario: Scenario, duration_ps: float) -> float:
         usual_ps = scenario.warmup_ps if scenario.start == "cold" else WARMUP_FRACTION * duration_ps

@@ -254,9 +254,12 @@ class StoppingRule(NamedTuple):
 
 #: One run, which guides a search and proves nothing.
 PROBE = StoppingRule.exactly(1)
-#: The peak of a load, and each load of the search for the max load.
+#: The peak of a load.
 PEAK = StoppingRule(4, 8, 20, may_extend=True, may_shrink=True)
-LOAD = StoppingRule(4, 8, may_extend=True)
+#: Each load of the search for the max load.
+LOAD = StoppingRule(1, 4, trusts_one_pass=True)
+#: A count of nodes or a machine type that `plan` verifies.
+POINT = StoppingRule(4, 8, may_extend=True, may_shorten=True)
 #: The short runs of a large scenario.
 SHORT = StoppingRule(1, 5, 16, batch_runs=2)
 #: A change that `run` may recommend, and one that `fix` may put into a patch.
@@ -268,8 +271,6 @@ EVENT = StoppingRule(1, 8)
 SPARES = StoppingRule(4, 40, may_extend=True, may_shorten=True)
 #: The worst placement sample.
 WORST_SAMPLE = StoppingRule(1, 4, trusts_one_pass=True, may_shrink=True)
-#: The hot spot that an update leaves.
-HOT_SPOT = StoppingRule(1, 3, trusts_one_pass=True)
 
 
 def measure_precision(

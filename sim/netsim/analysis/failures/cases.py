@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator
-from itertools import combinations_with_replacement, zip_longest
+from itertools import combinations_with_replacement
 
 from netsim.analysis.experiment.case import Case, list_managers
 from netsim.core.criteria import MIN_SIGNIFICANT_Z_SCORE
@@ -56,37 +56,29 @@ def explain_unsupported(scenario: Scenario) -> Message | None:
     return None
 
 
-def list_cases(model: Model, baseline: RunRecord) -> list[Case]:
+def list_cases(model: Model, baseline: RunRecord, named: Collection[str] = ()) -> list[Case]:
     """List the node failures and rolling updates to simulate for the failure matrix.
-
-    Failures and updates alternate, and the riskiest come first.
 
     Args:
         model: The swarm, without faults or operations.
         baseline: A run of that swarm. Its CPU usage ranks otherwise equal nodes, the busiest first.
+        named: The nodes that stand for no other.
     """
-    used = set(list_used_endpoints(model.scenario))
-
-    def busy_workers_ps(service: str) -> int:
-        pools = (baseline.resources.get(f"{t.name}/workers") for t in model.services[service])
-        return sum(pool.busy_ps for pool in pools if pool)
-
-    services = sorted(
-        (
-            name
-            for name, tasks in model.services.items()
-            if tasks and not model.scenario.services[name].is_job and not is_assumed_service(name)
-        ),
-        # Stopping a task fails its requests in progress, or all requests if it is the only one.
-        key=lambda name: (name not in used, len(model.services[name]) > 1, -busy_workers_ps(name)),
-    )
-    updates = [Case(FailureCase(kind="update", target=name), name) for name in services]
-    pairs = zip_longest(list_node_failures(model, baseline), updates)
-    return [case for pair in pairs for case in pair if case]
+    updates = [
+        Case(FailureCase(kind="update", target=name), name)
+        for name, tasks in model.services.items()
+        if tasks and not model.scenario.services[name].is_job and not is_assumed_service(name)
+    ]
+    return list_node_failures(model, baseline, named=named) + updates
 
 
 def list_node_failures(
-    model: Model, baseline: RunRecord, size: int = 1, *, with_followers: bool = True
+    model: Model,
+    baseline: RunRecord,
+    size: int = 1,
+    *,
+    with_followers: bool = True,
+    named: Collection[str] = (),
 ) -> list[Case]:
     """List every distinct way in which `size` nodes can crash together, the riskiest first.
 
@@ -102,7 +94,7 @@ def list_node_failures(
     tasks_by_node: dict[str, Counter[str]] = defaultdict(Counter)
     for task in model.tasks.values():
         tasks_by_node[task.node.name][task.endpoint] += 1
-    alike = group_nodes_by_role(model, tasks_by_node, with_constraints=size > 1)
+    alike = group_nodes_by_role(model, tasks_by_node, with_constraints=size > 1, named=named)
     cases = []
     for groups in combinations_with_replacement(_split_by_traffic(alike, model, baseline), size):
         nodes = [node for group, n in Counter(groups).items() for node in group[:n]]
@@ -242,13 +234,17 @@ def explain_lost_quorum(managers: Collection[str], down: Collection[str]) -> Mes
 
 
 def group_nodes_by_role(
-    model: Model, tasks: dict[str, Counter[str]], *, with_constraints: bool
+    model: Model,
+    tasks: dict[str, Counter[str]],
+    *,
+    with_constraints: bool,
+    named: Collection[str] = (),
 ) -> list[list[str]]:
     """Group the nodes of a node group that run the same `tasks` and get external traffic alike.
 
     A node that a workload names, directly or through a task, is in a group of its own, as is the
-    node of a replica set's primary. `with_constraints` also separates nodes that meet different
-    placement constraints, which matters if one could take over the tasks of another failed node.
+    node of a replica set's primary, and a `named` one. `with_constraints` also separates nodes that
+    meet different placement constraints, as one could take over the tasks of another failed node.
     """
     scenario = model.scenario
     services = scenario.services.values() if with_constraints else ()
@@ -262,7 +258,7 @@ def group_nodes_by_role(
         for name in (load.from_, target.host, target.node)
     }
     primaries = map(model.list_initial_primaries, scenario.replica_sets)
-    special |= {task.node.name for tasks in primaries for task in tasks}
+    special |= {*named, *(task.node.name for tasks in primaries for task in tasks)}
     receivers = set(entries[:1] if is_failover else entries)
     store = scenario.list_cluster_store_nodes() if scenario.cluster_store else ()
     voters = {*store, *list_managers(model)}

@@ -64,7 +64,7 @@ def group_similar_cases(
             prediction.lost_data,
             prediction.cause and prediction.cause.code,
             prediction.screening.utilization >= NEARLY_FULL,
-            frozenset(prediction.screening.doubts) - {"utilization"},
+            "outage" in prediction.screening.doubts,
         )
 
     for cases in group_by_key((identify(case), case) for case in predictions).values():

@@ -1,63 +1,86 @@
-"""Chooses how much of a case its runs need: which workloads, and which steps of a long event."""
+"""Chooses how much of the load the first run of each case has, and estimates its work."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from weakref import WeakKeyDictionary
 
-from netsim.analysis.experiment.observation import choose_window_s, estimate_event_s
-from netsim.analysis.experiment.part import MIN_STEPS, Part, plan_batches
+from netsim.analysis.experiment.observation import choose_window_s
 from netsim.analysis.experiment.run_length import estimate_longest_pool_cycle_s
 from netsim.analysis.failures.screening import Screener
 from netsim.analysis.failures.series import CaseSeries
+from netsim.analysis.failures.validity import NEAR_SATURATION
 from netsim.scenario.load_factor import list_request_workloads
 from netsim.simulation.runner.work import RunSize, measure_run
 
+#: The shares of the load at which rows may run. A larger one would save too little.
+LOAD_SHARES = (0.25, 0.1, 0.05, 0.02, 0.01)
+#: A light run keeps this many requests a second, so that it sees an outage of a few percent.
+MIN_LIGHT_RPS = 50
+#: A run is not made lighter unless that leaves at most this part of its work.
+MAX_WORK_FRACTION = 0.9
 #: Hundreds of cases can share a screener, and this takes time for each of hundreds of workloads.
 _NO_FAULT_RUNS = WeakKeyDictionary[Screener, tuple[RunSize, float]]()
 
 
-def list_unrelated_workloads(series: CaseSeries) -> tuple[str, ...]:
-    """Return the workloads that share no service with those which an update or outage can hit.
+def choose_load_share(cases: Sequence[CaseSeries], max_work_s: float) -> float:
+    """Return the highest share of the load at which a run of each case fits into some work."""
+    load_rps = min(series.load_rps for series in cases)
+    share = 1.0
+    work_s = sum(map(estimate_work_s, cases))
+    for lighter in LOAD_SHARES:
+        if work_s <= max_work_s or lighter * load_rps < MIN_LIGHT_RPS:
+            break
+        lighter_s = sum(estimate_work_s(series, lighter) for series in cases)
+        if lighter_s <= MAX_WORK_FRACTION * work_s:
+            share, work_s = lighter, lighter_s
+    return share
 
-    They still share nodes and links, so there are none if the event makes one of those busy.
+
+def fit_load_share(series: CaseSeries, load_share: float) -> float:
+    """Return the share for the first run of one case, given that of the matrix.
+
+    The case of a rare workload takes hardly longer at the full load. That of a service which no
+    request reaches shows nothing at any load.
     """
-    if series.case.description.kind not in ("update", "external"):
+    if load_share < 1 and series.case.subject in series.screener.unreached:
+        return LOAD_SHARES[-1]
+    is_worthwhile = estimate_work_s(series, load_share) <= MAX_WORK_FRACTION * estimate_work_s(
+        series
+    )
+    return load_share if is_worthwhile else 1.0
+
+
+def list_unrelated_workloads(series: CaseSeries) -> tuple[str, ...]:
+    """Return the workloads that do not reach the service of an update or outage.
+
+    They still share its nodes, so there are none if those are busy.
+    """
+    case = series.case
+    screener = series.screener
+    related = screener.traffic.workloads.get(case.subject)
+    if case.description.kind not in ("update", "external") or not related:
         return ()
-    reaching = series.screener.traffic.workloads
-    related = set(reaching.get(series.case.subject, ()))
-    if not related or "utilization" in series.prediction.screening.doubts:
+    nodes = {task.node.cpu_resource_name for task in screener.model.services.get(case.subject, ())}
+    if any(screener.peaks.before.get(name, 0.0) > NEAR_SATURATION for name in nodes):
         return ()
-    while shared := [x for x in reaching.values() if x & related and x - related]:
-        related.update(*shared)
-    names = list_request_workloads(series.screener.model.scenario)
+    names = list_request_workloads(screener.model.scenario)
     return tuple(name for name in names if name not in related)
 
 
-def choose_part(series: CaseSeries) -> Part | None:
-    """Return a few steps of an update or drain. Any other event has no steps."""
-    case = series.case
-    if case.drained:
-        return Part(nodes=_choose_drained_nodes(series))
-    if case.description.kind == "update":
-        size = plan_batches(series.screener.model, case.subject, None).size
-        return Part(MIN_STEPS * size, series.screener.traffic.notice_s[case.subject])
-    return None
-
-
-def estimate_work_s(series: CaseSeries, part: Part | None = None) -> float:
-    """Return the expected work of one run of a case, or of a part of it."""
-    model = series.screener.model
-    event_s = estimate_event_s(model, series.case, part) if part else series.prediction.duration_s
+def estimate_work_s(series: CaseSeries, load_share: float = 1.0) -> float:
+    """Return the expected work of one run of a case."""
     size, watched_s = _measure_no_fault_run(series)
-    length_s = series.screener.settling_s + event_s + watched_s
+    length_s = series.screener.settling_s + series.prediction.duration_s + watched_s
     requests = series.screener.traffic.requests_by_workload
     left_out = sum(requests.get(name, 0.0) for name in series.case.left_out)
-    share = 1 - left_out / (sum(requests.values()) or 1)
+    share = load_share * (1 - left_out / (sum(requests.values()) or 1))
     size = size._replace(
         events=share * size.events_per_s * length_s,
+        past_connections=round(share * size.past_connections),
         length_s=length_s,
         has_control_plane=True,
-        started_tasks=_count_started_tasks(series, part),
+        started_tasks=_count_started_tasks(series),
     )
     return size.work_s
 
@@ -74,21 +97,12 @@ def _measure_no_fault_run(series: CaseSeries) -> tuple[RunSize, float]:
     return _NO_FAULT_RUNS[screener]
 
 
-def _count_started_tasks(series: CaseSeries, part: Part | None) -> float:
+def _count_started_tasks(series: CaseSeries) -> int:
     model = series.screener.model
     case = series.case
     if case.description.kind == "update":
-        batches = plan_batches(model, case.subject, part)
-        return batches.size * batches.simulated
+        return len(model.services[case.subject])
     if case.is_cold_start:
         return len(model.tasks)
-    nodes = {*case.nodes, *(part.shorten(case) if part else case).drained}
+    nodes = {*case.nodes, *case.drained}
     return sum(task.node.name in nodes for task in model.tasks.values())
-
-
-def _choose_drained_nodes(series: CaseSeries) -> tuple[str, ...]:
-    """Return the nodes with tasks whose drain puts the most requests at risk, in their order."""
-    risks = series.screener.estimate_drain_risks(series.case)
-    used = {task.node.name for task in series.screener.model.tasks.values()}
-    chosen = sorted(filter(used.__contains__, risks), key=lambda node: -risks[node])[:MIN_STEPS]
-    return tuple(node for node in risks if node in chosen)

@@ -62,6 +62,11 @@ class PeakFinder:
         """The number of whole swarms whose demand has been calculated."""
         return 1 + len(self._peaks_after)
 
+    def get_usual(self, resource: str) -> float:
+        """Return the utilization of a `PeakDemand`'s resource with all nodes up."""
+        peaks = (x.utilization for x in self._task_peaks.values() if x.resource == resource)
+        return self.before.get(resource) or next(peaks, 0.0)
+
     def add_replacements(self, moves: Iterable[Move]) -> Placement:
         """Return the original placement with the tasks that replace lost ones."""
         original = self.model.placement

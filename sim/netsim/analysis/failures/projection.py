@@ -1,20 +1,20 @@
-"""Extends what the runs of a case saw to the time after them, and to the steps that they lack."""
+"""Extends what the runs of a case saw to the time after them."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from statistics import fmean
 from typing import Protocol
 
 from netsim.analysis.experiment.case import Case
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.observation import CaseRun
-from netsim.analysis.experiment.part import Part
 from netsim.analysis.failures.screening import Prediction, Screener
 from netsim.core.cause import CauseCode
+from netsim.core.grouping import sum_by_key
 from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.tcp import load_tcp_constants
-from netsim.results.schema.failure_matrix import LOSS_HORIZON_S, FailureImpact
+from netsim.results.schema.causes import PlaceHarm
+from netsim.results.schema.failure_matrix import LOSS_HORIZON_S, STANDARD_FAULT_S, FailureImpact
 from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.place import Place
 
@@ -33,11 +33,7 @@ class CaseEvidence(Protocol):
 
     @property
     def runs(self) -> Sequence[CaseRun]:
-        """The runs of the whole event."""
-
-    @property
-    def part(self) -> Part | None:
-        """The simulated steps, if those are not all."""
+        """Those of them at the full load."""
 
     @property
     def after(self) -> Evidence | None:
@@ -46,7 +42,7 @@ class CaseEvidence(Protocol):
 
 def find_end_of_hang_s(series: CaseEvidence) -> float | None:
     """Return when TCP ends the failures that remain, if they all come from dead connections."""
-    harms = (harm for run in series.runs for harm in run.impact.harms.values())
+    harms = (harm for run in series.figure_runs for harm in run.impact.harms.values())
     causes = (x.problem.cause for x in harms if x.problem and x.is_ongoing)
     codes = {cause.code for cause in causes if cause}
     if series.prediction.is_ongoing or codes != {CauseCode.DEAD_CONNECTION}:
@@ -54,34 +50,36 @@ def find_end_of_hang_s(series: CaseEvidence) -> float | None:
     return load_tcp_constants().give_up_ps / PS_PER_S
 
 
-def project_failures(series: CaseEvidence, row: FailureImpact) -> float:
-    """Return `FailureImpact.projected_failures`."""
-    prediction = series.prediction
-    if not series.figure_runs:
-        return prediction.failures if row.is_tested else 0.0
-    by_run = []
-    for run in series.figure_runs:
-        harms = run.impact.harms
-        shares = {place: find_lasting_share(series, row, run, place) for place in harms}
-        per_s = sum(share * harms[place].rate_per_s for place, share in shares.items())
-        rest_s = max(0.0, (row.ends_within_s or LOSS_HORIZON_S) - run.observed_s)
-        failed = sum(harm.failed for harm in harms.values()) + per_s * rest_s
-        all_work = LOSS_HORIZON_S * sum(harm.rate_per_s for harm in harms.values())
-        by_run.append(
-            max(failed, min(failed / _estimate_simulated_share(series, row, run), all_work))
-        )
+def project_failures(series: CaseEvidence, row: FailureImpact) -> FailureImpact:
+    """Return a row with its `projected_failures`, and with those of each place."""
+    runs = series.figure_runs
+    by_place = sum_by_key(
+        (place, _project(series, row, run, place) / len(runs))
+        for run in runs
+        for place in run.impact.harms
+    )
     # An outage can be too rare for a run to count, and certain all the same.
-    certain = prediction.lasting_rps * LOSS_HORIZON_S if row.is_ongoing else 0.0
-    return fmean(by_run) or certain
+    certain = series.prediction.lasting_rps * LOSS_HORIZON_S if row.is_ongoing else 0.0
+    harms = {each.place: each for each in row.harms}
+    for place, count in by_place.items():
+        if count or place in harms:
+            harm = harms.get(place) or PlaceHarm(
+                place=place, failed=0, outage_s=0, is_ongoing=False
+            )
+            harms[place] = harm.model_copy(update={"projected_failures": count})
+    total = sum(by_place.values()) or certain
+    return row.model_copy(update={"projected_failures": total, "harms": tuple(harms.values())})
 
 
-def _estimate_simulated_share(series: CaseEvidence, row: FailureImpact, run: CaseRun) -> float:
-    """Return the share of an event's harm that the steps of a run should have."""
-    if series.case.drained and (series.part or run.record.cut_short_by):
-        risks = series.screener.estimate_drain_risks(series.case)
-        simulated = sum(risks[node] for _, verb, node in run.case.steps if verb == "drain")
-        return simulated / sum(risks.values()) if simulated else 1.0
-    return row.simulated_fraction or 1.0
+def _project(series: CaseEvidence, row: FailureImpact, run: CaseRun, place: Place) -> float:
+    harm = run.impact.harms[place]
+    failed = harm.failed
+    if row.duration_s > STANDARD_FAULT_S and place.kind != "session":  # netsim chose that length.
+        end_ps = run.at_ps + row.duration_s * PS_PER_S
+        later = sum(float(x.by_bucket[end_ps // x.bucket_ps :].sum()) for x in harm.losses)
+        failed = (failed - later) * STANDARD_FAULT_S / row.duration_s + later
+    rest_s = max(0.0, (row.ends_within_s or LOSS_HORIZON_S) - run.observed_s)
+    return failed + find_lasting_share(series, row, run, place) * harm.rate_per_s * rest_s
 
 
 def find_lasting_share(

@@ -33,6 +33,7 @@ from netsim.results.records.recovery_steps import BALANCER_CHECK_SETTING, HEARTB
 from netsim.results.records.run_record import RecoveryOutcome
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.causes import EventCauses, ExplainedEvent
+from netsim.results.schema.event_series import EventSeries
 from netsim.results.schema.failure_matrix import (
     FailureImpact,
 )
@@ -48,30 +49,27 @@ PROBES_TO_FIND_NODE = 3
 def build_failure_matrix_row(
     case: Case, runs: Sequence[CaseRun], known: Circumstances
 ) -> FailureImpact:
-    """Summarize the runs of a case, or of a part of it, as a row of the failure matrix."""
+    """Summarize the runs of a case as a row of the failure matrix."""
     impacts = [run.impact for run in runs]
     event = summarize_event([run.record for run in runs], 0, impacts, case.description.target)
     ending = classify(impacts, known)
     fields = {name: getattr(event, name) for name in ExplainedEvent.model_fields}
-    fields["series"] = measure_event_series(runs[0].scenario, [run.record for run in runs], 0)
+    share = runs[0].load_share
+    series = measure_event_series(runs[0].scenario, [run.record for run in runs], 0)
+    fields["series"] = _scale_series(series, 1 / share) if series and share < 1 else series
     is_harmless = is_negligible([each.failed for each in impacts]) and event.outcome == "recovered"
     if not event.errors_by_cause or is_harmless:
         cause = ending.outcome_cause or next(iter(event.other_causes), None)
         fields |= dict(EventCauses.without_failures(cause, None))
     fields |= ending.to_row_fields()
-    figures = {
-        "errors_for_s": _estimate_outage_s(runs),
-        "failed": estimate_failures(runs, lambda place: place.kind in WORK_KINDS),
-        "failed_requests": estimate_failures(runs, lambda place: place.kind == "workload"),
-    }
-    if known.method == "partial":  # Nothing is known about the other steps.
-        figures = {name: replace(each, high=None) for name, each in figures.items()}
-    fields |= figures
     return FailureImpact(
         **dict(case.description),
         **fields,
         method=known.method,
-        has_hot_spot=known.has_hot_spot,
+        load_share=share,
+        errors_for_s=_estimate_outage_s(runs),
+        failed=estimate_failures(runs, lambda place: place.kind in WORK_KINDS),
+        failed_requests=estimate_failures(runs, lambda place: place.kind == "workload"),
         has_few_requests=known.coverage == "none",
         failed_async_calls=event.count_failed("async_call"),
         **summarize_interruptions(impacts),
@@ -79,6 +77,21 @@ def build_failure_matrix_row(
         error_rates=_compute_error_rates(runs),
         thresholds=tuple(known.checks_after),
     )
+
+
+def _scale_series(series: EventSeries, factor: float) -> EventSeries:
+    """Return the course of a light run at the full load. It says nothing of the utilization."""
+    workloads = {}
+    for name, each in series.workloads.items():
+        values = tuple(x and x * factor for x in each.succeeded_per_s.values)
+        succeeded = each.succeeded_per_s.model_copy(update={"values": values})
+        workloads[name] = each.model_copy(update={"succeeded_per_s": succeeded})
+    services = {
+        name: each.model_copy(update={"failed": each.failed * factor})
+        for name, each in series.services.items()
+    }
+    update = {"workloads": workloads, "services": services, "utilization": {}}
+    return series.model_copy(update=update)
 
 
 def build_screened_row(case: Case, prediction: Prediction, known: Circumstances) -> FailureImpact:
@@ -104,7 +117,7 @@ def estimate_failures(
     """Return the mean number of failures at some places, with its range."""
     harms = [[x for place, x in run.impact.harms.items() if is_counted(place)] for run in runs]
     failed = [sum(each.failed for each in run) for run in harms]
-    return _estimate(failed, sum(failed), 1.0, runs)
+    return _estimate(failed, sum(failed), 1 / runs[0].load_share, runs)
 
 
 def _measure_timer_spread(run: CaseRun) -> float:
@@ -165,6 +178,7 @@ def _estimate(
             interval if no request failed.
         runs: The runs. If they are too few for a t interval, their timers give the spread.
     """
+    count *= runs[0].load_share  # Only the requests that were simulated narrow it.
     mean = SampledEstimate.from_samples(samples)
     unit = (sum(samples) / count if count and sum(samples) else resolution) / len(samples)
     low_count, high_count = compute_poisson_interval(count if any(samples) else 0)

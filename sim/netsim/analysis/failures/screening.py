@@ -1,15 +1,13 @@
 """Predicts the outcome of each case from the scheduler's rules and the demand model.
 
-Nothing is simulated. For each case, screening finds where the lost tasks go, how many requests are
-at risk meanwhile, and which resource is busiest. Its *doubts* are the reasons why only a simulation
-can judge the case, such as a utilization at which queueing matters.
+Nothing is simulated. For each case, screening finds where the lost tasks go, which requests
+certainly fail, and which resource is busiest.
 """
 
 from __future__ import annotations
 
-import math
 from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import NamedTuple
@@ -18,13 +16,14 @@ from netsim.analysis.experiment.case import Case, list_managers
 from netsim.analysis.experiment.maintenance import (
     estimate_failover_s,
     estimate_replacement_s,
+    estimate_update_s,
 )
-from netsim.analysis.experiment.observation import MIN_DRAIN_PATIENCE_S, estimate_cold_start_s
+from netsim.analysis.experiment.observation import estimate_cold_start_s
 from netsim.analysis.experiment.recovery_watch import PERMANENT_OUTAGE_OBSERVATION_S
 from netsim.analysis.experiment.run_length import estimate_settling_ps
 from netsim.analysis.failures.cases import explain_lost_quorum
-from netsim.analysis.failures.exposure import Exposure, Traffic
 from netsim.analysis.failures.peak_demand import CrashLoss, PeakFinder
+from netsim.analysis.failures.traffic import Traffic
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
@@ -35,13 +34,12 @@ from netsim.network.drivers.ipam import usable_address_count
 from netsim.network.limits.updates import (
     check_room_for_start_first_updates,
     explain_unhealthy_startup,
-    get_startup_limit_ps,
 )
 from netsim.network.model.cpu_load import Placement
 from netsim.network.model.entities import Model, PlacedService
 from netsim.network.model.links import iter_link_groups
 from netsim.network.model.names import find_owner
-from netsim.network.model.rescheduling import Move, Rescheduler, can_change_node
+from netsim.network.model.rescheduling import Move, Rescheduler
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.results.metrics.placement import measure_imbalance
 from netsim.results.schema.failure_matrix import (
@@ -55,14 +53,10 @@ from netsim.scenario.fan_out import find_required_endpoints, list_unreached_serv
 from netsim.scenario.open_load import list_awaited_endpoints
 from netsim.scenario.replica_sets import find_replica_set_of
 from netsim.scenario.safety import has_no_volume, has_two_writers, list_stores_with_local_data
-from netsim.scenario.schema.services import estimate_startup_ps
+from netsim.scenario.schema.root import Scenario
 
 #: Above this expected utilization, queueing and uneven balancing can decide the outcome.
 MAX_SAFE_UTILIZATION = 0.7
-#: On a busy node, a startup may take this many times as long as on an idle one.
-MAX_STARTUP_SLOWDOWN = 2
-#: Stands for the nodes at which requests enter the routing mesh. No service has this name.
-ENTRY = ""
 
 
 class Prediction(NamedTuple):
@@ -79,7 +73,7 @@ class Prediction(NamedTuple):
         lost_data: The data stores that restart without their data, or get a second writer.
         gone: The services that requests need, and that never get a task again.
         lasting_rps: The requests per second that certainly fail for that reason.
-        shares: The lost share of each service's tasks. That of the entry nodes is under `ENTRY`.
+        shares: The lost share of each service's tasks.
     """
 
     screening: Screening
@@ -95,15 +89,11 @@ class Prediction(NamedTuple):
     shares: Mapping[str, float] = {}
 
     @property
-    def failures(self) -> float:
-        """Roughly the requests that fail within `LOSS_HORIZON_S`."""
-        return max(self.screening.requests_at_risk, self.lasting_rps * LOSS_HORIZON_S)
-
-    @property
     def rank(self) -> tuple[bool, float, int, float]:
         """A key that sorts the worst prediction first."""
         outcome = MATRIX_OUTCOMES_WORST_FIRST.index(self.outcome.state)
-        return not self.lost_data, -self.failures, outcome, -self.screening.utilization
+        requests = max(self.screening.requests_at_risk, self.lasting_rps * LOSS_HORIZON_S)
+        return not self.lost_data, -requests, outcome, -self.screening.utilization
 
 
 class Screener:
@@ -181,8 +171,8 @@ class Screener:
         """Return what a case does to the tasks and their clients."""
         if case.description.kind == "external":
             time_s = case.description.duration_s
-            exposure = Exposure(self.traffic.rps.get(case.subject, 0.0) * time_s, time_s)
-            screening = self._describe(exposure, PeakDemand(), [case.subject], ())
+            rps = self.traffic.rps.get(case.subject, 0.0)
+            screening = _describe(rps, time_s, PeakDemand(), [case.subject])
             return Prediction(screening, time_s)
         if case.is_cold_start:
             return self._predict_cold_start(case)
@@ -214,15 +204,14 @@ class Screener:
             during = max(during, self.peaks.bound_network_peak(loss))
         elif not is_ongoing:
             after = self.peaks.find_exact_peak_after(case, loss)
-        waits_s = {name: self._estimate_failover_s(name, case) for name in loss.replaced}
-        exposure = self._estimate_crash_exposure(loss, down, waits_s)
-        is_fragile = loss.entry_share > 0 and self.traffic.has_fragile_entry
-        peak = max(during, after)
-        screening = self._describe(exposure, peak, down, loss.tasks, is_fragile=is_fragile)
+        waits_s = [self._estimate_failover_s(name, case) for name in loss.replaced]
+        duration_s = max(_estimate_detection_s(self._scenario, case), *waits_s, 0.0)
+        rps = self.traffic.count_rps(loss.shares) + loss.entry_share * self.traffic.entry_rps
+        screening = _describe(rps, duration_s, max(during, after), down)
         if not down and not self._primary_nodes.isdisjoint(case.nodes):
             screening = screening.model_copy(update={"doubts": ("outage", *screening.doubts)})
 
-        shares = loss.shares | ({ENTRY: loss.entry_share} if loss.entry_share else {})
+        shares = loss.shares
         if is_ongoing:
             is_cut_off = self._loses_all_entry_nodes(case)
             return Prediction(
@@ -235,7 +224,6 @@ class Screener:
                 lasting_rps=self.load_rps if is_cut_off else self.traffic.compute_failing_rps(gone),
                 shares=shares,
             )
-        duration_s = max(exposure.duration_s, _estimate_election_s(case), *waits_s.values())
         if cause is None:
             return _judge_load(Prediction(screening, duration_s, shares=shares), after)
         is_incomplete = any(move.unplaced and not self._has_peers(move.service) for move in moves)
@@ -260,18 +248,6 @@ class Screener:
         if not self.traffic.entry_nodes:
             return False
         return set(case.nodes).issuperset(self.model.entry_nodes())
-
-    def _estimate_crash_exposure(
-        self, loss: CrashLoss, down: Collection[str], waits_s: Mapping[str, float]
-    ) -> Exposure:
-        """Return the requests at risk. A service that is down waits for its new tasks, if any."""
-        exposure = Exposure()
-        if loss.entry_share:
-            exposure = exposure.add(self.traffic.entry, loss.entry_share)
-        for name, share in loss.shares.items():
-            outage_s = waits_s.get(name, PERMANENT_OUTAGE_OBSERVATION_S) if name in down else 0.0
-            exposure = exposure.add(self.traffic.estimate_crash(name, share, outage_s))
-        return exposure
 
     def _replace_tasks(self, case: Case) -> tuple[list[Move], Cause | None]:
         """Return where the tasks of crashed nodes go, and why some are not replaced."""
@@ -310,8 +286,7 @@ class Screener:
         time_s = estimate_cold_start_s(self._scenario)
         services = case.description.services
         down = [name for name in services if name in self._required]
-        exposure = Exposure(self.load_rps * time_s, time_s)
-        return Prediction(self._describe(exposure, PeakDemand(), down, services), time_s)
+        return Prediction(_describe(self.load_rps, time_s, PeakDemand(), down), time_s)
 
     def _predict_spine_loss(self, case: Case) -> Prediction:
         spec = self._scenario.fabric.leaf_spine
@@ -323,7 +298,7 @@ class Screener:
         if spec.spines == 1 and any(self.peaks.before.get(name) for name in ports):
             time_s = PERMANENT_OUTAGE_OBSERVATION_S
             text = message("matrix.no_spine_left")
-            screening = self._describe(Exposure(rps * time_s, time_s), PeakDemand(), (), ())
+            screening = _describe(rps, time_s, PeakDemand(), ())
             cause = Cause(code=CauseCode.LINK_DOWN, where=case.subject, message=text)
             return Prediction(
                 screening, time_s, Outcome.NO_RECOVERY, cause, is_ongoing=True, lasting_rps=rps
@@ -339,7 +314,7 @@ class Screener:
             default=PeakDemand(),
         )
         gap_s = spec.convergence / PS_PER_S
-        screening = self._describe(Exposure(rps * gap_s / spec.spines, gap_s), peak, (), ())
+        screening = _describe(rps / spec.spines, gap_s, peak, ())
         return _judge_load(Prediction(screening, gap_s), peak)
 
     def _predict_update(self, name: str) -> Prediction:
@@ -351,24 +326,17 @@ class Screener:
         share = batch / tasks if config.order == "stop-first" else 0.0
         is_down = share == 1 and self._is_indispensable(name)
         down = [name] if is_down else []
-        outage_s = step_s if is_down else 0.0
-        duration_s = math.ceil(tasks / batch) * (step_s + config.delay / PS_PER_S)
-        requests = self.traffic.estimate_restart(name, outage_s)
+        duration_s = estimate_update_s(spec, tasks)
         missing = Counter({name: round(share * tasks)})
         peak = max(
             self.peaks.cpus.find_peak((), missing, {}), self.peaks.find_task_peak(name, share)
         )
-        screening = self._describe(Exposure(requests, duration_s), peak, down, [name])
+        screening = _describe(self.traffic.count_rps({name: batch / tasks}), duration_s, peak, down)
         if text := self._stuck_updates.get(name):
             cause = Cause(code=CauseCode.NO_SUITABLE_NODE, where=name, message=text)
             return Prediction(screening, step_s, Outcome.STUCK, cause)
         if failing := self._explain_failing_start(name):
             return Prediction(screening, step_s, Outcome.STUCK, failing)
-        networks = self.model.services[name][0].addresses.keys() & self._free_addresses.keys()
-        may_lack_addresses = any(self._free_addresses[network] < batch for network in networks)
-        if may_lack_addresses and "replacement" not in screening.doubts:
-            doubts = (*screening.doubts, "replacement")
-            screening = screening.model_copy(update={"doubts": doubts})
         return Prediction(screening, duration_s)
 
     def _predict_drain(self, case: Case) -> Prediction:
@@ -378,7 +346,6 @@ class Screener:
         names = case.description.services
         steps_s = {name: estimate_replacement_s(specs[name]) for name in names}
         down = [name for name in names if self._is_down_in_drain(name)]
-        requests = sum(self.estimate_drain_risks(case).values())
         node_times_s = []
         for node in case.drained:
             services = self._scheduler.services_by_node[node]
@@ -389,30 +356,19 @@ class Screener:
         peak = max(peak, self.peaks.find_surviving_peak(placement))
         during = peak
         original = model.placement
+        shares = {}
         for name in names:  # The other replicas stand in while those of one node move.
             count = max(Counter(original[name]).values())
             during = max(during, self.peaks.cpus.find_peak((), Counter({name: count}), {}))
-            during = max(during, self.peaks.find_task_peak(name, count / len(original[name])))
-        screening = self._describe(Exposure(requests, duration_s), during, down, names)
+            shares[name] = count / len(original[name])
+            during = max(during, self.peaks.find_task_peak(name, shares[name]))
+        screening = _describe(self.traffic.count_rps(shares), duration_s, during, down)
         for name in names:
             cause = self._explain_failing_start(name)
             if cause:
                 return Prediction(screening, duration_s, Outcome.STUCK, cause)
-        return _judge_load(Prediction(screening, duration_s, imbalance=imbalance), peak)
-
-    def estimate_drain_risks(self, case: Case) -> dict[str, float]:
-        """Return the requests at risk while each node is drained."""
-        risks = dict.fromkeys(case.drained, 0.0)
-        for name in case.description.services:
-            outage_s = 0.0
-            if self._is_down_in_drain(name):
-                outage_s = estimate_replacement_s(self._scenario.services[name])
-                if not can_change_node(self.model, name):
-                    outage_s += MIN_DRAIN_PATIENCE_S
-            nodes = self.model.placement[name]
-            for node in filter(risks.__contains__, nodes):
-                risks[node] += self.traffic.estimate_restart(name, outage_s) / len(nodes)
-        return risks
+        found = Prediction(screening, duration_s, imbalance=imbalance, shares=shares)
+        return _judge_load(found, peak)
 
     def may_wait_for(self, workload: str, resource: str) -> bool:
         """Return whether the requests of a workload can need a resource."""
@@ -426,44 +382,10 @@ class Screener:
         """Compare the nodes' tasks and expected CPU usage under a placement with those at first."""
         return measure_imbalance(self.model, self.peaks.cpus.load, placement)
 
-    def _describe(
-        self,
-        exposure: Exposure,
-        peak: PeakDemand,
-        down: Sequence[str],
-        services: Collection[str],
-        *,
-        is_fragile: bool = False,
-    ) -> Screening:
-        doubts: dict[ScreeningDoubt, bool] = {
-            "outage": bool(down),
-            "utilization": peak.utilization > MAX_SAFE_UTILIZATION,
-            "clients": is_fragile or not self.traffic.fragile.isdisjoint(services),
-            "replacement": not self._may_not_return.isdisjoint(services),
-        }
-        return Screening(
-            requests_at_risk=exposure.requests,
-            at_risk_for_s=exposure.duration_s,
-            services_down=tuple(down),
-            busiest_resource=peak.resource or None,
-            utilization=peak.utilization,
-            doubts=tuple(doubt for doubt, applies in doubts.items() if applies),
-        )
-
     def _explain_failing_start(self, name: str) -> Cause | None:
         """Return why no new task of a service can pass its health check, if that is certain."""
         text = explain_unhealthy_startup(name, self._scenario.services[name])
         return Cause(code=CauseCode.UNHEALTHY, where=name, message=text) if text else None
-
-    @cached_property
-    def _may_not_return(self) -> set[str]:
-        """The services whose tasks are not always replaced, or may not start in time."""
-        return {
-            name
-            for name, spec in self._scenario.services.items()
-            if spec.restart_policy.condition == "none"
-            or MAX_STARTUP_SLOWDOWN * estimate_startup_ps(spec) > get_startup_limit_ps(spec)
-        }
 
     @cached_property
     def _primary_nodes(self) -> set[str]:
@@ -508,12 +430,27 @@ def _explain_nothing_left(case: Case, gone: Sequence[str]) -> Cause:
     return Cause(code=CauseCode.UNSERVED, where=service or case.subject, message=text)
 
 
-def _estimate_election_s(case: Case) -> float:
-    """Return the longest time until there is a new Raft leader, or 0 if the leader survives."""
-    if not case.has_leader:
-        return 0.0
+def _describe(rps: float, time_s: float, peak: PeakDemand, down: Sequence[str]) -> Screening:
+    doubts: dict[ScreeningDoubt, bool] = {
+        "outage": bool(down),
+        "utilization": peak.utilization > MAX_SAFE_UTILIZATION,
+    }
+    return Screening(
+        requests_at_risk=rps * time_s,
+        at_risk_for_s=time_s,
+        services_down=tuple(down),
+        busiest_resource=peak.resource or None,
+        utilization=peak.utilization,
+        doubts=tuple(doubt for doubt, applies in doubts.items() if applies),
+    )
+
+
+def _estimate_detection_s(scenario: Scenario, case: Case) -> float:
+    """Return the time until the managers know of a crash. They may first need a new leader."""
     constants = load_swarm_constants()
-    return 2 * constants.election_ticks * constants.raft_tick_ps / PS_PER_S
+    election_ps = 2 * constants.election_ticks * constants.raft_tick_ps if case.has_leader else 0
+    heartbeats_ps = constants.grace_multiplier * scenario.swarm.dispatcher_heartbeat
+    return max(election_ps, heartbeats_ps) / PS_PER_S
 
 
 def _judge_load(prediction: Prediction, after: PeakDemand) -> Prediction:

@@ -1,7 +1,6 @@
-"""Says which runs the thresholds on the matrix and on the availability need.
+"""Says how many runs at the full load a row needs: for its precision, and for the thresholds.
 
-A part of an event can fail such a threshold, but only plain runs can pass it. They need no further
-run once every one of them has failed.
+Only such runs can pass a threshold on the matrix or on the availability.
 """
 
 from __future__ import annotations
@@ -10,9 +9,9 @@ from collections.abc import Sequence
 
 from netsim.analysis.experiment.stopping import EVENT, RUNS_TO_AVERAGE
 from netsim.analysis.failures.matrix import FailureMatrix
-from netsim.analysis.failures.runs import count_wanted_runs
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.failures.zero_failure import count_hang_runs, count_lossless_runs
+from netsim.results.schema.failure_matrix import MIN_COMPARED_OUTAGE_S
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.verdict import LIMIT_MULTIPLE_FOR_CERTAIN_FAILURE
 from netsim.scenario.schema.root import Scenario
@@ -45,6 +44,34 @@ def count_needed_runs(matrix: FailureMatrix) -> dict[CaseSeries, int]:
             needed[series], matrix.original_runs if has_interval else RUNS_TO_AVERAGE
         )
     return needed
+
+
+def count_wanted_runs(matrix: FailureMatrix, cases: Sequence[CaseSeries]) -> dict[CaseSeries, int]:
+    """Return the runs that rule out a rare loss of each case, and average it if that is cheap.
+
+    All rows are averaged or none, so that those of a table stay comparable.
+    """
+    effort = matrix.runner.effort
+    simulated = [x for x in cases if x.runs and x.row.is_tested]
+    averaged = [x for x in simulated if effort.is_thorough or _needs_precision(x)]
+    round_s = 0.0 if effort.is_thorough else sum(series.work_s for series in averaged)
+    totals = (1, RUNS_TO_AVERAGE, matrix.original_runs)
+    total = max(each for each in totals if (each - 1) * round_s <= effort.cheap_step_s)
+    wanted = dict.fromkeys(averaged, total)
+    for series in simulated:
+        # An update that has failed requests has shown its harm. A crash can do far more in one run.
+        may_be_lucky = series.case.nodes or not series.row.failed.value
+        if may_be_lucky and not (series.row.is_ongoing or series.row.is_unaffected):
+            wanted[series] = max(wanted.get(series, 1), series.required_runs)
+    return wanted
+
+
+def _needs_precision(series: CaseSeries) -> bool:
+    """Return False for an event other than a crash that fails too few requests to be compared."""
+    row = series.row
+    if row.kind == "node" or row.other_impacts or not row.has_recovered:
+        return True
+    return (row.failed.high or 0) >= MIN_COMPARED_OUTAGE_S * series.load_rps
 
 
 def _count_rare_harm_runs(matrix: FailureMatrix, series: CaseSeries) -> int:

@@ -76,9 +76,9 @@ class Aim:
     is_out_of_reach: bool = False
     alternative: Choice = ()
 
-    def can_afford(self, change: ScenarioChange) -> bool:
-        """Return whether the goal justifies a change. Only a required goal may need hardware."""
-        return self.is_required or change.cost != "hardware"
+    def veto_cost(self, change: ScenarioChange) -> Message | None:
+        """Return why the goal does not justify a change. Only a required one may need hardware."""
+        return None if self.is_required or change.cost != "hardware" else message("veto.hardware")
 
 
 @dataclass
@@ -231,7 +231,7 @@ class Fixer:
     def _find_manual_steps_for(self, aim: Aim, goal: Goal[Any]) -> Iterator[ManualStep]:
         """Yield the steps for one goal. They build on the patch, not on other goals' steps."""
         search = self._search
-        search.admits = lambda _, new: aim.can_afford(new)
+        search.veto = lambda _, new: aim.veto_cost(new)
         changes = self.changes
         for _ in range(MAX_MANUAL_STEPS_PER_GOAL):
             extended = search.improve(goal, changes, 1, [self._thresholds])
@@ -337,15 +337,18 @@ class Fixer:
         If the goal `is_guarded`, no change for it may harm the thresholds.
         """
 
-        def admits(earlier: Changes, new: ScenarioChange) -> bool:
-            return aim.can_afford(new) and not self.patcher.edit(add_change(earlier, new)).manual
+        def veto(earlier: Changes, new: ScenarioChange) -> Message | None:
+            if reason := aim.veto_cost(new):
+                return reason
+            is_manual = self.patcher.edit(add_change(earlier, new)).manual
+            return message("veto.manual") if is_manual else None
 
         goal = aim.goal
         if goal is None:
             return
         search = self._search
         earlier = self.changes
-        search.admits = admits
+        search.veto = veto
         guards = [self._thresholds] if is_guarded else []
         self.changes = search.improve(goal, earlier, MAX_STEPS, guards)
         assessment = search.assess(goal, self.changes)

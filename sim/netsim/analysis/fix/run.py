@@ -171,7 +171,10 @@ def check_against_matrix(goal: GoalResult, rows: Sequence[FailureImpact]) -> Goa
     own = (
         each for each in rows if each.kind == goal.kind == "update" and each.target == goal.target
     )
-    lost = max((each.failed.value or 0 for each in own if each.method == "simulated"), default=0)
+    lost = max(
+        (each.failed.value or 0 for each in own if each.method in ("simulated", "approximate")),
+        default=0,
+    )
     if not lost or goal.after.status == "fail":
         return goal
     update = {"status": "fail", "failed_requests": lost, "reason": message("fix.lost_in_matrix")}

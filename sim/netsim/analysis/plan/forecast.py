@@ -43,10 +43,9 @@ from netsim.analysis.experiment.replay import describe_command
 from netsim.analysis.experiment.stopping import CHANGE, LOAD, PROBE, Stopping, StoppingRule
 from netsim.analysis.failures.cases import explain_unsupported
 from netsim.analysis.plan.deficits import CapacityDeficit, InconclusiveMonth
-from netsim.analysis.plan.planner import DEFAULT_TOLERANCE, CapacityPlanner
+from netsim.analysis.plan.planner import CapacityPlanner
 from netsim.analysis.plan.result import Forecast, ForecastStep, Growth, Runway, add_months
 from netsim.analysis.recommend.change import join_changes
-from netsim.analysis.recommend.gain import CHANGE_TOLERANCE
 from netsim.analysis.recommend.goals import iter_n_plus, iter_thresholds, verify
 from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
 from netsim.analysis.recommend.search import MAX_STEPS, Changes, ChangeSearch, Goal
@@ -150,7 +149,7 @@ class Forecaster:
             raise EngineError("the scenario cannot be deployed; netsim check shows why")
         planner = self.planner
         runner = planner.runner
-        rule, tolerance = self._choose_precision(base)
+        rule, tolerance = self._choose_precision()
         max_load = None
         if planner.goal.has_events:
             max_load = planner.search_loads(base, rule, tolerance)
@@ -158,21 +157,13 @@ class Forecaster:
         if max_load:
             return max_load
         peaks = runner.list_peaks(base)
-        return LoadSearch(runner, peaks, rule, tolerance, runner.effort.load_s).run()
+        return LoadSearch(runner, peaks, rule, tolerance).run()
 
-    def _choose_precision(self, base: Experiment) -> tuple[StoppingRule, float]:
+    def _choose_precision(self) -> tuple[StoppingRule, float]:
         """Return the stopping rule and the relative tolerance for a load search."""
         options = self.planner.options
-        # Plain runs decide each step's last month, so only today's limit needs more precision.
-        if base.changes:
-            rule = LOAD.at_most(CHANGE.runs)
-            tolerance = TOLERANCE
-        else:
-            rule = LOAD
-            tolerance = min(self.growth.per_month, TOLERANCE)
-        return rule.at_most(options.max_runs), max(
-            tolerance, options.tolerance or DEFAULT_TOLERANCE
-        )
+        rule = LOAD.at_most(options.max_runs)
+        return rule, options.tolerance or TOLERANCE
 
     def _find_changes(
         self, base: Experiment, max_load: MaxLoad, capacity: float, first_month: int, months: int
@@ -430,7 +421,6 @@ class Forecaster:
         """Return the max load after a crash, or None if it is unknown or above `lowest_so_far`."""
         runner = self.planner.runner
         rule = LOAD.at_most(CHANGE.runs)
-        tolerance = CHANGE_TOLERANCE if peak.changes else TOLERANCE
 
         def simulate_crash(load: float) -> Evidence:
             return runner.decide(peak.at_load(load).during(crash.case))
@@ -447,7 +437,7 @@ class Forecaster:
 
         def find_max_load_after(recovery: CaseRun) -> Estimate:
             peaks = list_peaks_after(recovery)
-            return LoadSearch(runner, peaks, rule, tolerance).run().factor
+            return LoadSearch(runner, peaks, rule).run().factor
 
         # An overload would prolong the recovery, and with it the warm-up of every run.
         upper_bound = min(crash.factor, max_load.sustained)
@@ -461,7 +451,7 @@ class Forecaster:
         # A higher load can need longer to recover, as when ports stay in TIME_WAIT. So the crash is
         # repeated just above the limit, for as long as that recovery raises the limit.
         while factor.high:
-            load = factor.high * (1 + tolerance)
+            load = factor.high * (1 + TOLERANCE)
             if load >= upper_bound:
                 break
             repeated = simulate_crash(load)

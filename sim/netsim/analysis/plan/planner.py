@@ -15,16 +15,17 @@ from netsim.analysis.capacity.bisection import (
     find_pass_fail_boundary,
     to_point_verdict,
 )
+from netsim.analysis.capacity.caveats import list_unsearched_thresholds
 from netsim.analysis.capacity.result import MaxLoad
 from netsim.analysis.capacity.root_cause import find_resource_behind_worst_check
-from netsim.analysis.capacity.search import LoadSearch
+from netsim.analysis.capacity.search import TOLERANCE, LoadSearch
 from netsim.analysis.capacity.slowdowns import explain_slowdowns
 from netsim.analysis.capacity.trial import get_trial
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.judging import reject
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.experiment.stopping import LOAD, Stopping, StoppingRule
+from netsim.analysis.experiment.stopping import LOAD, POINT, Stopping, StoppingRule
 from netsim.analysis.plan.result import PlanPoint, PlanStatus, PlanSummary
 from netsim.analysis.plan.variants import resize_group
 from netsim.analysis.recommend.goals import (
@@ -54,8 +55,6 @@ from netsim.scenario.thresholds import (
 
 # The search stays within this factor of the scenario's node count.
 MAX_NODE_COUNT_FACTOR = 64
-#: The relative precision of a max load with nodes down, or of one workload among several.
-DEFAULT_TOLERANCE = 0.02
 #: If updates fail requests at the max load, loads down to this many times less are tried, and the
 #: limit is found within this fraction. Each load needs several runs of every update.
 UPDATE_LOAD_RANGE, UPDATE_TOLERANCE = 16, 0.1
@@ -115,7 +114,7 @@ class CapacityPlanner:
     def rule(self) -> StoppingRule:
         """The stopping rule for each point."""
         runs = self.options.max_runs
-        return LOAD._replace(runs=runs, may_shorten=True).at_most(runs)
+        return POINT._replace(runs=runs).at_most(runs)
 
     def find_max_load(self, base: Experiment, name: str) -> PlanSummary:
         """Find the highest rate or user count of workload `name` that meets all thresholds."""
@@ -139,7 +138,9 @@ class CapacityPlanner:
                 search = self._search_as_run(base, record)
             else:
                 alone = replace(base, workload=name)
-                search = self.search_loads(alone, self.rule, tolerance or DEFAULT_TOLERANCE, record)
+                rule = LOAD._replace(runs=self.options.max_runs) if tolerance else LOAD
+                rule = rule.at_most(self.options.max_runs)
+                search = self.search_loads(alone, rule, tolerance or TOLERANCE, record)
         if search is None:
             passed = (x.at or 0 for x in self.evaluated_points if x.runs > 1 and x.status == "pass")
             return summary.model_copy(update={"low": max(passed, default=None)})
@@ -155,9 +156,8 @@ class CapacityPlanner:
         self._conclude(bracket._replace(passing_bound=low, failing_bound=high))
         if bracket.end_reason == "all_pass":
             self.notes.append(message("analysis.search_range_exhausted"))
-        judged = {text for each in search.peaks for text in each.list_thresholds()}
-        judged.update(each.text for each in parse_thresholds(scenario) if read_goals(each))
-        if others := [text for text in scenario.thresholds if text not in judged]:
+        goals = {each.text for each in parse_thresholds(scenario) if read_goals(each)}
+        if others := [x for x in list_unsearched_thresholds(scenario, search) if x not in goals]:
             self.notes.append(message("analysis.without_events", thresholds=others))
         factor = search.factor
         value = scale(factor.value) if factor.low else None

@@ -22,7 +22,6 @@ from netsim.analysis.plan.catalog import MachineType, load_machine_types
 from netsim.analysis.plan.cheapest import CheapestMachineSearch, compute_cpu_demand
 from netsim.analysis.plan.forecast import DEFAULT_MONTHS, MAX_MONTHS, Forecaster
 from netsim.analysis.plan.planner import (
-    DEFAULT_TOLERANCE,
     CapacityPlanner,
     SearchOptions,
     get_scalable_load,
@@ -167,7 +166,7 @@ def plan(
             runs=runner.runs,
             events=runner.events,
             wall_s=time.perf_counter() - started_at_s,
-            tolerance=search.tolerance or DEFAULT_TOLERANCE,
+            tolerance=search.tolerance or TOLERANCE,
             interrupted=is_interrupted,
         ),
     )

@@ -15,6 +15,7 @@ from netsim.analysis.recommend.change import ScenarioChange, join_changes
 from netsim.analysis.recommend.goals import iter_thresholds
 from netsim.analysis.recommend.search import MAX_STEPS, Changes, ChangeSearch, Goal
 from netsim.analysis.recommend.violations import Violations
+from netsim.core.messages import Message, message
 
 #: The services are sized on nodes with this many times the CPUs that their work needs.
 AMPLE_CPU_FACTOR = 3
@@ -46,14 +47,15 @@ def size_services(
         machine.apply_to(scenario, group), group, max(count, scenario.nodes[group].count)
     )
 
-    def admits(_: Changes, new: ScenarioChange) -> bool:
+    def veto(_: Changes, new: ScenarioChange) -> Message | None:
         services = (scenario.services.get(str(path[1])) for path in new.values_by_key_path)
         # A global service grows with the number of nodes.
         can_grow = all(each and not each.is_global for each in services)
-        return new.cost == "resources" and not new.is_manual and can_grow
+        is_sizing = new.cost == "resources" and not new.is_manual and can_grow
+        return None if is_sizing else message("veto.not_sizing")
 
     goal = Goal(partial(iter_thresholds, runner), Violations, PATCH)
-    search = ChangeSearch(base.with_system(ample).with_changes, admits=admits)
+    search = ChangeSearch(base.with_system(ample).with_changes, veto=veto)
     changes = search.prune([], search.improve(goal, (), MAX_STEPS))
     return join_changes(changes) if changes else None
 

@@ -10,7 +10,6 @@ from typing import Any, Generic, NamedTuple
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.recommend.change import ScenarioChange, join_changes
-from netsim.analysis.recommend.evasion import evades_fault
 from netsim.analysis.recommend.proposals import propose_changes
 from netsim.analysis.recommend.search import (
     MAX_FURTHER_STEPS,
@@ -21,6 +20,7 @@ from netsim.analysis.recommend.search import (
     Goal,
     rank_by_cost,
 )
+from netsim.core.messages import Message, message
 from netsim.results.schema.summary import Recommendation
 
 
@@ -63,21 +63,23 @@ def iter_recommendations(
 
     ordered_goals = list(goals)
 
-    def admits(earlier: Changes, new: ScenarioChange) -> bool:
+    def veto(earlier: Changes, new: ScenarioChange) -> Message | None:
+        if reason := attempt.find_veto(base.system, new):
+            return reason
         current = search.recall(ordered_goals[0], earlier)
-        if not attempt.admits(base.system, new) or (current and not current.justifies(new)):
-            return False
-        if base.event == "planned" and evades_fault(base.system, new):
-            return False
+        if current and not current.justifies(new):
+            return message("veto.not_worth")
         if not found:
-            return True
+            return None
         # An alternative must differ from the candidates so far, and be no worse than the first.
         is_known = any(each.split()[0].cli_overrides.keys() & new.cli_overrides for each in found)
         adds_hardware = new.cost == "hardware" and found[0].cost != "hardware"
         is_worse = any(kind.is_workaround or kind.manual == "clients" for kind in new.kinds)
-        return not (is_known or adds_hardware or is_worse)
+        return message("veto.similar") if is_known or adds_hardware or is_worse else None
 
-    search = ChangeSearch(base.with_changes, attempt.stop, admits, attempt.on_try, runner)
+    search = ChangeSearch(
+        base.with_changes, attempt.stop, veto, attempt.on_try, runner, attempt.on_veto
+    )
     for goal, known in goals.items():
         if known:
             search.remember(goal, (), known)
@@ -186,7 +188,7 @@ def _iter_alternatives(
         return
     for changes in search.iter_steps(goals[0], (), guards):
         change = join_changes(changes)
-        if not search.admits((), change):
+        if search.veto((), change):
             continue
         results = (search.assess(goal, changes) for goal in goals)
         if not all(result and result.is_met for result in results):

@@ -28,7 +28,7 @@ MIN_JOINED_PHASE_SHARE = 0.1
 
 def choose_cause_to_fix(event: FailoverMetrics | FailureImpact) -> Cause | None:
     """Return what kept the swarm from recovering if that has proposals, or else the first cause."""
-    lasting = event.outcome_cause
+    lasting = event.lasting_cause
     first = event.cause
     if not (lasting and get_cause_kind(lasting.code).proposals):
         return first

@@ -13,11 +13,6 @@ from netsim.analysis.capacity.search import LoadSearch
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.experiment.stopping import CHANGE, LOAD
-
-#: The relative width of the interval after a change, and that of a bracket from single runs.
-CHANGE_TOLERANCE = 0.2
-SINGLE_RUN_TOLERANCE = 0.3
 
 
 def choose_higher_load(before: MaxLoad) -> float:
@@ -25,7 +20,7 @@ def choose_higher_load(before: MaxLoad) -> float:
     capacity = before.sustained
     if capacity < 1:
         return 1.0
-    if before.is_low_precision:  # A smaller gain would be lost in the difference between two runs.
+    if before.is_costly:  # A smaller gain would be lost in the difference between two runs.
         return MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR * capacity
     target = BOTTLENECK_TEST_OVERLOAD_FACTOR * capacity
     return max((x for x in before.list_failing_loads() if capacity < x <= target), default=target)
@@ -44,13 +39,10 @@ def find_higher_max_load(
     swarm gets single runs, which start with the one that has tested the change.
     """
     needed = min_gain * before.sustained
-    if before.is_low_precision:
-        # Within the old interval, one run can pass by sampling error.
-        needed = max(needed, before.factor.high or 0)
-        start = max(needed, choose_higher_load(before))
-        search = LoadSearch(runner, peaks, LOAD.at_most(1), SINGLE_RUN_TOLERANCE)
-        after = search.run(first_load=start, min_load=needed)
+    search = LoadSearch(runner, peaks)
+    if before.is_costly:
+        needed = max(needed, before.factor.high or 0)  # Below that, one run can pass by chance.
+        after = search.run(first_load=max(needed, choose_higher_load(before)), min_load=needed)
     else:
-        rule = LOAD.at_most(CHANGE.runs)
-        after = LoadSearch(runner, peaks, rule, CHANGE_TOLERANCE, runner.effort.load_s).run(known)
+        after = search.run(known)
     return after if after.sustained > needed else None

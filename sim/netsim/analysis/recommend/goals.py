@@ -21,7 +21,7 @@ from netsim.analysis.failures.cases import (
     list_zone_failures,
 )
 from netsim.analysis.failures.matrix import FailureMatrix
-from netsim.analysis.failures.queue import decide_thresholds
+from netsim.analysis.failures.schedule import decide_thresholds
 from netsim.analysis.failures.screening import Screener
 from netsim.analysis.failures.thresholds import has_matrix_thresholds
 from netsim.core.cause import Cause
@@ -118,8 +118,8 @@ def verify(runner: Runner, base: Experiment, rule: StoppingRule, goal: NPlus) ->
 def verify_matrix(runner: Runner, base: Experiment, original: Evidence) -> Evidence:
     """Return the evidence on the thresholds of the failure matrix. `original` has plain runs."""
     matrix = FailureMatrix(runner, base, original)
-    with runner.outside_budget():
-        decide_thresholds(matrix)
+    decide_thresholds(matrix)
+    runner.ledger.grant(matrix.work_s)  # The search that has asked keeps its own budget.
     return judge_matrix(base, matrix.add_to(Summary()))
 
 

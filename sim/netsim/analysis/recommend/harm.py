@@ -56,6 +56,7 @@ from netsim.analysis.recommend.worth import (
     reduces_harm,
 )
 from netsim.core.cause import Cause, has_trait
+from netsim.core.messages import Message
 from netsim.core.time_units import PS_PER_S
 from netsim.results.cost import estimate_price
 from netsim.results.records.accounts import WORK_KINDS
@@ -312,7 +313,7 @@ def iter_event_recommendations(
     workload: str | None = None,
     guards: Sequence[Goal[Any]] = (),
     series: CaseSeries | None = None,
-    may_help: Callable[[CaseSeries], bool] = lambda changed: True,
+    veto: Callable[[CaseSeries], Message | None] = lambda changed: None,
 ) -> Iterator[Recommendation]:
     """Yield alternative changes that remove most of the harm of an event.
 
@@ -325,7 +326,7 @@ def iter_event_recommendations(
         workload: The one whose latency and errors are reported.
         guards: What a change must not make worse.
         series: The row of the matrix, if the event is one. A change is judged by its own row.
-        may_help: Returns False if the calculation for a changed row makes its run needless.
+        veto: Returns why the calculation for a changed row makes its run needless.
     """
     # The age of a polled task list at the time of the event is random, so one run is too few.
     runs = min(RUNS_TO_AVERAGE, known.runs) if cause.code == "stale_backends" else 1
@@ -335,7 +336,9 @@ def iter_event_recommendations(
     def gather(base: Experiment, rule: StoppingRule) -> list[Evidence]:
         experiment = resolve_event(runner.models, base, cause.where)
         row = series and series.screen(runner, experiment)
-        if row and not may_help(row):
+        if row and (reason := veto(row)):
+            if isinstance(change := base.changes[-1], ScenarioChange):
+                attempt.on_veto(change, reason)
             return []
         found = follow_recovery(runner, runner.decide(experiment, rule), event_index)
         if row and found.runs:
@@ -365,11 +368,6 @@ def iter_event_recommendations(
     return iter_recommendations(known.experiment, goals, attempt, describe, batches, guards=guards)
 
 
-def _is_partial(evidence: Evidence) -> bool:
-    event = evidence.experiment.event
-    return isinstance(event, Event) and event.part is not None
-
-
 def recommend(
     runner: Runner,
     known: Evidence,
@@ -394,7 +392,7 @@ def recommend(
         update={
             "failover_index": event_index,
             "period_s": find_common_period_s(before, after),
-            "is_partial": _is_partial(after),
+            "is_approximate": any(run.load_share < 1 for run in after.case_runs),
             "runs": runs if runs < known.runs else None,
             "duration_s": after.scenario.duration / PS_PER_S if is_extended else None,
         }

@@ -83,7 +83,7 @@ def iter_verdict_recommendations(
         if candidate.is_first_step:
             recommendation = recommendation.model_copy(update={"is_first_step": True})
         # On a large swarm, the thresholds say enough.
-        elif limit and not (limit.found.is_low_precision and recommendation.before.thresholds):
+        elif limit and not (limit.found.is_costly and recommendation.before.thresholds):
             recommendation = (
                 _add_max_load(runner, original, recommendation, limit, candidate.change)
                 or recommendation

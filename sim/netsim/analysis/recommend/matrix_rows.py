@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import replace
+from functools import partial
 from typing import NamedTuple
 
 from netsim.analysis.experiment.case import list_managers
@@ -15,11 +16,9 @@ from netsim.analysis.failures.matrix import FailureMatrix
 from netsim.analysis.failures.series import CaseSeries, Rows
 from netsim.analysis.recommend.candidates import Candidate, iter_recommendations
 from netsim.analysis.recommend.catalog import explain_lack_of_change
-from netsim.analysis.recommend.change import ScenarioChange
 from netsim.analysis.recommend.evasion import only_places
 from netsim.analysis.recommend.event_causes import choose_cause_to_fix
 from netsim.analysis.recommend.harm import (
-    EventImpact,
     build_recommendation,
     iter_event_recommendations,
 )
@@ -124,7 +123,7 @@ def list_row_problems(matrix: FailureMatrix) -> list[RowProblem]:
         cause = None if row.lost_data else choose_cause_to_fix(row)
         if not is_about_requests(cause):  # Sessions and jobs get a separate search.
             cause = row.cause
-        if cause and (series.during or series.final_state) and is_about_requests(cause):
+        if cause and series.during and is_about_requests(cause):
             misses_threshold = any(map(is_missed, matrix.list_row_checks(series)))
             outages.append(RowProblem(index, series, cause, misses_threshold))
     outages.sort(key=lambda problem: not problem.misses_threshold)
@@ -150,18 +149,10 @@ def estimate_search_work_s(runner: Runner, problem: RowProblem) -> float:
     That is a run with the event, and one without, which shows that the change does no other harm.
     """
     series = problem.series
-    known = series.during or series.final_state
+    known = series.choose_trial(runner.effort.cheap_step_s)
     if not known or problem.is_external:
         return 0.0
     return runner.measure_work_s(known, 1) + runner.measure_work_s(series.no_fault, 1)
-
-
-def propose_row_changes(runner: Runner, problem: RowProblem) -> Iterator[ScenarioChange]:
-    """Yield the changes that the search for a row begins with, without a run."""
-    series = problem.series
-    if series.during and not problem.is_external:
-        impact = EventImpact(runner, series.during, 0, problem.cause, series=series)
-        yield from impact.propose_changes()
 
 
 def iter_row_recommendations(
@@ -178,37 +169,43 @@ def _iter_row_recommendations(
 ) -> Iterator[Recommendation]:
     series = problem.series
 
-    def seek(cause: Cause, may_help: Callable[[CaseSeries], bool]) -> Iterable[Recommendation]:
-        if not series.during or problem.is_external:
+    def seek(
+        cause: Cause, veto: Callable[[CaseSeries], Message | None]
+    ) -> Iterable[Recommendation]:
+        known = series.choose_trial(runner.effort.cheap_step_s)
+        if not known or problem.is_external:
             return ()
         no_fault = replace(create_goal(runner, [series.peak], PROBE), stopped=())
-        known = series.during
         return iter_event_recommendations(
-            runner, known, cause, 0, attempt, None, [no_fault], series, may_help
+            runner, known, cause, 0, attempt, None, [no_fault], series, veto
         )
 
     overload = series.prediction.overload
     if overload and series.row.has_lasting_damage:
-        yield from seek(overload, lambda changed: changed.prediction.overload is None)
+        yield from seek(overload, _veto_remaining_overload)
     cause = problem.cause
     if cause.code == "threshold":
         yield from _iter_aftermath_recommendations(runner, series, attempt)
         cause = series.row.cause or cause  # The outage before that state may be avoidable.
     if cause.code != "threshold":
-        yield from seek(cause, lambda changed: not _cannot_help(series, changed))
+        yield from seek(cause, partial(_veto_same_outage, series))
 
 
-def _cannot_help(series: CaseSeries, changed: CaseSeries) -> bool:
-    """Return whether an outage stays as it is or only moves, or new managers fall too."""
+def _veto_remaining_overload(changed: CaseSeries) -> Message | None:
+    return message("veto.overload") if changed.prediction.overload else None
+
+
+def _veto_same_outage(series: CaseSeries, changed: CaseSeries) -> Message | None:
+    """Return a reason if an outage stays as it is or only moves, or new managers fall too."""
     both = series.prediction, changed.prediction
     outages = {(x.cause, x.screening.services_down, x.is_ongoing) for x in both}
-    is_placement = all(only_places(each.cli_overrides) for each in changed.peak.changes)
-    if is_placement and len(outages) == 1 and series.prediction.is_ongoing:
-        return True
-    if is_placement and not series.prediction.is_ongoing and _moves_only_task(series, changed):
-        return True
+    if all(only_places(each.cli_overrides) for each in changed.peak.changes):
+        is_lasting = series.prediction.is_ongoing
+        if len(outages) == 1 if is_lasting else _moves_only_task(series, changed):
+            return message("veto.same_outage")
     old, new = (list_managers(each.screener.model) for each in (series, changed))
-    return len(new) > len(old) and bool(explain_lost_quorum(new, changed.case.nodes))
+    is_futile = len(new) > len(old) and explain_lost_quorum(new, changed.case.nodes)
+    return message("veto.same_zone") if is_futile else None
 
 
 def _moves_only_task(series: CaseSeries, changed: CaseSeries) -> bool:
@@ -259,11 +256,9 @@ def _iter_aftermath_recommendations(
     """Yield changes with which the thresholds hold in the state that an event leaves."""
     if attempt.stop():
         return
-    after = series.final_state
-    if series.runs or after is None:
-        # A diagnosis needs more than the tail of a run has recorded.
-        rule = StoppingRule.exactly(len(series.runs)).at_most(RUNS_TO_AVERAGE)
-        after = runner.decide(series.peak.after(find_worst_run(series.runs)), rule)
+    # A diagnosis needs more than the tail of a run has recorded.
+    rule = StoppingRule.exactly(len(series.runs)).at_most(RUNS_TO_AVERAGE)
+    after = runner.decide(series.peak.after(find_worst_run(series.runs)), rule)
     goal = create_goal(runner, [after.experiment], CHANGE.at_most(after.runs))
 
     def describe(candidate: Candidate[Misses]) -> Recommendation | None:

@@ -14,7 +14,7 @@ from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cmp_to_key, partial
+from functools import cache, cmp_to_key, partial
 from itertools import chain, groupby, islice
 from typing import Any, Generic, NamedTuple, Self, TypeVar
 
@@ -30,17 +30,18 @@ from netsim.analysis.recommend.change import (
     count_additions,
     reduce_additions,
 )
+from netsim.analysis.recommend.evasion import find_exposed_services, keep_tasks_exposed
 from netsim.analysis.recommend.load_generator import edits_load_generator
-from netsim.analysis.recommend.memory_budget import compute_memory_shortages
-from netsim.network.build import build_model
-from netsim.network.model.rescheduling import can_change_node, list_movable_stores
+from netsim.analysis.recommend.vetoes import find_veto, measure_memory_shortage
+from netsim.core.messages import Message, message
 from netsim.scenario.problems import ScenarioError
-from netsim.scenario.safety import list_risks_of_other_nodes, list_stores_with_local_data
 from netsim.scenario.schema.root import Scenario
 
 Changes = tuple[ScenarioChange, ...]
 #: Receives each change before it is tested.
 OnTry = Callable[[ScenarioChange], None]
+#: Receives each change that is not tested, and the reason.
+OnVeto = Callable[[ScenarioChange, Message], None]
 #: The most settings, and the most purchases, that are simulated for one step.
 MAX_TRIES = 10
 #: The most steps toward a goal of `fix` or `plan`, and those that complete a recommendation.
@@ -131,39 +132,29 @@ class Attempt(NamedTuple):
     Attributes:
         stop: Returns True if no further change should be tried.
         on_try: Receives each change before it is simulated.
+        on_veto: Receives each change that is not, and the reason.
         may_edit_load: Whether the settings of load generators are tried too.
     """
 
     stop: Callable[[], bool]
     on_try: OnTry
+    on_veto: OnVeto = lambda change, reason: None
     may_edit_load: bool = False
 
-    def admits(self, system: Scenario, change: ScenarioChange) -> bool:
-        """Return whether a change can become a recommendation."""
-        if change.cli_additions or (change.adds_nodes and _adds_risk(system, change)):
-            return False
-        return self.may_edit_load or not edits_load_generator(system, change.cli_overrides)
+    def find_veto(self, system: Scenario, change: ScenarioChange) -> Message | None:
+        """Return why a change cannot become a recommendation, or None."""
+        if change.cli_additions:
+            return message("veto.new_service")
+        is_for_clients = edits_load_generator(system, change.cli_overrides)
+        return message("veto.clients") if is_for_clients and not self.may_edit_load else None
 
 
-def _adds_risk(system: Scenario, change: ScenarioChange) -> bool:
-    """Return whether a service that needs something on its only node could get another."""
-    names = {name for each in list_risks_of_other_nodes(system) for name in each.subjects}
-    names &= system.services.keys()
-    if not names:
-        return False
-    try:
-        before, after = (build_model(x, audit=True) for x in (system, change.apply_to(system)))
-    except ScenarioError:
-        return False
-    return any(can_change_node(after, x) and not can_change_node(before, x) for x in names)
-
-
-def _is_first_or_in_swarm(earlier: Changes, new: ScenarioChange) -> bool:
-    """Return False for a later step that changes the clients, which does not fix the swarm."""
+def _veto_later_client_change(earlier: Changes, new: ScenarioChange) -> Message | None:
+    """A later step that changes the clients does not fix the swarm."""
     if new.cli_additions:
-        return False
+        return message("veto.new_service")
     changes_clients = any(path[0] == "load" for path in new.values_by_key_path)
-    return not (earlier and changes_clients)
+    return message("veto.clients") if earlier and changes_clients else None
 
 
 def _identify(change: ScenarioChange) -> str:
@@ -171,13 +162,16 @@ def _identify(change: ScenarioChange) -> str:
 
 
 def _list_distinct(
-    changes: Iterable[ScenarioChange], system: Scenario, *, may_buy: bool
+    changes: Iterable[ScenarioChange], base: Experiment, *, may_buy: bool
 ) -> list[ScenarioChange]:
     """Return some proposed changes without repeats. Hardware needs `may_buy`."""
+    system = base.system
+    exposed = find_exposed_services(system) if base.event == "planned" else {}
     proposals = {}
     for proposal in changes:
         change = adapt_to_autoscalers(proposal, system)
         if may_buy or change.cost != "hardware":
+            change = keep_tasks_exposed(change, system, exposed)
             proposals[_identify(change)] = change
     return list(proposals.values())
 
@@ -196,16 +190,18 @@ class ChangeSearch:
     Attributes:
         apply: Returns the experiment with some changes, or raises `ScenarioError`.
         stop: Returns True if no further change should be tried.
-        admits: Decides whether a change may be added to the earlier ones.
+        veto: Returns why a change may not be added to the earlier ones, apart from `find_veto`.
         on_try: Receives each change before it is simulated.
         runner: If given, equally cheap changes are simulated at the same time.
+        on_veto: Receives each change that is not simulated, and the reason.
     """
 
     apply: Callable[[Changes], Experiment]
     stop: Callable[[], bool] = lambda: False
-    admits: Callable[[Changes, ScenarioChange], bool] = _is_first_or_in_swarm
+    veto: Callable[[Changes, ScenarioChange], Message | None] = _veto_later_client_change
     on_try: OnTry = lambda change: None
     runner: Runner | None = None
+    on_veto: OnVeto = lambda change, reason: None
     _assessments: dict[tuple[Goal[Any], str], Any] = field(default_factory=dict)
     #: The problem that an attempt has left in place. Other premises with it need no new attempt.
     _futile: dict[object, Assessment] = field(default_factory=dict)
@@ -288,9 +284,7 @@ class ChangeSearch:
             prior = self._priors.get((goal, _identify(change)), 0)
             return *rank_by_cost(change), prior
 
-        proposals = _list_distinct(
-            before.propose_changes(), self.apply(changes).system, may_buy=may_buy
-        )
+        proposals = _list_distinct(before.propose_changes(), self.apply(changes), may_buy=may_buy)
         batch_size = BATCH_SIZE if self.runner else 1
         # Hardware is counted apart: settings that do not help must leave tries for it.
         tries = Counter[int]()
@@ -354,7 +348,7 @@ class ChangeSearch:
 
     def iter_admitted(self, proposals: Iterable[ScenarioChange]) -> Iterator[ScenarioChange]:
         """Yield those of some changes that may be tried as a first step, the cheapest first."""
-        distinct = _list_distinct(proposals, self.apply(()).system, may_buy=True)
+        distinct = _list_distinct(proposals, self.apply(()), may_buy=True)
         return filter(partial(self._can_add, ()), sorted(distinct, key=rank_by_cost))
 
     def get_reason(self, change: ScenarioChange) -> Goal[Any]:
@@ -420,41 +414,24 @@ class ChangeSearch:
         return with_others is None or with_changes.is_met or with_changes.improves_on(with_others)
 
     def _can_add(self, changes: Changes, change: ScenarioChange) -> bool:
-        """Return whether a change is new, permitted and valid, and risks no memory or data."""
+        """Return whether a change is new, and has no veto."""
         known = {item for each in changes for item in each.cli_overrides.items()}
         if known.issuperset(change.cli_overrides.items()):
             return False
-        system = self.apply(changes).system
-        return (
-            change.is_allowed(system)
-            and self.admits(changes, change)
-            and change.is_valid(system)
-            and not self._adds_memory_shortage(changes, add_change(changes, change))
-            and not self._exposes_data(system, add_change(changes, change))
-        )
-
-    def _exposes_data(self, before: Scenario, changes: Changes) -> bool:
-        """Return whether Swarm could then move a data store that has only one node so far."""
-        if not list_stores_with_local_data(before):
-            return False
-        try:
-            after = list_movable_stores(build_model(self.apply(changes).system, audit=True))
-            return not after <= list_movable_stores(build_model(before, audit=True))
-        except ScenarioError:
-            return False
+        before = self.apply(changes)
+        load_after = cache(lambda: self.apply(add_change(changes, change)).system)
+        reason = None if change.is_allowed(before.system) else message("veto.unsafe")
+        reason = reason or self.veto(changes, change) or find_veto(change, before, load_after)
+        if reason:
+            self.on_veto(change, reason)
+        return reason is None
 
     def _adds_memory_shortage(self, before: Changes, after: Changes) -> bool:
-        def measure(changes: Changes) -> float:
-            scenario = self.apply(changes).system
-            if not any(group.memory for group in scenario.nodes.values()):
-                return 0.0
-            shortages = compute_memory_shortages(build_model(scenario, audit=True)).values()
-            return max((needed / usable for needed, usable in shortages), default=0.0)
-
         try:
-            return measure(after) > measure(before)
+            old, new = (measure_memory_shortage(self.apply(x).system) for x in (before, after))
         except ScenarioError:  # The goal decides about tasks that do not fit at all.
             return False
+        return new > old
 
     def _build_key(self, goal: Goal[Any], changes: Changes) -> tuple[Goal[Any], str]:
         """Return the cache key of an assessment. Changes that cannot alter it are left out."""

@@ -14,7 +14,7 @@ from netsim.network.model.entities import (
     Task,
     cached_per_swarm,
 )
-from netsim.network.model.fabric import find_nodes_targeted_by_fault
+from netsim.network.model.fabric import find_nodes_lost_to
 from netsim.network.model.subnets import list_subnet_overlaps
 from netsim.network.model.swarm_constants import load_swarm_constants
 from netsim.scenario.problems import PathTuple
@@ -244,11 +244,10 @@ def _find_failed_nodes(model: Model) -> tuple[dict[str, int], bool]:
     is_permanent = True
     grace_ps = load_swarm_constants().grace_multiplier * model.scenario.swarm.dispatcher_heartbeat
     for index, fault in enumerate(model.scenario.faults):
-        target = fault.downed_nodes_target
-        if target is None or (fault.for_ is not None and fault.for_ <= grace_ps):
+        if not fault.silences_nodes or (fault.for_ is not None and fault.for_ <= grace_ps):
             continue
-        nodes = find_nodes_targeted_by_fault(model, target)
-        fault_by_node = {node.name: index for node in nodes} | fault_by_node
+        nodes = find_nodes_lost_to(model, fault)
+        fault_by_node = dict.fromkeys(nodes, index) | fault_by_node
         is_permanent = is_permanent and (fault.for_ is None or not nodes)
     return fault_by_node, is_permanent
 

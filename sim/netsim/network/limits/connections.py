@@ -199,10 +199,10 @@ def check_snat_port_exhaustion(model: Model) -> Iterator[Limit]:
 def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
     """Check that each client has enough ephemeral ports for its connections to a destination.
 
-    A port is in use while its connection is open or in TIME_WAIT. Ports in TIME_WAIT are not
-    counted if tcp_max_tw_buckets is too low for them to fill the range, as on nodes with little
-    memory. The status is "near" once half of the ports are in use, because connect() then becomes
-    slow, or if they would run out if the client closed all of its connections first.
+    A port is in use while its connection is open or in TIME_WAIT. On nodes with little memory,
+    tcp_max_tw_buckets keeps any load from filling the range. The status is "near" once half of the
+    ports are in use, because connect() then becomes slow, or if they would run out if the client
+    closed all of its connections first.
     """
     for demand in estimate_connection_usage(model):
         flow = demand.flow
@@ -219,8 +219,9 @@ def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
         maximum = count_ephemeral_ports(kernel)
         share = flow.client.time_wait_share if flow else 1
         closed = demand.new_connections_per_s * hold_ps / PS_PER_S / range_count
-        if kernel["tcp_max_tw_buckets"] + keep_alive < maximum:
-            closed = 0  # No rate of new connections can use up the ports.
+        most = kernel["tcp_max_tw_buckets"] + keep_alive
+        if most < maximum:  # Up to half of the ports, connect() does not even search for long.
+            closed = min(closed, kernel["tcp_max_tw_buckets"]) if most > maximum / 2 else 0
         if closed == 0 and keep_alive < MIN_CONNECTIONS_TO_REPORT_PORT_USAGE:
             continue
         waiting = 0.0  # An external service can take seconds, and the port is in use meanwhile.
@@ -231,7 +232,7 @@ def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
         is_pooled = keep_alive > closed
         owner = f"docker-proxy on {demand.source}" if kind == "proxy" else demand.source
         fix = message("limit.fix_proxy_ports") if kind == "proxy" else None
-        yield make_limit(
+        limit = make_limit(
             "client-ports",
             f"{owner} -> {demand.member.target}",
             used,
@@ -253,6 +254,17 @@ def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
             else fix or message("limit.fix_time_wait_ports"),
             near_fraction=min(0.5, share or 1),
         )
+        is_capped = most < maximum and not is_pooled
+        yield limit.model_copy(update={"load_share": 0.0}) if is_capped else limit
+
+
+def has_port_search_cycle(limit: Limit) -> bool:
+    """Return whether a client's search for ports is slow only in a part of each TIME_WAIT period.
+
+    At tcp_max_tw_buckets, further sockets close at once. The others expire in the order in which
+    they came, and only while they do is a port found quickly.
+    """
+    return limit.id == "client-ports" and limit.load_share == 0 and limit.status != "ok"
 
 
 def get_client_kernel(model: Model, source: str) -> Mapping[str, float]:

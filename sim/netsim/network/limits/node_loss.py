@@ -68,7 +68,7 @@ def check_tasks_fit_after_node_loss(model: Model) -> Iterator[Limit]:
 def check_addresses_after_node_loss(model: Model) -> Iterator[Limit]:
     """Find networks that have too few free addresses to replace the tasks of one node."""
     faults = (x for x in model.scenario.faults if not find_fabric_links(model.scenario, x))
-    if any(fault.downed_nodes_target for fault in faults):
+    if any(fault.silences_nodes for fault in faults):
         return  # `check_free_addresses_after_faults` covers the nodes that the faults name.
     counts = count_tasks_by_network_and_node(_iter_reschedulable_tasks(model))
     for deployed_network in model.networks.values():

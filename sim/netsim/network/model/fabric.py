@@ -9,7 +9,9 @@ from netsim.network.devices.switch import DIRECTION_DOWNLINK, DIRECTION_UPLINK, 
 from netsim.network.model.entities import Model, SwarmNode
 from netsim.network.model.problems import ModelProblems
 from netsim.network.model.ranking import get_node_label_value
+from netsim.scenario.lost_nodes import list_lost_nodes
 from netsim.scenario.problems import format_yaml_value
+from netsim.scenario.schema.fault_spec import FaultSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import Selector
 
@@ -59,6 +61,13 @@ def find_nodes_targeted_by_fault(model: Model, target: Selector) -> list[SwarmNo
     is_other = target.text == "leader" or target.text in model.scenario.services
     names = target.nodes or ([target.text] if is_other else model.scenario.match_nodes(target.text))
     return [model.nodes[name] for name in names if name in model.nodes]
+
+
+def find_nodes_lost_to(model: Model, fault: FaultSpec) -> list[str]:
+    """Return the result of `list_lost_nodes`, which cannot know the guests of a hypervisor."""
+    if fault.kind.takes_nodes_away and str(fault.target) in model.scenario.hypervisors:
+        return [node.name for node in find_nodes_targeted_by_fault(model, fault.target)]
+    return list_lost_nodes(model.scenario, fault)
 
 
 def iter_bond_and_ecmp_link_groups(model: Model) -> Iterator[tuple[str, int, bool]]:

@@ -103,7 +103,7 @@ def _list_lasting_overlay_rules(model: Model) -> list[DropRule]:
     faults = model.scenario.faults
     # The swarm stops using the tasks of a node that it has lost contact with.
     abandoned = {
-        fault.downed_nodes_target or fault.block
+        fault.target if fault.silences_nodes else fault.block
         for fault in faults
         if fault.traffic in (None, "control", "gossip")
     }

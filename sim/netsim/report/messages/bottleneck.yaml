@@ -74,3 +74,4 @@ flow_rate: limit on a single flow ({{ rate_bps | bit_rate }}, {{ setting }})
 client_link: link of each external client ({{ rate_bps | bit_rate }}, outside.rate)
 packet_loss: packet loss, which slows TCP down ({{ loss | percent }}, {{ setting }})
 port_reuse: handling of reused source ports in IPVS, which drops SYNs to {{ service }} (conn_reuse_mode=1)
+port_search: the search of {{ client }} for a free port, because closed connections hold half of them

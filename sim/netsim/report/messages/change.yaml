@@ -285,3 +285,5 @@ masquerade: turn on masquerading for network {{ network }}
 leave_network: remove {{ name }} from network {{ network }}
 userland_proxy: turn on dockerd's userland-proxy on the {{ names | listed(limit=3) }} nodes
 gateway_mode: set the gateway mode of network {{ network }} to {{ mode }}
+tasks_stay: >-
+  In a running swarm, {{ services | listed(limit=3) }} would stay where the fault hits. swarm.tasks says so in the scenario.

@@ -4,17 +4,16 @@ no_requests: the scenario has no requests that a failure could affect
 already_failing: the system already fails under this load with all nodes up
 unsupported: netsim cannot simulate failures together with {{ key }}
 some_screened: not every case has a figure; --failure-matrix simulates all
+no_such_row: "the matrix has no row for {{ events | listed }}, because that changes no running task"
 screened: the case was only screened
 screened_outage: requests would keep failing ({{ target }}, {{ method }})
-only_partial: >-
-  {{ target }} was simulated only in part, because a full run would take too long
 limit_in_range: the limit is within that range; use more runs
 endless_wait: calls to {{ target }} wait for minutes or forever, so a long hang may use up all workers; shorten their timeout
 untested: too few requests arrive to test the event ({{ target }})
 no_figure: '{{ count | plural("class", "classes") }} of events did not fit the budget; --failure-matrix simulates all'
 only_screened: >-
-  {{ target }} was only calculated, because the runs would take too long; name it in a threshold to have
-  it simulated first
+  {{ target }} has no run at the full load, because that would take too long; name it in a threshold to
+  have it simulated first
 unfinished: the swarm had not settled when its run reached the bound of {{ observed_s | duration }} ({{ target }})
 nothing_left: >-
   {% if service %}no task of {{ service }} is left{% else %}no node is left to receive the external traffic{% endif %}
@@ -30,9 +29,6 @@ warmup_events: the scenario already has faults or operations in its warm-up
 errors_continue: requests still failed or piled up after {{ observed_s | duration }} ({{ target }})
 may_be_overloaded: >-
   the swarm may stay overloaded afterward ({{ target }}), so more requests could fail later; check with --n-plus 1
-hot_spot: >-
-  the update can send most connections to a few tasks, and in that state
-  (`--set just_updated=[{{ service }}]`) {{ effect }}
 thresholds_unmet: >-
   the thresholds were {{ "" if is_certain else "probably " }}no longer met afterward ({{ thresholds | join(", ") }})
   {%- if reason %}: {{ reason }}{% endif %}

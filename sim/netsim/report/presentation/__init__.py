@@ -21,7 +21,7 @@ from netsim.report.presentation.recommendations import (
     find_first_answer,
     list_recommendation_notes,
     list_recommendations,
-    list_untested_changes,
+    list_untried_changes,
 )
 from netsim.report.presentation.sizing import describe_sizing
 from netsim.report.presentation.unknowns import describe_unknowns
@@ -89,7 +89,7 @@ def build_run_view(result: ResultData) -> RunView:
         availability_notes=list(list_availability_notes(result)),
         costs=list_cost_rows(result),
         cost_note=COST_NOTE,
-        untested_changes=list_untested_changes(result),
+        untried_changes=list_untried_changes(result),
         recommendation_notes=list_recommendation_notes(result),
         first_answer=find_first_answer(result),
         recommendations=list_recommendations(result),

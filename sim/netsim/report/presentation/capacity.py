@@ -65,7 +65,7 @@ _LOW_END_REASONS = {
     "bursts": "above that load, retries or restarts can turn a burst into a lasting overload",
     "deployment": "some deployments miss a threshold above that load",
 }
-_METHOD_NOTE_CODES = ("summary.coarse_search", "summary.at_peak")
+_METHOD_NOTE_CODES = ("summary.coarse_search", "summary.at_peak", "summary.unsearched_thresholds")
 # The effect of exceeding a limit that is calculated, because trials are too short to reach it.
 _EXHAUSTION_TEXT_BY_BOTTLENECK_CODE = {
     "bottleneck.conntrack": "the conntrack table fills up and new connections are dropped",

@@ -82,7 +82,7 @@ def describe_failures_without_event(result: ResultData) -> str | None:
 
 def name_main_cause(event: ExplainedEvent, *, is_lasting: bool) -> str:
     """Return one clause: what keeps requests failing, or else what failed most of them."""
-    cause = (is_lasting and event.outcome_cause) or event.cause or event.outcome_cause
+    cause = (is_lasting and event.lasting_cause) or event.cause or event.outcome_cause
     return keep_first_sentence(render(cause.message)) if cause else ""
 
 

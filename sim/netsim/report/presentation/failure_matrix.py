@@ -8,6 +8,7 @@ from netsim.core.cause import Cause, CauseCode
 from netsim.core.criteria import MAX_NEGLIGIBLE_FAILURES
 from netsim.core.formatting import (
     format_count,
+    format_percent,
     join_with_conjunction,
 )
 from netsim.network.model.names import parse_task_name
@@ -31,12 +32,13 @@ from netsim.report.presentation.matrix_figures import (
     count_failures,
     format_error_duration,
     format_failures,
+    format_failures_by_place,
     format_lasting_share,
     is_lower_bound,
     name_work,
 )
 from netsim.report.presentation.phases import add_longest_phase, list_longest_phases
-from netsim.report.presentation.phrases import format_seconds, to_sentence
+from netsim.report.presentation.phrases import format_seconds, round_to_two_digits, to_sentence
 from netsim.report.presentation.placement import (
     describe_placement_after_drains,
     list_services_that_await_activation,
@@ -44,7 +46,6 @@ from netsim.report.presentation.placement import (
 from netsim.report.presentation.unknowns import name_assumed
 from netsim.report.presentation.view import (
     Detail,
-    Essential,
     FailureMatrixRow,
     FailureMatrixView,
     ImpactFigure,
@@ -56,7 +57,7 @@ from netsim.results.result import ResultData
 from netsim.results.schema.causes import PlaceHarm
 from netsim.results.schema.failure_matrix import (
     LEADER_TARGET,
-    FailureCoverage,
+    STANDARD_FAULT_S,
     FailureImpact,
 )
 from netsim.results.schema.outcome import Outcome
@@ -230,6 +231,9 @@ def describe_consequence(result: ResultData, row: FailureImpact) -> tuple[str, s
     if row.result == Outcome.OVERLOADED and not failed:
         return condition, "the swarm stays overloaded"
     about = "" if row.has_interval and failed < 100 else "about "
+    if row.duration_s > STANDARD_FAULT_S and failed:
+        count = round(round_to_two_digits(row.projected_failures))
+        return condition, f"about {count:,} {name_work(row)} fail per {STANDARD_FAULT_S} s"
     if is_lower_bound(row):
         about = "at least "
     noun = name_work(row, failed)
@@ -258,13 +262,12 @@ def _name_failing_requests(result: ResultData, row: FailureImpact, harms: list[P
     """Return a phrase such as `20% of requests`, with their workloads if there are others."""
     workloads = result.workload_metrics
     names = [harm.place.name for harm in sorted(harms, key=lambda harm: -harm.failing_per_s)]
-    share = format_lasting_share(
-        row, {name: workloads[name] for name in names if name in workloads}
-    )
+    share = format_lasting_share(row, workloads)
     amount = {"": "", "100%": "all "}.get(share, f"{share} of ")
     if len(names) == len(workloads):
         return f"{amount}requests"
-    return f"{amount}requests of {join_with_conjunction(names, limit=MAX_NODES_NAMED)}"
+    listed = join_with_conjunction(names, limit=MAX_NODES_NAMED)
+    return f"{amount}requests (from {listed})" if amount else f"requests of {listed}"
 
 
 def _has_followers(result: ResultData) -> bool:
@@ -313,6 +316,12 @@ def describe_client_impact(row: FailureImpact) -> str:
     return f"{failed:,} failed {name_work(row, failed)}" if failed else "no errors"
 
 
+def describe_finished_row(row: FailureImpact) -> str:
+    """Return one line on a row, for the time in which the others are still being simulated."""
+    outcome, _ = describe_outcome(row)
+    return f"{label_class(row)}: {format_failures(row, {}).value} failed, {outcome}"
+
+
 def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
     """Build the report's table of simulated node failures and updates (the failure matrix).
 
@@ -331,8 +340,6 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         for row in listed
     ]
     notes = []
-    if any(row.method == "screened" for row in listed):
-        notes += _describe_coverage(summary.failure_coverage)
     if names := join_with_conjunction(summary.unreached_services, "or"):
         notes.append(
             f"No request reaches {names}, so an outage there is not simulated. "
@@ -356,7 +363,7 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
     unjudged = [
         row
         for row in recovered
-        if row.kind != "drain" and row.method != "screened" and row.services and not row.thresholds
+        if row.kind != "drain" and row.method == "simulated" and row.services and not row.thresholds
     ]
     if unjudged and result.thresholds and summary.load_status not in ("overloaded", "failing"):
         names = join_with_conjunction(
@@ -372,11 +379,13 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         is_off = result.manifest.command and result.manifest.command.effort == "verdict"
         flag = "--effort verdict" if is_off else "--no-failure-matrix"
         notes.append(f"Not simulated, because {reason}." if reason else f"Not simulated ({flag}).")
+    elif reason and not summary.failure_matrix_skipped:
+        notes.append(to_sentence(reason))
     elif reason:
         cases = map(format_failure_case_name, summary.failure_matrix_skipped)
         notes.append(
             Detail(
-                f"{to_sentence(reason)} Only calculated, with the most requests at risk first: "
+                f"{to_sentence(reason)} Only calculated: "
                 f"{join_with_conjunction(cases, limit=MAX_SKIPPED_CASES_NAMED)}."
             )
         )
@@ -385,21 +394,6 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
     if assumed := name_assumed(summary):
         scope = f"{scope}; with {assumed}"
     return FailureMatrixView(rows, notes, scope, has_counts=not summary.is_load_assumed)
-
-
-def _describe_coverage(coverage: FailureCoverage | None) -> list[str]:
-    if not (coverage and coverage.calls):
-        return []
-    calls = format_count(coverage.calls, "call")
-    if coverage.simulated == coverage.calls:
-        return [Detail(f"The simulated events interrupt each of the {calls} between services.")]
-    missing = coverage.calls - coverage.simulated
-    return [
-        Essential(
-            f"The simulated events left {missing:,} of the {calls} between services untested, "
-            "so a worse failure is possible."
-        )
-    ]
 
 
 def _describe_scope(rows: Sequence[FailureImpact]) -> str:
@@ -419,6 +413,13 @@ def _list_methods(result: ResultData, rows: Sequence[FailureImpact]) -> Iterator
         yield "Of the nodes or zones with similar tasks and traffic, the busiest stands for all."
     if any(row.errors_for_s.value for row in rows):
         yield "Error duration is the total time with an error rate above 1%."
+    shares = {row.load_share for row in rows if row.method == "approximate"}
+    if shares:
+        share = format_percent(max(shares), 1)
+        yield (
+            f'Figures with "about" are scaled from a run at {share} of the load, in which the '
+            "thresholds were not checked. --event runs a row at the full load."
+        )
     if any(row.method == "partial" for row in rows):
         yield (
             "A long update or drain was simulated only for some of its steps, at the full load. "
@@ -554,10 +555,12 @@ def _find_second_cause(row: FailureImpact) -> Cause | None:
     """Return what else has failed many requests, besides the cause that a row names first."""
     if not row.has_lasting_errors:
         return next((x for x in row.causes[1:2] if (x.share or 0) >= MIN_SECOND_CAUSE_SHARE), None)
-    # The tasks that Swarm cannot replace need not be what fails the requests.
-    lasting = row.outcome_cause.code if row.outcome_cause else None
-    is_unreplaced = lasting in (CauseCode.NO_MAJORITY, CauseCode.NO_SUITABLE_NODE)
-    return row.cause if is_unreplaced and all(x.code != lasting for x in row.causes) else None
+    # Without a quorum, nothing can be changed, whatever fails the requests.
+    swarm = row.outcome_cause
+    if not (swarm and swarm.code == CauseCode.NO_MAJORITY):
+        return None
+    causes = (swarm, *row.causes[:1])
+    return next((x for x in causes if row.lasting_cause and x.code != row.lasting_cause.code), None)
 
 
 def _list_effects(row: FailureImpact) -> Iterator[str]:
@@ -591,6 +594,7 @@ def _describe_row(
         () if is_in_label or row.is_node_assumed else row.equivalent[row.target == LEADER_TARGET :]
     )
     errors_for, failed = _format_figures(result, row)
+    has_several_workloads = len(result.workload_metrics) > 1 and not result.summary.is_load_assumed
     return FailureMatrixRow(
         label=_label_row(result, row, leaders),
         equivalent=join_with_conjunction(others, limit=MAX_EQUIVALENT_NODES_NAMED),
@@ -603,6 +607,7 @@ def _describe_row(
         impact=row,
         reproduction=_describe_reproduction(result, row),
         other_effects=f"{effects} {describe_placement_after_drains(row.imbalance)}".strip(),
+        by_workload=format_failures_by_place(row) if has_several_workloads else "",
     )
 
 

@@ -1,7 +1,7 @@
 """The figures in a row of the failure matrix.
 
-They have two significant digits. For errors that do not end, a duration or a count would only
-reflect the length of the run, so the share of the requests takes their place.
+They have two significant digits. The failures are those that rank the row: what clients lose in the
+30 minutes after the event.
 """
 
 from __future__ import annotations
@@ -19,12 +19,14 @@ from netsim.report.presentation.events import WORK_NOUNS
 from netsim.report.presentation.phrases import format_seconds, join_range, round_to_two_digits
 from netsim.report.presentation.view import ImpactFigure
 from netsim.results.schema.base import SampledEstimate
-from netsim.results.schema.failure_matrix import FailureImpact
+from netsim.results.schema.failure_matrix import STANDARD_FAULT_S, FailureImpact
 from netsim.results.schema.outcome import Outcome
+from netsim.results.schema.place import Place
 from netsim.results.schema.workloads import WorkloadMetrics
 
 #: A kind of work with a smaller share of the failures is not named.
 MIN_NAMED_SHARE = 0.1
+MAX_NAMED_PLACES = 8
 _NO_FIGURE = ImpactFigure(MISSING_VALUE_TEXT, "")
 
 
@@ -75,14 +77,24 @@ def format_error_duration(row: FailureImpact) -> ImpactFigure:
         return _format_estimate(row, row.errors_for_s, format_seconds)
     if (row.failed.value or 0) > MAX_NEGLIGIBLE_FAILURES:
         return ImpactFigure("sporadic", "(under 1% fail)")
-    is_whole = row.method == "simulated" and not is_lower_bound(row)
-    return ImpactFigure("0 s", "") if is_whole else _NO_FIGURE
+    return _NO_FIGURE if is_lower_bound(row) else ImpactFigure(f"{_about(row)}0 s", "")
 
 
 def format_failures(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]) -> ImpactFigure:
-    """Return how much work fails, such as `4,800` or, if the errors do not end, `33%`."""
-    if row.is_ongoing and (share := format_lasting_share(row, workloads)):
-        return ImpactFigure(share, "")
+    """Return how much work fails in 30 minutes, such as `4,800`, or `120,000 (33%)` if it lasts."""
+    is_extended = is_lower_bound(row) or row.duration_s > STANDARD_FAULT_S
+    if is_extended and row.projected_failures and row.method in ("simulated", "approximate"):
+        text = _about(row) + _format_count(row.projected_failures)
+        if share := format_lasting_share(row, workloads):
+            return ImpactFigure(f"{text} ({share})", "")
+        if not is_lower_bound(row):
+            return ImpactFigure(f"{text} per {STANDARD_FAULT_S} s", "")
+        return ImpactFigure(
+            f"over {_format_count(row.projected_failures)}"
+            if row.result == Outcome.UNFINISHED
+            else text,
+            "",
+        )
     if _has_unobserved_overload(row):
         return _NO_FIGURE if row.method == "screened" else ImpactFigure("rising", "")
     if row.is_ongoing and row.method == "screened":
@@ -92,7 +104,7 @@ def format_failures(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]
     if row.method == "partial" and not count_failures(row):
         return ImpactFigure(f"0 in {format_steps(row)}", "")
     if not row.failed.value:
-        return ImpactFigure("0", "")
+        return ImpactFigure(f"{_about(row)}0", "")
     if not count_failures(row):
         return ImpactFigure("under 1", "")
     figure = _format_estimate(row, row.failed, _format_count)
@@ -119,6 +131,24 @@ def _has_unobserved_overload(row: FailureImpact) -> bool:
     return row.screening.utilization > 1
 
 
+def format_failures_by_place(row: FailureImpact) -> str:
+    """Return the figure that ranks a row for each workload, such as `web 4,800, api 120`."""
+    harms = sorted(row.harms, key=lambda harm: -(harm.projected_failures or 0))
+    counts = [(harm.place, round(harm.projected_failures or 0)) for harm in harms]
+    parts = [f"{_name_place(place)} {_format_count(count)}" for place, count in counts if count]
+    return join_with_conjunction(parts, limit=MAX_NAMED_PLACES)
+
+
+def _name_place(place: Place) -> str:
+    if place.kind == "workload":
+        return place.name
+    return f"{WORK_NOUNS.get(place.kind, place.kind)}s of {place.caller or place.name}"
+
+
+def _about(row: FailureImpact) -> str:
+    return "about " if row.method == "approximate" else ""
+
+
 def _format_count(count: float) -> str:
     return f"{round_to_two_digits(count):,.0f}"
 
@@ -131,6 +161,8 @@ def _format_estimate(
         return ImpactFigure(f"at least {value}", "")
     if is_lower_bound(row):
         return ImpactFigure(f"over {value}", "")
+    if row.method == "approximate":
+        return ImpactFigure(f"about {value}", f"({join_range(low, high)})")
     if not row.has_interval:
         runs = format_count(len(row.failed.samples), "run")
         return ImpactFigure(value, f"({runs}, {join_range(low, high)})")

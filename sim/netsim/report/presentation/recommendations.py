@@ -33,7 +33,6 @@ from netsim.report.presentation.view import (
     Detail,
     RecommendationEffect,
     RecommendationView,
-    UntestedChangeView,
 )
 from netsim.results.impact.outcome import is_missed
 from netsim.results.problems import list_simulated_problems
@@ -90,8 +89,6 @@ def find_first_answer(result: ResultData) -> AnswerKind:
     for problem in list_simulated_problems(result.summary):
         if problem.cures:
             break
-        if problem.untested_cure:
-            return "untested"
         if problem.reason:
             return "note"
     return "recommendation"
@@ -239,21 +236,14 @@ def _format_command(result: ResultData, overrides: Mapping[str, str]) -> str:
     return command.model_copy(update={"set": {**command.set, **overrides}}).format_for_shell()
 
 
-def list_untested_changes(result: ResultData) -> list[UntestedChangeView]:
-    """Describe the changes whose simulation did not fit the budget, each once."""
-    views: dict[str, UntestedChangeView] = {}
-    for problem in list_simulated_problems(result.summary):
-        change = problem.untested_cure
-        if change is None:
-            continue
-        lead = "Not simulated yet"
-        if problem.failure_matrix_index is not None:
-            row = find_shown_row(result, problem.failure_matrix_index)
-            lead += f", but it may help {format_failure_condition(row)}"
-        command = _format_command(result, change.set)
-        text = f"{lead}: {render(change.title)}."
-        views.setdefault(command, UntestedChangeView(text, command, _format_flags(change.set)))
-    return list(views.values())
+def list_untried_changes(result: ResultData) -> list[str]:
+    """Say why each change that has a veto was not simulated."""
+    texts = (
+        f"Not tried: {render(each.title)}, because {render(each.reason)}."
+        for problem in result.summary.problems
+        for each in problem.untried_changes
+    )
+    return list(dict.fromkeys(texts))
 
 
 def _format_condition(result: ResultData, recommendation: Recommendation) -> str:
@@ -328,6 +318,7 @@ def _iter_recommendation_effects(
     needs_count = is_counted or before.outcome == after.outcome
     if needs_count and before.failed_requests is not None and after.failed_requests is not None:
         extent = " (its first batches)" if recommendation.is_partial else ""
+        extent += " (approximate)" if recommendation.is_approximate else ""
         yield RecommendationEffect(
             f"Failed requests{condition}{extent}",
             _format_failed_requests(row, before.failed_requests),

@@ -12,7 +12,7 @@ from netsim.scenario.findings import Severity
 Tone = Literal["good", "warning", "bad", "neutral"]
 
 
-AnswerKind = Literal["recommendation", "untested", "note"]
+AnswerKind = Literal["recommendation", "note"]
 
 
 class Detail(str):
@@ -128,7 +128,7 @@ class FailureMatrixRow(NamedTuple):
     Attributes:
         label: What was simulated, such as "worker-1 (api, web) crashes" or "web is updated".
         errors_for: How long clients saw errors.
-        failed_requests: The number of failed requests.
+        failed_requests: What clients lose in 30 minutes.
         result: The outcome, such as "recovers".
         cause: The cause as a sentence, or an empty string.
         equivalent: The other nodes that the row stands for.
@@ -138,6 +138,7 @@ class FailureMatrixRow(NamedTuple):
         other_effects: A sentence on the effect on jobs and sessions, or an empty string.
         short_cause: The main cause as a clause, for a line below the row, or an empty string.
         is_addressed: Whether a recommendation is for this row.
+        by_workload: `failed_requests` for each workload, if there are several.
     """
 
     label: str
@@ -152,6 +153,7 @@ class FailureMatrixRow(NamedTuple):
     other_effects: str = ""
     short_cause: str = ""
     is_addressed: bool = False
+    by_workload: str = ""
 
 
 class FailureMatrixView(NamedTuple):
@@ -222,14 +224,6 @@ class RecommendationEffect(NamedTuple):
     before: str
     after: str
     is_trade_off: bool = False
-
-
-class UntestedChangeView(NamedTuple):
-    """A change that was not simulated, the command that tests it, and its `--set` options."""
-
-    text: str
-    command: str
-    flags: str = ""
 
 
 class RecommendationView(NamedTuple):
@@ -365,7 +359,7 @@ class RunView(NamedTuple):
         availability_notes: What it leaves out.
         costs: The item, amount and monthly cost of each part of the bill, if traffic has a price.
         cost_note: How they were calculated.
-        untested_changes: The changes whose simulation did not fit the budget.
+        untried_changes: The changes that have a veto, each with its reason.
         recommendation_notes: Why the verdict or the worst failure has no recommendation.
         first_answer: Which of these lists begins with the answer to the worst problem.
         recommendations: The simulated changes, those for the largest harm first.
@@ -400,7 +394,7 @@ class RunView(NamedTuple):
     availability_notes: list[str]
     costs: list[tuple[str, str, str]]
     cost_note: str
-    untested_changes: list[UntestedChangeView]
+    untried_changes: list[str]
     recommendation_notes: list[str]
     first_answer: AnswerKind
     recommendations: list[RecommendationView]

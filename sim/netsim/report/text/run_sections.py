@@ -214,7 +214,7 @@ def _build_sizing_section(sizing: SizingView, *, verbose: bool) -> TextSection:
 
 def _build_recommendations_section(view: RunView, *, verbose: bool) -> TextSection:
     blocks = list(_list_recommendations(view, verbose=verbose))
-    scope = "simulated" if view.recommendations and not view.untested_changes else ""
+    scope = "simulated" if view.recommendations else ""
     # If inputs are unknown, the risks at the top of the report already say this.
     if not view.data_loss_hint or view.unknowns:
         # A first entry that solves nothing, or too little, is followed by one that does.
@@ -361,6 +361,8 @@ def _build_matrix_section(matrix: FailureMatrixView, *, verbose: bool) -> TextSe
     if verbose:
         alike = [(row.label, row.equivalent) for row in rows if row.equivalent]
         blocks += list_table(("Event", "Also stands for"), alike)
+        by_workload = [(row.label, row.by_workload) for row in rows if row.by_workload]
+        blocks += list_table(("Event", "Failed in 30 min, by workload"), by_workload)
         blocks += _list_reproductions(rows)
     else:
         # The command of a drain names every node, and is left to the details.
@@ -386,7 +388,7 @@ def _build_matrix_table(
     rows: Sequence[FailureMatrixRow], *, has_counts: bool, verbose: bool
 ) -> TextTable:
     parts = slice(None if verbose else 1)  # The confidence intervals are details.
-    lines = [("Event", "Error duration", "Failed requests", "Result")]
+    lines = [("Event", "Error duration", "Failed in 30 min", "Result")]
     lines += (
         (x.label, " ".join(x.errors_for[parts]), " ".join(x.failed_requests[parts]), x.result)
         for x in rows
@@ -449,16 +451,10 @@ def _list_recovery_milestones(result: ResultData) -> Iterator[SectionContentBloc
 def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[SectionContentBlock]:
     # If the worst problem has no recommendation, the reason comes before those for lesser ones.
     notes = list(view.recommendation_notes)
-    untested = [
-        ListEntry("", each.text, [UnwrappedCommandText(each.command if verbose else each.flags)])
-        for each in view.untested_changes
-    ]
     if view.data_loss_hint:  # That is the answer to the worst problem.
         notes = [*map(Detail, notes)]
     elif view.first_answer == "note":
         yield Essential(notes.pop(0))
-    elif view.first_answer == "untested":
-        yield untested.pop(0)
     for number, each in enumerate(view.recommendations, 1):
         details: list[str | UnwrappedCommandText | DiffText] = []
         if each.note:
@@ -479,8 +475,9 @@ def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[SectionCo
         if verbose or each.is_manual or each.steps or not each.diff:
             details.append(UnwrappedCommandText(each.flags))
         yield ListEntry(f"{number}.", each.title, details)
-    yield from untested
     yield from notes
+    if verbose:
+        yield from view.untried_changes
 
 
 def _list_findings(

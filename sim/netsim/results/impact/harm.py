@@ -89,9 +89,7 @@ def measure_work_harm(recovery: Recovery, index: int) -> Harm:
         outages_ps = own_history.list_outages_ps(start_ps, record.duration_ps)
     outage_s = sum(last_ps - first_ps for first_ps, last_ps in outages_ps) / PS_PER_S
     settled_ps = get_swarm_recovery_time_ps(record.failovers[index])
-    problem = None
-    if record.cut_short_by != "steps":  # The event itself is still going on.
-        problem = _find_remaining_problem(recovery, record.failovers[index], next_ps)
+    problem = _find_remaining_problem(recovery, record.failovers[index], next_ps)
     return Harm(
         failed=round(float(failures.sum()), 4),
         outage_s=outage_s,

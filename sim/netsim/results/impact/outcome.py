@@ -102,7 +102,6 @@ class Circumstances(NamedTuple):
         is_nearly_full: Whether the demand is so near a capacity that only `checks_after` can
             rule out an overload.
         coverage: Whether enough requests reach all, some or none of the affected services.
-        has_hot_spot: Whether `checks_after` are on the aligned round robins of an update alone.
         has_too_few_runs: Whether there are too few runs to rule out a rare loss.
         lost_data: The data stores that restart without their data.
         has_exhausted_limit: Whether the runs of `checks_after` have a `limit_exhausted_by_events`.
@@ -117,7 +116,6 @@ class Circumstances(NamedTuple):
     overload: Cause | None = None
     is_nearly_full: bool = False
     coverage: Literal["all", "some", "none"] = "all"
-    has_hot_spot: bool = False
     has_too_few_runs: bool = False
     lost_data: tuple[str, ...] = ()
     has_exhausted_limit: bool = False
@@ -126,7 +124,7 @@ class Circumstances(NamedTuple):
     @property
     def is_load_tested(self) -> bool:
         """Whether the runs would have shown an overload in the state that the event leaves."""
-        return self.method == "simulated" or bool(self.checks_after)
+        return self.method == "simulated"
 
 
 class Ending(NamedTuple):
@@ -185,10 +183,7 @@ def find_event_end_ps(record: RunRecord, index: int) -> int:
 
 def _get_swarm_outcome(record: RunRecord, index: int) -> RecoveryOutcome:
     """Return the control plane's view of an event, which ignores the clients."""
-    swarm = record.outcomes[index] if index < len(record.outcomes) else RecoveryOutcome(None)
-    if record.cut_short_by == "steps" and swarm.state is None:
-        return RecoveryOutcome(Outcome.RECOVERS)  # The other batches would go as the first did.
-    return swarm
+    return record.outcomes[index] if index < len(record.outcomes) else RecoveryOutcome(None)
 
 
 def _find_worst_problem(harms: Iterable[Harm]) -> ClientProblem | None:
@@ -405,7 +400,7 @@ def _classify_recovery(
         return Outcome.NOT_SIMULATED
     if is_harmless and any(harm.delay_s for run in runs for harm in run.select("workload")):
         return Outcome.DELAYS_REQUESTS
-    if not is_harmless or known.has_too_few_runs or known.method == "partial":
+    if not is_harmless or known.has_too_few_runs or known.method == "approximate":
         return Outcome.RECOVERS
     if known.coverage == "all":
         return Outcome.NO_IMPACT
@@ -458,8 +453,6 @@ def _explain_missed(
         is_certain=first.status == "fail",
         reason=None if is_imprecise else first.reason,
     )
-    if known.has_hot_spot:
-        text = message("matrix.hot_spot", service=known.target, effect=text)
     if cause:
         text = message("cause.several", causes=[cause.message, text])
     # A past outage does not explain a missed threshold, but continuing kills do.

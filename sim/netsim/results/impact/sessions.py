@@ -68,6 +68,19 @@ class SessionDisconnections(NamedTuple):
         """Whether a significant part of the sessions is still disconnected at the end."""
         return self.ongoing > MAX_ERROR_RATE * self.session_count
 
+    def scale_to(self, session_count: int) -> SessionDisconnections:
+        """Return the disconnections of another number of sessions that fare the same."""
+        factor = session_count / self.session_count
+        count = round(factor * len(self.lengths_s))
+        return self._replace(
+            lengths_s=np.resize(self.lengths_s, count).tolist(),
+            unnoticed_s=np.resize(self.unnoticed_s, count).tolist(),
+            attempts_by_bucket={at: round(factor * x) for at, x in self.attempts_by_bucket.items()},
+            ongoing=round(factor * self.ongoing),
+            permanent=round(factor * self.permanent),
+            session_count=session_count,
+        )
+
 
 class SessionMeter(HarmMeter):
     """Sessions are interrupted while they are disconnected, and fail if they never come back."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, get_cause_kind
 from netsim.core.stats.intervals import RoundedFloat
 from netsim.results.schema.base import ResultModel
 from netsim.results.schema.event_series import EventSeries
@@ -90,6 +90,8 @@ class PlaceHarm(ResultModel):
     """The share that still failed at the end of those runs."""
     failing_per_s: RoundedFloat = 0.0
     """How many still failed in a second at the end, as a mean over all runs."""
+    projected_failures: RoundedFloat | None = None
+    """In a row of the failure matrix: this place's part of the row's `projected_failures`."""
     delay_s: RoundedFloat = 0.0
     """The longest that a successful request took in any run, if the event held requests up for
     seconds, as when retries outlast an outage. Otherwise 0."""
@@ -107,6 +109,23 @@ class ExplainedEvent(EventCauses):
     series: EventSeries | None = None
     """Throughput, errors, latency, tasks and utilization over time. Null without requests, or if
     the event was not simulated."""
+
+    @property
+    def lasting_cause(self) -> Cause | None:
+        """What fails the most requests at the end, or else what has held up the recovery.
+
+        A task that Swarm cannot replace need not be one that requests are missing.
+        """
+        is_ongoing = any(each.is_ongoing and each.place.kind == "workload" for each in self.harms)
+        if not (is_ongoing and self.errors_by_cause and self.causes):
+            return self.outcome_cause
+        # The last requests are still open when a run ends, so its last third counts.
+        totals = [sum(each[2 * len(each) // 3 :]) for each in self.errors_by_cause.failed_per_s]
+        largest = self.causes[totals.index(max(totals))]
+        swarm = self.outcome_cause
+        if swarm is None or not get_cause_kind(largest.code).proposals:
+            return swarm
+        return swarm if (swarm.code, swarm.where) == (largest.code, largest.where) else largest
 
     def count_failed(self, *kinds: str) -> float:
         """Return the failures at the places of these kinds."""

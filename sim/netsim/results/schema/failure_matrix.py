@@ -13,7 +13,9 @@ from netsim.results.schema.other_work import FIGURE_BY_CAUSE, OtherWork
 from netsim.results.schema.outcome import MatrixOutcome, Outcome
 from netsim.results.schema.thresholds import ThresholdResult
 
-MatrixMethod = Literal["simulated", "partial", "screened"]
+MatrixMethod = Literal["simulated", "approximate", "partial", "screened"]
+#: In the order in which their rows are simulated.
+CaseKind = Literal["zone", "node", "spine", "external", "update", "cold_start", "drain"]
 #: The target of the case in which the Raft leader crashes.
 LEADER_TARGET = "leader"
 #: The target of the case in which every node is drained in turn, or loses power.
@@ -24,6 +26,10 @@ ScreeningDoubt = Literal["outage", "utilization", "clients", "replacement"]
 MIN_COMPARED_OUTAGE_S = 0.25
 #: Rows are ordered by the work that fails within this time after their event.
 LOSS_HORIZON_S = 1800
+#: A fault whose length netsim has chosen counts with this length there.
+STANDARD_FAULT_S = 30
+#: Two rows agree if their losses are within this factor, or within this many requests.
+MAX_AGREEING_RATIO, MAX_AGREEING_DIFFERENCE = 1.5, 150
 #: One run leaves most thresholds undecided. Only those within this margin are in doubt.
 CLOSE_THRESHOLD_MARGIN = 0.1
 #: With these, the swarm is down or overloaded until someone acts.
@@ -57,7 +63,7 @@ class PlacementSample(ResultModel):
 class FailureCase(ResultModel):
     """A class of events, such as the crash of one of several similar nodes."""
 
-    kind: Literal["node", "zone", "update", "drain", "external", "spine", "cold_start"]
+    kind: CaseKind
     """Whether a node or all nodes of a zone crash, a service is updated, every node is drained in
     turn, an external service stops answering, a spine is lost, or every node loses power and
     returns. The figures of such a cold start count from the return of the first node."""
@@ -83,9 +89,9 @@ class Screening(ResultModel):
     """What the scheduler's rules and the demand model say about a case, without a simulation."""
 
     requests_at_risk: RoundedFloat
-    """A rough count of the requests that meet a lost task or node. It is no prediction."""
+    """The requests that its tasks and nodes would get in `at_risk_for_s`. It is no prediction."""
     at_risk_for_s: RoundedFloat
-    """Roughly the time over which they do."""
+    """About how long the swarm needs to settle."""
     services_down: tuple[str, ...]
     """The services that requests need, and that have no task for some time or for good."""
     busiest_resource: str | None
@@ -94,9 +100,7 @@ class Screening(ResultModel):
     """Its highest expected utilization during or after the event, with even balancing."""
     doubts: tuple[ScreeningDoubt, ...]
     """Why only a simulation can judge the case. `outage`: a service or a primary is down.
-    `utilization`: it is above 70%. `clients`: they have no timeout, keep addresses or connections,
-    or depend on queues, sessions or elections. `replacement`: a new task may lack an address, start
-    too slowly for its health check, or not be created."""
+    `utilization`: it is above 70%. Only stored results have `clients` and `replacement`."""
 
 
 class Imbalance(ResultModel):
@@ -132,7 +136,7 @@ class TypicalRun(ResultModel):
 
 
 class FailureCoverage(ResultModel):
-    """How many of the calls and workloads a simulated event has hit."""
+    """How many calls and workloads a simulated event has hit. Only stored results have it."""
 
     calls: int
     """Those whose destination an event of the matrix takes away, in whole or in part."""
@@ -150,16 +154,18 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     """
 
     method: MatrixMethod = "simulated"
-    """`simulated`: plain runs at the full load. `partial`: some steps of a long update or drain
-    at the full load, so the figures are lower bounds. `screened`: only the scheduler and the demand
-    model, so there are no figures. If the nodes are assumed, a row of a service can have the range
-    of its downtime."""
+    """`simulated`: plain runs at the full load. `approximate`: a run of the whole event at
+    `load_share`, whose counts are scaled to the full load. `screened`: only the scheduler and the
+    demand model, so there are no figures. If the nodes are assumed, a row of a service can have the
+    range of its downtime. Only stored results have `partial`: some steps of an update or drain."""
+    load_share: RoundedFloat = 1.0
+    """The share of the load that its runs had."""
     screening: Screening | None = None
     """What screening says about the case, even if it was then simulated."""
     imbalance: Imbalance | None = None
     """For a drain: the placement that it leaves behind, in a typical run if it was simulated."""
     workloads_left_out: tuple[str, ...] = ()
-    """The workloads that the runs left out, because they share no service with the event."""
+    """The workloads that the runs left out, because they do not reach the service of the event."""
     result: Outcome
     """How the event ends, in more detail than `outcome`."""
     outcome: MatrixOutcome
@@ -184,8 +190,8 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     No request waits for them, so `failed_requests` does not include them."""
     projected_failures: RoundedFloat = 0.0
     """The requests, calls and jobs that fail in the 30 minutes after the event, by which the rows
-    are ordered. Failures that last are extended to that time, and the steps of a partial row to all
-    steps. Without a run, it is a rough calculation. It is no prediction in either case."""
+    are ordered. Failures that last are extended to that time. The outage of an external service
+    counts as 30 s, plus the damage that outlasts it. Without a run, only certain failures count."""
     typical_run: TypicalRun | None = None
     """The run that `phases` describes, and how to repeat it, or how to simulate any other row."""
     fails_threshold: bool = False
@@ -198,19 +204,18 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     may_be_overloaded: bool = False
     """Whether such an overload is possible, but the runs could not decide it."""
     has_hot_spot: bool = False
-    """Whether `thresholds` describe the uneven balancing that an update can leave behind."""
+    """Only in stored results: whether `thresholds` describe a hot spot after an update."""
     has_few_requests: bool = False
     """Whether requests are so rare that an outage can fail none of them."""
     observed_s: RoundedFloat
     """How long the longest run went on after the event."""
     simulated_fraction: RoundedFloat = 1.0
-    """1 for a simulated row, 0 for a screened one, and the share of its steps for a partial one."""
+    """1 for a row with runs, 0 for a screened one, and the share of its steps for a partial one."""
     steps: tuple[int, int] | None = None
     """For a partial row: the batches or nodes that were simulated, and those of the whole event."""
     thresholds: tuple[ThresholdResult, ...] = ()
-    """The checks that held before the event, evaluated on the last part of its runs. A row that is
-    not simulated in full has them only if the state that it leaves was. Empty if clients did not
-    recover."""
+    """The checks that held before the event, evaluated on the last part of its runs. Empty if
+    clients did not recover, and unless the row is simulated at the full load."""
     error_rates: tuple[RoundedFloat, ...] = ()
     """The error rate of all workloads and runs in equal steps, from the event to `observed_s`."""
 
@@ -294,6 +299,12 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
         """`projected_failures`, but below all others for a cold start whose outage ends."""
         is_lasting = self.is_ongoing or self.has_lasting_damage
         return self.projected_failures if is_lasting or self.kind != "cold_start" else -1.0
+
+    def agrees_with(self, other: FailureImpact) -> bool:
+        """Return whether another row of the same event has the same ending and a similar loss."""
+        low, high = sorted((self.projected_failures, other.projected_failures))
+        is_similar = high <= max(MAX_AGREEING_RATIO * low, low + MAX_AGREEING_DIFFERENCE)
+        return is_similar and self.is_ongoing == other.is_ongoing
 
     @property
     def severity(self) -> tuple[bool, float, int, float]:

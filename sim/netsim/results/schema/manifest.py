@@ -49,6 +49,8 @@ class RunCommand(ResultModel):
     """The value of `--effort`."""
     failure_matrix: bool | None = None
     """True for `--failure-matrix`, false for `--no-failure-matrix`, and null for neither."""
+    events: tuple[str, ...] = ()
+    """The values of `--event`."""
     ignore_limits: bool
     """Whether `--ignore-limits` was given."""
 
@@ -80,8 +82,10 @@ class RunCommand(ResultModel):
             args += ["--first-run", str(self.first_run)]
         if self.failure_matrix is False:
             args.append("--no-failure-matrix")
-        elif self.failure_matrix:
+        elif self.failure_matrix and not self.events:
             args.append("--failure-matrix")
+        for event in self.events:
+            args += ["--event", event]
         if self.ignore_limits:
             args.append("--ignore-limits")
         return quote_arguments(*args)

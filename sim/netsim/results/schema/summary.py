@@ -306,7 +306,9 @@ class Recommendation(ResultModel):
     is_first_step: bool = False
     """Whether it removes only the main cause. Its notes name the problem that remains."""
     is_partial: bool = False
-    """Whether the figures before and after cover only the first steps of the event."""
+    """Only in stored results: whether the figures cover only the first steps of the event."""
+    is_approximate: bool = False
+    """Whether the figures before and after are scaled from runs at a share of the load."""
     runs: int | None = None
     """The number of runs behind the figures after the change, if the result has more."""
     duration_s: RoundedFloat | None = None
@@ -324,6 +326,15 @@ class UntestedChange(ResultModel):
     """The change, as an instruction."""
     set: dict[str, str]
     """The change as values for --set, by path."""
+
+
+class UntriedChange(ResultModel):
+    """A change that the evidence suggests, but that has a veto."""
+
+    title: Message
+    """The change, as an instruction."""
+    reason: Message
+    """Why it was not simulated."""
 
 
 class Problem(ResultModel):
@@ -350,8 +361,10 @@ class Problem(ResultModel):
     """The indexes of the changes in summary.recommendations that help."""
     reason: Message | None = None
     """Why a search found none."""
+    untried_changes: tuple[UntriedChange, ...] = ()
+    """The changes that the search has ruled out without a run."""
     untested_cure: UntestedChange | None = None
-    """The next change that a search would have tried. Nothing shows that it helps."""
+    """Only in stored results: a change that was named without a simulation."""
     client_change: Recommendation | None = None
     """A change that helped, but is not recommended because it edits a load generator."""
 

@@ -16,7 +16,7 @@ from netsim.results.schema.failure_matrix import (
 from netsim.results.schema.other_work import FIGURE_BY_METRIC, WorkFigure
 from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.summary import Summary
-from netsim.results.schema.thresholds import Status, ThresholdResult
+from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.verdict import (
     build_verdict,
     judge_estimate_against_threshold,
@@ -68,7 +68,7 @@ def evaluate_failure_matrix_threshold(threshold: Threshold, summary: Summary) ->
     """Evaluate a threshold on the worst row of `summary.failure_matrix` that it covers.
 
     The threshold cannot pass if it covers only services that no request reaches. A row that
-    is scaled or screened can fail it, but never passes.
+    is approximate or screened can fail it, but never passes.
     """
     if threshold.kind == "availability":
         names = threshold.filter_matching_names(summary.availability) or [threshold.name]
@@ -124,12 +124,6 @@ def _judge_without_plain_runs(threshold: Threshold, row: FailureImpact) -> Thres
     if row.is_ongoing:
         reason = message("matrix.screened_outage", target=row.target, method=row.method)
         return build_verdict(threshold, "fail", reason, match=row.target)
-    if row.method == "partial":
-        estimate = get_estimate(row, threshold.metric)
-        may_pass = meets_limit(estimate.low or 0, threshold.op, threshold.limit)
-        reason = message("matrix.only_partial", target=row.target)
-        status: Status = "inconclusive" if may_pass else "fail"
-        return build_verdict(threshold, status, reason, estimate=estimate, match=row.target)
     reason = message("matrix.only_screened", target=row.target)
     return build_verdict(threshold, "inconclusive", reason, match=row.target)
 

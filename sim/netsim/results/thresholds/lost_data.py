@@ -6,6 +6,7 @@ Requests succeed again once an empty database has started, so no other check wou
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import pairwise
 
 from netsim.core.cause import CauseCode
 from netsim.core.messages import message
@@ -33,8 +34,9 @@ def judge_data(metrics: RunMetrics) -> Iterator[ThresholdResult]:
     stores = list_stores_with_local_data(scenario)
     updated = {name for step in scenario.operations for name in step.update or ()}
     for name in scenario.services:
-        overlaps = name in updated and has_two_writers(scenario, name)
-        is_emptied = name in updated and has_no_volume(scenario, name)
+        is_replaced = _has_replaced_task(metrics, name)
+        overlaps = is_replaced and name in updated and has_two_writers(scenario, name)
+        is_emptied = is_replaced and has_no_volume(scenario, name)
         if overlaps or (name in stores and (is_emptied or _has_moved(metrics, name))):
             yield build_condition_verdict(
                 "data",
@@ -43,6 +45,16 @@ def judge_data(metrics: RunMetrics) -> Iterator[ThresholdResult]:
                 message("implicit.loses_data", service=name, overlaps=overlaps),
                 place=Place("service", name),
             )
+
+
+def _has_replaced_task(metrics: RunMetrics, service: str) -> bool:
+    """Return whether one task has stopped in a run, and another has started."""
+    for record in metrics.records:
+        counts = [count for _, count in record.serving_tasks.get(service, ())]
+        steps = [after - before for before, after in pairwise(counts)]
+        if steps and min(steps) < 0 < max(steps):
+            return True
+    return False
 
 
 def _has_moved(metrics: RunMetrics, service: str) -> bool:

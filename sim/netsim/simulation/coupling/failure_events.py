@@ -13,6 +13,7 @@ from collections.abc import Collection, Iterable
 from netsim.core.cause import CauseCode
 from netsim.core.time_units import PS_PER_S
 from netsim.results.records.failures import Mechanism
+from netsim.scenario.schema.fault_spec import Damage, list_faults_with
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.controlplane.recovery.failover_timeline import FailoverRecord
 from netsim.simulation.controlplane.swarm import SwarmCluster
@@ -21,22 +22,21 @@ from netsim.simulation.dataplane.failures.named import NamedFailure
 from netsim.simulation.dataplane.tables import NEVER
 
 _ROLLOUTS = ("update", "rollback")
-_POWER_FAULTS = ("crash", "reboot", "random")
-_DAEMON_FAULTS = ("kill_daemon", "restart_daemon", "pause_daemon", "reboot")
-_LINK_FAULTS = ("link_down", "flap", "switch_down")
-_FILTERS = ("block", "cut", "restart_vpn")
+_POWER_FAULTS = list_faults_with(Damage.POWER)
 #: These can make gossip drop a node whose tasks run.
-_GOSSIP_FAULTS = (*_DAEMON_FAULTS, *_LINK_FAULTS, *_FILTERS, "partition", "link", "steal")
+_GOSSIP_FAULTS = list_faults_with(
+    Damage.DAEMON_EXIT | Damage.ISOLATION | Damage.FILTER | Damage.LINK_QUALITY | Damage.CPU
+)
 _VERBS_BY_CAUSE = {
-    CauseCode.PARTITION: ("partition", "switch_down"),
-    CauseCode.LINK_DOWN: _LINK_FAULTS,
-    CauseCode.PACKET_LOSS: ("link",),
-    CauseCode.LINK: ("link",),
-    CauseCode.BLOCKED: _FILTERS,
-    CauseCode.DOCKERD: _DAEMON_FAULTS,
-    CauseCode.DEGRADED_TASK: ("degrade_task",),
+    CauseCode.PARTITION: list_faults_with(Damage.PARTITION),
+    CauseCode.LINK_DOWN: list_faults_with(Damage.CARRIER),
+    CauseCode.PACKET_LOSS: list_faults_with(Damage.LINK_QUALITY),
+    CauseCode.LINK: list_faults_with(Damage.LINK_QUALITY),
+    CauseCode.BLOCKED: list_faults_with(Damage.FILTER | Damage.TUNNEL),
+    CauseCode.DOCKERD: list_faults_with(Damage.DAEMON_EXIT | Damage.DAEMON_HANG),
+    CauseCode.DEGRADED_TASK: list_faults_with(Damage.TASK_ERRORS),
     CauseCode.UNDETECTED_NODE: _POWER_FAULTS,
-    CauseCode.NO_ENTRY_NODE: (*_POWER_FAULTS, *_DAEMON_FAULTS),
+    CauseCode.NO_ENTRY_NODE: list_faults_with(Damage.SHUTDOWN | Damage.DAEMON_HANG),
     CauseCode.UNREACHABLE: ("connect", "disconnect"),
 }
 _GOSSIP_CAUSES = (CauseCode.MISSING_ENTRY, CauseCode.DNS)
@@ -78,7 +78,7 @@ class EventFinder:
             fault = self._find_gossip_fault(nodes, time_ps)
             return [fault, self._find_start_since(task, fault)]
         if failure.mechanism in (Mechanism.FROZEN, Mechanism.CPU_STEAL):
-            return [self._find_fault(("steal",), [where], time_ps)]
+            return [self._find_fault(list_faults_with(Damage.CPU), [where], time_ps)]
         if code in _VERBS_BY_CAUSE:
             fault = self._find_fault(_VERBS_BY_CAUSE[code], (where, *failure.nodes), time_ps)
             if task is not None and not self._has_listened(task, time_ps - PS_PER_S):
@@ -151,7 +151,8 @@ class EventFinder:
         return None
 
     def _find_exit_of_container(self, name: str, time_ps: int) -> _Event:
-        return self._find_latest(("kill_task", "unhealthy"), name, time_ps) if name else None
+        verbs = list_faults_with(Damage.TASK_EXIT)
+        return self._find_latest(verbs, name, time_ps) if name else None
 
     def _get_loss_ps(self, task: StoredTask) -> int:
         """Return when a task stopped or left the load balancers for good, or `NEVER`."""

@@ -16,7 +16,7 @@ from netsim.network.limits.conntrack import find_exhausted_connection_table
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.network.model.entities import Model, cached_per_swarm
-from netsim.network.model.fabric import find_nodes_targeted_by_fault
+from netsim.network.model.fabric import find_nodes_lost_to
 from netsim.network.path.reachability import UnreachableError, determine_how_target_is_reached
 from netsim.network.path.routes import build_request_packet_path
 from netsim.network.path.trace import trace
@@ -190,8 +190,8 @@ def _count_started_tasks(model: Model) -> CountsByWorkUnit:
     started = defaultdict[str, float](float)
     emptied_nodes = 0
     for fault in scenario.faults:
-        if target := fault.downed_nodes_target:
-            emptied_nodes += len(find_nodes_targeted_by_fault(model, target)) or 1
+        if fault.silences_nodes:
+            emptied_nodes += len(find_nodes_lost_to(model, fault)) or 1
         else:
             started[""] += 1
     for operation in scenario.operations:

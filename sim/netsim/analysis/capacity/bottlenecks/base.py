@@ -49,6 +49,7 @@ class BottleneckCandidate:
             for resources that take longer to run out than a short simulation lasts.
         is_on_load_generator: Whether it belongs to the clients of a workload, not to the swarm.
         is_throttling: Whether it delays requests even at a low utilization, as a CPU limit does.
+        wastes_cpu: Whether it is a search of the kernel, which shows only as a busy CPU.
         parts: If it stands for several limits that are reached together, those limits.
         top_service: For the CPUs of a node, the service whose requests use most of them.
         background_service: The service whose background threads use even more.
@@ -68,6 +69,7 @@ class BottleneckCandidate:
     is_utilization_analytical_estimate: bool = False
     is_on_load_generator: bool = False
     is_throttling: bool = False
+    wastes_cpu: bool = False
     parts: tuple[BottleneckCandidate, ...] = ()
     top_service: str | None = None
     background_service: str | None = None
@@ -104,7 +106,12 @@ class BottleneckCandidate:
     @property
     def is_packet_cost(self) -> bool:
         """Whether it is work of the network, which can be what fills a CPU or a thread."""
-        return bool(get_cause_kind(self.cause_code).stages)
+        return self.wastes_cpu or bool(get_cause_kind(self.cause_code).stages)
+
+    @property
+    def causal_order(self) -> int:
+        """Of two limits, the one with the lower number can be the cause of the other."""
+        return -1 if self.wastes_cpu else get_cause_kind(self.cause_code).order
 
     @property
     def is_detected_by_errors(self) -> bool:

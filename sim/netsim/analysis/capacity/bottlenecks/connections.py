@@ -22,6 +22,7 @@ from netsim.network.limits.connections import (
     check_ephemeral_port_exhaustion,
     check_masquerade_port_exhaustion,
     check_snat_port_exhaustion,
+    has_port_search_cycle,
 )
 from netsim.network.limits.conntrack import check_conntrack_table_capacity
 from netsim.network.limits.dns import check_resolver_rate_limit
@@ -176,6 +177,16 @@ def find_port_and_conntrack_limits(trial: TrialMeasurements) -> Iterator[Bottlen
                 calls=[limit.key_path],
                 is_utilization_analytical_estimate=True,
             )
+            if has_port_search_cycle(limit):
+                # The ports that connect() tries first are all taken, and it pays with CPU time.
+                yield replace(
+                    candidate,
+                    description=message("bottleneck.port_search", client=limit.key_path[1]),
+                    utilization=1.0,
+                    wastes_cpu=True,
+                    is_utilization_analytical_estimate=False,
+                )
+                continue
             yield candidate
             # Bursts exceed a limit before the mean rate does, and a run shows that.
             if any(

@@ -8,6 +8,7 @@ from contextlib import suppress
 import simpy
 
 from netsim.core.messages import message
+from netsim.scenario.schema.fault_spec import Damage, list_faults_with
 from netsim.scenario.schema.nodes import NodeGroup
 from netsim.simulation.controlplane.shared.context import SwarmComponent
 from netsim.simulation.controlplane.swarm import SwarmCluster
@@ -19,7 +20,7 @@ class NodePower(SwarmComponent):
     """Simulates power loss, boot, reboot and freezing of nodes, and the life of their dockerd."""
 
     #: The faults that keep dockerd from running.
-    FAULTS = ("crash", "reboot", "kill_daemon", "restart_daemon")
+    FAULTS = list_faults_with(Damage.SHUTDOWN)
 
     def __init__(self, swarm: SwarmCluster) -> None:
         super().__init__(swarm.context)

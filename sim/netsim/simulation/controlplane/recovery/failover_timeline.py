@@ -11,6 +11,7 @@ from netsim.core.arrays import Int64Array
 from netsim.core.cause import Cause
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.needs import list_providers
+from netsim.scenario.schema.fault_spec import Damage, list_faults_with
 from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
 from netsim.simulation.controlplane.gossip.memberlist import Memberlist
 from netsim.simulation.controlplane.managers.store import StoredTask
@@ -18,8 +19,8 @@ from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmC
 
 #: Removal times by node are not tracked for events that end more tasks, such as large updates.
 MAX_TASKS_TRACKED_PER_FAILOVER = 8
-_BOOTING_VERBS = ("crash", "reboot")
-_RESTARTING_VERBS = (*_BOOTING_VERBS, "kill_daemon", "restart_daemon")
+_BOOTING_VERBS = list_faults_with(Damage.POWER)
+_RESTARTING_VERBS = list_faults_with(Damage.SHUTDOWN)
 
 
 @dataclass(eq=False, slots=True)
@@ -104,7 +105,8 @@ class FailoverRecord:
     @property
     def has_rebooted_nodes(self) -> bool:
         """Whether the event has shut its nodes down, and all of them are back."""
-        return self.verb in _BOOTING_VERBS and self.nodes_returned == self.failed_nodes
+        is_back = bool(self.failed_nodes) and self.nodes_returned == self.failed_nodes
+        return is_back and self.verb in _BOOTING_VERBS
 
     def record_milestone(self, milestone: str, now_ps: int) -> None:
         """Record the time of a recovery milestone, such as `node_down_s`, if it is not yet set."""

@@ -35,7 +35,11 @@ from netsim.network.limits.alignment import (
     reuses_tracked_ports,
 )
 from netsim.network.limits.base import NEAR_LIMIT_USAGE_FRACTION
-from netsim.network.limits.connections import SNAT_PORT_COUNT
+from netsim.network.limits.connections import (
+    SNAT_PORT_COUNT,
+    check_ephemeral_port_exhaustion,
+    has_port_search_cycle,
+)
 from netsim.network.limits.pools import POOL_GROWTH_HORIZON_S
 from netsim.network.linux.sysctl import load_conntrack_timeouts_ps
 from netsim.network.model.entities import OUTSIDE_ENDPOINT
@@ -438,9 +442,11 @@ class _Past:
         kept = round(float(expected @ entry_counts / np.concatenate(closed).sum()), 6)
         if not expected.any():
             return 0.0
+        span_ps = self.hold_ps + self._choose_phase_ps()
+        expected *= span_ps / self.hold_ps
         share = min(1.0, MAX_CLOSED_CONNECTIONS / float(expected.sum()))
         steps = math.ceil(share * expected.sum() / BATCH_SIZE)
-        step_ps = self.hold_ps // steps
+        step_ps = span_ps // steps
         due = self.rng.random(len(expected))
         per_step = share * expected / steps
         is_regular = np.repeat([x.load.is_regular for x in groups], lengths)
@@ -460,6 +466,19 @@ class _Past:
             rows["at_ps"] = self.start_ps - (steps - step) * step_ps + offsets * (step_ps - 1)
             self._replay(rows, offsets.argsort(kind="stable"))
         return share * kept
+
+    def _choose_phase_ps(self) -> int:
+        """Return how much earlier the past begins, so that a short run has the worst of a cycle.
+
+        The search for ports is slowest at the end of each TIME_WAIT period, in every real swarm.
+        """
+        limits = check_ephemeral_port_exhaustion(self.topology.initial_model)
+        if not any(map(has_port_search_cycle, limits)):
+            return 0
+        scenario = self.topology.scenario
+        cycle_ps = load_conntrack_timeouts_ps()["client_time_wait"]
+        left_ps = max(0, cycle_ps - scenario.warmup_ps - scenario.duration)
+        return (left_ps - self.hold_ps) % cycle_ps
 
     def _reuses_snat_ports(self, group: _PoolGroup, closed: Float64Array) -> bool:
         """Return whether the closed connections outnumber the ports of their load balancers."""

@@ -1,4 +1,4 @@
-"""Which rows of the failure matrix get runs, and how many, on made-up runs."""
+"""How heavy the runs of the failure matrix are, and how many each row gets, on made-up runs."""
 
 from __future__ import annotations
 
@@ -7,11 +7,11 @@ from dataclasses import replace
 import pytest
 
 from netsim.analysis.experiment.effort import Effort
-from netsim.analysis.experiment.part import Part
+from netsim.analysis.failures import schedule
 from netsim.analysis.failures.matrix import FailureMatrix
-from netsim.analysis.failures.queue import BATCH_SIZE, Reason, RunQueue, decide_thresholds
-from netsim.analysis.failures.runs import count_wanted_runs, plan_final_state, plan_first_run
-from netsim.analysis.failures.thresholds import estimate_thresholds_work_s
+from netsim.analysis.failures.schedule import decide_thresholds, simulate_all_rows, simulate_in_full
+from netsim.analysis.failures.selection import parse_event_pattern
+from netsim.analysis.failures.thresholds import count_wanted_runs, estimate_thresholds_work_s
 from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.summary import Summary
 from tests.analysis.failures.scenarios import PINNED_DB
@@ -21,20 +21,20 @@ from tests.analysis.failures.scripted_matrix import (
     add_runs,
     find_series,
     make_base,
+    predict_utilization,
     screen,
 )
 from tests.analysis.failures.test_availability_rules import SWARM
 from tests.analysis.failures.test_row_rules import make_check
 from tests.results import made_up
 
-NO_BUDGET = {"minor_rows_s": 0, "cheap_step_s": 0}
+NO_BUDGET = {"rows_s": 0, "cheap_step_s": 0}
 LOSSLESS = {"thresholds": "[failure_matrix.update.web.failed_requests <= 0]"}
 FEW_FAILURES = {"thresholds": "[failure_matrix.update.failed_requests < 1000]"}
 AVAILABLE = {
     "availability.node": "{mtbf: 999400s, mttr: 600s}",
     "thresholds": "[users.availability > 99.9982%]",
 }
-DRAIN_RATE = {"availability.drain": "{every: 30d}"}
 CRASHES = ("worker-1", "worker-2", "leader", "manager-1")
 
 
@@ -46,52 +46,120 @@ def list_statuses(matrix: FailureMatrix) -> list[str]:
     return [each.status for each in matrix.list_checks()]
 
 
-def list_first_runs(matrix: FailureMatrix) -> list[str]:
-    """Work through the queue, and return the target of each run."""
-    order = []
-    script = matrix.runner.script
-    matrix.runner.script = lambda case, k: order.append(case.description.target) or script(case, k)
-    RunQueue(matrix).work()
-    return order
+def list_methods(matrix: FailureMatrix) -> dict[str, str]:
+    return {row.target: row.method for row, _ in matrix.list_rows()}
 
 
-def test_worst_row_is_simulated_even_without_a_budget() -> None:
-    assert list_first_runs(screen(budget_s=0)) == ["worker-1"]
+@pytest.fixture
+def _light(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Make the rows as costly as in a large swarm, where each gets a tenth of the load."""
+    monkeypatch.setattr(schedule, "fit_load_share", lambda *_: 0.1)
 
 
-def test_every_call_and_kind_gets_a_run_before_the_minor_rows() -> None:
-    """The node of db also has a task of web, and is an entry node."""
-    matrix = screen(**NO_BUDGET)
-
-    assert sorted(list_first_runs(matrix)) == ["all", "db", "worker-1"]
-    coverage = matrix.add_to(Summary()).failure_coverage
-    assert (coverage.calls, coverage.simulated) == (2, 2)
+def harm_web_most(case, _index) -> Errors:
+    return Errors(9 if case.subject == "web" else 3)
 
 
-def test_small_swarm_gets_a_run_of_every_row() -> None:
+def test_small_swarm_gets_a_run_of_every_row_at_the_full_load() -> None:
     matrix = screen(cheap_step_s=0)
 
-    assert len(set(list_first_runs(matrix))) == len(matrix.series)
+    simulate_all_rows(matrix)
+
+    assert set(list_methods(matrix).values()) == {"simulated"}
 
 
-def test_call_that_may_never_recover_comes_before_a_busier_one() -> None:
-    values = {"nodes.worker.count": "6"}
-    for name, nodes in {"kept": (3, 4), "busy": (5, 6)}.items():
-        others = ", ".join(f"node.hostname != worker-{k}" for k in range(1, 7) if k not in nodes)
-        placement = f"{{constraints: [node.role == worker, {others}]}}"
-        values[f"services.{name}"] = (
-            f"{{networks: [shop], endpoint_mode: dnsrr, placement: {placement}}}"
-        )
-    values["services.web.calls"] = (
-        "[{to: db, timeout: 1s}, {to: busy, timeout: 1s}, "
-        "{to: kept, share: 20%, timeout: 1s, dns: {once: true}}]"
+@pytest.mark.usefixtures("_light")
+def test_large_swarm_gets_light_rows_and_repeats_the_first() -> None:
+    matrix = screen(script=harm_web_most, **NO_BUDGET)
+
+    simulate_all_rows(matrix)
+
+    first, *others = matrix.add_to(Summary()).failure_matrix
+    assert (first.target, first.method, first.load_share) == ("web", "simulated", 1)
+    assert {(row.method, row.load_share) for row in others} == {("approximate", 0.1)}
+
+
+@pytest.mark.usefixtures("_light")
+def test_row_that_takes_the_first_place_is_repeated_too() -> None:
+    matrix = screen(script=lambda case, _: Errors(5 if case.subject == "db" else 1), **NO_BUDGET)
+    matrix.runner.light_script = lambda case, _: Errors({"web": 9, "db": 5}.get(case.subject, 1))
+
+    simulate_all_rows(matrix)
+
+    methods = list_methods(matrix)
+    assert next(iter(methods)) == "db"
+    assert {name for name, method in methods.items() if method == "simulated"} == {"web", "db"}
+
+
+@pytest.mark.usefixtures("_light")
+@pytest.mark.parametrize(("utilization", "method"), [(0.6, "approximate"), (0.7, "simulated")])
+def test_row_near_saturation_is_repeated_at_the_full_load(utilization: float, method: str) -> None:
+    matrix = screen(script=harm_web_most, **NO_BUDGET)
+    crash = predict_utilization(find_series(matrix, "worker-2"), utilization, "worker-3/cpu")
+    matrix.series = [crash, find_series(matrix, "web")]
+
+    simulate_all_rows(matrix)
+
+    assert crash.row.method == method
+
+
+@pytest.mark.usefixtures("_light")
+def test_light_row_that_does_not_recover_is_repeated_before_it_says_so() -> None:
+    matrix = screen(script=harm_web_most, **NO_BUDGET)
+    matrix.runner.light_script = lambda case, k: (
+        Errors(80, 0.05) if case.subject == "worker-2" else harm_web_most(case, k)
     )
 
-    order = list_first_runs(screen(values, **NO_BUDGET))
+    simulate_all_rows(matrix)
 
-    assert order.index("worker-3") < order.index("worker-5")
-    assert "kept" in order
-    assert "busy" not in order
+    row = find_series(matrix, "worker-2").row
+    assert (row.method, row.result) == ("simulated", Outcome.RECOVERS)
+
+
+@pytest.mark.usefixtures("_light")
+@pytest.mark.parametrize("options", [{"level": "full"}, {}])
+def test_full_effort_and_thresholds_need_the_full_load(options: dict[str, str]) -> None:
+    matrix = screen(FEW_FAILURES, harm_web_most, **NO_BUDGET, **options)
+
+    simulate_all_rows(matrix)
+
+    kinds = {row.kind for row, _ in matrix.list_rows() if row.method == "approximate"}
+    assert kinds == (set() if options else {"node", "drain"})
+
+
+def test_approximate_row_passes_no_threshold() -> None:
+    matrix = screen(FEW_FAILURES, only_updates=True)
+    for series in matrix.series:
+        add_runs(series, Errors(), load_share=0.1)
+
+    assert list_statuses(matrix) == ["inconclusive"]
+
+
+def test_row_without_requests_passes_no_threshold() -> None:
+    matrix = screen(LOSSLESS, only_updates=True)
+    series = add_runs(find_series(matrix, "web"), *[Errors()] * 8)
+    assert list_statuses(matrix) == ["pass"]
+
+    for run in series.runs:
+        run.record.workloads = {}
+    series.add(series.during)
+
+    assert list_statuses(matrix) == ["inconclusive"]
+
+
+@pytest.mark.parametrize(
+    ("texts", "targets"),
+    [(["update=web"], {"web"}), (["node=worker-*"], {"worker-1", "worker-2", "worker-3"})],
+)
+def test_events_select_their_rows(texts: list[str], targets: set[str]) -> None:
+    runner = ScriptedRunner()
+    base = make_base({})
+
+    events = [parse_event_pattern(text, runner.models.get(base.loaded)) for text in texts]
+
+    matrix = FailureMatrix(runner, base, runner.decide(base), events=events)
+
+    assert set(list_methods(matrix)) == targets
 
 
 def test_row_without_a_run_does_not_reassure() -> None:
@@ -113,38 +181,12 @@ def test_rows_are_ordered_by_what_clients_lose_in_half_an_hour() -> None:
     assert [row.projected_failures for row in rows] == pytest.approx([18_000, 8000, 600], rel=0.01)
 
 
-@pytest.mark.parametrize(("budget_s", "method"), [(0, "screened"), (100, "simulated")])
-def test_calculated_row_that_has_become_the_worst_needs_a_budget(
-    budget_s: float, method: str
-) -> None:
-    matrix = screen(SWARM, budget_s=budget_s, **NO_BUDGET)
-    add_runs(find_series(matrix, "worker-2"), Errors(3))
-
-    RunQueue(matrix).work()
-
-    assert find_series(matrix, "worker-1").row.method == method
-
-
 @pytest.mark.parametrize(("level", "runs"), [("quick", 1), ("full", 3)])
 def test_full_effort_averages_rows_whatever_that_costs(level: str, runs: int) -> None:
     matrix = screen(level=level, **NO_BUDGET)
     del matrix.series[1:]
 
-    RunQueue(matrix).work()
-
-    assert count_runs(matrix) == {"worker-1": runs}
-
-
-@pytest.mark.parametrize(("margin", "runs"), [(0.05, 2), (0.15, 1)])
-def test_row_is_repeated_while_a_threshold_is_near_its_limit_afterward(
-    margin: float, runs: int
-) -> None:
-    matrix = screen(**NO_BUDGET | {"minor_rows_s": 50})
-    del matrix.series[1:]
-    check = make_check("new", "inconclusive").model_copy(update={"margin": margin})
-    add_runs(matrix.series[0], Errors(3), after=[check])
-
-    RunQueue(matrix).work()
+    simulate_all_rows(matrix)
 
     assert count_runs(matrix) == {"worker-1": runs}
 
@@ -171,43 +213,6 @@ def test_update_is_repeated_only_while_it_has_failed_nothing() -> None:
     wanted = count_wanted_runs(matrix, cases)
 
     assert [wanted.get(series, 1) for series in cases] == [3, 1]
-
-
-@pytest.mark.parametrize(
-    ("target", "work_s", "is_sticky", "method"),
-    [
-        ("web", 5, False, "simulated"),
-        ("web", 6, False, "partial"),
-        ("web", 20, True, "simulated"),
-        ("web", 21, True, "partial"),
-        ("worker-1", 66, False, "simulated"),
-    ],
-)
-def test_long_update_gets_a_part_and_later_if_its_harm_adds_up(
-    target: str, work_s: float, method: str, *, is_sticky: bool
-) -> None:
-    channel = {"load.users.connection": "{pool: 2, streams: 50}"}
-    matrix = screen(channel, only_updates=True) if is_sticky else screen()
-    series = replace(find_series(matrix, target), work_s=work_s)
-
-    plan_first_run(matrix.runner, series).simulate()
-
-    assert series.row.method == method
-
-
-def test_part_of_a_drain_is_followed_by_runs_of_the_placement_that_it_leaves() -> None:
-    """Swarm does not move tasks back, so the node that is drained last stays empty."""
-    matrix = screen()
-    drain = find_series(matrix, "all")
-    assert plan_final_state(matrix.runner, drain) is None
-    add_runs(drain, Errors(3), part=Part())
-
-    RunQueue(matrix, [drain]).work(Reason.REQUIRED)
-
-    placement = drain.final_state.metrics.model.placement
-    assert {*placement["web"], *placement["db"]} == {"worker-1", "worker-2"}
-    assert drain.row.imbalance.emptied_nodes == ("worker-3",)
-    assert plan_final_state(matrix.runner, drain) is None
 
 
 @pytest.mark.parametrize(("first_loss", "status", "runs"), [(4, "fail", 5), (99, "pass", 8)])
@@ -241,14 +246,6 @@ def test_row_is_repeated_only_within_a_factor_of_two_of_its_limit(
     assert [row.target for row in rows if row.fails_threshold] == ["web"] * (status == "fail")
 
 
-def test_threshold_without_a_budget_stays_undecided() -> None:
-    matrix = screen(LOSSLESS, only_updates=True, budget_s=0)
-
-    decide_thresholds(matrix)
-
-    assert (list_statuses(matrix), count_runs(matrix)) == (["inconclusive"], {})
-
-
 @pytest.mark.parametrize(("for_s", "status", "runs"), [(2, "pass", 1), (3, "inconclusive", 3)])
 def test_availability_needs_the_events_that_have_a_rate(for_s: int, status: str, runs: int) -> None:
     """Six nodes may each cost 3 s in a million."""
@@ -264,7 +261,7 @@ def test_availability_needs_the_events_that_have_a_rate(for_s: int, status: str,
 @pytest.mark.parametrize(
     ("is_stopped", "note"), [(False, "matrix.some_screened"), (True, "matrix.interrupted")]
 )
-def test_summary_lists_the_rows_without_runs_by_their_risk(note: str, *, is_stopped: bool) -> None:
+def test_summary_lists_the_rows_without_runs(note: str, *, is_stopped: bool) -> None:
     matrix = screen(SWARM)
     matrix.series = [find_series(matrix, x) for x in ("admin", "web", "db", "worker-2")]
     add_runs(matrix.series[-1], Errors(3))
@@ -272,25 +269,8 @@ def test_summary_lists_the_rows_without_runs_by_their_risk(note: str, *, is_stop
 
     summary = matrix.add_to(Summary())
 
-    assert [each.target for each in summary.failure_matrix_skipped] == ["db", "web", "admin"]
+    assert {each.target for each in summary.failure_matrix_skipped} == {"db", "web", "admin"}
     assert (summary.failure_matrix_note.code, summary.unreached_services) == (note, ("admin",))
-
-
-def test_calculated_crash_of_the_leader_follows_the_simulated_one_of_a_follower() -> None:
-    matrix = screen()
-    add_runs(find_series(matrix, "manager-1"), Errors(50))
-
-    assert [row.target for row, _ in matrix.list_rows()[:3]] == ["manager-1", "leader", "worker-1"]
-
-
-def test_only_the_worst_crash_of_the_leader_is_listed() -> None:
-    matrix = screen({"services.db.placement.constraints": "[node.hostname == manager-2]"})
-
-    leaders = [row for row, _ in matrix.list_rows() if row.target == "leader"]
-
-    assert [(row.equivalent, row.result) for row in leaders] == [
-        (("manager-2",), Outcome.NO_RECOVERY)
-    ]
 
 
 def test_large_matrix_merges_similar_nodes_except_a_named_one() -> None:
@@ -327,7 +307,7 @@ def test_swarm_that_fails_over_5_percent_with_all_nodes_up_gets_no_rows(
     assert (summary.failure_matrix_note.code == "matrix.already_failing") == (not rows)
 
 
-def test_costly_update_leaves_out_the_workloads_that_share_no_service() -> None:
+def test_costly_update_leaves_out_the_workloads_that_do_not_reach_its_service() -> None:
     """The clerks call db, as web does for the users."""
     values = {
         "services.admin": "{ports: ['81:80']}",
@@ -343,9 +323,12 @@ def test_costly_update_leaves_out_the_workloads_that_share_no_service() -> None:
     matrix = FailureMatrix(runner, base, runner.decide(base), only_updates=True)
 
     left_out = {x.case.subject: add_runs(x, Errors()).row.workloads_left_out for x in matrix.series}
-    assert left_out == {"admin": ("users", "clerks")} | dict.fromkeys(
-        ("web", "db", "desk"), ("staff",)
-    )
+    assert left_out == {
+        "admin": ("users", "clerks"),
+        "web": ("staff", "clerks"),
+        "db": ("staff",),
+        "desk": ("users", "staff"),
+    }
 
 
 def test_each_case_is_screened_at_the_peak_at_which_it_is_worst() -> None:
@@ -390,7 +373,7 @@ def test_threshold_covers_only_its_own_rows() -> None:
     assert [matrix.must_be_lossless(each.row) for each in (db, web)] == [True, False]
 
 
-def test_every_crash_of_the_leader_that_a_threshold_covers_is_listed() -> None:
+def test_every_crash_of_the_leader_is_listed() -> None:
     values = {
         "services.db.placement.constraints": "[node.hostname == manager-2]",
         "thresholds": "[failure_matrix.node.errors_for < 9s]",
@@ -404,7 +387,7 @@ def test_every_crash_of_the_leader_that_a_threshold_covers_is_listed() -> None:
 def test_chosen_cases_all_get_a_run() -> None:
     matrix = screen(**NO_BUDGET)
 
-    RunQueue(matrix, [find_series(matrix, x) for x in ("web", "manager-1")]).work(Reason.REQUIRED)
+    simulate_in_full(matrix, [find_series(matrix, x) for x in ("web", "manager-1")])
 
     assert count_runs(matrix) == {"web": 1, "manager-1": 1}
 
@@ -439,15 +422,4 @@ def test_thresholds_need_no_further_run_once_all_have_failed() -> None:
 
     decide_thresholds(matrix)
 
-    assert len(count_runs(matrix)) == BATCH_SIZE < len(matrix.series)
-
-
-@pytest.mark.parametrize(("rates", "method"), [({}, "partial"), (DRAIN_RATE, "simulated")])
-def test_requested_row_with_a_rate_gets_a_whole_run(rates: dict[str, str], method: str) -> None:
-    matrix = screen(rates)
-    drain = find_series(matrix, "all")
-    add_runs(drain, Errors(3), part=Part())
-
-    RunQueue(matrix, [drain]).work(Reason.REQUIRED)
-
-    assert drain.row.method == method
+    assert len(count_runs(matrix)) == 2 * schedule.BATCH_SIZE < len(matrix.series)
