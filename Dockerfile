@@ -5,6 +5,7 @@ ARG BASE=python:3.13-slim
 FROM ${BASE}
 COPY pyproject.toml README.md LICENSE /src/
 COPY sim /src/sim
+COPY docs /src/docs
 # Compile the engine into the image, so that containers start without compiling.
 ENV NETSIM_CACHE_DIR=/var/cache/netsim
 RUN python3 -m pip install --no-cache-dir '/src[traces]' \

@@ -92,12 +92,15 @@ def load_as_written(
     file = name = files[0]
     text = read_scenario_or_stack_file(file)
     nodes = Overrides.coerce(overrides).nodes
+    guessed = []
     if (kind := detect_file_kind(text)) != "scenario":
         if files[1:] or kind == "stack":
             # Imported here because plain scenarios should not pay for importing it.
-            from netsim.importers.stack.importer import generate_scenario_yaml
+            from netsim.importers.stack.importer import get_stack_folder, import_stack
 
-            text = generate_scenario_yaml(arguments, nodes)
+            imported = import_stack(*arguments, nodes=nodes)
+            text = imported.to_yaml(get_stack_folder(arguments))[0]
+            guessed = imported.draft.findings
             name = f"scenario generated from {file}"
         else:
             reject_non_scenario_file(text, file)
@@ -113,6 +116,7 @@ def load_as_written(
         if name != file and all(are_derived):
             raise DerivedScenarioError(str(error)) from error
         raise
+    scenario._findings += tuple(guessed)
     scenario._input_files = tuple(arguments)
     return scenario
 

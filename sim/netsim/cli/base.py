@@ -12,6 +12,7 @@ from netsim.cli.ci import CiOutputs
 from netsim.cli.command_files import list_command_files
 from netsim.cli.errors import ExitCode, UsageError, print_stderr, print_warning, report_error
 from netsim.core.crash import earlier_crashes
+from netsim.core.data_files import find_manual
 from netsim.core.errors import CrashError
 from netsim.core.output_files import PREVIOUS_SUFFIX, CommandOutputs
 
@@ -34,6 +35,11 @@ class NetsimGroup(TyperGroup):
         for title, rows in panels.items():
             with formatter.section(title):
                 formatter.write_dl(rows)
+
+    def format_epilog(self, ctx: Any, formatter: Any) -> None:
+        """Write the epilog, and where the manual is."""
+        super().format_epilog(ctx, formatter)
+        formatter.write(f"\nManual: {find_manual()}\n")
 
 
 class NetsimCommand(TyperCommand):

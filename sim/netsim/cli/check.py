@@ -19,6 +19,8 @@ def check_scenario(
     loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
     managers: options.ManagersOption = None,
+    zones: options.ZonesOption = None,
+    labels: options.LabelOption = None,
     cpu_times: options.CpuOption = None,
     out: options.OutFileOption = None,
     output_format: options.FormatOption = OutputFormat.TEXT,
@@ -42,7 +44,10 @@ def check_scenario(
 
     options.note_merged_stacks(files)
     report = check(
-        files, options.parse_overrides(set_values, add_values, loads, nodes, cpu_times, managers)
+        files,
+        options.parse_overrides(
+            set_values, add_values, loads, nodes, cpu_times, managers, zones, labels
+        ),
     )
     is_text = output_format is OutputFormat.TEXT
     if report.problems and is_text:

@@ -61,6 +61,8 @@ def compare_scenarios(
     loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
     managers: options.ManagersOption = None,
+    zones: options.ZonesOption = None,
+    labels: options.LabelOption = None,
     cpu_times: options.CpuOption = None,
     runs: options.RunsOption = None,
     seed: options.SeedOption = None,
@@ -96,7 +98,7 @@ def compare_scenarios(
     )
 
     overrides = options.parse_overrides(set_values, add_values)
-    shared = options.parse_overrides(None, None, loads, nodes, cpu_times, managers)
+    shared = options.parse_overrides(None, None, loads, nodes, cpu_times, managers, zones, labels)
     create_output_directory(out)
     with show_progress(quiet=quiet) as progress:
         comparison = compare(

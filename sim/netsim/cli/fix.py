@@ -36,6 +36,8 @@ def fix_scenario(
     loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
     managers: options.ManagersOption = None,
+    zones: options.ZonesOption = None,
+    labels: options.LabelOption = None,
     cpu_times: options.CpuOption = None,
     seed: options.SeedOption = None,
     jobs: options.JobsOption = 0,
@@ -71,7 +73,9 @@ def fix_scenario(
     is_writable = patch_file and any(os.access(x, os.W_OK) for x in (patch_file, patch_file.parent))
     if patch_file and (patch_file.is_dir() or not is_writable):
         raise UsageError(f"cannot write {patch_file}: name a file in a writable directory")
-    overrides = options.parse_overrides(set_values, add_values, loads, nodes, cpu_times, managers)
+    overrides = options.parse_overrides(
+        set_values, add_values, loads, nodes, cpu_times, managers, zones, labels
+    )
     with show_steps(quiet=quiet) as show_step:
         result = fix(
             files,

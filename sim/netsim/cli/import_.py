@@ -33,6 +33,8 @@ def import_scenario(
     *,
     nodes: options.NodesOption = None,
     managers: options.ManagersOption = None,
+    zones: options.ZonesOption = None,
+    labels: options.LabelOption = None,
     load: Annotated[
         str | None,
         declare_option(
@@ -84,7 +86,7 @@ def import_scenario(
 
     Examples:
         netsim import docker-stack.yml --nodes 3x4 --load 200/s -o scenario.yaml
-        netsim import shop=shop.yml blog=blog.yml -o swarm.yaml
+        netsim import shop=shop.yml blog=blog.yml --nodes app=9xaws/c5.xlarge --zones 3 -o s.yaml
         netsim import --live --host ssh://manager-1 --requests access.log -o swarm.yaml
         netsim import docker-stack.yml --traces traces.jsonl -o scenario.yaml
     """
@@ -110,12 +112,11 @@ def import_scenario(
     _check_recordings(
         recordings, is_live=is_daemon_active_in_swarm, has_requests=requests is not None
     )
-    if swarm_count and nodes is not None:
+    if swarm_count and nodes:
         raise UsageError("--nodes cannot be used with --live or a recording, which list the nodes")
     if managers and not files:
         raise UsageError("--managers needs stack files")
-    given = options.parse_overrides(None, nodes=nodes, cpu_times=cpu_times, managers=managers)
-    nodes = given.nodes
+    given = options.parse_overrides(None, None, None, nodes, cpu_times, managers, zones, labels)
     load_factor, load_rps = options.parse_load(load)
 
     source = live.TrafficSource(requests, log_format, prometheus_url)
@@ -139,7 +140,9 @@ def import_scenario(
         import_files = partial(import_inspect_files, inspected) if inspected else import_stack
         imported = None
         if files or inspected:
-            imported = import_files(*files, nodes=nodes, load=peak_rps, env_files=env_files or ())
+            imported = import_files(
+                *files, nodes=given.nodes, load=peak_rps, env_files=env_files or ()
+            )
             if traffic is not None:
                 from netsim.analysis.calibration import fit_imported_scenario
 
@@ -149,7 +152,9 @@ def import_scenario(
                 )
         load_rps = peak_rps
     if traces:
-        imported = import_traces(traces, imported, nodes=nodes, load_rps=load_rps, render=render)
+        imported = import_traces(
+            traces, imported, nodes=given.nodes, load_rps=load_rps, render=render
+        )
         if not quiet:
             _print_trace_notes(imported)
     assert imported is not None

@@ -14,9 +14,10 @@ from netsim.cli.output import write_output
 from netsim.core.portability import quote_arguments
 
 
-def read_starter_scenario() -> str:
-    """Return the commented example scenario that `netsim init` writes."""
-    return (files("netsim") / "data" / "starter.yaml").read_text(encoding="utf-8")
+def read_starter_scenario(*, large: bool = False) -> str:
+    """Return a commented example scenario that `netsim init` writes."""
+    name = "starter_large.yaml" if large else "starter.yaml"
+    return (files("netsim") / "data" / name).read_text(encoding="utf-8")
 
 
 def create_scenario(
@@ -30,6 +31,14 @@ def create_scenario(
             "-o --out FILE", "Same as the FILE argument.", options.OUTPUT_HELP_HEADING
         ),
     ] = None,
+    large: Annotated[
+        bool,
+        options.declare_option(
+            "--large",
+            "Write a shop on 60 cloud machines in three zones, with their prices.",
+            options.SCENARIO_HELP_HEADING,
+        ),
+    ] = False,
     quiet: options.QuietOption = False,
 ) -> None:
     """Create a commented example scenario to start from.
@@ -38,11 +47,12 @@ def create_scenario(
 
     Examples:
         netsim init shop.yaml
+        netsim init --large swarm.yaml
     """
     file = out or file
     if file.exists():
         raise UsageError(f"{file} already exists; choose another file name")
-    write_output(read_starter_scenario(), file)
+    write_output(read_starter_scenario(large=large), file)
     if not quiet:
         command = quote_arguments("netsim", "run", file, "-o", "out")
         typer.echo(f"Created {file}. Edit it, then simulate it:\n  {command}")

@@ -102,10 +102,11 @@ LoadOption = Annotated[
     ),
 ]
 NodesOption = Annotated[
-    str | None,
+    list[str] | None,
     declare_option(
-        "--nodes NxCPUS",
-        "Number of nodes and CPUs per node for a stack file, such as 3x4. Default: a small "
+        "--nodes NODES",
+        "The nodes for a stack file: COUNTxCPUS, such as 3x4, or GROUP=COUNTxMACHINE, such as "
+        "app=45xaws/c5.xlarge or db=3x16@90EUR/month. Repeat it for each group. Default: a small "
         "cluster that fits the stack.",
         SCENARIO_HELP_HEADING,
     ),
@@ -114,11 +115,29 @@ ManagersOption = Annotated[
     int | None,
     declare_option(
         "--managers N",
-        "How many of the --nodes are managers. Default: all, up to 7, unless the stack needs "
-        "workers.",
+        "The number of managers. Default: the group named manager, or else three.",
         SCENARIO_HELP_HEADING,
         min=1,
         max=99,
+    ),
+]
+ZonesOption = Annotated[
+    int | None,
+    declare_option(
+        "--zones N",
+        "Spread the --nodes over this many zones.",
+        SCENARIO_HELP_HEADING,
+        min=1,
+        max=26,
+    ),
+]
+LabelOption = Annotated[
+    list[str] | None,
+    declare_option(
+        "--label WHERE:KEY=VALUE",
+        "Give a group or node of --nodes a label or hostname, such as app:disk=ssd or "
+        "db-1:hostname=pg01. Repeatable.",
+        SCENARIO_HELP_HEADING,
     ),
 ]
 CpuOption = Annotated[
@@ -262,15 +281,18 @@ def parse_overrides(
     set_values: Sequence[str] | None,
     add_values: Sequence[str] | None = None,
     loads: Sequence[str] | None = None,
-    nodes: str | None = None,
+    nodes: str | Sequence[str] | None = None,
     cpu_times: Sequence[str] | None = None,
     managers: int | None = None,
+    zones: int | None = None,
+    labels: Sequence[str] | None = None,
 ) -> Overrides:
-    """Parse `--set`, `--add`, `--load`, `--nodes`, `--cpu` and `--managers` into changes.
+    """Parse `--set`, `--add`, `--load`, `--cpu` and the options for the nodes into changes.
 
     Raises:
         UsageError: A value is malformed.
     """
+    from netsim.scenario.cluster_options import ClusterOptions
     from netsim.scenario.overrides import Overrides
 
     values = {}
@@ -278,11 +300,12 @@ def parse_overrides(
         parse_seconds("--cpu", time)
         values[f"services.{service}.work.cpu"] = f"{{exponential: {{mean: {time}}}}}"
     values |= _parse_assignments("--set", set_values)
+    groups = [nodes] if isinstance(nodes, str) else nodes or ()
     return Overrides(
         values,
         _parse_assignments("--add", add_values),
         *_combine_loads([text for text in loads or () if "=" not in text]),
-        _add_managers(check_nodes(nodes), managers),
+        ClusterOptions.from_arguments(groups, managers, zones, labels or ()).format(),
         service_rps=_parse_service_loads([text for text in loads or () if "=" in text]),
     )
 
@@ -295,17 +318,6 @@ def _parse_service_loads(texts: Sequence[str]) -> dict[str, float]:
             raise UsageError(f"invalid --load {service}={text}: expected a rate, such as 30/s")
         rates[service] = rps
     return rates
-
-
-def _add_managers(nodes: str | None, managers: int | None) -> str | None:
-    if managers is None:
-        return nodes
-    from netsim.importers.stack.nodes import parse_cluster_size
-
-    size = parse_cluster_size(nodes or "")
-    if size is None or managers > size[0]:
-        raise UsageError(f"--managers {managers} needs --nodes with at least as many, such as 5x4")
-    return f"{size[0]}x{size[1]}:{managers}"
 
 
 def note_merged_stacks(files: Sequence[Path]) -> None:
@@ -368,16 +380,6 @@ def parse_load(text: str | None) -> tuple[float, float | None]:
     raise UsageError(
         f"invalid --load {text}: expected a rate or a factor above zero, such as 120/s or 3x"
     )
-
-
-def check_nodes(text: str | None) -> str | None:
-    """Return the value of `--nodes`, or raise `UsageError` if it is malformed."""
-    if text is not None:
-        from netsim.importers.stack.nodes import parse_cluster_size
-
-        if parse_cluster_size(text) is None:
-            raise UsageError(f"invalid --nodes {text}: expected nodes x CPUs per node, such as 3x4")
-    return text
 
 
 def _parse_assignments(

@@ -106,6 +106,8 @@ def plan_capacity(
     loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
     managers: options.ManagersOption = None,
+    zones: options.ZonesOption = None,
+    labels: options.LabelOption = None,
     cpu_times: options.CpuOption = None,
     tolerance: Annotated[
         str | None,
@@ -187,7 +189,7 @@ def plan_capacity(
             start=None if start is None else _parse_date(start),
             zero_downtime=zero_downtime,
             overrides=options.parse_overrides(
-                set_values, add_values, loads, nodes, cpu_times, managers
+                set_values, add_values, loads, nodes, cpu_times, managers, zones, labels
             ),
             search=SearchOptions(
                 tolerance=precision, max_runs=max_runs, seed=seed, engine=engine, on_point=on_point

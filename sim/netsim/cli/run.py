@@ -45,6 +45,8 @@ def run_scenario(
     loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
     managers: options.ManagersOption = None,
+    zones: options.ZonesOption = None,
+    labels: options.LabelOption = None,
     cpu_times: options.CpuOption = None,
     ignore_limits: Annotated[
         bool,
@@ -184,7 +186,9 @@ def run_scenario(
         require_extra("openmetrics", "--export openmetrics")
     if accept and not (zero_downtime or n_plus or zone_down):
         raise UsageError("--accept requires --zero-downtime, --n-plus N or --zone-down")
-    overrides = options.parse_overrides(set_values, add_values, loads, nodes, cpu_times, managers)
+    overrides = options.parse_overrides(
+        set_values, add_values, loads, nodes, cpu_times, managers, zones, labels
+    )
     options.note_merged_stacks(files)
     goals = Goals(zero_downtime, n_plus, accept or (), spine_down, zone_down)
     scenario = load(files, options.override_thresholds(files, overrides, thresholds, goals))

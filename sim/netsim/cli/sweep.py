@@ -59,6 +59,8 @@ def run_sweep(
     loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
     managers: options.ManagersOption = None,
+    zones: options.ZonesOption = None,
+    labels: options.LabelOption = None,
     cpu_times: options.CpuOption = None,
     runs: options.RunsOption = None,
     seed: options.SeedOption = None,
@@ -148,7 +150,7 @@ def run_sweep(
         result = sweep(
             file,
             overrides=options.parse_overrides(
-                set_values, add_values, loads, nodes, cpu_times, managers
+                set_values, add_values, loads, nodes, cpu_times, managers, zones, labels
             ),
             seed=seed,
             runs=runs,

@@ -30,6 +30,8 @@ def trace_request(
     loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
     managers: options.ManagersOption = None,
+    zones: options.ZonesOption = None,
+    labels: options.LabelOption = None,
     cpu_times: options.CpuOption = None,
     out: options.OutFileOption = None,
     output_format: options.FormatOption = OutputFormat.TEXT,
@@ -47,7 +49,9 @@ def trace_request(
     from netsim.api.trace import trace
     from netsim.report.text.trace import render_trace
 
-    overrides = options.parse_overrides(set_values, add_values, loads, nodes, cpu_times, managers)
+    overrides = options.parse_overrides(
+        set_values, add_values, loads, nodes, cpu_times, managers, zones, labels
+    )
     result = trace(files, source, target, overrides=overrides)
     print_result(
         result.to_json,

@@ -40,6 +40,8 @@ def verify_scenario(
     loads: options.LoadOption = None,
     nodes: options.NodesOption = None,
     managers: options.ManagersOption = None,
+    zones: options.ZonesOption = None,
+    labels: options.LabelOption = None,
     cpu_times: options.CpuOption = None,
     runs: options.RunsOption = None,
     seed: options.SeedOption = None,
@@ -74,7 +76,10 @@ def verify_scenario(
     create_output_directory(out)
     recording = read_recording(against)
     scenario = load(
-        files, options.parse_overrides(set_values, add_values, loads, nodes, cpu_times, managers)
+        files,
+        options.parse_overrides(
+            set_values, add_values, loads, nodes, cpu_times, managers, zones, labels
+        ),
     )
     execution = options.choose_execution(jobs, None, no_cache=no_cache, quiet=quiet)
     simulate = partial(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from functools import cache
 from importlib.resources import files
+from pathlib import Path
 from typing import Any
 
 from netsim.core.time_units import PS_PER_S
@@ -44,3 +45,10 @@ def extract_data_table_values(rows: Mapping[str, Mapping[str, Any]]) -> dict[str
         )
         for name, row in rows.items()
     }
+
+
+def find_manual() -> Path:
+    """Return the first page of the manual: the copy in a wheel, or else that of the checkout."""
+    package = Path(str(files("netsim")))
+    shipped = package / "manual" / "index.md"
+    return shipped if shipped.exists() else package.parents[1] / "docs" / "index.md"

@@ -119,6 +119,12 @@ stack:
     severity: note
     why: The tasks stay pending until a node has the label. netsim reports this only while it does not know your nodes.
     fix: Add the label to a node, or to the engine's configuration for an engine label.
+  guessed-placement:
+    title: The nodes for a constraint are a guess
+    severity: note
+    quotes_repeats: true
+    why: A placement constraint fits neither the name nor the role of a group in `--nodes`.
+    fix: Say which group or node has the label or hostname, with `--label`.
   no-common-network:
     title: Settings name a service on another network
     harm: cannot_serve

@@ -25,6 +25,12 @@ data_directories:
   mariadb: [{since: 0, path: /var/lib/mysql}]
   mongo: [{since: 0, path: /data/db}]
 
+# One way between two zones of `--zones`.
+zone_latency:
+  value: 500us
+  source: an estimate, for a round trip of 1 ms between the zones of one cloud region
+  confidence: low
+
 # Regular expressions for whole words in the name of a service or an image.
 words:
   web: 'web\w*|\w*app|\w*api|front\w*|backend|server|site|www|ui|http'
@@ -44,6 +50,11 @@ words:
 
 # Regular expressions that are searched for in a value.
 patterns:
+  # The label that names a node's zone, the value of a label that only marks a node, and the name
+  # of a node group for data stores.
+  zone_label: '(^|[._/-])(zone|az|dc|datacenter|site)$'
+  label_flag: 'true|yes|1|on|enabled'
+  data_group: 'data|db|stor|state'
   # A command that ends with a migration or a similar step.
   one_shot_command: '\b(migrate|migration:run|alembic upgrade|db upgrade|collectstatic|db:(seed|prepare|setup))\b[^;&|\n]*\s*$'
   # A command that makes several services one redundant store: MinIO's erasure-coded server pool.

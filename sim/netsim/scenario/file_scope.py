@@ -26,8 +26,9 @@ class OutsideRepositoryError(PermissionError, NetsimError):
 class FileScope(NamedTuple):
     """The files that an input may name.
 
-    These are the files in its checkout, or in its directory if there is none. The checkout in which
-    netsim runs and the directories of `--allow-read` count too. `.git` never does.
+    These are the files in its checkout, or if there is none, in its directory and in a working
+    directory above it. The checkout in which netsim runs and the directories of `--allow-read`
+    count too. `.git` never does.
 
     Attributes:
         folder: The directory of the input. None stands for the command line, which has no limits.
@@ -72,6 +73,11 @@ COMMAND_LINE = FileScope(None)
 def _iter_roots(folder: str) -> Iterator[str | None]:
     yield folder
     yield from map(find_checkout, (folder, "."))
+    here = os.path.realpath(".")
+    if Path(os.path.realpath(folder)).is_relative_to(here) and not (
+        find_checkout(folder) or is_shared_folder(here)
+    ):
+        yield here
     yield from os.environ.get(ALLOWED_FOLDERS_VARIABLE, "").split(os.pathsep)
 
 

@@ -27,7 +27,8 @@ class Overrides:
         load: The factor by which all workloads are multiplied, as with `--load 2x`.
         load_rps: The total request rate to scale the workloads to, as with `--load 120/s`.
         nodes: The cluster on which to run a stack file, as with `--nodes 3x4`. "3x4:1" adds
-            `--managers 1`.
+            `--managers 1`. Groups, zones and labels are separated by spaces, as in
+            "app=6xaws/c5.xlarge db=3x8 zones:3 db-1:pg=primary".
         from_file: The paths that come from a sweep file. Like a scenario, their values
             can name only files in the repository.
         service_rps: The request rate of single services, as with `--load api=30/s`.

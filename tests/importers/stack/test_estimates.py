@@ -13,6 +13,7 @@ from netsim.importers.stack.assumed_load import (
 from netsim.importers.stack.call_graph import StackCall
 from netsim.importers.stack.draft import ScenarioDraft, ServiceCapacity
 from netsim.importers.stack.importer import import_parsed_stack
+from netsim.scenario.cluster_options import ClusterOptions
 from tests.importers.stack.helpers import constrain, parse_services
 
 WEB = "web: {image: a, ports: ['80:8000']}"
@@ -20,7 +21,8 @@ ROUTER = "deploy: {labels: ['traefik.http.routers.a.rule=Host(`a`)']}"
 
 
 def estimate(*services: str, rest: str = "", **options: Any) -> ScenarioDraft:
-    return import_parsed_stack(parse_services(*services, rest=rest), **options).draft
+    cluster = ClusterOptions(options.pop("size", None), options.pop("managers", None))
+    return import_parsed_stack(parse_services(*services, rest=rest), cluster, **options).draft
 
 
 def get_assumed(draft: ScenarioDraft) -> dict[str, tuple[str, str, str]]:

@@ -63,7 +63,7 @@ def test_imported_scenario_cites_evidence_for_calls_and_assumptions(shop: Path) 
         == 0
     )
     scenario = netsim.load(out)
-    assert [len(scenario.node_names()), scenario.nodes["node"].cores] == [5, 8]
+    assert [len(scenario.node_names()), scenario.nodes["worker"].cores] == [5, 8]
     assert [str(call.to) for call in scenario.services["front"].calls] == ["shop"]
     assert [str(call.to) for call in scenario.services["shop"].calls] == ["db"]
     assert str(scenario.load["users"].to) == "front:80"

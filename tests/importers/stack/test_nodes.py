@@ -7,8 +7,7 @@ import pytest
 from netsim.importers.stack.nodes import (
     AssumedNodes,
     estimate_cluster_nodes,
-    parse_cluster_size,
-    parse_manager_count,
+    list_unschedulable_services,
 )
 from tests.importers.stack.helpers import constrain, parse_services
 
@@ -38,25 +37,17 @@ def bind_host_port(port: int, deploy: str) -> str:
 
 
 @pytest.mark.parametrize(
-    ("text", "size", "managers"),
-    [("5x8", (5, 8), None), (" 5 X 8:3", (5, 8), 3), ("0x8", None, None), ("5x0", None, None)],
-)
-def test_cluster_size_is_nodes_then_cpus(text: str, size: object, managers: int | None) -> None:
-    assert (parse_cluster_size(text), parse_manager_count(text)) == (size, managers)
-
-
-@pytest.mark.parametrize(
     ("settings", "count", "managers", "roles"),
     [
-        ("", 9, None, (7, 2)),
-        ("", 9, 3, (3, 6)),
+        ("", 9, None, (3, 6)),
+        ("", 9, 7, (7, 2)),
         (WORKER, 4, None, (1, 3)),
         (WORKER, 5, None, (3, 2)),
         (WORKER, 5, 2, (2, 3)),
         (bind_host_port(80, "replicas: 6"), 2, None, (2, 0)),
     ],
 )
-def test_given_nodes_are_managers_unless_the_stack_needs_workers(
+def test_three_given_nodes_are_managers_unless_that_leaves_too_few_workers(
     settings: str, count: int, managers: int | None, roles: tuple[int, int]
 ) -> None:
     assert count_roles(estimate(settings, size=(count, 2), managers=managers)) == roles
@@ -68,11 +59,11 @@ def test_given_nodes_are_managers_unless_the_stack_needs_workers(
         ([""], (3, 0)),
         ([constrain("node.role != manager")], (3, 2)),
         ([constrain("node.role != worker")], (3, 0)),
-        (["deploy: {replicas: 9, placement: {max_replicas_per_node: 2}}"], (5, 0)),
-        ([bind_host_port(80, "replicas: 9")], (7, 2)),
-        ([bind_host_port(80, "replicas: 2")] * 2, (4, 0)),
+        (["deploy: {replicas: 9, placement: {max_replicas_per_node: 2}}"], (3, 2)),
+        ([bind_host_port(80, "replicas: 9")], (3, 6)),
+        ([bind_host_port(80, "replicas: 2")] * 2, (3, 1)),
         ([bind_host_port(port, "replicas: 2") for port in (80, 81)], (3, 0)),
-        ([constrain(f"node.labels.slot == {n}") for n in range(4)], (4, 0)),
+        ([constrain(f"node.labels.slot == {n}") for n in range(4)], (3, 1)),
         ([constrain(f"node.hostname == host{n}", "node.role == worker") for n in "abc"], (3, 3)),
         ([constrain("node.role == worker", deploy="replicas: 0")], (3, 0)),
     ],
@@ -97,24 +88,25 @@ def test_assumed_nodes_have_room_for_the_reservations(
     settings: list[str], count: int, cores: int, min_cores: int
 ) -> None:
     nodes = estimate(*settings)
-    group = nodes.groups["node"]
-    assert (group["count"], group["cores"], nodes.min_cores) == (count, cores, min_cores)
+    assert (sum(count_roles(nodes)), nodes.min_cores) == (count, min_cores)
+    assert {each["cores"] for each in nodes.groups.values()} == {cores}
 
 
 def test_given_cpus_are_kept_even_if_the_reservations_need_more() -> None:
-    nodes = estimate(constrain(deploy=reserve(6)), size=(5, 2))
-    assert nodes.groups == {"node": {"count": 5, "role": "manager", "cores": 2}}
+    nodes = estimate(constrain(deploy=reserve(6)), size=(3, 2))
+    assert nodes.groups == {"node": {"count": 3, "role": "manager", "cores": 2}}
 
 
 def test_constraints_that_no_node_can_meet_make_a_service_unschedulable() -> None:
-    nodes = estimate(
+    settings = (
         constrain("node.labels.a == x", "node.labels.a == y"),
         constrain("node.labels.a == x", "node.labels.a != X"),
         constrain("node.role == manager", "node.role != manager"),
         constrain("node.platform.arch == amd64"),
         constrain("node.labels.a == x", "node.labels.a != y", "node.platform.arch == x86_64"),
     )
-    assert nodes.unschedulable_services == ["s0", "s1", "s2", "s3"]
+    stack = parse_services(*(f"s{n}: {{image: a, {each}}}" for n, each in enumerate(settings)))
+    assert list_unschedulable_services(stack) == ["s0", "s1", "s2", "s3"]
 
 
 def test_services_on_one_host_give_it_all_their_labels() -> None:

@@ -27,6 +27,7 @@ from netsim.importers.stack.importer import ImportedStack, import_parsed_stack
 from netsim.importers.stack.include import read_stack_with_env_files
 from netsim.importers.stack.programs import identify_service
 from netsim.importers.stack.service import NODE_ID_HOSTNAME_PREFIX
+from netsim.scenario.cluster_options import ClusterOptions
 from netsim.scenario.engine_versions import is_valid_release
 from netsim.scenario.ignore_rules import NETSIM_EXTENSION_KEY
 
@@ -112,8 +113,7 @@ def _copy_unmodeled_options(plain: ImportedStack) -> None:
 def import_swarm(
     recordings: Sequence[SwarmRecording],
     *sources: str | os.PathLike[str],
-    size: tuple[int, int] | None = None,
-    managers: int | None = None,
+    cluster: ClusterOptions | None = None,
     load: float | None = None,
     env_files: Sequence[str | os.PathLike[str]] = (),
     simulate: Callable[[str, float], CalibrationRunResult | None] = lambda text, rps: None,
@@ -125,8 +125,7 @@ def import_swarm(
             nodes, the services and the load, and all of them give the CPU times.
         *sources: The stack files that the swarm was deployed from. The scenario then refers to
             them.
-        size: The number of nodes and their CPUs, if the swarm's nodes are not known.
-        managers: How many of those nodes are managers.
+        cluster: The nodes, if the recording has none.
         load: The total load during the recording, in req/s.
         env_files: Files with values for the variables in the stack files.
         simulate: Simulates the text of a scenario at a rate in req/s, to correct the fit for
@@ -146,7 +145,7 @@ def import_swarm(
         if sources
         else convert_swarm_to_stack(swarm)
     )
-    plain = import_parsed_stack(stack, size, known, files, managers)
+    plain = import_parsed_stack(stack, cluster, known, files)
     draft = plain.draft
     if swarm.nodes:
         _apply_recorded_nodes(plain, swarm)

@@ -20,7 +20,7 @@ from netsim.importers.live.errors import SwarmFileError, SwarmReadError
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import SwarmRecording
 from netsim.importers.stack.importer import ImportedStack
-from netsim.importers.stack.nodes import parse_cluster_size, parse_manager_count
+from netsim.scenario.cluster_options import ClusterOptions
 from netsim.scenario.file_scope import COMMAND_LINE
 from netsim.scenario.sanitize import sanitize_strings
 from netsim.scenario.text_files import read_text
@@ -120,8 +120,7 @@ def import_inspect_files(
     return import_swarm(
         [SwarmRecording(swarm)],
         *stack_files,
-        size=parse_cluster_size(nodes or ""),
-        managers=parse_manager_count(nodes or ""),
+        cluster=ClusterOptions.parse(nodes),
         load=load,
         env_files=env_files,
     )

@@ -23,6 +23,11 @@ def get_pattern(name: str) -> re.Pattern[str]:
     return re.compile(_load_conventions()["patterns"][name], re.IGNORECASE)
 
 
+def get_zone_latency() -> str:
+    """Return the one-way latency that is assumed between zones."""
+    return str(_load_conventions()["zone_latency"]["value"])
+
+
 def find_data_directory(image: str) -> dict[str, Any] | None:
     """Return the entry of `data_directories` for an official image, if it has one."""
     name = re.split("[:@]", image.removeprefix("docker.io/").removeprefix("library/"))[0]

@@ -10,6 +10,7 @@ from netsim.core.units import format_events_per_second, parse_events_per_second
 from netsim.importers.stack.call_graph import StackCall
 from netsim.importers.stack.proxy_calls import DraftUpstream
 from netsim.scenario.assumptions import Assumption
+from netsim.scenario.findings import Finding
 from netsim.scenario.problems import PathTuple
 
 
@@ -33,7 +34,7 @@ class ScenarioDraft:
         load: The settings of each workload.
         assumptions: The values that were estimated.
         header_comment_sentences: Sentences for the comment at the top of the file.
-        networks: The settings of each network. Empty if the scenario refers to a stack file.
+        networks: The settings of each network that are not in the stack file.
         external: The settings of each service outside the swarm.
         outside: The settings of the clients' network, if they differ from the defaults.
         queues: The settings of each message queue.
@@ -46,6 +47,8 @@ class ScenarioDraft:
         duration_s: The duration of a run.
         choices: The guessed value of some keys, followed by its alternatives.
         guessed_calls: The calls between applications that every request is assumed to make.
+        fabric: The network between the nodes, if it is not the default.
+        findings: The placement constraints for which nodes were guessed.
     """
 
     nodes: dict[str, dict[str, object]]
@@ -68,6 +71,8 @@ class ScenarioDraft:
     duration_s: int = 20
     choices: dict[PathTuple, list[object]] = field(default_factory=dict)
     guessed_calls: list[StackCall] = field(default_factory=list)
+    fabric: dict[str, object] = field(default_factory=dict)
+    findings: list[Finding] = field(default_factory=list)
 
     @property
     def external_rps(self) -> float:

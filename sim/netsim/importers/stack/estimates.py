@@ -30,8 +30,13 @@ from netsim.importers.stack.entry_points import (
     list_split_targets,
 )
 from netsim.importers.stack.external import find_external_addresses
+from netsim.importers.stack.given_nodes import build_given_nodes, spread_over_zones
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.nodes import AssumedNodes, estimate_cluster_nodes
+from netsim.importers.stack.nodes import (
+    AssumedNodes,
+    estimate_cluster_nodes,
+    list_unschedulable_services,
+)
 from netsim.importers.stack.programs import (
     identify_service,
     infer_service_role,
@@ -42,11 +47,14 @@ from netsim.importers.stack.proxy_calls import plan_upstreams
 from netsim.importers.stack.service import NODE_ID_HOSTNAME_PREFIX, StackService, parse_constraints
 from netsim.importers.stack.translate import (
     StackTranslator,
+    is_node_local_network,
     read_open_file_limit,
     sanitize_network_name,
 )
 from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME
+from netsim.scenario.cluster_options import ClusterOptions
 from netsim.scenario.engine_versions import get_default_release, get_engine_behavior_value
+from netsim.scenario.instance_types import apply_machine_defaults
 from netsim.scenario.programs import identify_program
 from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.targets import Target
@@ -60,6 +68,7 @@ DEFAULT_CLIENT_TIMEOUT, DEFAULT_LLM_CLIENT_TIMEOUT = "10s", "2m"
 DEFAULT_CLIENT = {"new_share": "50%", "reuse_interval": "4s"}
 #: All simulated nodes report this platform.
 _ASSUMED_NODE_PLATFORM = {"node.platform.os": "linux", "node.platform.arch": "x86_64"}
+DEFAULT_SUBNET_ADDRESSES = 254
 #: The open files of an assumed proxy. Traefik, Caddy and HAProxy raise the default themselves.
 EXTERNAL_PROXY_OPEN_FILES = 65_536
 
@@ -68,9 +77,8 @@ def build_scenario_draft(
     stack: Stack,
     translator: StackTranslator,
     graph: Sequence[StackCall],
-    size: tuple[int, int] | None = None,
+    cluster: ClusterOptions,
     load: float | None = None,
-    managers: int | None = None,
 ) -> ScenarioDraft:
     """Estimate everything that a scenario needs in addition to the stack file.
 
@@ -78,23 +86,18 @@ def build_scenario_draft(
         stack: The stack.
         translator: The stack's services and networks as scenario keys.
         graph: The calls between the services.
-        size: The number of nodes and the CPUs per node, or None to assume them.
+        cluster: What the user has said about the nodes.
         load: The total load in req/s, or None to assume it.
-        managers: How many of the nodes are managers, or None to assume that.
     """
-    machines = estimate_cluster_nodes(stack, size, managers)
-    draft = ScenarioDraft(machines.groups, replica_sets=translator.translate_replica_sets())
-    if size is None:
-        _record_node_assumptions(draft, machines)
-    elif managers is None and size[0] > 1:
-        group = next(name for name, each in draft.nodes.items() if each.get("role") == "manager")
-        draft.record_assumption(f"nodes.{group}.role", "manager", "roles are not in the stack file")
-    draft.choices |= machines.label_choices
-    tree = build_call_tree(stack, graph, machines.unschedulable_services)
+    draft = _draft_nodes(stack, cluster)
+    draft.replica_sets = translator.translate_replica_sets()
+    unschedulable = list_unschedulable_services(stack)
+    _assume_external_subnets(draft, stack)
+    tree = build_call_tree(stack, graph, unschedulable)
     _add_services(draft, stack, translator, tree)
     _add_external_services(draft, stack, translator)
     _add_job_queues(draft, stack, translator, graph)
-    for name in machines.unschedulable_services:
+    for name in unschedulable:
         if "global" not in stack.services[name].mode:
             draft.services[translator.names[name]]["replicas"] = 0
         draft.header_comment_sentences.append(
@@ -111,6 +114,39 @@ def build_scenario_draft(
     _apply_replica_sets_to_draft(draft)
     _add_header_remarks(draft, stack, tree)
     return draft
+
+
+def _draft_nodes(stack: Stack, cluster: ClusterOptions) -> ScenarioDraft:
+    """Return a draft that has only nodes: the given groups, or else assumed ones."""
+    if cluster.groups:
+        return build_given_nodes(stack, cluster)
+    machines = estimate_cluster_nodes(stack, cluster.size, cluster.managers)
+    draft = ScenarioDraft(machines.groups, choices=machines.label_choices)
+    if cluster.size is None:
+        _record_node_assumptions(draft, machines)
+    elif cluster.managers is None and cluster.size[0] > 1:
+        group = next(name for name, each in draft.nodes.items() if each.get("role") == "manager")
+        draft.record_assumption(f"nodes.{group}.role", "manager", "roles are not in the stack file")
+    if cluster.zones:
+        spread_over_zones(draft, stack, cluster.zones)
+    return draft
+
+
+def _assume_external_subnets(draft: ScenarioDraft, stack: Stack) -> None:
+    """Give a subnet to each external network that cannot work with Docker's default one."""
+    nodes = sum(cast(int, each["count"]) for each in draft.nodes.values())
+    for index, name in enumerate(stack.resources_by_section["networks"]):
+        if not stack.is_external("networks", name) or is_node_local_network(stack, name):
+            continue
+        services = [each for each in stack.services.values() if name in each.networks]
+        tasks = sum(nodes if "global" in each.mode else each.task_count for each in services)
+        if tasks + len(services) + min(nodes, tasks) >= DEFAULT_SUBNET_ADDRESSES:
+            subnet = f"10.{128 + index % 128}.0.0/16"
+            draft.networks[sanitize_network_name(name)] = {"subnet": subnet}
+            reason = "the network is external, and its tasks do not fit into the default /24"
+            draft.record_assumption(
+                ("networks", sanitize_network_name(name), "subnet"), subnet, reason
+            )
 
 
 def _record_node_assumptions(draft: ScenarioDraft, machines: AssumedNodes) -> None:
@@ -334,7 +370,7 @@ def _fit_load_to_limits(
     open files. If the request rates are estimates (`is_rate_assumed`), they are also lowered until
     the services have enough CPUs and workers.
     """
-    cores = int(str(next(iter(draft.nodes.values()))["cores"]))
+    cores = max(apply_machine_defaults(each)["cores"] for each in draft.nodes.values())
     for service in stack.services.values():
         name = translator.names[service.name]
         tasks = service.task_count or 1

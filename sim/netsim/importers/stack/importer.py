@@ -17,7 +17,6 @@ from netsim.importers.stack.finding_log import FindingLog
 from netsim.importers.stack.include import read_stack_with_env_files
 from netsim.importers.stack.lint import collect_findings
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.nodes import parse_cluster_size, parse_manager_count
 from netsim.importers.stack.translate import StackTranslator
 from netsim.importers.stack.writer import (
     format_draft_as_yaml_blocks,
@@ -25,6 +24,7 @@ from netsim.importers.stack.writer import (
     merge_with_previous_import,
 )
 from netsim.scenario.assumptions import Assumption
+from netsim.scenario.cluster_options import ClusterOptionError, ClusterOptions
 from netsim.scenario.file_scope import FileScope
 from netsim.scenario.findings import Finding
 from netsim.scenario.named_files import split_stack_name
@@ -180,8 +180,8 @@ def import_stack(
     Args:
         *sources: The stack files, merged as by `docker stack deploy -c A -c B`. For several stacks
             on one swarm, write each file as `NAME=FILE`.
-        nodes: The cluster size, such as "3x4" for three nodes with four CPUs each, or "3x4:1" if
-            one of them is a manager. Defaults to an assumption.
+        nodes: The cluster size, such as "3x4" for three nodes with four CPUs each, or groups, as
+            in `Overrides.nodes`. Defaults to an assumption.
         load: The total load in req/s. Defaults to an assumption.
         env_files: Files with values for the variables in the stack files.
 
@@ -191,28 +191,24 @@ def import_stack(
     Raises:
         ScenarioError: A file is not a stack file, or `nodes` has the wrong format.
     """
-    size = None if nodes is None else parse_cluster_size(nodes)
-    if nodes is not None and size is None:
-        expected = "COUNTxCPUS, such as 3x4 for three nodes with four CPUs each"
-        raise ScenarioError(
-            [Problem("--nodes", 0, 0, "WRONG_TYPE", "", f"expected {expected}, got {nodes}")]
-        )
+    try:
+        cluster = ClusterOptions.parse(nodes)
+    except ClusterOptionError as error:
+        raise ScenarioError([Problem("--nodes", 0, 0, "WRONG_TYPE", "", str(error))]) from None
     files = [os.fspath(path) for path in env_files]
     stack = read_stack_with_env_files([os.fspath(path) for path in sources], files)
-    return import_parsed_stack(stack, size, load, files, parse_manager_count(nodes or ""))
+    return import_parsed_stack(stack, cluster, load, files)
 
 
 def import_parsed_stack(
     stack: Stack,
-    size: tuple[int, int] | None = None,
+    cluster: ClusterOptions | None = None,
     load: float | None = None,
     env_files: Sequence[str] = (),
-    managers: int | None = None,
 ) -> ImportedStack:
     """Check a parsed stack for problems, and build a draft scenario from it.
 
-    `size` is the number of nodes and the CPUs per node, and `load` is the total request rate in
-    req/s. Each is estimated if it is None, as is the number of `managers`.
+    `load` is the total request rate in req/s. It and the `cluster` are estimated if they are None.
     """
     graph = infer_calls(stack)
     findings = FindingLog(stack.findings)
@@ -221,19 +217,22 @@ def import_parsed_stack(
         {name: entry.value.to_python() for name, entry in part.items()}
         for part in (translator.translate_services(), translator.translate_networks())
     )
-    draft = build_scenario_draft(stack, translator, graph, size, load, managers)
+    draft = build_scenario_draft(stack, translator, graph, cluster or ClusterOptions(), load)
     findings += [each for proxy in list_proxies(stack).values() for each in proxy.findings]
     all_findings = collect_findings(stack, graph, findings)
+    if cluster and cluster.groups:
+        all_findings = [each for each in all_findings if each.code != "missing-node-label"]
+        all_findings += draft.findings
     return ImportedStack(
         stack, graph, draft, all_findings, tuple(env_files), translator.names, services, networks
     )
 
 
 def generate_scenario_yaml(paths: Sequence[str], nodes: str | None = None) -> str:
-    """Import stack files, and return the YAML text of a scenario for them.
+    """Import stack files, and return the YAML text of a scenario for them. See `import_stack`."""
+    return import_stack(*paths, nodes=nodes).to_yaml(get_stack_folder(paths))[0]
 
-    The load and CPU times are estimated. `nodes` is the cluster size, such as "3x4" for three nodes
-    with four CPUs each. If it is None, the size is estimated too.
-    """
-    folder = os.path.dirname(split_stack_name(paths[0])[1])
-    return import_stack(*paths, nodes=nodes).to_yaml(folder)[0]
+
+def get_stack_folder(paths: Sequence[str]) -> str:
+    """Return the directory of the first of some stack files, which may be given as `NAME=FILE`."""
+    return os.path.dirname(split_stack_name(paths[0])[1])

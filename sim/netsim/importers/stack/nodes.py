@@ -7,7 +7,6 @@ and labels that its constraints require. A node is added when no existing one is
 from __future__ import annotations
 
 import math
-import re
 from collections.abc import Iterable, Sequence, Set
 from copy import deepcopy
 from dataclasses import dataclass, field
@@ -21,12 +20,11 @@ from netsim.scenario.problems import PathTuple
 
 #: Assumed number of nodes and CPUs per node.
 DEFAULT_CLUSTER_SIZE = (3, 4)
-MAX_ASSUMED_NODES, MAX_MANAGERS = 200, 7
+MAX_ASSUMED_NODES, DEFAULT_MANAGERS = 200, 3
 #: A cluster that needs workers gets three managers and two workers.
 MIN_NODES_WITH_WORKERS = 5
 #: The CPUs of the cluster as a multiple of those that its tasks reserve.
 CPUS_PER_RESERVED_CPU = 1.25
-_CLUSTER_SIZE_PATTERN = re.compile(r"(\d{1,4})\s*x\s*(\d{1,4})(?::([1-9]\d?))?")
 _ROLE, _HOSTNAME = "node.role", "node.hostname"
 _NODE_LABEL_PREFIX, _ENGINE_LABEL_PREFIX = "node.labels.", "engine.labels."
 
@@ -38,14 +36,12 @@ class AssumedNodes:
     Attributes:
         groups: The scenario settings of each node group.
         sizing_reasons: Why the groups have this size.
-        unschedulable_services: The services whose constraints no real node can meet.
         min_cores: The fewest CPUs per node with which all reservations fit.
         label_choices: The assumed value of each label, then those on the fewest and the most nodes.
     """
 
     groups: dict[str, dict[str, object]]
     sizing_reasons: list[str]
-    unschedulable_services: list[str]
     min_cores: int
     label_choices: dict[PathTuple, list[object]]
 
@@ -114,22 +110,6 @@ class _AssumedNode:
         self.excluded |= demand.excluded
 
 
-def parse_cluster_size(text: str) -> tuple[int, int] | None:
-    """Parse `3x4` as three nodes with four CPUs each. Return None for other text."""
-    match = _CLUSTER_SIZE_PATTERN.fullmatch(text.strip().lower())
-    return (
-        (int(match[1]), int(match[2]))
-        if match is not None and int(match[1]) and int(match[2])
-        else None
-    )
-
-
-def parse_manager_count(text: str) -> int | None:
-    """Return the managers of `3x4:1`, which stands for `--nodes 3x4 --managers 1`, if any."""
-    match = _CLUSTER_SIZE_PATTERN.fullmatch(text.strip().lower())
-    return int(match[3]) if match and match[3] else None
-
-
 def estimate_cluster_nodes(
     stack: Stack, size: tuple[int, int] | None, managers: int | None = None
 ) -> AssumedNodes:
@@ -138,12 +118,8 @@ def estimate_cluster_nodes(
     `size` is the node count and the CPUs per node. If it is None, the cluster gets as many of both
     as the stack needs. Without `managers`, the constraints decide the roles.
     """
-    read = {
-        name: _read_placement_requirements(each)
-        for name, each in stack.services.items()
-        if each.has_tasks
-    }
-    demands = [each for each in read.values() if each is not None]
+    running = (each for each in stack.services.values() if each.has_tasks)
+    demands = list(filter(None, map(_read_placement_requirements, running)))
     count, cores = size or DEFAULT_CLUSTER_SIZE
     reasons = ["this is a typical small swarm"]
     has_workers = any(each.required.get(_ROLE) == "worker" for each in demands)
@@ -160,9 +136,9 @@ def estimate_cluster_nodes(
             if minimum > count:
                 count = min(minimum, MAX_ASSUMED_NODES)
                 reasons = [reason]
-    if managers is None and has_workers:
-        managers = 1 if count < MIN_NODES_WITH_WORKERS else 3
-    managers = managers or MAX_MANAGERS
+    managers = managers or (
+        1 if has_workers and count < MIN_NODES_WITH_WORKERS else DEFAULT_MANAGERS
+    )
     nodes = [_AssumedNode({_ROLE: "manager" if k < managers else "worker"}) for k in range(count)]
     _label_nodes_to_fit_constraints(nodes, demands, count if size else MAX_ASSUMED_NODES, managers)
     # The label of a data store marks the node with its data, whichever services share it.
@@ -181,7 +157,13 @@ def estimate_cluster_nodes(
         reasons.append(f"the reservations require {min_cores} CPUs per node")
     groups = _build_node_groups(nodes, cores if size else max(cores, min_cores))
     choices = _list_label_choices(groups, *(_build_node_groups(each, cores) for each in extremes))
-    return AssumedNodes(groups, reasons, [x for x in read if read[x] is None], min_cores, choices)
+    return AssumedNodes(groups, reasons, min_cores, choices)
+
+
+def list_unschedulable_services(stack: Stack) -> list[str]:
+    """Return the services whose constraints no real node can meet."""
+    running = (each for each in stack.services.values() if each.has_tasks)
+    return [each.name for each in running if _read_placement_requirements(each) is None]
 
 
 def _list_labels(demands: Iterable[_PlacementRequirements]) -> set[tuple[str, str]]:

@@ -112,6 +112,8 @@ def format_draft_as_yaml_blocks(
     if env_files:
         head.append(f"env_file: {format_single_line_yaml(list(env_files))}")
     head += [f"duration: {draft.duration_s}s", *_format_swarm(draft)]
+    if draft.fabric:
+        head.append(f"fabric: {format_single_line_yaml(draft.fabric)}")
     if draft.outside:
         head.append(f"outside: {format_single_line_yaml(draft.outside)}")
     parts = [

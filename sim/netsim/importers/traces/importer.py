@@ -16,7 +16,6 @@ from netsim.importers.stack.assumed_load import compute_request_rate_by_service
 from netsim.importers.stack.call_graph import StackCall
 from netsim.importers.stack.importer import ImportedStack, import_parsed_stack
 from netsim.importers.stack.loader import parse_stack
-from netsim.importers.stack.nodes import parse_cluster_size
 from netsim.importers.traces import load, work
 from netsim.importers.traces.application import TracedApplication, read_traces
 from netsim.importers.traces.callees import Callee
@@ -24,6 +23,7 @@ from netsim.importers.traces.calls import build_calls, format_fraction
 from netsim.importers.traces.naming import build_service_namer, name_routes
 from netsim.importers.traces.requests import Endpoint
 from netsim.importers.traces.statistics import Step
+from netsim.scenario.cluster_options import ClusterOptions
 from netsim.scenario.programs import identify_program
 from netsim.scenario.schema.types import NAME_REGEX
 
@@ -89,7 +89,7 @@ def _import_services(app: TracedApplication, nodes: str | None) -> ImportedStack
         program = identify_program(system or name)
         services.setdefault(name, {"image": program.product} if program.is_stateful else {})
     stack = parse_stack([("the traces", json.dumps({"services": services}))], {})
-    imported = import_parsed_stack(stack, parse_cluster_size(nodes or ""))
+    imported = import_parsed_stack(stack, ClusterOptions.parse(nodes))
     draft = imported.draft
     draft.origin = "traces"
     draft.header_comment_sentences = []

@@ -66,6 +66,11 @@ amd64_constraint: "{{ service }} never starts: Swarm reports the amd64 architect
 needs_label: >-
   {{ services | listed(limit=3) }} {{ "stays" if services | length == 1 else "stay" }} pending until
   a node has {{ key }} == {{ value }}.
+guessed_nodes: >-
+  {{ key }} == {{ value }} ({{ services | listed(limit=2) }}) fits no group.
+  {% if count > 1 %}{{ count }} nodes of {{ where }} are assumed to have it.
+  {%- elif count %}{{ where }} is assumed to have it.
+  {%- else %}No node is left for it, so these tasks stay pending.{% endif %}
 no_common_network: "The settings of {{ caller }} name {{ callee }}, but they have no network in common."
 pinned_data: >-
   {% if label %}If only one node has {{ label }}, {{ service }} is down whenever that node is. If

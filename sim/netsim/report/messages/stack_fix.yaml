@@ -63,6 +63,7 @@ match_ports: "Send the requests to port {{ port }}, or listen on {{ target }}."
 remove_constraint: "Remove one of the two constraints."
 use_x86_64: "Write node.platform.arch == x86_64."
 add_label: "Run `docker node update --label-add {{ label }}={{ value }} NODE`."
+label_option: "Confirm or correct it with --label {{ label }}."
 attach_network: "Attach {{ service }} to {{ networks | listed('or') }}."
 replicate_data: >-
   Replicate the data of {{ service }} to a second node, or use shared storage. Until then, keep it on

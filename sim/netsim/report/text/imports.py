@@ -8,9 +8,11 @@ from collections.abc import Sequence
 from netsim.core.formatting import format_count, join_with_conjunction
 from netsim.core.portability import quote_arguments
 from netsim.importers.stack.importer import ImportedStack
+from netsim.report.messages import render
 from netsim.report.text.check import render_findings, render_not_modeled
 from netsim.report.text.layout import format_section, wrap
 from netsim.report.text.page import FormattedTable, format_command_output, shorten_value
+from netsim.scenario.findings import Finding
 from netsim.scenario.problems import format_key_path
 
 MAX_ASSUMPTIONS_SHOWN = 10
@@ -44,6 +46,7 @@ def render_import(
     program = " ".join(["netsim", *(f"--allow-read {quote_arguments(x)}" for x in folders)])
     is_measured = any("measured" in each for each in imported.draft.load.values())
     problems, not_modeled = imported.split_findings()
+    problems = [each for each in problems if each not in imported.draft.findings]
     # `netsim check` can repeat the findings only if the scenario refers to stack files.
     if verbose or imported.is_standalone or not problems:
         findings = render_findings(problems, {})
@@ -67,9 +70,17 @@ def render_import(
                 if is_measured
             ),
         ),
+        format_section("GUESSED NODES", *(_describe_guess(x) for x in imported.draft.findings)),
         format_section("FINDINGS", findings),
         render_not_modeled(not_modeled, verbose=verbose),
         wrap(f"Kept your edits to {join_with_conjunction(edited)}.", "") if edited else "",
         f"Next: simulate the scenario.\n  {program} run {quote_arguments(file)}",
         verdict=("DONE", f"Wrote {file} with {count}."),
     )
+
+
+def _describe_guess(finding: Finding) -> str:
+    sentences = [wrap(render(finding.detail), "  ")]
+    if finding.remedy:  # An option must stay on one line, to be copied.
+        sentences.append(f"    {render(finding.remedy)}")
+    return "\n".join(sentences)

@@ -9,6 +9,7 @@ from netsim.core.messages import Message
 from netsim.core.portability import quote_arguments
 from netsim.core.stats.intervals import RoundedFloat
 from netsim.results.schema.base import ResultModel
+from netsim.scenario.cluster_options import ClusterOptions
 
 
 class ScenarioIdentity(ResultModel):
@@ -65,11 +66,9 @@ class RunCommand(ResultModel):
         for flag, overrides in (("--add", self.add), ("--set", self.set)):
             for path, value in overrides.items():
                 args += [flag, f"{path}={value}"]
-        nodes, _, managers = (self.nodes or "").partition(":")
-        options = {"--nodes": nodes, "--managers": managers, "--load": self._format_load()}
-        for option, setting in options.items():
-            if setting:
-                args += [option, setting]
+        args += ClusterOptions.parse(self.nodes).list_arguments()
+        if load := self._format_load():
+            args += ["--load", load]
         return args
 
     def format_for_shell(self) -> str:
