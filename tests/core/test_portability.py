@@ -15,8 +15,8 @@ import pytest
 
 from netsim.core import atomic_write, portability
 from netsim.core.atomic_write import write_files_atomically
+from netsim.core.build_id import hash_installation
 from netsim.core.jit.code_cache import hash_module_and_imports
-from netsim.simulation.runner.fingerprint import hash_installation
 from tests.helpers import NETSIM_IMPORT_DIR
 
 windows_only = pytest.mark.skipif(not portability.IS_WINDOWS, reason="only Windows locks files")
@@ -68,7 +68,7 @@ def test_hashes_of_the_source_ignore_line_endings(tmp_path: Path) -> None:
         path.write_bytes(path.read_bytes().replace(b"\n", b"\r\n"))
     program = (
         "from netsim.core.jit.code_cache import hash_module_and_imports\n"
-        "from netsim.simulation.runner.fingerprint import hash_installation\n"
+        "from netsim.core.build_id import hash_installation\n"
         "print(hash_installation(), hash_module_and_imports('netsim.core.jit.compiled'))"
     )
 

@@ -99,7 +99,7 @@ def load_as_written(
             from netsim.importers.stack.importer import get_stack_folder, import_stack
 
             imported = import_stack(*arguments, nodes=nodes)
-            text = imported.to_yaml(get_stack_folder(arguments))[0]
+            text = imported.to_plain_yaml(get_stack_folder(arguments))
             guessed = imported.draft.findings
             name = f"scenario generated from {file}"
         else:

@@ -213,11 +213,12 @@ def _print_trace_notes(imported: ImportedStack) -> None:
 
 def _write_scenario(imported: ImportedStack, file: Path) -> list[str]:
     """Write the scenario and return the parts of the previous file that the user had edited."""
+    from netsim.importers.stack.reimport import CHECKSUM_PREFIX
     from netsim.scenario.file_scope import COMMAND_LINE
     from netsim.scenario.text_files import read_text
 
     previous = read_text(os.fspath(file), COMMAND_LINE) if file.exists() else None
-    if previous is not None and "# import: " not in previous:
+    if previous is not None and CHECKSUM_PREFIX not in previous:
         raise UsageError(f"{file} exists and was not written by netsim import; choose another name")
     text, edited = imported.to_yaml(os.path.dirname(os.path.abspath(file)), previous)
     write_output(text, file, is_edit=True)

@@ -71,6 +71,18 @@ stack:
     severity: note
     why: The stack file needs variables or files that a deployment usually supplies, such as an image tag or an env file. netsim cannot see them, so it does not check the settings that use them, and it can miss a call that they configure. `docker stack deploy` does not read `.env`.
     fix: Set the variables and create the files before you run netsim, as you do for a deployment.
+  dropped-input:
+    title: Input that can decide the verdict is missing
+    blocks_pass: true
+    quotes_repeats: true
+    why: A limit, a count or a part of the load could not be read, as when a variable is not set or lines of a log do not parse. What netsim simulates in its place may pass where your swarm fails, so the verdict is inconclusive.
+    fix: Supply the input, or state the value in a scenario or with `--set`.
+  stale-scenario:
+    title: The scenario has fallen behind its stack
+    blocks_pass: true
+    quotes_repeats: true
+    why: The stack files have a call that the scenario lacks, or no longer have one of its services. The result would describe another system, so the verdict is inconclusive.
+    fix: Run the same `netsim import` command again. It keeps your edits.
   external-resource:
     title: External resource must exist
     severity: note

@@ -50,6 +50,8 @@ words:
 
 # Regular expressions that are searched for in a value.
 patterns:
+  # The keys of a service, without "deploy.", whose value can decide a verdict.
+  deciding_key: 'replicas|mode|endpoint_mode|stop_grace_period|placement\.max_replicas_per_node|(resources|update_config|restart_policy|ulimits|sysctls)\..*|healthcheck\.(?!test).*'
   # The label that names a node's zone, the value of a label that only marks a node, and the name
   # of a node group for data stores.
   zone_label: '(^|[._/-])(zone|az|dc|datacenter|site)$'

@@ -7,6 +7,7 @@ from dataclasses import replace
 from itertools import islice
 from typing import Any
 
+from netsim.core.build_id import hash_installation
 from netsim.core.stats.intervals import CONFIDENCE_LEVEL
 from netsim.core.time_units import PS_PER_S
 from netsim.network.limits import check_limits
@@ -37,6 +38,7 @@ from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds import work_kinds
 from netsim.results.versions import get_versions
+from netsim.scenario.findings import load_finding_kinds
 
 _KEY_BY_TASK_RESOURCE_KIND = {
     "workers": ("work", "workers"),
@@ -104,6 +106,8 @@ def build_result(
             runs=len(records),
             engine=engine,
             versions=get_versions(),
+            build=hash_installation(),
+            finding_codes=" ".join(load_finding_kinds()),
             wall_s=wall_s,
             simulated_s=sum(record.simulated_ps for record in records) / PS_PER_S,
             events=sum(record.events for record in records),

@@ -112,8 +112,10 @@ def _is_limit_known(limit: Limit, unknowns: Collection[Unknown]) -> bool:
 
 
 def _is_ruled_out_by_nodes(model: Model, finding: Finding) -> bool:
-    """Return whether a finding needs a task on another node, and all of them have the same one."""
+    """Return whether a finding needs a task that can move, or one that cannot, and has none."""
     names = finding.subjects
+    if finding.code == "pinned-service" and model.services.keys() >= set(names):
+        return all(can_change_node(model, name) for name in names)
     if not (finding.kind.needs_other_node and names and model.services.keys() >= set(names)):
         return False
     hosts = {node for name in names for node in model.placement[name]}

@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping
+import re
+from collections.abc import Iterable, Iterator, Mapping
 from functools import cache
 from typing import Any, NamedTuple
 
 from pydantic import TypeAdapter, ValidationError
 
+from netsim.core.messages import message
 from netsim.core.units import UnitError, parse_duration, parse_fraction
 from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME, Assumption, Guess, GuessKind
+from netsim.scenario.findings import FINDING_DROPPED_INPUT, Finding, make_finding
 from netsim.scenario.problems import PathTuple, Problem, format_key_path, suggest_closest_name
 from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.assumed import AssumedSpec, parse_alike_quantities
@@ -81,7 +84,8 @@ def read_assumed_values(
             entries[path] = spec
     assumptions = []
     guesses = []
-    for path in sorted(entries, key=lambda path: _rank_in_scenario(tree, path)):
+    positions = {path: index for index, (path, _) in enumerate(tree.find_all("*", "*"))}
+    for path in sorted(entries, key=lambda path: _rank_in_scenario(positions, path)):
         spec = entries[path]
         kind = _find_choice_kind(path)
         if kind and spec.alternatives:
@@ -89,10 +93,21 @@ def read_assumed_values(
             guesses.append(Guess(kind, (path,), tuple(texts)))
         else:
             low, high = map(str, spec.range or (spec.value, spec.value))
-            assumptions.append(
-                Assumption(path, str(spec.value), low, high, spec.reason or "", spec.fitted)
-            )
+            assumed = Assumption(path, str(spec.value), low, high, spec.reason or "", spec.fitted)
+            assumptions.append(assumed._replace(is_incomplete=spec.incomplete))
     return AssumedValues(tuple(assumptions), tuple(guesses))
+
+
+def find_incomplete_values(tree: YamlNode, assumptions: Iterable[Assumption]) -> Iterator[Finding]:
+    """Yield a finding for each estimate that comes from partly read input."""
+    for each in assumptions:
+        if each.is_incomplete:
+            key = format_key_path(each.path)
+            detail = message(
+                "scenario.incomplete_value", key=key, value=each.value, reason=each.reason
+            )
+            fix = message("scenario.fix_incomplete", key=key)
+            yield make_finding(FINDING_DROPPED_INPUT, tree.get_position(each.path)[:2], detail, fix)
 
 
 def _find_path(
@@ -120,6 +135,11 @@ def _split_path(key: str, tree: YamlNode) -> PathTuple:
     rest = f".{key}"
     while rest:
         node = tree.find(path)
+        starts = (rest[1 : end.start()] for end in re.finditer(r"(?<=.)[.\[]|$", rest))
+        if own := [name for name in starts if node and rest[0] == "." and node.get_child(name)]:
+            path = (*path, own[-1])
+            rest = rest[1 + len(own[-1]) :]
+            continue
         names = list(node.get_children()) if node else []
         names += list_valid_keys_at_path(path) or ()
         by_text = {f"[{x}]" if isinstance(x, int) else f".{x}": x for x in names}
@@ -193,12 +213,10 @@ def _has_default_share(tree: YamlNode, path: PathTuple) -> bool:
     return sum(node.get_child("share") is None for _, node in siblings) != 1
 
 
-def _rank_in_scenario(tree: YamlNode, path: PathTuple) -> tuple[int, int, str]:
+def _rank_in_scenario(positions: Mapping[PathTuple, int], path: PathTuple) -> tuple[int, int, str]:
     """Sort by the schema's order of sections, and then by the order of a section's entries."""
     section = list(Scenario.get_fields_by_key()).index(str(path[0]))
-    names = [found[1:] for found, _ in tree.find_all(str(path[0]), "*")]
-    position = names.index(path[1:2]) if path[1:2] in names else 0
-    return section, position, format_key_path(path)
+    return section, positions.get(path[:2], 0), format_key_path(path)
 
 
 def _find_choice_kind(path: PathTuple) -> GuessKind | None:

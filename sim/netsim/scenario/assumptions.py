@@ -23,6 +23,7 @@ class Assumption(NamedTuple):
         reason: Where the estimate comes from.
         is_fitted: Whether it was fitted to measurements of the user's system, and not guessed.
         is_given: Whether the user gave the value, so that only its range is an estimate.
+        is_incomplete: Whether it comes from input that was only partly read.
     """
 
     path: PathTuple
@@ -32,6 +33,7 @@ class Assumption(NamedTuple):
     reason: str
     is_fitted: bool = False
     is_given: bool = False
+    is_incomplete: bool = False
 
     @property
     def subject(self) -> str:

@@ -46,6 +46,10 @@ FINDING_OVERRIDE_FILE = "override-file"
 FINDING_REQUEST_PATH = "request-path"
 #: Code of the note on the variables and files that the deployment supplies, and the checkout lacks.
 FINDING_NOT_CHECKED = "not-checked"
+#: Code of a finding about a value that netsim could not read, and that can decide the verdict.
+FINDING_DROPPED_INPUT = "dropped-input"
+#: Code of a finding about a change of the stack files that the scenario lacks.
+FINDING_STALE_SCENARIO = "stale-scenario"
 #: Code of a finding about a call that usually fails while all nodes are up.
 FINDING_FAILING_CALL = "failing-call"
 #: The message parameters that name what a finding is about, in order of preference.
@@ -73,6 +77,7 @@ class FindingKind(NamedTuple):
         short: The harm and its condition in a few words. `{}` stands for the subjects.
         stands_in_for: A code that says it better, once the inputs on which that rests are known.
         qualifies_verdict: Whether the verdict names such a setting if it is on the request path.
+        blocks_pass: Whether the simulation lacks a part of the input, so that nothing may pass.
         proposals: The changes that `fix` describes, which are simulated for an event on its path.
     """
 
@@ -90,6 +95,7 @@ class FindingKind(NamedTuple):
     stands_in_for: str | None = None
     qualifies_verdict: bool = False
     proposals: Sequence[str] = ()
+    blocks_pass: bool = False
 
     def applies(self, unknowns: Collection[Unknown]) -> bool:
         """Return whether such a finding is reported while these inputs are only assumed."""

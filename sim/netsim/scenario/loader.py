@@ -13,7 +13,7 @@ from typing import Any, Literal, Protocol
 from pydantic import ValidationError
 
 from netsim.scenario.aliases import resolve_network_aliases
-from netsim.scenario.assumed_values import read_assumed_values
+from netsim.scenario.assumed_values import find_incomplete_values, read_assumed_values
 from netsim.scenario.assumptions import Assumption, Guess
 from netsim.scenario.clients import (
     find_idle_races,
@@ -58,7 +58,11 @@ from netsim.scenario.software_presets import apply_presets
 from netsim.scenario.substituted import SubstitutedValues
 from netsim.scenario.target_names import resolve_loopback_targets, resolve_node_port_targets
 from netsim.scenario.text_files import decode_text
-from netsim.scenario.upstreams import ConfiguredUpstream, find_uncalled_upstreams
+from netsim.scenario.upstreams import (
+    ConfiguredUpstream,
+    find_missing_calls,
+    find_uncalled_upstreams,
+)
 from netsim.scenario.validation.collector import DriverCheckerFactory
 from netsim.scenario.validation.partial import (
     UNKNOWN_NAME_ERROR_CODES,
@@ -90,6 +94,10 @@ class IncludedStack(Protocol):
     @property
     def upstreams(self) -> tuple[ConfiguredUpstream, ...]:
         """The servers in the configuration of the stack's proxies."""
+
+    @property
+    def new_calls(self) -> tuple[ConfiguredUpstream, ...]:
+        """The calls in the stack files that the scenario's author seems not to have seen."""
 
     @property
     def proxies_of_unknown_release(self) -> tuple[str, ...]:
@@ -188,6 +196,7 @@ def parse_scenario(
     scenario._assumptions = assumptions
     rules, findings = read_ignore_rules(tree)
     findings += [
+        *find_incomplete_values(tree, assumptions),
         *find_unmodeled_features(scenario),
         *find_delivery_risks(scenario),
         *scenario.findings,
@@ -205,7 +214,12 @@ def parse_scenario(
         uncalled = find_uncalled_upstreams(scenario, stack.upstreams)
         rules = [*stack.ignore_rules, *rules]
         scenario._proxies_of_unknown_release = stack.proxies_of_unknown_release
-        findings = [*uncalled, *stack.findings, *findings]
+        findings = [
+            *find_missing_calls(scenario, stack.new_calls),
+            *uncalled,
+            *stack.findings,
+            *findings,
+        ]
     scenario._ignore_rules = tuple(rules)
     scenario._findings = tuple(drop_ignored_findings(dict.fromkeys(findings), rules))
     scenario = _apply_load(scenario, overrides)

@@ -1,4 +1,4 @@
-"""Compares the calls of a scenario's proxies with the upstreams in their configuration."""
+"""Compares the calls of a scenario with those that its stack files show."""
 
 from __future__ import annotations
 
@@ -7,9 +7,10 @@ from typing import NamedTuple
 
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
+from netsim.scenario.call_graph import get_call_graph
 from netsim.scenario.calls import iter_calls
 from netsim.scenario.fan_out import list_unreached_services
-from netsim.scenario.findings import Finding, make_finding
+from netsim.scenario.findings import FINDING_STALE_SCENARIO, Finding, make_finding
 from netsim.scenario.schema.root import Scenario
 
 
@@ -40,3 +41,16 @@ def find_uncalled_upstreams(
             fix = message("scenario.fix_upstreams", proxy=proxy)
             finding = make_finding("upstream-never-called", idle[0].location, detail, fix)
             yield finding.model_copy(update={"proxy_without_calls": None if has_calls else proxy})
+
+
+def find_missing_calls(scenario: Scenario, new: Sequence[ConfiguredUpstream]) -> Iterator[Finding]:
+    """Yield a finding for each new call of a stack that a service with requests does not make."""
+    unreached = list_unreached_services(scenario) if new else []
+    for caller, callee, location in new:
+        if caller in unreached or caller not in scenario.services:
+            continue
+        calls = get_call_graph(scenario).calls_by_caller[caller]
+        if not any(callee in call.callees for call in calls):
+            detail = message("scenario.missing_call", caller=caller, callee=callee)
+            fix = message("scenario.fix_missing_call", caller=caller, callee=callee)
+            yield make_finding(FINDING_STALE_SCENARIO, location, detail, fix)

@@ -9,9 +9,9 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import find_complete_later_file, load
-from netsim.cli.errors import UsageError
 from netsim.cli.options import parse_overrides
 from netsim.results.result import ResultData
+from netsim.scenario.cluster_options import ClusterOptionError
 from netsim.scenario.goals import Goals
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
@@ -69,7 +69,7 @@ def test_roles_are_a_guess_until_the_managers_are_given() -> None:
     assert ("nodes", "node", "role") in [each.path for each in guessed.assumptions]
     assert [(x.role, x.count) for x in given.nodes.values()] == [("manager", 1), ("worker", 2)]
     assert not any(each.path[0] == "nodes" for each in given.assumptions)
-    with pytest.raises(UsageError):
+    with pytest.raises(ClusterOptionError):
         give("3x4", managers=4)
 
 

@@ -14,12 +14,12 @@ from netsim.importers.stack.call_graph import StackCall
 from netsim.importers.stack.draft import ScenarioDraft
 from netsim.importers.stack.importer import import_stack
 from netsim.importers.stack.proxy_calls import DraftUpstream
+from netsim.importers.stack.reimport import format_import
 from netsim.importers.stack.writer import (
     YamlBlock,
     format_draft_as_yaml_blocks,
     format_single_line_yaml,
-    join_yaml_blocks_with_checksums,
-    merge_with_previous_import,
+    join_yaml_blocks,
 )
 from tests.importers.stack.helpers import write_services
 
@@ -29,7 +29,7 @@ def format_blocks(draft: ScenarioDraft) -> list[YamlBlock]:
 
 
 def write(draft: ScenarioDraft) -> dict[str, Any]:
-    return yaml.safe_load(join_yaml_blocks_with_checksums(format_blocks(draft)))
+    return yaml.safe_load(join_yaml_blocks(format_blocks(draft)))
 
 
 def call(to: str, **keys: Any) -> StackCall:
@@ -94,14 +94,14 @@ def test_estimates_and_guessed_shares_are_listed_with_their_ranges() -> None:
 
 def test_later_import_replaces_only_the_blocks_that_were_not_edited() -> None:
     first = format_blocks(make_draft(2, web="1ms", api="2ms", db="3ms", gone="4ms"))
-    text = join_yaml_blocks_with_checksums(first).replace("cpu: 2ms", "cpu: 9ms")
+    text = format_import(first, [])[0].replace("cpu: 2ms", "cpu: 9ms")
     text = text.replace("duration: 20s", "duration: 60s") + "thresholds: [a]\n"
     # Deleting the entry confirms the value.
     text = text.replace("  services.db.work.cpu: {value: 3ms, reason: typical}\n", "")
     later = format_blocks(make_draft(8, web="5ms", api="6ms", db="7ms", new="8ms"))
 
     for _ in range(2):  # An edit also survives the import after that.
-        text, kept = merge_with_previous_import(later, text)
+        text, kept = format_import(later, [], text)
         scenario = yaml.safe_load(text)
         times = {name: each["work"]["cpu"] for name, each in scenario["services"].items()}
         assert times == {"web": "5ms", "api": "9ms", "db": "3ms", "new": "8ms"}
@@ -136,7 +136,7 @@ def test_keys_of_a_proxy_are_copied_only_without_a_stack_file(stacks: dict, keys
     setting = CallSetting("timeout", "7s", Directive("proxy_read_timeout", ["7"], ("a.conf", 1)))
     draft = ScenarioDraft({}, {"web": {}, "a": {}, "b": {}}, {"web": [call("a")]})
     draft.upstreams["web"] = {"a": DraftUpstream(["a", "b"], ["tasks.a", "b"], [setting])}
-    text = join_yaml_blocks_with_checksums(format_draft_as_yaml_blocks(draft, stacks, []))
+    text = join_yaml_blocks(format_draft_as_yaml_blocks(draft, stacks, []))
     assert yaml.safe_load(text)["services"]["web"]["calls"] == [{"to": ["tasks.a", "b"], **keys}]
 
 
@@ -173,10 +173,10 @@ def test_measured_shares_and_a_single_route_are_not_assumed() -> None:
 def test_service_that_the_user_added_stays_among_the_services() -> None:
     draft = make_draft(2, web="1ms")
     draft.load["users"] = {"to": "web"}
-    text = join_yaml_blocks_with_checksums(format_blocks(draft))
+    text = format_import(format_blocks(draft), [])[0]
     text = text.replace("services:\n", "services:\n  own: {replicas: 3}\n\n")
 
-    text, kept = merge_with_previous_import(format_blocks(draft), text)
+    text, kept = format_import(format_blocks(draft), [], text)
 
     scenario = yaml.safe_load(text)
     assert (set(scenario["services"]), kept) == ({"web", "own"}, ["services.own"])

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from statistics import fmean
 from typing import NamedTuple, get_args
 
+from netsim.analysis.compare.builds import discount_upgrade
 from netsim.analysis.compare.calculated import (
     CALCULATED_CAPACITY_METRIC,
     Capacities,
@@ -131,7 +132,7 @@ def compare_results(
         *filter(None, map(describe_lasting_harm, rows)),
         *list_failed_thresholds(a, b, renames),
     ]
-    return ComparisonData(
+    comparison = ComparisonData(
         a=name_a,
         b=name_b,
         paired=a.manifest.seed == b.manifest.seed,
@@ -147,6 +148,7 @@ def compare_results(
         undecided=tuple(_list_doubts(a, b, renames, rows, has_figures=bool(differences))),
         results=(a, b),
     )
+    return discount_upgrade(comparison)
 
 
 def _test_own_runs(
@@ -479,6 +481,9 @@ def _list_doubts(
     """Yield the reasons, apart from single metrics, for which a regression is not ruled out."""
     if a.interrupted or b.interrupted:
         yield message("analysis.side_interrupted")
+    dropped = (each for side in (b, a) for each in side.findings if each.kind.blocks_pass)
+    if first := next(dropped, None):
+        yield first.detail
     workloads = {renames.get("load", name) for name in a.workload_metrics}
     share_no_workload = bool(workloads) and workloads.isdisjoint(b.workload_metrics)
     if _share_no_service(a, b, renames) or share_no_workload or not (has_figures or rows):

@@ -9,6 +9,7 @@ from typing import Any
 import yaml
 
 from netsim.analysis.compare.alignment import are_equivalent
+from netsim.analysis.compare.builds import BUILD_INPUT
 from netsim.analysis.compare.matching import NAMED_SECTIONS, Renames
 from netsim.analysis.compare.result import InputChange
 from netsim.results.result import ResultData
@@ -52,7 +53,7 @@ def list_changed_services(a: ResultData, b: ResultData, renames: Renames) -> lis
 
 
 def _get_section_sort_key(key: str | int) -> int:
-    is_option = str(key).startswith("--") or key == "netsim version"
+    is_option = str(key).startswith("--") or key == BUILD_INPUT
     return _SORT_RANK_BY_SCENARIO_SECTION.get(
         str(key), len(_SORT_RANK_BY_SCENARIO_SECTION) + is_option
     )
@@ -67,7 +68,7 @@ def _collect_scenario_settings_and_options(result: ResultData) -> dict[str, Any]
         "--engine": manifest.engine,
         "--seed": manifest.seed,
         "--runs": manifest.runs,
-        "netsim version": manifest.versions["netsim"],
+        BUILD_INPUT: f"{manifest.versions['netsim']} {(manifest.build or '')[:8]}".strip(),
     }
 
 

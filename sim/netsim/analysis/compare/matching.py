@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from functools import cached_property, partial
 from typing import Any
 
+from netsim.core.grouping import group_by_key
 from netsim.results.schema.failure_matrix import LEADER_TARGET, FailureImpact
 
 #: The sections of a scenario whose entries have names.
@@ -78,11 +79,17 @@ def _match_entries(
     added = {name: set(_flatten(after[name])) for name in after if name not in before}
     # The only workload that is left on each side is the same, whatever else has changed.
     is_only_pair = is_workload and len(gone) == len(added) == 1
+    equal = group_by_key((frozenset(settings), name) for name, settings in added.items())
+    for old, settings in list(gone.items()):  # Most renamed entries keep all their settings.
+        if twins := equal.get(frozenset(settings)):
+            matched[old] = twins.pop(0)
+            del gone[old], added[matched[old]]
     scores = {(old, new): _measure_overlap(gone[old], added[new]) for old in gone for new in added}
     for old, new in sorted(scores, key=scores.__getitem__, reverse=True):
-        is_free = old not in matched and new not in matched.values()
+        is_free = old not in matched and new in added
         if is_free and (is_only_pair or scores[old, new] >= MIN_RENAME_SIMILARITY):
             matched[old] = new
+            del added[new]
     return matched
 
 

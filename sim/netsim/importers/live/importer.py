@@ -204,7 +204,7 @@ def import_swarm(
     measured = measure_services(draft, recordings, services, is_load_known=known is not None)
     proxies = [name for name, program in programs.items() if program.role == "proxy"]
     Calibration(draft, measured, recordings, proxies).apply(
-        lambda rps: simulate(imported.to_yaml()[0], rps)
+        lambda rps: simulate(imported.to_plain_yaml(), rps)
     )
     return imported
 

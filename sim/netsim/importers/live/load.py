@@ -99,7 +99,7 @@ def apply_traffic(
         draft.outside["rtt"] = LOAD_TEST_RTT
         reason = "the times of the test include its network, which counts as a part of the wait"
         draft.record_assumption("outside.rtt", LOAD_TEST_RTT, reason)
-    result = fit(imported.to_yaml()[0])
+    result = fit(imported.to_plain_yaml())
     write_fit(draft, result)
     imported.findings += [
         each.model_copy(update={"file": imported.stack.files[0], "line": 0})
@@ -205,6 +205,9 @@ def apply_recorded_load(
         _copy_response_size_and_connection_reuse(traffic, settings)
         if load is None and traffic.rate_caveat:
             draft.record_assumption(f"load.{name}.rate", str(settings["rate"]), traffic.rate_caveat)
+            draft.assumptions[-1] = draft.assumptions[-1]._replace(
+                is_incomplete=traffic.is_partly_read
+            )
         elif load is None and rate:
             dropped = f" and {traffic.dropped:,} that it dropped" if traffic.dropped else ""
             draft.measurement_comment_by_path[f"load.{name}.rate"] = (

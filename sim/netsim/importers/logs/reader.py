@@ -39,6 +39,10 @@ READ_BLOCK_BYTES = 16 << 20
 FORMAT_DETECTION_SAMPLE_BYTES = 256 << 10
 #: Larger files are read by several processes.
 PARALLEL_READ_THRESHOLD_BYTES = 200 << 20
+#: A server's own messages, which a container's log mixes with the requests.
+_MESSAGE_LINE_PATTERN = re.compile(
+    rb"(?mi)^[^\"\n]{0,60}(?:\[(?:\w+:)?(?:emerg|alert|crit|error|warn|warning|notice)\]|\.sh: )"
+)
 _ANSI_COLOR_PATTERN = re.compile(rb"\x1b\[[\d;]*m")
 #: What `docker service logs` and `docker compose logs` add to each line, also with `--timestamps`.
 _DOCKER_TIME_PATTERN = rb"\d{4}-\d\d-\d\dT[\d:]{8}\.\d{9}Z "
@@ -242,6 +246,10 @@ def _extract_fields(block: bytes, log_format: LogFormat) -> tuple[dict[str, Sequ
         return fields, lines - others
     rows = log_format.pattern.findall(block)
     names = list(log_format.pattern.groupindex)
+    if 0 < len(rows) < lines:
+        lines = max(len(rows), lines - len(_MESSAGE_LINE_PATTERN.findall(block)))
+    if len(names) == 1:
+        rows = [(each,) for each in rows]
     return dict(zip(names, zip(*rows, strict=True), strict=True)) if rows else {}, lines
 
 

@@ -37,6 +37,8 @@ SIZE_TOLERANCE = 0.05
 #: Only this many routes are kept, those with the most requests.
 MAX_REPORTED_ROUTES = 20
 MAX_REPORTED_BACKENDS = 200
+#: More unparsed lines than this, and than this share, may be a part of the load.
+MAX_HARMLESS_UNPARSED_LINES, MAX_HARMLESS_UNPARSED_SHARE = 5, 0.02
 #: A cold start is looked for in this first part of the requests. It lasts until the last one that
 #: takes this many times as long as the p99 of the remaining requests.
 COLD_START_FRACTION, COLD_START_LATENCY_FACTOR = 0.2, 3.0
@@ -144,6 +146,12 @@ class Traffic:
         return self.span_s or self.step_s * len(self.counts)
 
     @property
+    def is_partly_read(self) -> bool:
+        """Whether so many lines did not parse that the rate may be too low."""
+        harmless = max(MAX_HARMLESS_UNPARSED_LINES, MAX_HARMLESS_UNPARSED_SHARE * self.line_count)
+        return self.unparsed_lines > harmless
+
+    @property
     def origin(self) -> str:
         """A phrase that names the source of the data, such as "in the log" or "in a load test"."""
         if self.is_client_side:
@@ -244,6 +252,10 @@ def summarize_log(log: AccessLog, period: tuple[float, float] | None = None) -> 
         is_counted=not np.isnan(columns.serial).all(),
         hints=list_hints_for_missing_log_fields(log.log_format) + log.hints,
     )
+    if traffic.is_partly_read:
+        traffic.rate_caveat = (
+            f"{log.unparsed_lines:,} of {log.line_count:,} log lines did not parse"
+        )
     known = _drop_nan((log.columns if is_long else columns).arrival_s)
     if len(known):
         first = float(np.floor(known.min()))

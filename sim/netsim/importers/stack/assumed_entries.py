@@ -6,6 +6,7 @@ import re
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
+from netsim.core.grouping import group_by_key
 from netsim.importers.stack.draft import ScenarioDraft
 from netsim.scenario.assumed_values import shorten_to_distribution
 from netsim.scenario.problems import PathTuple
@@ -18,12 +19,14 @@ AssumedEntries = Mapping[str, object]
 def list_assumed_entries(draft: ScenarioDraft) -> AssumedEntries:
     """Return an entry for each estimate and each guessed choice of a draft."""
     entries: dict[PathTuple, object] = {}
-    for path, value, low, high, reason, is_fitted, _ in draft.assumptions:
+    for path, value, low, high, reason, is_fitted, _, is_incomplete in draft.assumptions:
         entry: dict[str, object] = {"value": _to_scalar(value)}
         if low != high:
             entry["range"] = [_to_scalar(low), _to_scalar(high)]
         if is_fitted:
             entry["fitted"] = True
+        if is_incomplete:
+            entry["incomplete"] = True
         entries[shorten_to_distribution(path)] = entry | {"reason": reason}
     entries |= _iter_guessed_shares(draft)
     choices = dict(draft.choices)
@@ -39,6 +42,7 @@ def list_assumed_entries(draft: ScenarioDraft) -> AssumedEntries:
 
 def _iter_guessed_shares(draft: ScenarioDraft) -> Iterator[tuple[PathTuple, object]]:
     """Yield the shares of routes and calls that no measurement has replaced."""
+    guessed = group_by_key((call.source, call) for call in draft.guessed_calls)
     for name, settings in draft.services.items():
         routes: Any = settings.get("routes") or {}
         if routes and not any("share" in each for each in routes.values()):
@@ -48,14 +52,15 @@ def _iter_guessed_shares(draft: ScenarioDraft) -> Iterator[tuple[PathTuple, obje
                 path = ("services", name, "routes", route, "share")
                 yield path, entry | {"reason": "an equal split"}
         for index, call in enumerate(draft.calls.get(name, ())):
-            if call in draft.guessed_calls and not routes:
+            if call in guessed.get(call.source, ()) and not routes:
                 entry = {"value": "100%", "range": ["1%", "100%"], "reason": "one call per request"}
                 yield ("services", name, "calls", index, "share"), entry
 
 
 def find_block_name(key: str, names: Collection[str]) -> str:
     """Return which of the named blocks has the value at a key path, or "" if none has."""
-    return next((name for name in names if key.startswith(f"{name}.")), "")
+    starts = (key[: dot.start()] for dot in re.finditer(r"\.", key))
+    return next((start for start in starts if start in names), "")
 
 
 def split_off_assumed_entries(text: str) -> tuple[list[str], AssumedEntries]:

@@ -3,24 +3,29 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
 from netsim.core.messages import Message, message
 from netsim.core.portability import quote_arguments
 from netsim.importers.repository.links import is_for_development
+from netsim.importers.stack.conventions import get_pattern
 from netsim.importers.stack.finding_log import make_docker_rejection
 from netsim.importers.stack.interpolation import read_dotenv
 from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.programs import identify_service
 from netsim.importers.stack.scalars import DOCKER_YAML_DIALECT
+from netsim.importers.stack.service import StackService
 from netsim.scenario.findings import (
+    FINDING_DROPPED_INPUT,
     FINDING_NOT_CHECKED,
     FINDING_REFUSED_BY_DOCKER,
     FINDING_WILL_NOT_DEPLOY,
     Finding,
     make_finding,
 )
-from netsim.scenario.problems import ScenarioError
+from netsim.scenario.problems import PathTuple, ScenarioError
 from netsim.scenario.yaml_tree import parse_yaml
 
 MAX_BASE_FILE_CANDIDATES = 20
@@ -104,6 +109,44 @@ def separate_unchecked(stack: Stack, findings: Sequence[Finding]) -> list[Findin
     detail = message("stack.not_checked", variables=variables, files=files, defaults=defaults)
     fix = _suggest_exporting_variables(stack, variables) if variables else None
     return [*kept, make_finding(FINDING_NOT_CHECKED, min(places), detail, fix)]
+
+
+def find_dropped_settings(stack: Stack) -> Iterator[Finding]:
+    """Find the limits, counts and options of programs that an unset variable has left out."""
+    for variable, paths in stack.unset_variable_paths.items():
+        for path in paths:
+            service = stack.services.get(str(path[1])) if path[0] == "services" else None
+            key = service and _name_dropped_setting(stack, service, variable, path[2:])
+            if service and key:
+                shown = variable if variable in stack.unset_variables else ""
+                detail = message(
+                    "stack.dropped_setting", service=service.name, key=key, variable=shown
+                )
+                fix = _suggest_exporting_variables(stack, [shown]) if shown else None
+                place = service.node.get_position(path[2:])[:2]
+                yield make_finding(FINDING_DROPPED_INPUT, place, detail, fix)
+
+
+def _name_dropped_setting(
+    stack: Stack, service: StackService, variable: str, path: PathTuple
+) -> str:
+    """Return the scenario key that a variable sets at a path, if it can decide a verdict."""
+    key = ".".join(map(str, path)).removeprefix("deploy.")
+    if get_pattern("deciding_key").fullmatch(key):
+        node = service.node.find(path)  # A later file may have a value for it.
+        return key if node is None or (node.file, node.line) in stack.incomplete_lines else ""
+    reference = rf"[\"']?\$\{{?{variable}\b"
+    command = " ".join(node.text for node in service.arguments)
+    environment = service.get_mapping_at_path("environment")
+    for name, option in identify_service(service).facts.get("options", {}).items():
+        flags = (
+            re.search(rf"(?<!\S){re.escape(x)}[= ]?{reference}", command)
+            for x in option.get("flags", ())
+        )
+        values = (environment[x].text for x in option.get("variables", ()) if x in environment)
+        if any(flags) or any(re.search(reference, text) for text in values):
+            return f"software_options.{name}"
+    return ""
 
 
 def _is_curable(stack: Stack, finding: Finding) -> bool:

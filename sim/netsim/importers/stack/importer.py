@@ -17,12 +17,9 @@ from netsim.importers.stack.finding_log import FindingLog
 from netsim.importers.stack.include import read_stack_with_env_files
 from netsim.importers.stack.lint import collect_findings
 from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.reimport import format_import, hash_call
 from netsim.importers.stack.translate import StackTranslator
-from netsim.importers.stack.writer import (
-    format_draft_as_yaml_blocks,
-    join_yaml_blocks_with_checksums,
-    merge_with_previous_import,
-)
+from netsim.importers.stack.writer import YamlBlock, format_draft_as_yaml_blocks, join_yaml_blocks
 from netsim.scenario.assumptions import Assumption
 from netsim.scenario.cluster_options import ClusterOptionError, ClusterOptions
 from netsim.scenario.file_scope import FileScope
@@ -84,24 +81,26 @@ class ImportedStack:
 
         Args:
             folder: The directory of the scenario file. Paths are relative to it.
-            previous: The text of an earlier import. Blocks that the user has edited are preserved.
+            previous: The text of an earlier import. Keys that the user has edited are preserved.
 
         Returns:
-            The YAML text and the names of the preserved blocks.
+            The YAML text and the names of the blocks with such keys.
         """
+        calls = [hash_call(*(self.names[x] for x in (c.source, c.to))) for c in self.service_calls]
+        return format_import(self._format_blocks(folder), calls, previous)
+
+    def to_plain_yaml(self, folder: str = "") -> str:
+        """Format the scenario without the checksums that a later import needs."""
+        return join_yaml_blocks(self._format_blocks(folder))
+
+    def _format_blocks(self, folder: str) -> list[YamlBlock]:
         stacks = {} if self.is_standalone else self.stack.parts or {"": self.stack}
         files = {
             name: [make_relative_path(path, folder) for path in stack.files]
             for name, stack in stacks.items()
         }
-        parts = format_draft_as_yaml_blocks(
-            self.draft, files, [make_relative_path(path, folder) for path in self.env_files]
-        )
-        return (
-            (join_yaml_blocks_with_checksums(parts), [])
-            if previous is None
-            else merge_with_previous_import(parts, previous)
-        )
+        env_files = [make_relative_path(path, folder) for path in self.env_files]
+        return format_draft_as_yaml_blocks(self.draft, files, env_files)
 
     def list_folders_to_allow(self, folder: str) -> list[str]:
         """Return the directories that need `--allow-read` if the scenario is saved in `folder`."""
@@ -230,7 +229,7 @@ def import_parsed_stack(
 
 def generate_scenario_yaml(paths: Sequence[str], nodes: str | None = None) -> str:
     """Import stack files, and return the YAML text of a scenario for them. See `import_stack`."""
-    return import_stack(*paths, nodes=nodes).to_yaml(get_stack_folder(paths))[0]
+    return import_stack(*paths, nodes=nodes).to_plain_yaml(get_stack_folder(paths))
 
 
 def get_stack_folder(paths: Sequence[str]) -> str:

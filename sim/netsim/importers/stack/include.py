@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
 from netsim.core.messages import message
 from netsim.importers.stack.assumption_summary import summarize_assumptions
-from netsim.importers.stack.call_graph import infer_calls, list_proxies
+from netsim.importers.stack.call_graph import (
+    CONFIDENCE_EXPLICIT,
+    StackCall,
+    infer_calls,
+    list_proxies,
+)
 from netsim.importers.stack.container_facts import iter_container_guesses
 from netsim.importers.stack.entry_points import describe_request_path
 from netsim.importers.stack.finding_log import FindingLog
@@ -18,12 +23,13 @@ from netsim.importers.stack.lint import collect_findings
 from netsim.importers.stack.loader import Stack, parse_stack
 from netsim.importers.stack.normalize import get_list_items, get_mapping_entries
 from netsim.importers.stack.proxy_calls import apply_proxy_settings, iter_configured_upstreams
+from netsim.importers.stack.reimport import hash_call, read_checksums, read_known_calls
 from netsim.importers.stack.request_path import find_auxiliary_services
 from netsim.importers.stack.several_stacks import combine_stacks
 from netsim.importers.stack.translate import StackTranslator
 from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME, Assumption, Guess
 from netsim.scenario.file_scope import COMMAND_LINE, FileScope
-from netsim.scenario.findings import Finding
+from netsim.scenario.findings import FINDING_DROPPED_INPUT, FINDING_STALE_SCENARIO, Finding
 from netsim.scenario.ignore_rules import IgnoreRule, read_ignore_rules
 from netsim.scenario.named_files import split_stack_name
 from netsim.scenario.problems import (
@@ -58,6 +64,7 @@ class IncludedStackMetadata:
         guesses: The discrete values that the importer chose.
         upstreams: The servers in the configuration of the proxies.
         proxies_of_unknown_release: Those whose calls depend on a release that is not named.
+        new_calls: The calls that the scenario seems not to know of.
     """
 
     text: str = ""
@@ -69,6 +76,7 @@ class IncludedStackMetadata:
     guesses: tuple[Guess, ...] = ()
     upstreams: tuple[ConfiguredUpstream, ...] = ()
     proxies_of_unknown_release: tuple[str, ...] = ()
+    new_calls: tuple[ConfiguredUpstream, ...] = ()
 
     def update_assumptions(
         self, tree: YamlNode, assumptions: Sequence[Assumption]
@@ -82,7 +90,7 @@ class IncludedStackMetadata:
             if self.files
             else ()
         )
-        findings = self.findings
+        findings = tuple(each for each in self.findings if not self._is_stated(tree, each))
         if not any(assumption.path[:1] == ("nodes",) for assumption in assumptions):
             # The user has described the nodes, so their labels are known.
             findings = tuple(
@@ -90,6 +98,13 @@ class IncludedStackMetadata:
             )
         guesses = tuple(each for each in self.guesses if not _is_overridden(tree, each))
         return replace(self, findings=findings + summary, guesses=guesses)
+
+    def _is_stated(self, tree: YamlNode, finding: Finding) -> bool:
+        """Return whether the scenario or an option has the value that a stack file lacks."""
+        if finding.code != FINDING_DROPPED_INPUT:
+            return False
+        node = tree.find(("services", *finding.subjects, *finding.detail.params["key"].split(".")))
+        return node is not None and node.file not in self.files
 
 
 def _is_overridden(tree: YamlNode, guess: Guess) -> bool:
@@ -126,6 +141,9 @@ def merge_stack_into_scenario(
     for name, service in stack.services.items():
         found = iter_container_guesses(stack, service, translator.names[name])
         guesses += tuple(each for each in found if not tree.find(each.paths[0]))
+    own_services = set(get_mapping_entries(tree.get_child("services")))
+    is_generated = os.path.abspath(source) in map(os.path.abspath, stack.files)
+    text = read_text(source, COMMAND_LINE) if os.path.isfile(source) and not is_generated else ""
     _merge_section(tree, "services", services, findings)
     _merge_section(tree, "networks", networks, findings)
     _merge_replica_sets(tree, translator.translate_replica_sets(), services, findings)
@@ -133,10 +151,18 @@ def merge_stack_into_scenario(
     apply_proxy_settings(tree, proxies, translator.names)
     findings += [each for proxy in proxies.values() for each in proxy.findings]
     settings = [str(s[:2]) for proxy in proxies.values() for c in proxy.calls for s in c.settings]
+    imported = read_checksums(text)
     for name, entry in get_mapping_entries(tree.get_child("services")).items():
         is_known = name in services or name == EXTERNAL_PROXY_SERVICE_NAME
         close = None if is_known else find_closest_name(name, services)
-        if close:
+        if (
+            not is_known
+            and f"services.{name}" in imported
+            and not entry.value.get_child("replicas")
+        ):
+            detail = message("scenario.removed_service", name=name)
+            findings.add(FINDING_STALE_SCENARIO, (entry.value.file, entry.line), detail)
+        elif close:
             detail = message("stack.not_in_stack", service=name)
             fix = message("stack_fix.did_you_mean", name=close)
             findings.add("service-not-in-stack", (entry.value.file, entry.line), detail, fix)
@@ -146,7 +172,7 @@ def merge_stack_into_scenario(
     auxiliary = [translator.names[name] for name in find_auxiliary_services(stack, calls)]
     rules = list(stack.ignore_rules)
     # A scenario file has its own workloads, which can call any service.
-    if os.path.abspath(source) in map(os.path.abspath, stack.files):
+    if is_generated:
         summary += (describe_request_path(stack, calls),)
         rules += [IgnoreRule(code, name) for name in auxiliary for code in _SINGLE_POINT_CODES]
     upstreams = iter_configured_upstreams(proxies, translator.names)
@@ -160,7 +186,32 @@ def merge_stack_into_scenario(
         guesses,
         tuple(each for each in upstreams if each.service not in auxiliary),
         tuple(translator.names[n] for n, each in proxies.items() if n and each.depends_on_release),
+        ()
+        if is_generated
+        else tuple(_iter_new_calls(stack, calls, translator.names, text, own_services)),
     )
+
+
+def _iter_new_calls(
+    stack: Stack, calls: Sequence[StackCall], names: Mapping[str, str], text: str, listed: set[str]
+) -> Iterator[ConfiguredUpstream]:
+    """Yield the calls that the import of a scenario's `text` has not seen.
+
+    Without a record of those, a call is new if the scenario does not list its callee at all.
+    """
+    known = read_known_calls(text)
+    for call in calls:
+        caller = names[call.source]
+        callee = names[call.to]
+        is_new = callee not in listed if known is None else hash_call(caller, callee) not in known
+        is_request = call.confidence == CONFIDENCE_EXPLICIT and call.kind == "request"
+        # A proxy's upstreams have their own finding, and a scenario may leave out some of them.
+        is_optional = known is None and call.source in list_proxies(stack)
+        is_reachable = stack.services[call.to].has_tasks and stack.list_shared_networks(
+            call.source, call.to
+        )
+        if is_new and is_request and not is_optional and is_reachable:
+            yield ConfiguredUpstream(caller, callee, (call.file, call.line))
 
 
 def read_scenario_stack(scenario: Scenario) -> Stack | None:

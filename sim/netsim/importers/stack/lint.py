@@ -24,6 +24,7 @@ from netsim.importers.stack.conventions import (
 from netsim.importers.stack.deploy_checks import (
     find_base_file,
     find_deploy_errors,
+    find_dropped_settings,
     separate_unchecked,
     summarize_deploy_errors,
 )
@@ -59,6 +60,7 @@ from netsim.importers.stack.programs import (
     read_config_files,
 )
 from netsim.importers.stack.routing_labels import (
+    has_default_network,
     has_only_docker_provider,
 )
 from netsim.importers.stack.service import (
@@ -132,6 +134,7 @@ def collect_findings(
         linted = lint_stack(stack, calls)
     unique = list(dict.fromkeys([*findings, *find_deploy_errors(stack), *linted]))
     unique = separate_unchecked(stack, unique)
+    unique += dict.fromkeys(find_dropped_settings(stack))
     unique += [*find_unmodeled_settings(stack), *find_container_notes(stack)]
     unique = [
         stack.variables.hide_in_finding(each) if each.severity == "error" else each
@@ -156,6 +159,8 @@ def _collect_findings_of_several_stacks(
             for rule in stack.ignore_rules
             if rule.service is None or stack.origins.get(rule.service) is part
         ]
+        if has_default_network(stack):  # One Traefik serves all stacks.
+            rules.append(IgnoreRule("traefik-network"))
         own = [*part.findings, *(each for each in findings if each.file in part.files)]
         for each in collect_findings(replace(part, ignore_rules=rules), infer_calls(part), own):
             names = (f"{prefix}_{n}" if n in part.services else n for n in each.subjects)

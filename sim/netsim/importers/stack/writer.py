@@ -1,7 +1,6 @@
 """Formats a draft scenario as YAML.
 
-The file consists of blocks, one for each top-level key and each service. Checksums at its end let a
-later import recognize and preserve the blocks that the user has edited.
+The file consists of blocks, one for each top-level key and each service.
 """
 
 from __future__ import annotations
@@ -10,7 +9,6 @@ import hashlib
 import json
 import os
 import re
-import textwrap
 from collections.abc import Iterator, Mapping, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, field, replace
@@ -22,15 +20,12 @@ from netsim.importers.stack.assumed_entries import (
     AssumedEntries,
     find_block_name,
     list_assumed_entries,
-    split_off_assumed_entries,
 )
 from netsim.importers.stack.draft import ScenarioDraft, format_location
 from netsim.importers.stack.proxy_calls import DraftUpstream
 
 _UNQUOTED_STRING_PATTERN = re.compile(r"[A-Za-z_./][\w./@%+-]*(?: [\w./@%+-]+)*|\d[\w./%]*")
 _YAML_KEYWORDS = {"true", "false", "null", "yes", "no", "on", "off", "y", "n"}
-_CHECKSUM_COMMENT_PREFIX = "# import: "
-_CHECKSUM_HEADING = "# Checksums. A later import uses them to keep the blocks that you have edited."
 _ASSUMED_HEADING = (
     "assumed:  # To confirm a value, delete its entry. Changing it has the same effect."
 )
@@ -57,7 +52,12 @@ class YamlBlock:
         """A checksum of the block that ignores trailing whitespace."""
         text = "\n".join(line.rstrip() for part in self.lines for line in part.split("\n")).strip()
         text += "".join(_format_assumed_entries(self.assumed))
-        return hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()[:8]
+        return hash_text(text)
+
+
+def hash_text(text: str) -> str:
+    """Return a short checksum."""
+    return hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()[:8]
 
 
 def format_single_line_yaml(value: object) -> str:
@@ -135,10 +135,10 @@ def format_draft_as_yaml_blocks(
         # Many YAML tools sort keys, which must not change the order of the workloads in a result.
         workloads = dict(sorted(draft.load.items()))
         parts.append(_format_section("load", workloads, comments, "rate"))
-    return _add_assumed_entries(parts, list_assumed_entries(draft))
+    return add_assumed_entries(parts, list_assumed_entries(draft))
 
 
-def _add_assumed_entries(blocks: Sequence[YamlBlock], entries: AssumedEntries) -> list[YamlBlock]:
+def add_assumed_entries(blocks: Sequence[YamlBlock], entries: AssumedEntries) -> list[YamlBlock]:
     """Give each entry of `assumed` to the block that has its value, or else to the header."""
     names = {block.name for block in blocks}
     by_block = group_by_key((find_block_name(item[0], names), item) for item in entries.items())
@@ -275,118 +275,15 @@ def _append_comment(text: str, comment: str | None) -> str:
     return f"{text:<{_COMMENT_COLUMN}} # {comment}"
 
 
-def join_yaml_blocks_with_checksums(
-    parts: Sequence[YamlBlock], checksums: Mapping[str, str] | None = None
-) -> str:
-    """Join blocks of YAML into the text of a scenario, and append a checksum for each block.
-
-    A later import uses the checksums to detect edits. `checksums` holds stored values to write
-    instead of the computed ones, so that edited blocks stay marked as edited.
-    """
+def join_yaml_blocks(blocks: Sequence[YamlBlock]) -> str:
+    """Join blocks into the text of a scenario, with all services at the place of the first."""
+    services = [each for each in blocks if each.name.startswith("services")]
     lines: list[str] = []
-    for part in parts:
-        if part.name.startswith("services.") and "services:" not in lines:
-            lines.append("services:")
-        lines += part.lines
-    if assumed := {key: entry for part in parts for key, entry in part.assumed.items()}:
+    for block in blocks:
+        if not block.name.startswith("services"):
+            lines += block.lines
+        elif block is services[0]:
+            lines += ["services:", *(line for each in services for line in each.lines)]
+    if assumed := {key: entry for block in blocks for key, entry in block.assumed.items()}:
         lines += [_ASSUMED_HEADING, *_format_assumed_entries(assumed)]
-    checksum_by_name = {part.name or "head": part.checksum for part in parts} | dict(
-        checksums or {}
-    )
-    entries = [f"{name}={checksum}" for name, checksum in checksum_by_name.items()]
-    lines += ["", _CHECKSUM_HEADING]
-    lines += textwrap.wrap(
-        " ".join(entries),
-        width=118,
-        initial_indent=_CHECKSUM_COMMENT_PREFIX,
-        subsequent_indent=_CHECKSUM_COMMENT_PREFIX,
-        break_long_words=False,
-        break_on_hyphens=False,
-    )
     return "\n".join(lines) + "\n"
-
-
-def split_into_yaml_blocks(text: str) -> tuple[list[YamlBlock], dict[str, str]]:
-    """Split the text of a generated scenario file into sections such as `nodes` and `load`.
-
-    Also returns the checksums from the comments at the end of the file, by section name. They show
-    which sections the user has edited since the import.
-    """
-    parts: list[tuple[str, list[str]]] = [("", [])]
-    checksums: dict[str, str] = {}
-    lines, assumed = split_off_assumed_entries(text)
-    for line in lines:
-        if line.startswith(_CHECKSUM_COMMENT_PREFIX):
-            checksums |= dict(
-                item.rsplit("=", 1)
-                for item in line.removeprefix(_CHECKSUM_COMMENT_PREFIX).split()
-                if "=" in item
-            )
-            continue
-        if line.startswith((_CHECKSUM_HEADING, "# What import wrote")):
-            continue
-        top = re.match(r"([\w-]+)\s*:", line)
-        inside = parts[-1][0].partition(".")[0] == "services"
-        service = re.match(r"  (?:\"([^\"]+)\"|([\w.-]+))\s*:", line) if inside else None
-        if top is not None and top[1] in (
-            "nodes",
-            "services",
-            "load",
-            "thresholds",
-            "expect",
-            "faults",
-            "operations",
-            "networks",
-            "replica_sets",
-            "containers",
-            "external",
-            "queues",
-        ):
-            parts.append((top[1], [line] if top[1] != "services" else []))
-        elif service is not None:
-            parts.append((f"services.{service[1] or service[2]}", [line]))
-        else:
-            parts[-1][1].append(line)
-    blocks = [
-        YamlBlock(name, tuple(lines))
-        for name, lines in parts
-        if name != "services" or any(map(str.strip, lines))
-    ]
-    return _add_assumed_entries(blocks, assumed), checksums
-
-
-def merge_with_previous_import(new: Sequence[YamlBlock], text: str) -> tuple[str, list[str]]:
-    """Merge newly generated scenario sections into the `text` of a previously imported file.
-
-    Sections that the user has edited or added in that file are preserved.
-
-    Returns:
-        The new text and the names of the preserved sections.
-    """
-    old, checksums = split_into_yaml_blocks(text)
-    there = {part.name: part for part in old}
-    kept: list[str] = []
-    merged: list[YamlBlock] = []
-    for part in new:
-        before = there.pop(part.name, None)
-        if before is None or before.checksum == checksums.get(part.name or "head"):
-            merged.append(part)
-        else:
-            merged.append(before)
-            kept.append(part.name or "head")
-    mine = [
-        part
-        for part in there.values()
-        if part.checksum != checksums.get(part.name) and any(map(str.strip, part.lines))
-    ]
-    kept += [part.name for part in mine]
-    services = [part for part in [*merged, *mine] if part.name.startswith("services")]
-    others = [part for part in mine if part not in services]
-    before_services = [
-        part for part in merged if part not in services and part.name in ("", "nodes", "networks")
-    ]
-    after = [part for part in merged if part not in services and part not in before_services]
-    parts = [*before_services, *services, *after, *others]
-    return join_yaml_blocks_with_checksums(
-        parts, {name: checksums.get(name, "0") for name in kept}
-    ), kept

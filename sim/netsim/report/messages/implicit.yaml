@@ -72,3 +72,4 @@ may_reject: >-
   to accept that, ignore the finding {{ finding }}
 near_cpu_baseline: >-
   {{ node }} uses {{ ratio | number(2) }} times its CPU baseline, which is too close to decide; use more runs
+whole_input: the simulation has the whole input

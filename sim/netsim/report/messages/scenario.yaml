@@ -59,3 +59,10 @@ failing_call: >-
   {{- " (timeout: %s)" % timeout_s | duration if timeout_s }}.
 fix_failing_call: >-
   Check that {{ service }} can answer in time. To fail the run on this, add the threshold "calls.{{ call }}.errors < 1%".
+incomplete_value: "{{ key }} may not be {{ value }}: {{ reason }}."
+fix_incomplete: 'Import the whole input, or confirm the value by deleting {{ key }} under "assumed".'
+missing_call: "{{ caller }} now names {{ callee }}, but the scenario has no such call."
+fix_missing_call: >-
+  Run the same `netsim import` command again, or add {to: {{ callee }}} to the calls of {{ caller }}. If its
+  requests make no such call, ignore the finding stale-scenario.
+removed_service: "{{ name }} is no longer in the stack, but the scenario still has it."

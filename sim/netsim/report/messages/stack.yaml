@@ -43,6 +43,9 @@ not_checked: >-
 
 unescaped_dollar: "Docker takes a $ in this line for a variable that is not set here, and drops that part of the value."
 
+dropped_setting: >-
+  {{ variable or "A variable" }} is not set, so {{ service }} lacks its {{ key | replace("resources.", "") | replace("software_options.", "option ") }}.
+
 # Problems after deployment.
 health_check_own_name: >-
   {{ service }} never becomes healthy on its first start: its health check connects to {{ host }},

@@ -14,6 +14,7 @@ from netsim.results.result import ResultData
 from netsim.results.schema.summary import Problem
 from netsim.scenario.findings import (
     FINDING_NEWER_ENGINE,
+    FINDING_NOT_CHECKED,
     FINDING_REFUSED_BY_DOCKER,
     FINDING_REQUEST_PATH,
     Finding,
@@ -134,6 +135,8 @@ def _is_prominent(finding: Finding) -> bool:
     the stack are not. A separate finding summarizes those reasons.
     """
     if finding.code in (FINDING_NEWER_ENGINE, "assumed-public-addresses"):
+        return True
+    if finding.code in (FINDING_NOT_CHECKED, "unread-file"):  # Dropped input is always named.
         return True
     if finding.severity == "note" or finding.code == FINDING_REFUSED_BY_DOCKER:
         return False

@@ -176,7 +176,7 @@ def describe_verdict(result: ResultData) -> Verdict:
         return Verdict("INCONCLUSIVE", "--max-time ended the checks of the thresholds.", "warning")
     verdict = _describe_thresholds(result)
     unmodeled = describe_unmodeled_options(result)
-    if not unmodeled or verdict.word == "ESTIMATE":
+    if not unmodeled or verdict.word != "PASS":  # It would read as the reason for any other.
         return verdict
     tone = "warning" if verdict.tone == "good" else verdict.tone
     return Verdict(verdict.word, f"{verdict.sentence} {unmodeled}", tone, unmodeled)
@@ -284,6 +284,8 @@ def _name_deciding_threshold(result: ResultData) -> str:
         return ""
     worst = deciding[0]
     lead = ", such as" if deciding[1:] else ":"
+    if worst.kind == "input" and worst.reason:
+        return f": {render(worst.reason).partition('. ')[0].removesuffix('.')}"
     if worst.value is None and worst.implicit:
         condition = render(worst.implicit).replace('"', "")
         return f'{lead} "{condition}"'

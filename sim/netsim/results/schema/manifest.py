@@ -133,6 +133,10 @@ class Manifest(ResultModel):
     """The engine: `fast`, `checked`, `reference`, `flow`, or `swarm` if there is no load."""
     versions: dict[str, str]
     """The versions of netsim, Python and the libraries that affect the numbers."""
+    build: str | None = None
+    """Differs whenever netsim's code or data differs. Null in results of earlier releases."""
+    finding_codes: str = ""
+    """The findings that this build can report, separated by spaces."""
     wall_s: RoundedFloat
     """The wall-clock time of the runs. This is the only value that differs on a repeat."""
     simulated_s: RoundedFloat

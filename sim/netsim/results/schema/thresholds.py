@@ -37,6 +37,7 @@ CheckKind = Literal[
     "calibration",
     "policy",
     "upstreams",
+    "input",
     "stack",
     "rollout",
     "peak",
@@ -103,7 +104,7 @@ class ThresholdResult(ResultModel):
     @property
     def is_model_caveat(self) -> bool:
         """Whether it is about an input or a mechanism, so that no run can decide it."""
-        return self.kind in ("calibration", "policy", "upstreams")
+        return self.kind in ("calibration", "policy", "upstreams", "input")
 
     def is_at(self, *kinds: str) -> bool:
         """Return whether its place is of one of these kinds, such as `queue`."""

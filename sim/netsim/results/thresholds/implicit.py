@@ -84,6 +84,17 @@ def judge_stack_file(scenario: Scenario) -> list[ThresholdResult]:
     return [build_condition_verdict("stack", "deploys", condition, rejections[0].detail)]
 
 
+def judge_input(scenario: Scenario) -> list[ThresholdResult]:
+    """Return an inconclusive verdict if the simulation lacks input that can decide the others."""
+    findings = [each for each in scenario.findings if each.kind.blocks_pass]
+    has_load = not scenario.is_load_assumed or any(x.is_incomplete for x in scenario.assumptions)
+    if not (findings and scenario.has_implicit_thresholds and (has_load or scenario.thresholds)):
+        return []
+    condition = message("implicit.whole_input")
+    reason = message("merged.sentences", sentences=[each.detail for each in findings[:3]])
+    return [build_condition_verdict("input", "input", condition, reason, "inconclusive")]
+
+
 def _judge_stack(scenario: Scenario, findings: Sequence[Finding]) -> Iterator[ThresholdResult]:
     """Yield a failure if the stack file shows that a service on the request path cannot serve."""
     fatal = [each for each in findings if each.stops_service]

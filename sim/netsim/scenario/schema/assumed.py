@@ -83,6 +83,12 @@ class AssumedSpec(SchemaModel):
         description="Whether the value was fitted to measurements of your system. A fitted CPU "
         "time is enough for a max load, and a guessed one is not.",
     )
+    incomplete: StrictBoolean = declare_key(
+        Effect.NONE,
+        default=False,
+        description="Whether the value comes from input that was only partly read, such as a log "
+        "with unparsed lines. No run passes until you confirm or change it.",
+    )
     reason: NonEmptyText | None = declare_key(
         Effect.NONE, default=None, description="Where the estimate comes from."
     )

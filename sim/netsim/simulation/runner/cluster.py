@@ -9,10 +9,11 @@ from collections.abc import Callable
 from concurrent.futures import CancelledError, Future
 from typing import Any, TypeVar
 
+from netsim.core.build_id import hash_installation
 from netsim.core.errors import EngineError, WorkerDiedError
 from netsim.core.extras import require_extra
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.runner.fingerprint import hash_installation, hash_profile_files
+from netsim.simulation.runner.fingerprint import hash_profile_files
 
 #: Long enough for a TCP handshake whose first packets are lost.
 CONNECT_TIMEOUT_S = 5.0
@@ -140,8 +141,9 @@ def _build_task(installation: str, payload: bytes) -> Callable[[], tuple[str, An
 
         worker = get_worker().address
         try:
+            from netsim.core.build_id import hash_installation
             from netsim.scenario.schema.root import Scenario
-            from netsim.simulation.runner.fingerprint import hash_installation, hash_profile_files
+            from netsim.simulation.runner.fingerprint import hash_profile_files
         except ImportError:
             return "refused", f"{worker} has no netsim, or another version"
         if hash_installation() != installation:

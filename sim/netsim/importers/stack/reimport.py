@@ -1,0 +1,232 @@
+"""Merges an import into the file of an earlier one, which the user may have edited.
+
+The file ends with checksums of each block and of each key in it. They show who has changed a key
+since: the user, the sources, or both.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from netsim.core.errors import InputFileError
+from netsim.core.yaml_edit import KeyPath, YamlEditError, parse_spans, set_value
+from netsim.importers.stack.assumed_entries import split_off_assumed_entries
+from netsim.importers.stack.writer import (
+    YamlBlock,
+    add_assumed_entries,
+    format_single_line_yaml,
+    hash_text,
+    join_yaml_blocks,
+)
+from netsim.scenario.problems import format_key_path
+from netsim.scenario.yaml_tree import parse_yaml
+
+CHECKSUM_PREFIX = "# import: "
+_HEADING = "# Checksums. A later import uses them to keep the keys that you have edited."
+#: The checksums of the calls that the stack showed, also of those that the scenario leaves out.
+_CALLS = "calls"
+_HEAD_KEYS = ("netsim", "name", "stack", "env_file", "duration", "swarm", "fabric", "outside")
+_ASSUMED = "assumed"
+_HASH_LENGTH = 4
+
+Leaves = dict[KeyPath, object]
+
+
+def hash_call(caller: str, callee: str) -> str:
+    """Return the checksum under which an imported scenario remembers a call of its stack."""
+    return hash_text(f"{caller} {callee}")[:6]
+
+
+def read_checksums(text: str) -> dict[str, str]:
+    """Return the checksums at the end of an imported scenario, by the name of their block."""
+    lines = (line for line in text.splitlines() if line.startswith(CHECKSUM_PREFIX))
+    items = (item for line in lines for item in line.split() if "=" in item)
+    return dict(item.rsplit("=", 1) for item in items)
+
+
+def read_known_calls(text: str) -> set[str] | None:
+    """Return the `hash_call` of each call that a scenario's import saw, if it has noted them."""
+    known = read_checksums(text).get(_CALLS)
+    return None if known is None else set(known.split("."))
+
+
+def format_import(
+    new: Sequence[YamlBlock], calls: Sequence[str], previous: str | None = None
+) -> tuple[str, list[str]]:
+    """Return the text of a scenario with its checksums, and the blocks that keep edits.
+
+    Raises:
+        InputFileError: Both the user and the sources have changed a key of `previous`.
+    """
+    blocks, edited = (new, []) if previous is None else _merge(new, previous)
+    checksums = [f"{each.name or 'head'}={_format_checksums(each)}" for each in new]
+    checksums.append(f"{_CALLS}={'.'.join(calls)}")
+    footer = "".join(f"{CHECKSUM_PREFIX}{each}\n" for each in checksums)
+    return f"{join_yaml_blocks(blocks)}\n{_HEADING}\n{footer}", edited
+
+
+def _format_checksums(block: YamlBlock) -> str:
+    keys = (_hash(path) + _hash((path, value)) for path, value in _list_leaves(block).items())
+    return ".".join([block.checksum, *keys])
+
+
+def _hash(value: object) -> str:
+    return hash_text(repr(value))[:_HASH_LENGTH]
+
+
+def _list_leaves(block: YamlBlock) -> Leaves:
+    """Return a block's values by path. A call is one value, and is found by its target."""
+    text = "\n".join(block.lines)
+    has_keys = re.search(r"(?m)^\s*[^#\s]", text)
+    data = parse_yaml(text, "the earlier import", []).to_python() if has_keys else {}
+    assumed = {(_ASSUMED, key): entry for key, entry in block.assumed.items()}
+    return dict(_flatten(data, ()) if data else ()) | assumed
+
+
+def _flatten(value: Any, path: KeyPath) -> Iterator[tuple[KeyPath, object]]:
+    if path[1:] == ("calls",) and isinstance(value, list):
+        for call in value:
+            yield (*path, str(call.get("to") if isinstance(call, dict) else call)), call
+    # The keys of a distribution belong together, as do those of a rate.
+    elif value and isinstance(value, dict) and not _is_one_value(path):
+        for key, item in value.items():
+            yield from _flatten(item, (*path, key))
+    else:
+        yield path, value
+
+
+def _is_one_value(path: KeyPath) -> bool:
+    return len(path) > 2 and path[-1] in ("cpu", "io_wait", "rate", "response_size", "connection")
+
+
+def _split_into_blocks(text: str) -> list[YamlBlock]:
+    parts: dict[str, list[str]] = {"": []}
+    name = ""
+    lines, assumed = split_off_assumed_entries(text)
+    for line in lines:
+        if line.startswith((CHECKSUM_PREFIX, "# Checksums. ", "# What import wrote")):
+            continue
+        top = re.match(r"([\w-]+)\s*:", line)
+        service = re.match(r"  (?:\"([^\"]+)\"|([\w.-]+))\s*:", line)
+        if top:
+            name = "" if top[1] in _HEAD_KEYS or top[1].startswith("x-") else top[1]
+        elif service and name.partition(".")[0] == "services":
+            name = f"services.{service[1] or service[2]}"
+        if not (top and name == "services"):
+            parts.setdefault(name, []).append(line)
+    blocks = [YamlBlock(key, tuple("\n".join(x).rstrip().split("\n"))) for key, x in parts.items()]
+    return add_assumed_entries([each for each in blocks if any(each.lines)], assumed)
+
+
+def _merge(new: Sequence[YamlBlock], previous: str) -> tuple[list[YamlBlock], list[str]]:
+    checksums = read_checksums(previous)
+    old = {block.name: block for block in _split_into_blocks(previous)}
+    merged = []
+    edited = []
+    conflicts: list[str] = []
+    for block in new:
+        own = old.pop(block.name, None)
+        imported, *keys = checksums.get(block.name or "head", "").split(".")
+        if own is None or own.checksum == imported:
+            merged.append(block)
+            continue
+        edited.append(block.name or "head")
+        merged.append(
+            own if block.checksum == imported else _merge_keys(own, block, keys, conflicts)
+        )
+    if conflicts:
+        advice = (
+            "the new import contradicts your edits, so nothing was written. Delete a key to take "
+            "its new value, or import into another file:"
+        )
+        raise InputFileError("\n  ".join([advice, *conflicts]))
+    for name, block in old.items():
+        if block.checksum != checksums.get(name, "").partition(".")[0]:
+            merged.append(block)
+            edited.append(name)
+    return merged, edited
+
+
+def _merge_keys(
+    own: YamlBlock, new: YamlBlock, checksums: Sequence[str], conflicts: list[str]
+) -> YamlBlock:
+    """Return the user's block with the keys that only the new import has changed."""
+    mine = _list_leaves(own)
+    theirs = _list_leaves(new)
+    imported = {each[:_HASH_LENGTH]: each[_HASH_LENGTH:] for each in checksums}
+    text = "\n".join(own.lines) + "\n"
+    assumed = dict(own.assumed)
+    for path in mine | theirs:
+        base = imported.get(_hash(path))
+        my_hash, their_hash = (
+            _hash((path, x[path])) if path in x else None for x in (mine, theirs)
+        )
+        if their_hash in (base, my_hash):
+            continue
+        # Deleting the entry of `assumed` confirms a value, which is then the user's own.
+        entry = path if path[0] == _ASSUMED else (_ASSUMED, _format_key(own, path))
+        is_confirmed = (
+            _hash(entry) in imported and entry not in mine and (path in mine or path == entry)
+        )
+        is_edited = is_confirmed or my_hash not in (base, None)
+        if path[0] == _ASSUMED:
+            if not is_edited:
+                assumed[str(path[1])] = theirs.get(path)
+        elif not is_edited:
+            text = _write(text, path, theirs.get(path), conflicts)
+        elif path in theirs and not _is_estimate(new, path):
+            values = (format_single_line_yaml(each[path]) for each in (mine, theirs))
+            conflicts.append(f"{format_key_path(path)}: {' in the file, but now '.join(values)}")
+    kept = {key: entry for key, entry in assumed.items() if entry is not None}
+    return replace(own, lines=tuple(text.splitlines()), assumed=_fit_to_calls(kept, own, new, text))
+
+
+def _format_key(block: YamlBlock, path: KeyPath) -> str:
+    """Return the key under which `assumed` lists a value of a block."""
+    return ".".join(map(str, ("services", *path) if "." in block.name else path))
+
+
+def _is_estimate(block: YamlBlock, path: KeyPath) -> bool:
+    """Return whether a value is only a guess, which yields to any value of the user's."""
+    entry: Any = block.assumed.get(_format_key(block, path))
+    return path[1:2] == ("calls",) or (entry is not None and not entry.get("fitted"))
+
+
+def _list_targets(text: str) -> list[str]:
+    leaves = _list_leaves(YamlBlock("", tuple(text.splitlines())))
+    return [str(path[2]) for path in leaves if path[1:2] == ("calls",) and path[2:]]
+
+
+def _write(text: str, path: KeyPath, value: object, conflicts: list[str]) -> str:
+    flow = None if value is None else format_single_line_yaml(value)
+    try:
+        if path[1:2] == ("calls",) and path[2:]:
+            targets = _list_targets(text)
+            if parse_spans(text).find(path[:2]) is None:
+                return set_value(text, path[:2], f"[{flow}]")
+            path = (*path[:2], targets.index(str(path[2])) if path[2] in targets else len(targets))
+        return set_value(text, path, flow)
+    except YamlEditError:
+        conflicts.append(f"{format_key_path(path)}: now {flow}, which does not fit into the file")
+        return text
+
+
+def _fit_to_calls(
+    assumed: Mapping[str, object], own: YamlBlock, new: YamlBlock, text: str
+) -> dict[str, object]:
+    """Give the entries on the shares of calls the positions that those have in the merged text."""
+    targets = _list_targets(text)
+    fitted = {}
+    for key, entry in assumed.items():
+        call = re.search(r"(?<=\.calls\[)\d+", key)
+        if call is None:
+            fitted[key] = entry
+            continue
+        source = own if own.assumed.get(key) == entry and key not in new.assumed else new
+        target = _list_targets("\n".join(source.lines))[int(call[0]) :][:1]
+        if target and target[0] in targets:
+            fitted[f"{key[: call.start()]}{targets.index(target[0])}{key[call.end() :]}"] = entry
+    return fitted
