@@ -209,8 +209,8 @@ def test_invalid_variant_in_a_search_is_not_invalid_input(monkeypatch: pytest.Mo
 
 def test_invalid_generated_key_is_not_invalid_input(monkeypatch: pytest.MonkeyPatch) -> None:
     Path("stack.yml").write_text(STACK)
-    generate = importer.generate_scenario_yaml
-    monkeypatch.setattr(importer, "generate_scenario_yaml", lambda *x: generate(*x) + "\nbad: 1\n")
+    generate = importer.join_yaml_blocks
+    monkeypatch.setattr(importer, "join_yaml_blocks", lambda *x: generate(*x) + "\nbad: 1\n")
 
     assert invoke("check stack.yml").exit_code == 1
 

@@ -9,6 +9,7 @@ import yaml
 
 import netsim
 from netsim.analysis.loading import loads
+from netsim.core.errors import InputFileError
 from netsim.core.time_units import PS_PER_S
 from netsim.importers.stack.importer import import_stack
 from netsim.scenario import measurement_fit, unknowns
@@ -155,6 +156,9 @@ def test_second_import_keeps_a_deleted_entry_and_adds_those_of_a_new_service(
     assert import_stack(stack).to_yaml(str(tmp_path), first) == (first, [])
     edited = "\n".join(line for line in first.splitlines() if "load.users.rate" not in line)
     stack.write_text(STACK + "  api: {image: example/api, ports: [81:80]}\n")
+    with pytest.raises(InputFileError, match=r"load\.users"):  # Two workloads replace that one.
+        import_stack(stack).to_yaml(str(tmp_path), edited)
+    stack.write_text(STACK + "  api: {image: postgres}\n")
 
     second, kept = import_stack(stack).to_yaml(str(tmp_path), edited)
 

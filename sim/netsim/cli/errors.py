@@ -119,6 +119,9 @@ def report_error(error: BaseException, *, debug: bool = False) -> ExitCode:
         detail = " before the first run finished" if isinstance(error, Interrupted) else ""
         print_stderr(f"Interrupted{detail}.")
         return ExitCode.INTERRUPTED
+    if isinstance(error, MemoryError):
+        print_stderr("error: out of memory; lower the load or --jobs, or allow more memory")
+        return ExitCode.USAGE
     if not is_internal_error(error):
         print_stderr(f"error: {error}")
         if isinstance(error, TimeLimitError):

@@ -11,6 +11,7 @@
 - `data_files`, `cache_dir`, `atomic_write` and `process_pool` deal with files and processes.
 - `output_files` is the one place that writes and removes files in the user's folders.
 - `secrets` recognizes text that must reach no output.
+- `text` turns the bytes of a user's file into text, and `build_id` identifies this build.
 - `garbage` frees finished answers.
 - `paging` moves large objects out of memory while they are not needed.
 - `portability` has what differs on Windows, such as the quoting of suggested commands.

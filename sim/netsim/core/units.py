@@ -161,6 +161,9 @@ class _UnitNotation(NamedTuple):
         _, number, unit = match.groups()
         if unit is None:
             help = self.suggest_units(number)
+        elif "bit" in self.multiplier_by_unit and re.fullmatch(r"[kKMGT]?B(ps)?", unit):
+            prefix = unit.partition("B")[0].replace("K", "k")
+            help = f"B means bytes; in bits, write {Decimal(number) * 8}{prefix}bit"
         elif intended := self._find_intended_unit(unit.lower()):
             help = f"write {number}{intended}"
         else:
@@ -199,8 +202,9 @@ def parse_duration(value: object, *, positive: bool = False, max_ps: int = MAX_D
     The usual maximum is 100 days. If `positive` is true, zero is rejected.
     """
     text = _DURATION_NOTATION.require_string(value)
-    parts = _DURATION_PART_PATTERN.findall(text)
-    if not parts or "".join(number + unit for number, unit in parts) != text:
+    compact = re.sub(r"(?<=\d)\s+(?=\D)|(?<=\D)\s+(?=\d)", "", text)
+    parts = _DURATION_PART_PATTERN.findall(compact)
+    if not parts or "".join(number + unit for number, unit in parts) != compact:
         raise _DURATION_NOTATION.build_parse_error(text)
     amounts = (Fraction(number) * DURATION_UNITS[unit] for number, unit in parts)
     duration_ps = _DURATION_NOTATION.round_rejecting_underflow(sum(amounts, Fraction(0)))
@@ -256,6 +260,10 @@ def parse_events_per_second(value: object) -> float:
     match = _EVENT_RATE_PATTERN.fullmatch(text)
     if match is None:
         raise _EVENT_RATE_NOTATION.build_parse_error(text)
+    if re.fullmatch(r"[1-9]\d{0,2}\.\d\d0", match[1]):  # Much of the world writes 1000 so.
+        forms = (match[1].replace(".", ""), f"{float(match[1]):g}")
+        help = "write " + " or ".join(f"{each}/{match[2]}" for each in forms)
+        raise UnitError("UNIT", "a rate that cannot be read with a thousands separator", help)
     rate_per_s = float(Fraction(match[1]) / SECONDS_PER_PERIOD[match[2]])
     if rate_per_s > MAX_EVENT_RATE_PER_S:
         raise UnitError("OUT_OF_RANGE", f"a rate of at most {MAX_EVENT_RATE_PER_S:.0f}/s")

@@ -97,7 +97,7 @@ def parse_spans(text: str) -> Span:
     Raises:
         YamlEditError: The text is not valid YAML.
     """
-    events = yaml.parse(text, yaml.SafeLoader)
+    events = yaml.parse(text.replace("\t", " "), yaml.SafeLoader)  # It refuses valid tabs.
     anchors = dict[str, Span]()
 
     def read(event: Any) -> Span:

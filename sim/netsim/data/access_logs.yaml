@@ -2,6 +2,7 @@
 # the versions below, using a backend and clients with known delays.
 #
 # token:     regex for a field in a format string
+# rewrite:   regexes that turn a format, as it is in the configuration, into its plain form
 # stamp:     whether a line's timestamp is the start or the end of the request
 # formats:   the built-in formats; the first one that matches most lines is used
 # fields:    TYPE or TYPE UNIT. Types: at, total, backend, queue, read, connect (parts of total),
@@ -14,7 +15,8 @@
 # switch_on: what to add to the configuration if the log lacks a piece of information
 nginx:
   version: 1.22.1
-  token: '\$\{?\w+\}?'
+  token: '\$(?:\{\w+\}|\w+)'
+  rewrite: {'^\s*(?:log_format\s+\w+\s+(?:escape=\w+\s+)?)?''|'';?\s*$|''\s+''': ''}
   stamp: end
   formats:
     combined: '$remote_addr - $remote_user [$time_local] "$request" $status $body_bytes_sent "$http_referer" "$http_user_agent"'
@@ -40,20 +42,27 @@ nginx:
   switch_on: {arrival: $msec and $request_time, total: $request_time, backend: $upstream_response_time}
 haproxy:
   version: 2.6.12
-  token: '%(?:\{[^}]*\})?[A-Za-z]+'
+  token: '%(?:\{[^}]*\})?(?:[A-Za-z]+|\[[^]]*\])'
+  rewrite:
+    '^\s*(?:log-format\s+)?"(%.*\s.*[^r])"\s*$|^\s*(?:log-format\s+)?"(%.*\}r)"\s*$|^\s*log-format\s+': '\1\2'
+    '^%\{\+Q\}o +(.*)%r\b': '\1"%r"'
+    '%\{[^}]*\+Q[^}]*\}(r|H[MUP]|b|tsc?)\b': '"%\1"'
+    '%\{[-+QE,]+\}': '%'
+    '(?: %h[rs]l?)+ (?=")': '%hr '  # HAProxy leaves out the space before empty captures.
   stamp: start
   formats:
     httplog: '%ci:%cp [%tr] %ft %b/%s %TR/%Tw/%Tc/%Tr/%Ta %ST %B %CC %CS %tsc %ac/%fc/%bc/%sc/%rc %sq/%bq%hr "%r"'
     # With option logasap, a line is written after the response's headers, before its size is known.
     logasap: '%ci:%cp [%tr] %ft %b/%s %TR/%Tw/%Tc/%Tr/+%Ta %ST +%U %CC %CS %tsc %ac/%fc/%bc/%sc/%rc %sq/%bq%hr "%r"'
   fields: {'%tr': at haproxy, '%b': upstream name, '%TR': read ms, '%Tw': queue ms, '%Tc': connect ms, '%Ta': total ms, '%ST': status, '%B': size, '%tsc': flags, '%ts': flags,
-    '%r': request, '%{+Q}r': request, '%HM': method, '%HU': path, '%HP': path}
+    '%r': request, '%t': at haproxy, '%Tt': total ms, '%Tq': read ms, '%HM': method, '%HU': path, '%HP': path}
   left: {flags: "^C"}
   filter: 'option dontlog-normal|log .* sample |http-re\w+ set-log-level silent'
   switch_on: {left: option abortonclose, arrival: option httplog, total: option httplog, backend: option httplog}
 apache:
   version: 2.4.72
   token: '%[<>!\d,]*(?:\{[^}]*\})?\^?(?:F[BU]|[A-Za-z])'
+  rewrite: {'^\s*LogFormat\s+"(.*)"\s*\w*\s*$': '\1'}
   stamp: start
   formats:
     combined: '%h %l %u %t "%r" %>s %O "%{Referer}i" "%{User-Agent}i"'

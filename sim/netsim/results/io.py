@@ -18,6 +18,7 @@ from pydantic import BaseModel, ValidationError
 
 from netsim.core.errors import ResultError
 from netsim.core.output_files import note_input
+from netsim.core.text import decode
 from netsim.network.model.links import LinkKind
 from netsim.results.metrics.resource_columns import (
     ESTIMATE_COLUMNS,
@@ -190,7 +191,7 @@ def _read_json(file: Path) -> Any:
     note_input(file)
     try:
         return json.loads(
-            file.read_bytes(),  # Windows PowerShell redirects output as UTF-16.
+            decode(file.read_bytes()),
             object_hook=_fill_missing_message_text,
             parse_float=_parse_number,
             parse_constant=_parse_number,
@@ -214,7 +215,7 @@ def _fill_missing_message_text(node: dict[str, Any]) -> dict[str, Any]:
 def _read_csv_columns(file: Path, parsers: Mapping[str, Callable[[str], Any]]) -> ValuesByColumn:
     """Read the columns named in `parsers` from a CSV file. A missing file has empty columns."""
     try:
-        text = file.read_text(encoding="utf-8") if file.exists() else ""
+        text = decode(file.read_bytes()) if file.exists() else ""
         rows = list(csv.DictReader(io.StringIO(text), restval=""))
         return {name: [parse(row[name]) for row in rows] for name, parse in parsers.items()}
     except KeyError as error:

@@ -1,26 +1,18 @@
 """Recorded load: request rates that are read from a CSV file.
 
 A workload names the file as `rate: day.csv`, or as `{poisson: {series: day.csv, speed: 1440}}` to
-replay a day in a minute. The path is relative to the scenario. Each line has a time and a rate,
-and the first line may be a header. A time is a number of seconds, a duration, a time of day
-(08:30) or an ISO timestamp, and counts from the first one. A rate is per second unless it has a
-unit (90/m).
+replay a day in a minute. The path is relative to the scenario. `load_csv` parses it.
 """
 
 from __future__ import annotations
 
-import csv
 import os
-import re
-from collections.abc import Iterator
-from contextlib import suppress
 from dataclasses import replace
-from datetime import datetime
 from typing import Any
 
-from netsim.core.time_units import PS_PER_S
-from netsim.core.units import UnitError, parse_duration, parse_events_per_second
+from netsim.core.units import UnitError
 from netsim.scenario.file_scope import FileScope
+from netsim.scenario.load_csv import parse_load_csv
 from netsim.scenario.problems import (
     PathTuple,
     Problem,
@@ -30,10 +22,6 @@ from netsim.scenario.problems import (
 )
 from netsim.scenario.text_files import read_text
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode
-
-#: Enough for a day at one line per second.
-MAX_CSV_LINES = 100_000
-_TIME_OF_DAY_PATTERN = re.compile(r"(\d{1,2}):(\d\d)(?::(\d\d(?:\.\d+)?))?")
 
 
 def inline_csv_rates(
@@ -89,10 +77,11 @@ def _inline_csv_file(node: YamlNode, scope: FileScope) -> tuple[str, float]:
     options: dict[str, Any] = value if isinstance(value, dict) else {"series": value}
     name = options.pop("series")
     speed = options.pop("speed", 1)
+    column = options.pop("column", None)
     if options:
         raise UnitError(
             "UNKNOWN_KEY",
-            'the key "series" or "speed"',
+            'the key "series", "speed" or "column"',
             found=format_yaml_value(next(iter(options))),
         )
     if type(speed) not in (int, float) or not 0 < speed <= 1e6:
@@ -102,56 +91,11 @@ def _inline_csv_file(node: YamlNode, scope: FileScope) -> tuple[str, float]:
         raise UnitError("WRONG_TYPE", "a file name such as day.csv", found=format_yaml_value(name))
     text = read_text(os.path.join(os.path.dirname(node.file), name), scope)
     points = [
-        (f"{round(time_ps / speed)}ps", f"{rate}/s") for time_ps, rate in _parse_csv(text, name)
+        (f"{round(time_ps / speed)}ps", f"{rate:.12f}/s")
+        for time_ps, rate in parse_load_csv(text, name, column and str(column))
     ]
     position = node.file, node.line, node.col
     node.value = [
         YamlNode(*position, [YamlNode(*position, cell) for cell in point]) for point in points
     ]
     return text, speed
-
-
-def _parse_csv(text: str, file: str) -> Iterator[tuple[int, float]]:
-    """Yield a (time, rate) pair for each line of a CSV load profile.
-
-    The time is in picoseconds since the first line, and the rate is in requests per second.
-    """
-    first_ps = previous_ps = None
-    for number, row in enumerate(csv.reader(text.splitlines()), 1):
-        cells = [cell.strip() for cell in row]
-        if not any(cells) or (number == 1 and not re.search(r"\d", "".join(cells[:2]))):
-            continue
-        found = f'"{",".join(cells[:3])}" on line {number} of {file}'
-        if number > MAX_CSV_LINES:
-            raise UnitError("BAD_VALUE", f"at most {MAX_CSV_LINES:,} lines", found=found)
-        try:
-            time_ps = _parse_time_ps(cells[0])
-            rate_per_s = _parse_rate_per_s(cells[1])
-        except (ValueError, IndexError, OverflowError):
-            expected = 'a time and a rate, such as "60,1200" or "08:30,1200"'
-            raise UnitError("BAD_VALUE", expected, found=found) from None
-        if previous_ps is not None and time_ps < previous_ps:
-            raise UnitError("BAD_VALUE", "times in ascending order", found=found)
-        first_ps = time_ps if first_ps is None else first_ps
-        previous_ps = time_ps
-        yield time_ps - first_ps, rate_per_s
-    if first_ps is None:
-        raise UnitError("BAD_VALUE", "lines with a time and a rate", found=f"none in {file}")
-
-
-def _parse_time_ps(cell: str) -> int:
-    if match := _TIME_OF_DAY_PATTERN.fullmatch(cell):
-        hours, minutes, seconds = (float(part or 0) for part in match.groups())
-        return round(((hours * 60 + minutes) * 60 + seconds) * PS_PER_S)
-    with suppress(ValueError):
-        return round(float(cell) * PS_PER_S)
-    with suppress(UnitError):
-        return parse_duration(cell)
-    return round(datetime.fromisoformat(cell).timestamp() * PS_PER_S)
-
-
-def _parse_rate_per_s(cell: str) -> float:
-    rate_per_s = parse_events_per_second(cell) if "/" in cell else float(cell)
-    if not 0 <= rate_per_s < 1e12:
-        raise ValueError(cell)
-    return rate_per_s

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
 import os
 import re
 from collections.abc import Callable, Iterator, Mapping
@@ -10,13 +9,14 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import NoReturn
 
+from netsim.core.text import decode
 from netsim.scenario.file_scope import OUTSIDE_REPOSITORY_HELP, FileScope, OutsideRepositoryError
 from netsim.scenario.problems import (
     Problem,
     ScenarioError,
 )
 
-MAX_FILE_BYTES = 4 * 2**20
+MAX_FILE_BYTES = 32 * 2**20
 # Lists the forbidden characters because a class of the allowed ones compiles ten times slower.
 _FORBIDDEN_CHARACTER_PATTERN = re.compile(
     "[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x84\x86-\x9f\ud800-\udfff\ufeff\ufffe\uffff]"
@@ -44,7 +44,7 @@ def read_text(
     *,
     has_colors: bool = False,
 ) -> str:
-    """Read a UTF-8 text file of at most `MAX_FILE_BYTES`.
+    """Read a text file of at most `MAX_FILE_BYTES`.
 
     Args:
         path: The file to read.
@@ -78,12 +78,14 @@ def read_text(
             path, "UNREADABLE", f"cannot read the file: {reason[:1].lower()}{reason[1:]}"
         )
     if on_too_large and len(raw) > MAX_FILE_BYTES:
-        on_too_large(raw.decode("utf-8-sig", "replace"), path)
-    return decode_text(re.sub(rb"\x1b\[[\d;]*m|\x08", b"", raw) if has_colors else raw, path)
+        on_too_large(decode(raw, "replace"), path)
+    if has_colors:
+        raw = re.sub(r"\x1b\[[\d;]*m|\x08", "", decode(raw, "replace")).encode()
+    return decode_text(raw, path)
 
 
 def decode_text(raw: bytes, file: str) -> str:
-    """Decode the contents of a file as UTF-8.
+    """Decode the contents of a file.
 
     Raises:
         ScenarioError: The data is too large, is not UTF-8, or contains control characters.
@@ -93,12 +95,9 @@ def decode_text(raw: bytes, file: str) -> str:
             file, "TOO_LARGE", f"the file is larger than the limit of {MAX_FILE_BYTES // 2**20} MiB"
         )
     try:
-        text = raw.decode("utf-8-sig")
+        text = decode(raw)
     except UnicodeDecodeError as error:
         position = get_end_position(raw[: error.start].decode("utf-8", "replace"))
-        if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-            hint = "save it as UTF-8; in PowerShell, replace `>` with `| Out-File -Encoding utf8`"
-            raise_scenario_error(file, "NOT_UTF8", "the file is in UTF-16", position, hint)
         if b"\0" in raw:
             raise_scenario_error(
                 file, "BINARY", "the file contains binary data, not text", position

@@ -27,7 +27,7 @@ from netsim.scenario.problems import (
 from netsim.scenario.sanitize import escape_control_characters, sanitize_strings
 from netsim.scenario.text_files import LineAndColumn, raise_scenario_error
 
-MAX_VALUES_PER_DOCUMENT = 50_000
+MAX_VALUES_PER_DOCUMENT = 1_000_000
 MAX_NESTING_DEPTH = 32
 
 _STANDARD_TAG_PREFIX = "tag:yaml.org,2002:"
@@ -249,11 +249,11 @@ def parse_yaml(
     Raises:
         ScenarioError: The text is empty, is not valid YAML, or exceeds a size limit.
     """
-    # libyaml is ten times faster, but it accepts tabs and its error messages are less clear.
-    if hasattr(yaml, "CSafeLoader") and "\t" not in text:
+    # libyaml is ten times faster, but its error messages are less clear.
+    if hasattr(yaml, "CSafeLoader"):
         builder = _TreeBuilder(file, [], dialect)
         with suppress(yaml.YAMLError, ValueError, OverflowError):
-            tree = builder.build(_iter_libyaml_events(text))
+            tree = builder.build(yaml.parse(text, yaml.CSafeLoader))
             problems += builder.problems
             return tree
     return parse_without_libyaml(text, file, problems, dialect)
@@ -265,7 +265,8 @@ def parse_without_libyaml(
     """Parse a document with PyYAML's pure-Python parser. See `parse_yaml`."""
     loader: Any = yaml.SafeLoader("")
     try:
-        loader = yaml.SafeLoader(text)
+        # This parser refuses tabs that YAML allows: those after the indentation.
+        loader = yaml.SafeLoader(re.sub(r"(?m)\S.*|^[ \t]+(?=#|$)", _replace_tabs, text))
         return _TreeBuilder(file, problems, dialect).build(iter(loader.get_event, None))
     except ScenarioError:
         raise
@@ -293,16 +294,8 @@ def parse_without_libyaml(
         loader.dispose()
 
 
-def _iter_libyaml_events(text: str) -> Iterator[yaml.Event]:
-    """Yield the YAML parser events of a document, using the fast libyaml parser.
-
-    Raises an error at an empty value, because libyaml and pure-Python PyYAML report different
-    positions for it.
-    """
-    for event in yaml.parse(text, yaml.CSafeLoader):
-        if isinstance(event, yaml.ScalarEvent) and not event.value and not event.style:
-            raise yaml.YAMLError
-        yield event
+def _replace_tabs(match: re.Match[str]) -> str:
+    return match[0].replace("\t", " ")
 
 
 @dataclass(slots=True)
@@ -369,7 +362,7 @@ class _TreeBuilder:
         value = self.dialect.convert_scalar(event)
         if isinstance(value, str):
             value = escape_control_characters(value)
-            if any("\ud800" <= character <= "\udfff" for character in value):
+            if not value.isascii() and re.search("[\ud800-\udfff]", value):
                 raise_scenario_error(
                     self.file, "BINARY", "the string contains a Unicode surrogate", position
                 )

@@ -118,7 +118,7 @@ def test_json_output_has_services_findings_and_assumptions(
         "calls": [{"to": "db", "why": "DB_HOST: db", "line": 5, "confidence": "explicit"}],
     }
     assert {"code", "severity", "file", "line", "text", "fix"} <= set(actual["findings"][0])
-    keys = {"path", "value", "low", "high", "reason", "is_fitted", "is_given"}
+    keys = {"path", "value", "low", "high", "reason", "is_fitted", "is_given", "is_incomplete"}
     assert set(actual["assumptions"][0]) == keys
 
 

@@ -68,7 +68,7 @@ def test_protobuf_is_read_without_length_prefixes(tmp_path: Path) -> None:
     assert is_trace_file(tmp_path / "traces")
 
 
-@pytest.mark.parametrize("junk", [b'{"resourceSpans":[{"res', b"\xff\xfe", b"[1]", b'{"a":1}'])
+@pytest.mark.parametrize("junk", [b'{"resourceSpans":[{"res', b"\xff\xfd", b"[1]", b'{"a":1}'])
 @pytest.mark.parametrize("position", [0, 1])
 def test_malformed_line_is_skipped_and_counted(tmp_path: Path, junk: bytes, position: int) -> None:
     lines = read("links.otlp.jsonl").splitlines()

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from bisect import insort
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -127,15 +128,20 @@ class RecordedSwarm:
 def parse_nodes_response(response: Iterable[Mapping[str, Any]]) -> list[RecordedNode]:
     """Parse the response to `GET /nodes`, sorted by role and hostname."""
     nodes = []
-    for item in response:
+    hostnames: Counter[str] = Counter()
+    for item in sorted(response, key=lambda item: item["Status"]["State"] != "ready"):
         spec = item["Spec"]
-        about = item["Description"]
+        about = item.get("Description") or {}
+        if "Hostname" not in about:  # The node has never connected.
+            continue
+        hostnames[about["Hostname"]] += 1
+        suffix = f"-{item['ID'][:6]}" if hostnames[about["Hostname"]] > 1 else ""
         engine = about["Engine"]
         size = about["Resources"]
         nodes.append(
             RecordedNode(
                 item["ID"],
-                about["Hostname"],
+                about["Hostname"] + suffix,
                 spec["Role"],
                 max(1, round(size.get("NanoCPUs", 0) / 1e9)),
                 size.get("MemoryBytes", 0),
@@ -223,11 +229,16 @@ def add_running_tasks(
     nodes = {node.id: node for node in swarm.nodes}
     swarm.running_tasks = dict.fromkeys(sorted(names.values()), 0)
     for task in tasks:
-        if task["Status"]["State"] != "running":
+        # The tasks of a dead node stay "running" for a day.
+        node = nodes.get(task.get("NodeID", ""))
+        is_lost = task.get("DesiredState") in ("shutdown", "remove") or (
+            node and node.state == "down"
+        )
+        if task["Status"]["State"] != "running" or is_lost:
             continue
         if name := names.get(task["ServiceID"]):
             swarm.running_tasks[name] += 1
-            if node := nodes.get(task.get("NodeID", "")):
+            if node:
                 insort(node.tasks, name)
 
 

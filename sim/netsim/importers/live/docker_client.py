@@ -190,13 +190,14 @@ def _sample_container_stats(engine: DaemonConnection) -> None:
     """Record the current CPU, memory and network counters of a Docker daemon's containers."""
 
     def item(container: RecordedContainer) -> None:
-        from docker.errors import NotFound
+        from docker.errors import APIError
+        from requests.exceptions import JSONDecodeError
 
         if engine.error:
             return
         try:
             sample = parse_stats_response(engine.client.stats(container.id, stream=False))
-        except NotFound:
+        except (APIError, JSONDecodeError):  # The container is stopping, or has stopped.
             return
         if sample is not None and (
             not container.samples or sample.time_s > container.samples[-1].time_s

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import codecs
 import json
 import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
+from netsim.core.text import recode_to_utf8
 from netsim.importers.live.api_models import (
     RecordedSwarm,
     parse_networks_response,
@@ -36,7 +36,7 @@ def is_inspect_file(path: Path) -> bool:
         if not path.is_file():
             return False
         with path.open("rb") as stream:
-            start = stream.read(1024).removeprefix(codecs.BOM_UTF8)
+            start = recode_to_utf8(stream).read(1024)
         return _INSPECT_OUTPUT_PATTERN.match(start) is not None
     except OSError:
         return False
@@ -66,7 +66,7 @@ def read_inspect_files(paths: Sequence[Path]) -> RecordedSwarm:
         }
         networks |= unknown
         swarm = RecordedSwarm(
-            nodes=parse_nodes_response(item for item in items if "Description" in item),
+            nodes=parse_nodes_response(item for item in items if item.get("Description")),
             services=parse_services_response(services, networks),
             networks=dict(networks[key] for key in attached),
             namespaces=parse_stack_names(services),

@@ -171,16 +171,19 @@ def _query_container_metric(
 
     `labels` is an output: it receives the Prometheus labels of each container, by container name.
     """
-    samples: SamplesByContainer = {}
-    for series in _query_series(
-        url, f'{metric}{{{_SWARM_LABEL_PREFIX}service_name!=""}}', duration_s, timeout_s
-    ):
+    by_target: dict[str, dict[tuple[object, ...], dict[float, float]]] = {}
+    selector = f'{metric}{{{_SWARM_LABEL_PREFIX}service_name!=""}}'
+    for series in _query_series(url, selector, duration_s, timeout_s):
         about = series["metric"]
         labels.setdefault(about["name"], about)
-        mine = samples.setdefault(about["name"], {})
+        target = tuple(
+            item for item in sorted(about.items()) if item[0] not in ("cpu", "interface")
+        )
+        mine = by_target.setdefault(about["name"], {}).setdefault(target, {})
         for at, value in series["values"]:
             mine[float(at)] = mine.get(float(at), 0.0) + float(value)
-    return samples
+    # Prometheus scrapes a cAdvisor once for each of its networks.
+    return {name: max(targets.values(), key=len) for name, targets in by_target.items()}
 
 
 def _query_series(

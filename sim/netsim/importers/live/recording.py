@@ -16,6 +16,7 @@ import numpy as np
 from pydantic import TypeAdapter
 
 from netsim.core.arrays import Float64Array
+from netsim.core.text import decode
 from netsim.importers.live.api_models import RecordedSwarm
 from netsim.importers.live.errors import SwarmFileError
 from netsim.importers.logs.traffic import Traffic
@@ -161,14 +162,14 @@ def read_recording(path: str | os.PathLike[str]) -> SwarmRecording:
             f"{path} is not a recording ({SWARM_FILE_NAME}: {reason}): create one with "
             "`netsim record`"
         ) from None
-    except (ValueError, TypeError, KeyError, AttributeError):
+    except (ValueError, TypeError, KeyError, AttributeError, RecursionError):
         raise SwarmFileError(
             f"the recording {path} is damaged or from another version: record it again"
         ) from None
 
 
 def _read_versioned_json(path: Path) -> dict[str, Any]:
-    data = sanitize_strings(json.loads(path.read_text(encoding="utf-8")))
+    data = sanitize_strings(json.loads(decode(path.read_bytes())))
     if data.pop("netsim-recording") != RECORDING_FORMAT_VERSION:
         raise ValueError("another version")
     return dict(data)

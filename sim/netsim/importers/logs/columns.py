@@ -185,7 +185,8 @@ class LogFieldParser:
                 np.fromiter((search(text) is not None for text in fields["flags"]), np.bool_)
                 & ~stream
             )
-        routes = np.fromiter(map(self.routes.__getitem__, fields["path"]), np.int64)
+        paths = fields.get("path", [b"/*"] * count)
+        routes = np.fromiter(map(self.routes.__getitem__, paths), np.int64)
         size = parse_numbers(fields["size"]) if "size" in fields else np.full(count, np.nan)
         first = float(
             self.log_format.units.get("nth") or 0
@@ -210,7 +211,7 @@ class LogFieldParser:
             opened,
             serial,
         )
-        requested = np.fromiter(map(bool, fields["path"]), np.bool_)
+        requested = np.fromiter(map(bool, paths), np.bool_)
         # Squid logs a connection without a request with the method "-".
         if self.log_format.program == "squid":
             requested &= np.array(fields["method"], dtype="S8") != b"-"

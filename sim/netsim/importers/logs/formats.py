@@ -28,6 +28,8 @@ _FIELD_PATTERNS = {
     "upstream name": r'(?P<{0}>[^ /"\n]*)',
     "upstream host": r'(?P<{0}>[^ /"\n]*)',
 }
+#: How a configuration file writes the characters of a format.
+_QUOTING = {r'\\([" ])': r"\1", r"\\t": "\t"}
 #: Timestamp types in order of preference.
 _TIMESTAMP_TYPES_BY_PREFERENCE = (
     "start ms",
@@ -97,13 +99,16 @@ def compile_log_format(program: str, text: str) -> LogFormat:
         )
         raise LogFormatError(f"unknown program {program} in --log-format: use one of {known}")
     text = program_info["formats"].get(text, text)
+    for pattern, replacement in (_QUOTING | program_info.get("rewrite", {})).items():
+        text = re.sub(pattern, replacement, text)
     several = [
         re.escape(item)
         for item in program_info["fields"]
         if not re.fullmatch(program_info["token"], item)
     ]
     tokens = re.compile("|".join([*sorted(several, key=len, reverse=True), program_info["token"]]))
-    given = [program_info["fields"].get(item, "") for item in tokens.findall(text)]
+    names = (re.sub(r"^\$\{(\w+)\}", r"$\1", item) for item in tokens.findall(text))
+    given = [program_info["fields"].get(name, "") for name in names]
     kinds = _keep_most_precise_duplicate_fields(given)
     if not any(kinds):
         raise LogFormatError(

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import csv
 import io
-import json
 import re
 from collections.abc import Mapping, Sequence
 from datetime import datetime
@@ -15,8 +14,9 @@ from typing import Any
 import numpy as np
 
 from netsim.core.formatting import join_with_conjunction
+from netsim.core.text import decode
 from netsim.importers.logs.columns import RouteNumberByUrlPath
-from netsim.importers.logs.reader import open_log
+from netsim.importers.logs.reader import open_log, read_json
 from netsim.importers.logs.saturation import MIN_WINDOW_RESPONSES, WINDOW_COUNT, LoadLevel
 from netsim.importers.logs.table import AccessLog
 from netsim.importers.logs.traffic import MAX_REPORTED_ROUTES, Traffic, redact_rare_url_segments
@@ -62,8 +62,7 @@ def read_k6_summary(path: Path) -> Traffic:
     The file can come from `--summary-export` or `handleSummary`, or be in k6's machine-readable
     summary format.
     """
-    with open_log(path) as file:
-        data = json.loads(file.read())
+    data = read_json(path)
     known = _get_k6_metrics(data)
     requested = known["http_reqs"]
     times = known["http_req_duration"]
@@ -348,7 +347,7 @@ def _summarize_locust_routes(
 def _read_csv_rows(path: Path, scope: FileScope) -> list[Mapping[str, str]]:
     if not path.exists():
         return []
-    text = scope.read(str(path)).decode("utf-8-sig")
+    text = decode(scope.read(str(path)))
     return list(csv.DictReader(io.StringIO(text, newline="")))
 
 

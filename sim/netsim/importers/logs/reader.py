@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
 import gc
 import gzip
 import json
@@ -14,10 +13,12 @@ from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import chain
-from typing import Any, BinaryIO
+from typing import Any
 
+from netsim.core.output_files import note_input
 from netsim.core.portability import normalize_newlines
 from netsim.core.process_pool import ProcessPool, count_usable_cores
+from netsim.core.text import recode_to_utf8
 from netsim.importers.logs.columns import LogFieldParser, RequestColumns
 from netsim.importers.logs.formats import (
     LogFormat,
@@ -85,7 +86,7 @@ def read_log(path: str | os.PathLike[str], log_format: str | None = None) -> Acc
     try:
         with open_log(path) as file:
             blocks = _iter_blocks(file)
-            first = next(blocks, b"").removeprefix(codecs.BOM_UTF8)
+            first = next(blocks, b"")
             forms = _choose_log_format(log_format, first, os.fspath(path))
             large = os.path.getsize(path) > PARALLEL_READ_THRESHOLD_BYTES
             for part in _parse_blocks(
@@ -93,7 +94,7 @@ def read_log(path: str | os.PathLike[str], log_format: str | None = None) -> Acc
             ):
                 lines = lines + part.line_count
                 matched = matched + part.matched_line_count
-                if part.columns is not None:
+                if part.columns is not None and len(part.columns.status):
                     parts.append(AccessLog(forms, part.columns, part.routes, part.backends, 0, 0))
     except (OSError, EOFError) as error:
         raise LogReadError(
@@ -101,8 +102,8 @@ def read_log(path: str | os.PathLike[str], log_format: str | None = None) -> Acc
         ) from None
     if not parts:
         raise LogReadError(
-            f"none of the {lines} lines in {path} matches the {forms.program} format {forms.name}: "
-            "check --log-format"
+            f"none of the {lines} lines in {path} is a request in the {forms.program} format "
+            f"{forms.name}: check --log-format"
         )
     log = concatenate_logs(parts)
     gaps = find_gaps(log.columns)
@@ -177,8 +178,10 @@ def detect_log_format(text: bytes, name: str = "the log") -> LogFormat:
         or text[:FORMAT_DETECTION_SAMPLE_BYTES],
     )
     best, most = None, 0
+    short = re.sub(rb"(?m)^([^\n]{2000})[^\n]+", rb"\1", text)  # Some patterns are quadratic.
     for log_format in list_default_formats():
-        count = len(next(iter(_extract_fields(text, log_format)[0].values()), ()))
+        sample = short if log_format.pattern else text
+        count = len(next(iter(_extract_fields(sample, log_format)[0].values()), ()))
         if count > most * 1.1:
             best, most = log_format, count
     if best is None:
@@ -208,11 +211,18 @@ def _resolve_log_format(log_format: str, first: bytes) -> LogFormat:
     )
 
 
-def open_log(path: str | os.PathLike[str]) -> BinaryIO | gzip.GzipFile:
-    """Open a file for reading, and decompress it if it is in gzip format."""
+def open_log(path: str | os.PathLike[str]) -> Any:
+    """Open a file for reading as UTF-8 bytes, and decompress it if it is in gzip format."""
+    note_input(os.fspath(path))
     with open(path, "rb") as file:
         packed = file.read(2) == b"\x1f\x8b"
-    return gzip.open(path, "rb") if packed else open(path, "rb")
+    return recode_to_utf8(gzip.open(path, "rb") if packed else open(path, "rb"))
+
+
+def read_json(path: str | os.PathLike[str]) -> Any:
+    """Read a JSON file, which can be compressed. NaN raises `ValueError`, as other damage does."""
+    with open_log(path) as file:
+        return json.loads(file.read(), parse_constant=int)
 
 
 def _iter_blocks(file: Any) -> Iterator[bytes]:
@@ -270,5 +280,5 @@ def _iter_json_records(block: bytes) -> Iterator[Any]:
     for line in block.splitlines():
         start = line.find(b"{")
         if start >= 0:
-            with suppress(ValueError):
+            with suppress(ValueError, RecursionError):
                 yield json.loads(line[start:])

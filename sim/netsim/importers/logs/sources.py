@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import csv
 import io
-import json
 import os
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -26,7 +25,7 @@ from netsim.importers.logs.load_test_summaries import (
     read_k6_summary,
     read_locust_tables,
 )
-from netsim.importers.logs.reader import open_log, read_log
+from netsim.importers.logs.reader import open_log, read_json, read_log
 from netsim.importers.logs.table import AccessLog, close_gaps, concatenate_logs
 from netsim.importers.logs.traffic import Traffic, summarize_log
 from netsim.scenario.validation.file_kind import K6_SCRIPT_HELP, K6_SCRIPT_PATTERN
@@ -118,7 +117,7 @@ def _describe_kind(content: AccessLog | Traffic) -> str:
 def _read_file(path: Path, log_format: str | None) -> AccessLog | Traffic:
     try:
         with open_log(path) as file:
-            first = file.read(FILE_KIND_DETECTION_BYTES).removeprefix(b"\xef\xbb\xbf")
+            first = file.read(FILE_KIND_DETECTION_BYTES)
         # k6's machine-readable summary is JSON that quotes the script.
         if not first.lstrip().startswith(b"{") and re.search(K6_SCRIPT_PATTERN.encode(), first):
             raise LogReadError(f"{path} is a k6 script. {K6_SCRIPT_HELP}")
@@ -140,7 +139,7 @@ def _read_file(path: Path, log_format: str | None) -> AccessLog | Traffic:
 def _read_traffic_file_of_kind(source: TrafficFileKind, path: Path) -> AccessLog | Traffic:
     try:
         return source.read(path)
-    except (ValueError, TypeError, LookupError, AttributeError, ArithmeticError):
+    except (ValueError, TypeError, LookupError, AttributeError, ArithmeticError, RecursionError):
         raise LogReadError(
             f"{path} looks like {source.name}, but it is incomplete or has no requests: "
             "create it again and let the program finish"
@@ -152,7 +151,7 @@ def _read_har(path: Path) -> AccessLog:
 
     Requests to third-party hosts and responses from the browser cache are ignored.
     """
-    entries = json.loads(path.read_text(encoding="utf-8-sig"))["log"]["entries"]
+    entries = read_json(path)["log"]["entries"]
     hosts = [_get_har_request_host(item) for item in entries]
     own = [
         item

@@ -107,7 +107,12 @@ def _read_servers(
             else:
                 servers.append(Server.parse(each.args[index], each.derive("server")))
                 directives += options
-    if not select(directives, "server check"):  # Only a check marks the other servers as down.
+    checks = select(directives, "server check")
+    if any(not each.args for each in checks):  # A call has one check, which others do not turn off.
+        directives = [
+            x.derive("server no-check") if x in checks and x.args else x for x in directives
+        ]
+    if not checks:  # Only a check marks the other servers as down.
         return servers, [], directives
     return servers, backups if select(directives, "option allbackups") else backups[:1], directives
 

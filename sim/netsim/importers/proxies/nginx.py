@@ -111,7 +111,10 @@ class _Reader:
             inner = [*scope, each.derive("stream")] if each.name == "stream" else scope
             # A named location and a handler for scripts get what `try_files` does not find.
             is_fallback = each.value.startswith("@") or r"\.php" in each.text[:22]
+            variables = dict(self.variables)
             self.visit(each.block, inner, path + ("/*" if is_fallback else " ".join(each.args)))
+            if each.name in ("server", "location"):  # What they `set` holds only there.
+                self.variables = variables
 
     def _define(self, each: Directive) -> bool:
         """Record a pool, zone or variable. Return False if the directive defines none."""

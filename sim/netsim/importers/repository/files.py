@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message, message
 from netsim.core.portability import make_relative_path
+from netsim.core.text import decode
 from netsim.scenario.file_scope import (
     FileScope,
     OutsideRepositoryError,
@@ -104,13 +105,14 @@ class Repository:
         except OSError:
             self.add_note((path, 0), message("repository.unreadable", name=name))
             return None
-        if b"\0" in raw:
+        text = decode(raw, "replace")
+        if "\0" in text:
             return None
         if len(raw) > limit:
             self.add_note((path, 0), message("repository.too_large", name=name, size_bytes=limit))
             return None
         self._bytes_left -= len(raw)
-        return SourceFile(path, raw.decode("utf-8-sig", "replace").replace("\r\n", "\n"))
+        return SourceFile(path, text.replace("\r\n", "\n"))
 
     def add_note(self, location: Location, detail: Message, code: str = "unread-file") -> None:
         """Record a note about a file, once. `detail` must not quote the file's contents."""

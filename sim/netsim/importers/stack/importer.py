@@ -86,7 +86,8 @@ class ImportedStack:
         Returns:
             The YAML text and the names of the blocks with such keys.
         """
-        calls = [hash_call(*(self.names[x] for x in (c.source, c.to))) for c in self.service_calls]
+        name = self.names.get
+        calls = [hash_call(name(x.source, x.source), name(x.to, x.to)) for x in self.service_calls]
         return format_import(self._format_blocks(folder), calls, previous)
 
     def to_plain_yaml(self, folder: str = "") -> str:

@@ -103,7 +103,8 @@ class IncludedStackMetadata:
         """Return whether the scenario or an option has the value that a stack file lacks."""
         if finding.code != FINDING_DROPPED_INPUT:
             return False
-        node = tree.find(("services", *finding.subjects, *finding.detail.params["key"].split(".")))
+        keys = str(finding.detail.params["key"]).split(".")
+        node = tree.find(("services", *finding.subjects, *keys))
         return node is not None and node.file not in self.files
 
 

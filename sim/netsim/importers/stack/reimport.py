@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import Any
 
 from netsim.core.errors import InputFileError
+from netsim.core.grouping import group_by_key
 from netsim.core.yaml_edit import KeyPath, YamlEditError, parse_spans, set_value
 from netsim.importers.stack.assumed_entries import split_off_assumed_entries
 from netsim.importers.stack.writer import (
@@ -159,6 +160,9 @@ def _merge_keys(
     imported = {each[:_HASH_LENGTH]: each[_HASH_LENGTH:] for each in checksums}
     text = "\n".join(own.lines) + "\n"
     assumed = dict(own.assumed)
+    if orphans := list(_find_orphans(mine, theirs, imported) if "." not in own.name else ()):
+        conflicts += orphans
+        return own
     for path in mine | theirs:
         base = imported.get(_hash(path))
         my_hash, their_hash = (
@@ -166,33 +170,47 @@ def _merge_keys(
         )
         if their_hash in (base, my_hash):
             continue
-        # Deleting the entry of `assumed` confirms a value, which is then the user's own.
-        entry = path if path[0] == _ASSUMED else (_ASSUMED, _format_key(own, path))
-        is_confirmed = (
-            _hash(entry) in imported and entry not in mine and (path in mine or path == entry)
-        )
-        is_edited = is_confirmed or my_hash not in (base, None)
+        full = ("services", *path) if "." in own.name else path
+        is_edited = _is_confirmed(mine, imported, path, full) or my_hash not in (base, None)
         if path[0] == _ASSUMED:
             if not is_edited:
                 assumed[str(path[1])] = theirs.get(path)
         elif not is_edited:
             text = _write(text, path, theirs.get(path), conflicts)
-        elif path in theirs and not _is_estimate(new, path):
+        elif path in theirs and not _is_estimate(new, full):
             values = (format_single_line_yaml(each[path]) for each in (mine, theirs))
             conflicts.append(f"{format_key_path(path)}: {' in the file, but now '.join(values)}")
     kept = {key: entry for key, entry in assumed.items() if entry is not None}
     return replace(own, lines=tuple(text.splitlines()), assumed=_fit_to_calls(kept, own, new, text))
 
 
-def _format_key(block: YamlBlock, path: KeyPath) -> str:
-    """Return the key under which `assumed` lists a value of a block."""
-    return ".".join(map(str, ("services", *path) if "." in block.name else path))
+def _find_orphans(mine: Leaves, theirs: Leaves, imported: Mapping[str, str]) -> Iterator[str]:
+    """Yield the entries, such as a workload, that one side has removed and the other changed."""
+    sides = (
+        (mine, theirs, "you have edited it, but it is gone"),
+        (theirs, mine, "you have removed it, but it has changed"),
+    )
+    for kept, other, reason in sides:
+        others = {path[:2] for path in other}
+        for entry, paths in group_by_key((path[:2], path) for path in kept).items():
+            if entry in others or entry[0] == _ASSUMED or len(paths[0]) < 3:
+                continue
+            bases = [imported.get(_hash(path)) for path in paths]
+            is_changed = any(bases) and bases != [_hash((path, kept[path])) for path in paths]
+            if is_changed or any(_is_confirmed(mine, imported, x, x) for x in paths):
+                yield f"{format_key_path(entry)}: {reason}"
+
+
+def _is_confirmed(mine: Leaves, imported: Mapping[str, str], path: KeyPath, full: KeyPath) -> bool:
+    """Return whether the user has deleted the entry of `assumed` for a value, which confirms it."""
+    entry = path if path[0] == _ASSUMED else (_ASSUMED, ".".join(map(str, full)))
+    return _hash(entry) in imported and entry not in mine and (path in mine or path == entry)
 
 
 def _is_estimate(block: YamlBlock, path: KeyPath) -> bool:
     """Return whether a value is only a guess, which yields to any value of the user's."""
-    entry: Any = block.assumed.get(_format_key(block, path))
-    return path[1:2] == ("calls",) or (entry is not None and not entry.get("fitted"))
+    entry: Any = block.assumed.get(".".join(map(str, path)))
+    return path[2:3] == ("calls",) or (entry is not None and not entry.get("fitted"))
 
 
 def _list_targets(text: str) -> list[str]:

@@ -15,11 +15,11 @@ from typing import Any
 import numpy as np
 
 from netsim.core.extras import require_extra
+from netsim.core.text import recode_to_utf8
 from netsim.importers.traces.spans import Span
 from netsim.scenario.problems import Problem, ScenarioError
 
 _GZIP_MAGIC, _ZSTD_MAGIC = b"\x1f\x8b", b"\x28\xb5\x2f\xfd"
-_UTF8_BOM = b"\xef\xbb\xbf"
 #: The format is detected from this many bytes at the start of a file.
 _FORMAT_DETECTION_BYTES = 1 << 16
 #: A longer first line is parsed incrementally instead of being loaded as a whole.
@@ -143,9 +143,7 @@ def _open_decompressed(path: Path) -> Iterator[Any]:
             stream = stack.enter_context(gzip.GzipFile(fileobj=stream))
         elif magic.startswith(_ZSTD_MAGIC):
             stream = stack.enter_context(_decompress_zstd(stream))
-        if stream.peek(3).startswith(_UTF8_BOM):
-            stream.read(len(_UTF8_BOM))
-        yield stream
+        yield recode_to_utf8(stream)
 
 
 @contextmanager

@@ -146,6 +146,8 @@ def get_memory_limit_bytes() -> float:
     limits: list[float] = [math.inf]
     with suppress(OSError):
         limits.append(psutil.virtual_memory().total)
+    with suppress(AttributeError, OSError):  # `ulimit -v`, where the system has it.
+        limits.append(psutil.Process().rlimit(psutil.RLIMIT_AS)[0])
     for file in CGROUP_MEMORY_LIMIT_FILES:
         with suppress(OSError, ValueError):  # Without a limit, the file contains "max".
             limits.append(int(Path(file).read_text(encoding="ascii")))
