@@ -72,7 +72,7 @@ def test_storms_draw_every_kind_of_fault_and_operation_with_every_option() -> No
     assert set(OperationSpec.verbs) - operations == set()
 
 
-@pytest.mark.sample("0", "1", "2")
+@pytest.mark.sample("0", "1", "2", "11")
 @pytest.mark.parametrize("seed", range(20))
 def test_claim_holds_on_a_fixed_sample(seed: int, tmp_path: Path) -> None:
     report = check_claim("storm", Case(seed, tmp_path))

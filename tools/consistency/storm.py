@@ -23,15 +23,17 @@ from netsim.simulation.run import SimulationRun
 from tools.consistency.case import Case
 from tools.consistency.claims import Figure, Observation, claim
 from tools.consistency.leaks import drain_and_list_leaks
-from tools.consistency.stormy import LONG_DURATION_S, generate_storm
+from tools.consistency.stormy import LONG_DURATION_S, WORKLOADS_WITH_LARGE_POOLS, generate_storm
 from tools.consistency.verdicts import NO_LEAK
 
 IS_VALID = Figure("the storm is a valid scenario", at_least=0.95)
+IS_LARGE = Figure("the storm has over 5,000 open connections", at_least=0.2)
 NO_VIOLATION = Figure("the checked engine finds no violation")
 ENDS_ONCE = Figure("every request ends exactly once")
 SAME_RECORD = Figure("the fast engine gives the same record")
 RECOVERS = Figure("requests succeed again, or the run names a lasting cause")
 
+LARGE_CONNECTION_COUNT = 5000
 #: The last part of a run, in which the faults have long been over.
 LAST_PART_PS = 40 * PS_PER_S
 #: Fewer requests than this can all fail by chance.
@@ -69,7 +71,8 @@ def check_storm(case: Case) -> Iterator[Observation]:
         return
     yield NO_VIOLATION.observe(value=True)
     yield ENDS_ONCE.observe(not miscounted, miscounted)
-    fast = SimulationRun(model, case.seed, 0, keep_requests=True, may_lag=True)
+    fast, connection_count = _run_without_checks(model, case.seed)
+    yield IS_LARGE.observe(float(connection_count > LARGE_CONNECTION_COUNT))
     different = list_different_fields(record, fast.run())
     yield SAME_RECORD.observe(not different, different)
     leaks = drain_and_list_leaks(fast.data_plane) if fast.data_plane else []
@@ -96,6 +99,23 @@ def _run_with_checks(model: Model, seed: int) -> tuple[RunRecord, str]:
     return record, miscounted
 
 
+def _run_without_checks(model: Model, seed: int) -> tuple[SimulationRun, int]:
+    """Return a finished run, and the most connections that it had at a pause."""
+    counts = [0]
+
+    def count_connections(_now_ps: int) -> bool:
+        if run.data_plane is not None:
+            table = run.data_plane.memory.run.connections
+            counts.append(table.rows - table.left)
+        return False
+
+    run = SimulationRun(
+        model, seed, 0, keep_requests=True, may_lag=True, progress=count_connections
+    )
+    run.run()
+    return run, max(counts)
+
+
 def describe_miscount(numbers: np.ndarray, started_count: int) -> str:
     """Say which requests are not among the ended or open ones exactly once, if there are any."""
     counts = np.bincount(numbers, minlength=started_count)
@@ -113,7 +133,8 @@ def iter_unexplained_outages(record: RunRecord) -> Iterator[str]:
     """Describe each workload of which no request succeeds at the end, without a lasting cause."""
     since_ps = record.duration_ps - LAST_PART_PS
     for name, workload in record.workloads.items():
-        if workload.requests is None:
+        # At this light load, it takes hours to find out that thousands of connections are dead.
+        if workload.requests is None or name in WORKLOADS_WITH_LARGE_POOLS:
             continue
         outcomes = workload.log.outcome[workload.log.start_ps >= since_ps]
         if len(outcomes) < MIN_LAST_REQUESTS or (outcomes == RequestOutcome.COMPLETED).any():

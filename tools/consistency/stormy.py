@@ -1,6 +1,7 @@
-"""Generates storms: tiny swarms with many short faults and operations that overlap.
+"""Generates storms: swarms with many short faults and operations that overlap.
 
 Every fault ends, and a no-fault period follows. The load is light, as the checked engine is slow.
+Most swarms are tiny. The others have so many connections or tasks that every table must grow.
 """
 
 from __future__ import annotations
@@ -18,11 +19,20 @@ ONE_WAY_VALUES = True, "in"
 SHORT_DURATION_S, LONG_DURATION_S = 40, 180
 LONG_SHARE = 0.2
 STORM_RPS, NO_FAULT_RPS = 5, 0.4
+#: The last of every so many seeds gives a large storm.
+SEEDS_PER_LARGE_STORM = 4
+#: This outlasts the 15 minutes after which IPVS forgets an idle connection, and all shorter timers.
+IDLE_DURATION_S = 1000
+#: At this rate, the largest pool uses each connection before the shortest idle timeout.
+PAST_RPS = 300
+WORKLOADS_WITH_LARGE_POOLS = "kept", "spread"
 
 
 def generate_storm(seed: int) -> Keys:
     """Return the keys of a scenario file. The same seed always gives the same storm."""
-    return {"netsim": 1, "seed": seed, **StormGenerator(seed).draw_scenario()}
+    is_large = (seed + 1) % SEEDS_PER_LARGE_STORM == 0
+    generator = LargeStormGenerator(seed) if is_large else StormGenerator(seed)
+    return {"netsim": 1, "seed": seed, **generator.draw_scenario()}
 
 
 class StormGenerator(Generator):
@@ -356,3 +366,71 @@ class StormGenerator(Generator):
         for step in self.pick(*filter(None, operations.values())):
             self.scenario["operations"].append({"at": f"{at_s:.2f}s", **step})
             at_s += self.pick(0.2, 2, 8)
+
+
+class LargeStormGenerator(StormGenerator):
+    """Draws a storm with thousands of connections, and sometimes with hundreds of tasks."""
+
+    def __init__(self, seed: int) -> None:
+        super().__init__(seed)
+        if self.chance(0.1):
+            self.duration_s = IDLE_DURATION_S
+            self.scenario["duration"] = f"{self.duration_s}s"
+
+    def draw_scenario(self) -> Keys:
+        """Draw a storm, and add a service with many connections to it."""
+        scenario = super().draw_scenario()
+        scenario.pop("start", None)  # Opening them all during the run would take too long.
+        for group in scenario["nodes"].values():
+            group.pop("sysctls", None)
+        self.services["hub"] = {
+            "replicas": self.pick(1, 2, 3),
+            "networks": ["app"],
+            "ports": ["81:80"],
+            "ulimits": {"nofile": 65_536},
+            "work": {"cpu": "100us"} | self.some(0.5, keepalive_timeout="35s", connections=20_000),
+        }
+        count = self.rng.randint(5200, 7000)
+        add = self.pick(*[self.add_kept_pool] * 6, self.add_many_callers, self.add_sessions)
+        add(count)
+        scenario["faults"].append({"at": self.draw_time(), "kill_task": "random(hub)"})
+        if self.chance(0.3):
+            update = {"update": {"hub": {"force": True}}}
+            scenario["operations"].append({"at": self.draw_time(), **update})
+        return scenario
+
+    def draw_large_pool(self, size: int) -> Keys:
+        """Draw a pool whose idle timers may fall due during the run."""
+        keepalive = {"interval": f"{self.duration_s // 2}s", "timeout": "2s", "tcp": True}
+        idle = self.some(0.5, idle=f"{self.duration_s - 5}s")
+        return {"pool": size} | self.some(0.1, keepalive=keepalive, detect_close="on_use") | idle
+
+    def draw_early_peak(self) -> Keys:
+        """Draw a rate that has kept thousands of connections in use until the run begins."""
+        return {"poisson": [["0s", f"{PAST_RPS}/s"], *self.draw_rate()["poisson"]]}
+
+    def add_kept_pool(self, count: int) -> None:
+        """Add a workload that keeps its connections."""
+        self.scenario["load"]["kept"] = {
+            "from": "outside",
+            "to": "hub:81",
+            "rate": self.draw_early_peak(),
+            "timeout": "2s",
+            "connection": self.draw_large_pool(count),
+        }
+
+    def add_many_callers(self, count: int) -> None:
+        """Add hundreds of tasks that each have a pool."""
+        replicas = self.rng.randint(100, 240)
+        size = count // replicas + 1
+        pool = self.draw_large_pool(size) | {"min_size": size}
+        call = {"to": "hub", "timeout": "1s", "connection": pool}
+        self.scenario["networks"]["app"]["subnet"] = "10.1.0.0/21"
+        self.services["crowd"] = {"replicas": replicas, "networks": ["app"], "calls": [call]}
+        load = {"from": "hub", "to": "crowd", "rate": self.draw_early_peak(), "timeout": "2s"}
+        self.scenario["load"]["spread"] = load
+
+    def add_sessions(self, count: int) -> None:
+        """Add long-lived sessions."""
+        sessions = {"sessions": count, "client": self.pick(*SESSION_CLIENTS)}
+        self.scenario["load"]["crowd"] = {"from": "outside", "to": "hub:81", **sessions}
