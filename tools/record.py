@@ -121,6 +121,11 @@ def list_parts() -> list[Part]:
             [Command([*pytest, "--snapshot-update", *list_snapshot_tests()])],
         ),
         Part(
+            "branches",
+            "Many conditions in the event loop (stale weights cost only speed)",
+            [Command(["tools.branch_weights"], output="sim/netsim/data/branch_weights.json")],
+        ),
+        Part(
             "baselines",
             "The model, so that an example moves by more than 5%",
             [Command(["tools.record_baselines"])],

@@ -11,8 +11,9 @@ checks (`checked`) or as ordinary Python (`reference`). To write such code, read
 5. `checked`: compiles them with checks for invalid indices, freed rows and overflow.
 
 Inside the compiler, the emitters of `values`, `access`, `expressions`, `branches` and `statements`
-build on each other to translate a function to LLVM IR, using `types` and `intrinsics`. `llvm`,
-which `backend` loads on first use, turns the IR into machine code. `code_cache` stores that on
-disk, and `python_binding` makes it callable from Python. `tiers` compiles ahead of use, and
+build on each other to translate a function to LLVM IR, using `types`, `intrinsics`,
+`exceptions` and `branch_weights`.
+`llvm`, which `backend` loads on first use, turns the IR into machine code. `code_cache` stores that
+on disk, and `python_binding` makes it callable from Python. `tiers` compiles ahead of use, and
 optimizes in the background.
 """

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Sequence
-from typing import Any
+from types import FunctionType
 
 from netsim.core.jit import types as jit_types
+from netsim.core.jit.branch_weights import format_weight, get_weights
 from netsim.core.jit.expressions import ExpressionEmitter
 from netsim.core.jit.types import BOOL, IrValue, make_constant
 
@@ -15,12 +16,14 @@ class BranchEmitter(ExpressionEmitter):
     """Emits basic blocks, and the expressions that need them, such as `a and b`.
 
     Attributes:
+        function: The Python function.
         assigned_locals_by_label: For each label that a branch jumps to, the locals that are
             assigned on all those branches.
     """
 
-    def __init__(self, global_names: dict[str, Any], local_names: set[str]) -> None:
-        super().__init__(global_names, local_names)
+    def __init__(self, function: FunctionType, local_names: set[str]) -> None:
+        super().__init__(function.__globals__, local_names)
+        self.function = function
         self.assigned_locals_by_label: dict[str, frozenset[str]] = {}
 
     def new_label(self) -> str:
@@ -80,7 +83,8 @@ class BranchEmitter(ExpressionEmitter):
                 value = self.emit_expression(right)
                 next_label = if_true if number == len(node.ops) - 1 else self.new_label()
                 condition = self.emit_comparison(type(op), left, value)
-                self.branch(condition, next_label, if_false)
+                link = ast.Compare([node.left, *node.comparators][number], [op], [right])
+                self.branch(condition, next_label, if_false, self.weigh_branch(condition, link))
                 if next_label != if_true:
                     self.start_block(next_label)
                 left = value
@@ -89,11 +93,21 @@ class BranchEmitter(ExpressionEmitter):
             if value.known is not None:
                 self.jump(if_true if value.known else if_false)
             else:
-                self.branch(self.to_bool(value), if_true, if_false)
+                condition = self.to_bool(value)
+                self.branch(condition, if_true, if_false, self.weigh_branch(condition, node))
 
-    def branch(self, condition: str, if_true: str, if_false: str) -> None:
+    def weigh_branch(self, condition: str, node: ast.expr) -> str:
+        """Return the metadata of a branch on `node`, if its weight is known.
+
+        The tool that measures the weights replaces this, and counts the LLVM boolean `condition`.
+        """
+        weights = get_weights(self.function.__name__)
+        weight = weights.get(ast.unparse(node)) if weights else None
+        return "" if weight is None else format_weight(weight)
+
+    def branch(self, condition: str, if_true: str, if_false: str, metadata: str = "") -> None:
         """Emit a jump to one of two labels, depending on the LLVM boolean operand `condition`."""
-        text = f"br i1 {condition}, label %{if_true}, label %{if_false}"
+        text = f"br i1 {condition}, label %{if_true}, label %{if_false}{metadata}"
         self.terminate_block(text, if_true, if_false)
 
     # Expressions that contain branches

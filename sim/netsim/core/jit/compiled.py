@@ -21,7 +21,7 @@ from netsim.core.cache_dir import get_or_create_cache_dir
 from netsim.core.jit import types as jit_types
 from netsim.core.jit.backend import load_llvm
 from netsim.core.jit.code_cache import hash_module_and_imports, load_cached_code, store_cached_code
-from netsim.core.jit.exceptions import PYTHON_CALLS_IR, RAISED_RESULT, UNLIKELY_METADATA
+from netsim.core.jit.exceptions import PYTHON_CALLS_IR, RAISED_RESULT
 from netsim.core.jit.expressions import FLOOR_DIVMOD_IR, ExpressionEmitter
 from netsim.core.jit.intrinsics import register_intrinsic
 from netsim.core.jit.python_binding import (
@@ -190,9 +190,8 @@ def build_module_ir(function: TranslatedFunction, entry_ir: str) -> str:
             functions[callee.name] = callee
             declared |= callee.declarations
             pending += callee.callees
-    metadata = LLVM_METADATA + UNLIKELY_METADATA
     texts = [functions[name].text for name in sorted(functions)]
-    return "\n".join([*sorted(declared), FLOOR_DIVMOD_IR, *texts, entry_ir, metadata])
+    return "\n".join([*sorted(declared), FLOOR_DIVMOD_IR, *texts, entry_ir, LLVM_METADATA])
 
 
 class CompileJob(NamedTuple):

@@ -9,9 +9,6 @@ from netsim.core.jit.types import VOID, JitType
 
 #: What a function that is called by its address returns if it has raised.
 RAISED_RESULT = -1 << 63
-#: The metadata of a branch whose first target is almost never taken.
-UNLIKELY = ", !prof !3"
-UNLIKELY_METADATA = '!3 = !{!"branch_weights", i32 1, i32 100000}\n'
 
 #: Both functions take the GIL, which the event loop has released. The first says whether the call
 #: has raised.

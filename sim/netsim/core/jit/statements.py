@@ -29,8 +29,9 @@ from types import FunctionType
 from typing import Any
 
 from netsim.core.jit import types as jit_types
+from netsim.core.jit.branch_weights import format_weight
 from netsim.core.jit.branches import BranchEmitter
-from netsim.core.jit.exceptions import PYTHON_CALLS_IR, UNLIKELY, format_result_type
+from netsim.core.jit.exceptions import PYTHON_CALLS_IR, format_result_type
 from netsim.core.jit.intrinsics import INTRINSIC_EMITTER_BY_FUNCTION, emit_bit_length
 from netsim.core.jit.records import DistinctInt
 from netsim.core.jit.types import INT, VOID, CompileError, IrValue, JitType, make_constant
@@ -163,7 +164,6 @@ class FunctionEmitter(BranchEmitter):
     """Translates the statements and control flow of one Python function to LLVM IR.
 
     Attributes:
-        function: The Python function.
         attributes: The LLVM attributes of its definition.
         variable_types: The types inferred so far for the locals and, under "return", for the
             result. The dictionary is shared between attempts at translating the function.
@@ -187,8 +187,7 @@ class FunctionEmitter(BranchEmitter):
             if isinstance(item, ast.Name) and isinstance(item.ctx, ast.Store)
         }
         self.parameters = [arg.arg for arg in (*node.args.args, *node.args.kwonlyargs)]
-        super().__init__(function.__globals__, self.assigned_names | set(self.parameters))
-        self.function = function
+        super().__init__(function, self.assigned_names | set(self.parameters))
         self.attributes = "alwaysinline" if hasattr(function, "always_inline") else ""
         self.variable_types = variable_types
         self.allocas: list[str] = []
@@ -259,7 +258,7 @@ class FunctionEmitter(BranchEmitter):
         """Emit code that passes an exception on to the caller, if an LLVM boolean is true."""
         self.may_raise = True
         label = self.new_label()
-        self.terminate_block(f"br i1 {has_raised}, label %.raised, label %{label}{UNLIKELY}", label)
+        self.branch(has_raised, ".raised", label, format_weight(0))
         self.start_block(label)
 
     def _emit_call(self, node: ast.Call) -> IrValue:

@@ -47,7 +47,7 @@ INITIAL_ROWS = 256
 #: Free rows use memory too, so a table with more rows than this grows by only a part of its size.
 MAX_ROWS_TO_DOUBLE = 1 << 11
 LARGE_TABLE_GROWTH_DIVISOR = 16
-MIN_SPARE_ROWS = 1024
+MIN_SPARE_ROWS = 512
 #: One handler can act on every connection, attempt, thread or session, as when a task exits. These
 #: tables keep so many spare rows for each.
 SPARE_ROWS_PER_OPEN_ITEM = {"events": 4, "queue_entries": 4, "operation_stack": 4, "skbs": 1}

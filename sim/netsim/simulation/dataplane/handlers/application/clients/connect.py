@@ -34,6 +34,7 @@ from netsim.simulation.dataplane.handlers.application.latency_breakdown import (
 )
 from netsim.simulation.dataplane.handlers.devices.routing import is_route_missing
 from netsim.simulation.dataplane.handlers.engine.opcodes import DisconnectFlag
+from netsim.simulation.dataplane.handlers.engine.prefetch_queue import prefetch_connection
 from netsim.simulation.dataplane.handlers.engine.primitives import (
     call_unit,
     push_operation,
@@ -71,6 +72,7 @@ def send_or_connect_on_pool_slot(run: RunState, attempt_id: AttemptId, slot_id: 
     ):
         return
     conn_id = slot.connection_id
+    prefetch_connection(run, conn_id, slot.thread_id)
     if conn_id != NULL_ROW_INDEX and has_idle_timeout_expired(
         client.pool.idle_timeout_ps, now_ps - run.connections[conn_id].last_used_ps
     ):

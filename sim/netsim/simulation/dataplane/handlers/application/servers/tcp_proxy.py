@@ -27,7 +27,7 @@ def is_tied_to_silent_member(run: RunState, conn_id: ConnectionId) -> bool:
     Behind a VIP, IPVS resets the connections to a lost member, which the proxy's pool finds out.
     """
     tie = run.ties[conn_id]
-    if not tie.client_number or tie.server_id == NULL_ROW_INDEX:
+    if not run.connections[conn_id].was_tied or not tie.client_number or tie.server_id < 0:
         return False
     pool = run.clients[ClientId(tie.client_number - 1)]
     if run.reaches[pool.resolver.reach_id].ipvs_mode:
@@ -86,6 +86,7 @@ def pass_result_to_client(run: RunState, attempt_id: AttemptId, outcome: int) ->
     conn = run.connections[conn_id]
     if outcome == RequestOutcome.COMPLETED:
         run.ties[conn_id].client_number = attempt.client_id + 1
+        run.connections[conn_id].was_tied = 1
         run.ties[conn_id].server_id = run.connections[attempt.connection_id].server_id
     elif outcome != RequestOutcome.SERVER_ERROR and not conn.is_udp:
         reset_client_connection(run, conn_id)
