@@ -25,6 +25,11 @@ GC_THRESHOLDS = (100_000, 20, 10)
 MAX_WINDOWS_WORKERS = 60
 
 
+def tune_garbage_collector() -> None:
+    """Set `GC_THRESHOLDS` in a process that exists to simulate."""
+    gc.set_threshold(*GC_THRESHOLDS)
+
+
 def freeze_long_lived_objects() -> None:
     """Spare the garbage collector the modules and the model, if netsim owns this process."""
     if gc.get_threshold()[0] == GC_THRESHOLDS[0] and not gc.get_freeze_count():
@@ -90,7 +95,7 @@ def _init_worker(parent_pid: int, initializer: Callable[[], object] | None) -> N
     # loky would take the models that a worker keeps for a leak, and restart it with a warning.
     process_executor._MAX_MEMORY_LEAK_SIZE = math.inf
     signal.signal(signal.SIGINT, signal.SIG_IGN)
-    gc.set_threshold(*GC_THRESHOLDS)
+    tune_garbage_collector()
     threading.Thread(target=_exit_with_parent, args=(parent_pid,), daemon=True).start()
     start_watchdog()
     if initializer is not None:

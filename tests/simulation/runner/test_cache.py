@@ -51,6 +51,7 @@ def test_whole_answer_is_repeated_without_simulating() -> None:
     ("values", "share"),
     [
         ({"thresholds": "[users.errors < 5%]"}, 1),
+        ({"nodes.worker.price": "7 EUR/month"}, 1),
         ({"runs": "2"}, 0.5),
         ({"seed": "2"}, 0),
         ({"services.web.calls[0].timeout": "501ms"}, 0),

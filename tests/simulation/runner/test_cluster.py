@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import shutil
 import signal
@@ -11,12 +12,14 @@ import sys
 import threading
 import time
 from collections.abc import Iterator
+from concurrent.futures import wait
 from pathlib import Path
 
 import pytest
 
 import netsim
 from netsim.core.errors import EngineError
+from netsim.core.process_pool import GC_THRESHOLDS
 from netsim.simulation.runner.cluster import Cluster
 from netsim.simulation.runner.executor import pause
 
@@ -103,6 +106,15 @@ def test_every_experiment_runs_on_the_workers_with_the_local_result(
     progress = netsim.ProgressCallbacks(on_progress=lambda done: victim.kill() if done else None)
     assert answer(netsim.Execution(dask_address=dask.address), progress=progress) == local
     assert victim.wait(1) == -signal.SIGKILL
+
+
+@pytest.mark.full
+def test_worker_collects_garbage_as_a_local_one_does(dask: Processes) -> None:
+    dask.add_workers(1)
+    cluster = Cluster(dask.address, lambda futures: wait(futures, 0.1))
+
+    assert cluster.call(gc.get_threshold) == GC_THRESHOLDS
+    cluster.close()
 
 
 @pytest.mark.full

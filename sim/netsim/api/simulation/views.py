@@ -15,6 +15,7 @@ from netsim.results.records.histogram import compute_sparse_quantile
 from netsim.results.records.run_record import REQUEST_OUTCOMES
 from netsim.simulation.controlplane.managers.store import StoredTask
 from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.dataplane.tables import ResourceCounters
 from netsim.simulation.dataplane.tables.ids import QueueId, WorkloadId
 from netsim.simulation.run import SimulationRun
 
@@ -112,6 +113,8 @@ class ServiceView:
 
     def __init__(self, run: SimulationRun, name: str) -> None:
         self._run, self._name = run, name
+        self._stored_tasks: set[StoredTask] = set()
+        self._running_tasks: list[RunningTask] = []  # Those tasks, in their public form.
 
     @property
     def replicas(self) -> int:
@@ -125,25 +128,31 @@ class ServiceView:
         The tasks of a failed node stay in the list until the managers mark the node Down.
         """
         tasks: set[StoredTask] = self._run.swarm.store.services[self._name].running_tasks
-        nodes = self._run.swarm.underlay.names
-        return [RunningTask(t.name, nodes[t.node or 0]) for t in sorted(tasks, key=lambda t: t.id)]
+        if tasks != self._stored_tasks:
+            self._stored_tasks = set(tasks)
+            nodes = self._run.swarm.underlay.names
+            by_age = sorted(tasks, key=lambda task: task.id)
+            self._running_tasks = [RunningTask(x.name, nodes[x.node or 0]) for x in by_age]
+        return list(self._running_tasks)
 
     @property
     def received_requests(self) -> int:
         """The number of requests that have reached the service's tasks, including the warm-up."""
-        return sum(arrivals for arrivals, _ in self._read_worker_counters())
+        return self._sum_worker_counters("arrival_count")
 
     @property
     def worker_busy_s(self) -> float:
         """The total time that the workers of all tasks have been busy since time 0, in seconds."""
-        return sum(busy_ps for _, busy_ps in self._read_worker_counters()) / PS_PER_S
+        return self._sum_worker_counters("busy_ps") / PS_PER_S
 
-    def _read_worker_counters(self) -> list[tuple[int, int]]:
+    def _sum_worker_counters(self, field: str) -> int:
         plane = self._run.data_plane
         if plane is None:
-            return []
+            return 0
+        servers = plane.topology.servers
         tasks = plane.topology.model.services.get(self._name, ())
-        return [plane.get_worker_counters(task.name) for task in tasks]
+        row_ids = [servers[task.name].worker_pool.row_id for task in tasks]
+        return sum(plane.memory.view_table("resources", ResourceCounters)[field][row_ids].tolist())
 
 
 class QueueView:

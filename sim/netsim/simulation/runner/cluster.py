@@ -151,6 +151,9 @@ def _build_task(installation: str, payload: bytes) -> Callable[[], tuple[str, An
         function, args, profiles = pickle.loads(payload)
         if [hash_profile_files(each) for each in args if isinstance(each, Scenario)] != profiles:
             return "refused", f"{worker} has other host profile files"
+        from netsim.core.process_pool import tune_garbage_collector
+
+        tune_garbage_collector()
         try:
             return "returned", function(*args)
         except Exception as error:  # The caller must not mistake it for a lost connection.

@@ -127,6 +127,7 @@ JIT_TYPE_BY_PARAMETER_NAME: dict[str, jit_types.JitType] = {
             "attempt_ids",
             "session_ids",
             "addresses",
+            "pairs",
         ),
         jit_types.get_array_type("i64", 1),
     ),

@@ -55,13 +55,13 @@ SPARE_ROWS_PER_OPEN_ITEM = {"events": 4, "queue_entries": 4, "operation_stack": 
 SPARE_ROWS_PER_REQUEST = {"finished_requests": 2, "failed_requests": 1}
 
 
-def count_spare_rows(rows_by_table: dict[str, int], session_count: int) -> dict[str, int]:
+def count_spare_rows(rows_by_table: dict[str, int], least_open_count: int) -> dict[str, int]:
     """Return how many rows each growing table must be able to add without moving."""
     open_counts = [rows_by_table[name] for name in ("connections", "attempts", "threads")]
-    open_count = max(session_count, *open_counts)
+    open_count = max(least_open_count, *open_counts)
     return {
         name: MIN_SPARE_ROWS
-        + rows
+        + (0 if name in COUNTER_BY_BUFFER else rows)
         + SPARE_ROWS_PER_OPEN_ITEM.get(name, 0) * open_count
         + SPARE_ROWS_PER_REQUEST.get(name, 0) * rows_by_table["requests"]
         for name, rows in rows_by_table.items()

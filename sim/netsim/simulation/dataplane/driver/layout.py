@@ -34,7 +34,7 @@ from netsim.core.jit.records import (
 from netsim.results.records.histogram import BUCKET_COUNT
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.driver import growth
-from netsim.simulation.dataplane.handlers import lazy_units
+from netsim.simulation.dataplane.handlers import lazy_units, loop
 from netsim.simulation.dataplane.handlers.devices import route_cache
 from netsim.simulation.dataplane.handlers.dispatch import UNITS
 from netsim.simulation.dataplane.setup.builder import TableBuilder
@@ -135,7 +135,11 @@ class TableLayout:
         self.interpreter = interpreter
         self.builder = builder = TableBuilder(topology)
         self.rows_by_growing_table = dict.fromkeys(growth.GROWING_TABLES, growth.INITIAL_ROWS)
+        self.rows_by_growing_table["finished_requests"] = loop.FINISHED_REQUESTS_PER_FLUSH + 1
         self._is_large = len(topology.servers) > MAX_TASKS_OF_SMALL_SWARM
+        self._expected_connections = 0
+        if self._is_large:
+            self._expected_connections = CONNECTIONS_RESERVED_PER_TASK * len(topology.servers)
         #: The tables that both the builder and compiled code append to during the run.
         self.route_tables: dict[str, RowBuffer[Any]] = {
             "routes": builder.route_tables.routes,
@@ -236,9 +240,10 @@ class TableLayout:
         if leader in growth.FREE_LIST_LINK_OFFSET_BY_TABLE:
             growth.start_free_list(self.cells, getattr(self.run, leader), leader, old_rows)
 
-    def _count_spare_cells(self) -> dict[str, int]:
+    def _count_spare_cells(self, expected_connections: int = 0) -> dict[str, int]:
         """Return the space that each growing table needs behind its rows."""
-        spare = growth.count_spare_rows(self.rows_by_growing_table, len(self.builder.sessions))
+        open_count = max(expected_connections, len(self.builder.sessions))
+        spare = growth.count_spare_rows(self.rows_by_growing_table, open_count)
         fan_out = self.builder.count_rows_of_largest_fan_out()
         return {
             name: (spare[leader] + fan_out) * INTS_PER_ROW_BY_TABLE[name]
@@ -391,9 +396,8 @@ class TableLayout:
             size = max(MIN_ROUTE_TABLE_CAPACITY_INTS, per_node * self._route_node_count, 3 * size)
         elif name in spare_cells:
             size += SPARE_ROWS_FACTOR * spare_cells[name]
-            if name in TABLES_WITH_CONNECTIONS and self._is_large:
-                rows = CONNECTIONS_RESERVED_PER_TASK * len(self.topology.servers)
-                size = max(size, 2 * rows * INTS_PER_ROW_BY_TABLE[name])
+            if name in TABLES_WITH_CONNECTIONS:
+                size = max(size, 2 * self._expected_connections * INTS_PER_ROW_BY_TABLE[name])
         elif name in TABLES_WITH_TASKS and self._is_large:
             size += size // TASK_TABLE_GAP_DIVISOR if is_compact else size
         elif name != "route_cache":  # The hash table is rebuilt when its size changes.
@@ -411,7 +415,7 @@ class TableLayout:
         is_compact = not used_cells
         capacity = partial(
             self._compute_table_capacity_ints,
-            spare_cells=self._count_spare_cells(),
+            spare_cells=self._count_spare_cells(self._expected_connections // SPARE_ROWS_FACTOR),
             is_compact=is_compact,
         )
         guards = sum(GUARD_CELLS_BY_TABLE.values())

@@ -1,8 +1,9 @@
 """Reads the current state of links and cores for Python, and finalizes the statistics."""
 
 from netsim.core.arrays import Int64Array
-from netsim.core.jit.compiled import entry_point, hot
+from netsim.core.jit.compiled import accesses_free_rows, entry_point, hot
 from netsim.core.jit.records import NULL_ROW_INDEX
+from netsim.network.linux.conntrack.layout import balancer_at, conntrack_state_at, tracked_flow_at
 from netsim.simulation.dataplane.handlers.cpu.eevdf import compute_cpu_time_since_dispatch_ps
 from netsim.simulation.dataplane.handlers.cpu.run_queue import (
     compute_core_load_score,
@@ -21,7 +22,7 @@ from netsim.simulation.dataplane.handlers.engine.primitives import (
 )
 from netsim.simulation.dataplane.handlers.engine.registry import NO_OP, Event
 from netsim.simulation.dataplane.tables import RunState
-from netsim.simulation.dataplane.tables.ids import CoreId, LinkId, RingId, ServerId
+from netsim.simulation.dataplane.tables.ids import ConnectionId, CoreId, LinkId, RingId, ServerId
 
 
 @entry_point
@@ -96,3 +97,26 @@ def update_utilization_counters_to_now(run: RunState) -> None:
             worker_id = run.workers[worker_id].previously_created_worker_id
     flush_busy_time_to_time_series(run)
     flush_wait_histograms(run)
+
+
+@entry_point
+@hot
+@accesses_free_rows
+def write_ipvs_connection_pairs(run: RunState, pairs: Int64Array) -> int:
+    """Write a number for each open connection with an active IPVS entry, and return their count.
+
+    It is the conntrack ID of the entry's node times the number of servers, plus the backend's ID.
+    """
+    tables = conntrack_state_at(run.conntrack_tables_address)
+    count = 0
+    for conn_id in ConnectionId.range(run.connections.rows):
+        conn = run.connections[conn_id]
+        if conn.reference_count <= 0 or conn.is_closed or conn.flow_id < 0:
+            continue
+        flow = tracked_flow_at(tables, conn.flow_id)
+        server_id = run.connection_routes_table[conn.connection_routes_id].server_id
+        if flow.dest_id != NULL_ROW_INDEX and flow.active == 1 and server_id >= 0:
+            node_id = balancer_at(tables, flow.balancer_id).node_id
+            pairs[count] = node_id * run.servers.rows + server_id
+            count += 1
+    return count

@@ -7,29 +7,30 @@ the hops, and never writes to the simulation.
 from __future__ import annotations
 
 import math
-from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterator, Mapping
 from itertools import pairwise
+from typing import Any, TypeVar, cast
 
 import numpy as np
-import numpy.typing as npt
 
-from netsim.core.jit.records import NULL_ROW_INDEX, view_table_rows_as_numpy
+from netsim.core.arrays import Int64Array
+from netsim.core.jit.records import view_table_rows_as_numpy
 from netsim.core.time_units import PS_PER_S
 from netsim.network.devices import Host
 from netsim.network.devices.counters import CpuCounters, LinkCounters, Traffic
 from netsim.network.linux.conntrack.layout import (
     ConntrackNode,
-    IpvsBalancer,
-    TrackedFlow,
     conntrack_node_at,
 )
 from netsim.network.stage import CPU_CONTEXTS
 from netsim.simulation.dataplane import tables
 from netsim.simulation.dataplane.engine import DataPlane
+from netsim.simulation.dataplane.handlers import meters
 from netsim.simulation.dataplane.handlers.cpu.eevdf import compute_cpu_time_since_dispatch_ps
 from netsim.simulation.dataplane.handlers.cpu.run_queue import compute_core_load_score, get_core
 from netsim.simulation.dataplane.tables.ids import ResourceId
+
+_T = TypeVar("_T")
 
 
 def attach_hosts(plane: DataPlane) -> Mapping[str, Host]:
@@ -75,7 +76,21 @@ class DataPlaneCounters:
     """
 
     def __init__(self, plane: DataPlane) -> None:
+        self._plane = plane
         self._memory = plane.memory
+        self._instant = -1, -1
+        self._totals: dict[Hashable, Any] = {}
+
+    def _read_once(self, read: Callable[..., _T], *args: str) -> _T:
+        """Return what a pass over a whole table finds, which all hosts share at one instant."""
+        instant = self._memory.run.now_ps, self._plane.command_count
+        if instant != self._instant:
+            self._instant = instant
+            self._totals.clear()
+        key = read.__name__, args
+        if key not in self._totals:
+            self._totals[key] = read(*args)
+        return cast(_T, self._totals[key])
 
     def read_traffic(self, node: str, device: str, network: str, direction: str) -> Traffic:
         """Return the packets and bytes that have passed one of a node's virtual network devices.
@@ -86,18 +101,33 @@ class DataPlaneCounters:
             network: The Docker network's name, or "" for all networks.
             direction: "inbound" or "outbound" as seen from the container, or "" for both.
         """
+        totals = self._read_once(self._sum_traffic_by_node, device, network, direction)
+        return Traffic(*totals[self._memory.builder.node_ids[node]].tolist())
+
+    def _sum_traffic_by_node(self, device: str, network: str, direction: str) -> Int64Array:
+        """Return the packets and the bytes of `read_traffic`, in a row for each node."""
         memory = self._memory
-        packets = 0
-        size_bytes = 0
-        hops = self._select_hops(memory.builder.node_ids[node])
-        columns = ["first_stage_id", "passed_packet_count", "passed_payload_bytes"]
-        for first_stage_id, count, payload_bytes in hops[columns].tolist():
-            for key in memory.builder.route_tables.device_counters[first_stage_id]:
+        # Compiled code appends hops, so `free` is the number of rows in use.
+        rows = view_table_rows_as_numpy(memory.cells, memory.run.hops, 0, memory.run.hops.free)
+        hops = rows.ravel().view(tables.HopRow.DTYPE)
+        on_cpu = np.flatnonzero(np.isin(hops["context"], CPU_CONTEXTS))
+        # For the hops that start with each stage: how often they pass the device, and its headers.
+        passes, header_bytes = np.zeros((2, memory.run.stages.free), np.int64)
+        for stage_id, keys in memory.builder.route_tables.device_counters.items():
+            for key in keys:
                 is_selected = network in ("", key.network) and direction in ("", key.direction)
                 if key.device == device and is_selected:
-                    packets += count
-                    size_bytes += payload_bytes + count * key.header_bytes
-        return Traffic(packets, size_bytes)
+                    passes[stage_id] += 1
+                    header_bytes[stage_id] += key.header_bytes
+        stage_ids = hops["first_stage_id"][on_cpu]
+        packets = hops["passed_packet_count"][on_cpu]
+        size_bytes = passes[stage_ids] * hops["passed_payload_bytes"][on_cpu]
+        size_bytes += header_bytes[stage_ids] * packets
+        totals = np.zeros((memory.run.nodes.rows, 2), np.int64)
+        node_ids = hops["link_or_node_id"][on_cpu]
+        np.add.at(totals[:, 0], node_ids, passes[stage_ids] * packets)
+        np.add.at(totals[:, 1], node_ids, size_bytes)
+        return totals
 
     def read_link(self, resource: str) -> LinkCounters:
         """Return the traffic, drops and current queueing delay of a NIC queue or switch port."""
@@ -150,34 +180,22 @@ class DataPlaneCounters:
 
     def read_ipvs_connections_by_task(self, node: str) -> dict[str, int]:
         """Count the open connections that have an active entry in the node's IPVS, by task."""
-        memory = self._memory
-        flow_tables = self._memory.topology.flow_tables
-        rows = memory.view_table("connections", tables.ConnectionRow)
-        cells = flow_tables.table.memory
-        rows = rows[
-            (rows["reference_count"] > 0) & (rows["is_closed"] == 0) & (rows["flow_id"] >= 0)
-        ]
-        flow_ids = rows["flow_id"]
-        fields = TrackedFlow.PLACES
-        has_backend = cells[flow_ids + fields["dest_id"]] != NULL_ROW_INDEX
-        active = np.flatnonzero(has_backend & (cells[flow_ids + fields["active"]] == 1))
-        balancer_ids = cells[flow_ids[active] + fields["balancer_id"]]
-        is_here = cells[balancer_ids + IpvsBalancer.PLACES["node_id"]] == flow_tables.node_ids[node]
-        counts = Counter(
-            memory.run.connection_routes_table[connection_routes_id].server_id
-            for connection_routes_id in rows["connection_routes_id"][active[is_here]].tolist()
-        )
-        return {
-            task: counts[row] for task, row in memory.builder.server_ids.items() if row in counts
-        }
+        node_ids, tasks, counts = self._read_once(self._count_ipvs_connections)
+        node_id = self._memory.topology.flow_tables.node_ids[node]
+        first, end = node_ids.searchsorted((node_id, node_id + 1)).tolist()
+        return dict(zip(tasks[first:end], counts[first:end], strict=True))
 
-    def _select_hops(self, node_id: int) -> npt.NDArray[np.void]:
+    def _count_ipvs_connections(self) -> tuple[Int64Array, list[str], list[int]]:
+        """Return the node, the task and the count of each pair with connections, in their order."""
         memory = self._memory
-        # Compiled code appends hops, so `free` is the number of rows in use.
-        rows = view_table_rows_as_numpy(memory.cells, memory.run.hops, 0, memory.run.hops.free)
-        hops = rows.ravel().view(tables.HopRow.DTYPE)
-        hops = hops[hops["link_or_node_id"] == node_id]
-        return np.asarray(hops[np.isin(hops["context"], CPU_CONTEXTS)])
+        pairs = np.empty(memory.run.connections.rows, np.int64)
+        pairs = pairs[: memory.call(meters.write_ipvs_connection_pairs, pairs)]
+        pairs, counts = np.unique(pairs, return_counts=True)
+        node_ids, server_ids = np.divmod(pairs, memory.run.servers.rows)
+        tasks = np.full(memory.run.servers.rows, "", object)
+        tasks[list(memory.builder.server_ids.values())] = list(memory.builder.server_ids)
+        is_task = tasks.astype(bool)[server_ids]  # The others stand in for reused addresses.
+        return node_ids[is_task], tasks[server_ids[is_task]].tolist(), counts[is_task].tolist()
 
     def _get_conntrack_node(self, node: str) -> ConntrackNode:
         flow_tables = self._memory.topology.flow_tables
