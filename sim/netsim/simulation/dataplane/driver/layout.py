@@ -94,6 +94,14 @@ def _round_up_to_cache_line(cells: int) -> int:
 GUARD_CELLS_BY_TABLE = {
     name: _round_up_to_cache_line(width) for name, width in INTS_PER_ROW_BY_TABLE.items()
 }
+#: The first rows of most tables are in constant use. If the tables all began at a huge page, those
+#: rows would compete for the same few sets of the CPU's caches. This step is 155 cache lines.
+STAGGER_STEP_CELLS, MAX_STAGGER_CELLS = 1240, 8192
+#: The distance of each table from the end of the space of the one before it.
+PADDING_CELLS_BY_TABLE = {
+    name: guard + index * STAGGER_STEP_CELLS % MAX_STAGGER_CELLS
+    for index, (name, guard) in enumerate(GUARD_CELLS_BY_TABLE.items())
+}
 
 
 def _align_end(first: int, capacity: int, used: int) -> int:
@@ -418,10 +426,10 @@ class TableLayout:
             spare_cells=self._count_spare_cells(self._expected_connections // SPARE_ROWS_FACTOR),
             is_compact=is_compact,
         )
-        guards = sum(GUARD_CELLS_BY_TABLE.values())
-        if self._first_unused_cell + guards + sum(map(capacity, names)) > len(old):
+        padding = sum(PADDING_CELLS_BY_TABLE.values())
+        if self._first_unused_cell + padding + sum(map(capacity, names)) > len(old):
             names, self._first_unused_cell = INTS_PER_ROW_BY_TABLE, header
-            size = header + guards + sum(map(capacity, names))
+            size = header + padding + sum(map(capacity, names))
             spare = max(SPARE_INTS_AFTER_COMPACT_TABLES, SPARE_SPACE_FACTOR * size)
             self.cells = allocate_aligned_zeros(size if used_cells else size + spare)
             self.cells[:header] = old[:header]
@@ -433,7 +441,7 @@ class TableLayout:
             size = used_cells.get(name, 0)
             if used_cells:
                 self._check_guard(old, table.first, name)
-            self._first_unused_cell += GUARD_CELLS_BY_TABLE[name]
+            self._first_unused_cell += PADDING_CELLS_BY_TABLE[name]
             old_first, table.first = table.first, self._first_unused_cell
             old_end = old_first + self.capacity_cells.get(name, 0)
             self.capacity_cells[name] = _align_end(

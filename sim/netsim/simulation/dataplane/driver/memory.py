@@ -218,7 +218,7 @@ class DataPlaneMemory(TableLayout):
     def _run_event_batch(self, until_ps: int) -> int:
         """Call the event loop once, in view of the watchdog, and return its `LoopStatus`."""
         # Unlike `self.run`, this view keeps the array alive if the call replaces it.
-        run = RunState.VIEW.from_buffer(self.cells)
+        run = RunState.VIEW.from_buffer(self.cells.data)
         self._indexes.clear()
 
         def read_clock_ps() -> int | None:
