@@ -31,10 +31,10 @@ def serve_what_if_page(
         ),
     ] = DEFAULT_PORT,
 ) -> None:
-    """Try changes and failures on a local web page (experimental).
+    """Try changes and failures on a local web page.
 
     Change the load, nodes, replicas and limits, crash a node or deploy a service, and see the
-    result at once. The page reloads when you save the file. The server listens only on 127.0.0.1
+    result. The page reloads when you save the file. The server listens only on 127.0.0.1
     and never changes your files. It requires the "serve" extra.
 
     Examples:

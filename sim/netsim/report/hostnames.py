@@ -20,15 +20,18 @@ UNNAMED_NODE = "a node"
 ResultT = TypeVar("ResultT", bound=ResultData)
 
 
-def copy_result_with_node_hostnames(result: ResultT) -> ResultT:
+def copy_result_with_node_hostnames(
+    result: ResultT, *, names_assumed_nodes: bool = False
+) -> ResultT:
     """Return a copy of a result with the user's hostnames in place of generated node names.
 
     The copy is for display only. Names such as `worker-1` are also replaced in keys, in resource
     names such as `worker-1/cpu` and in messages. The command and the `--set` options of
-    recommendations are left as they are. A node that netsim made up has no name to show.
+    recommendations are left as they are. A node that netsim made up has no name to show,
+    except with `names_assumed_nodes`.
     """
     hostnames = result.summary.hostnames
-    if "nodes" in result.summary.unknowns:
+    if "nodes" in result.summary.unknowns and not names_assumed_nodes:
         hostnames = (
             dict.fromkeys(result.node_metrics.keys() - {UNNAMED_NODE}, UNNAMED_NODE) | hostnames
         )

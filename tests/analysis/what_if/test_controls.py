@@ -2,55 +2,51 @@
 
 from __future__ import annotations
 
-import math
+import shutil
+from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
 
 import netsim
 from netsim.analysis.loading import loads
-from netsim.analysis.what_if.controls import (
-    InvalidChangeError,
-    build_overrides,
-    list_adjustable_settings,
-)
+from netsim.analysis.what_if.changes import InvalidChangeError, build_overrides, edit_files
+from netsim.analysis.what_if.controls import list_controls
 from netsim.analysis.what_if.stages import Action, add_what_if_fault_or_operation
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.instance_types import load_machine_catalog
 from netsim.scenario.overrides import Overrides
+from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.work import UNLIMITED_WORKERS
+from netsim.scenario.unknowns import list_unknowns
 from tests.helpers import REPO_ROOT
 
 QUICKSTART = str(REPO_ROOT / "scenarios" / "quickstart.yaml")
 
 
-def change_quickstart(values: dict[str, float | str | None]) -> netsim.Scenario:
+def change_quickstart(values: dict[str, str]) -> netsim.Scenario:
     return netsim.load(QUICKSTART, build_overrides(netsim.load(QUICKSTART), values))
 
 
-def test_every_number_is_read_back_from_the_changed_scenario() -> None:
-    values = {
-        each.path: 7
-        for each in list_adjustable_settings(netsim.load(QUICKSTART))
-        if not each.choices
-    }
-    values["load"] = 480
+def test_every_quantity_is_read_back_from_the_changed_scenario() -> None:
+    units = {"load": "/s", "cpu": "ms", "check_interval": "s", "start_period": "s", "nic": "Gbit"}
+    controls = list_controls(netsim.load(QUICKSTART)).values()
+    values = {each.path: f"70{units.get(each.kind, '')}" for each in controls if not each.choices}
+    values = {path: "7" if text == "70" else text for path, text in values.items()}
 
-    changed = {
-        each.path: each.value for each in list_adjustable_settings(change_quickstart(values))
-    }
+    changed = list_controls(change_quickstart(values))
 
-    assert {path: changed[path] for path in values} == values
+    assert {path: changed[path].text for path in values} == values
 
 
 def test_links_can_be_changed_together_with_the_machine_type() -> None:
     file = REPO_ROOT / "tests/data/network_limits/uplink.yaml"
-    controls = {each.path: each for each in list_adjustable_settings(netsim.load(file))}
+    controls = list_controls(netsim.load(file))
     values = {
-        "nodes.data.nic.rate": 2.5,
+        "nodes.data.nic.rate": "2.5Gbit",
         "nodes.data.machine": controls["nodes.data.machine"].choices[0],
-        "fabric.leaf_spine.spines": 4,
-        "fabric.leaf_spine.uplink": 0.4,
+        "fabric.leaf_spine.spines": "4",
+        "fabric.leaf_spine.uplink": "400Mbit",
     }
 
     changed = netsim.load(file, build_overrides(netsim.load(file), values))
@@ -59,9 +55,7 @@ def test_links_can_be_changed_together_with_the_machine_type() -> None:
     assert (changed.fabric.leaf_spine.spines, changed.fabric.leaf_spine.uplink) == (4, 4e8)
 
 
-def change_small_swarm(
-    web: str, values: dict[str, float | str | None], extra: str = ""
-) -> netsim.Scenario:
+def change_small_swarm(web: str, values: dict[str, str], extra: str = "") -> netsim.Scenario:
     text = f"netsim: 1\nnodes: {{node: {{role: manager}}}}\nservices: {{web: {web}, db: {{}}}}\n"
     return loads(text + extra, overrides=build_overrides(loads(text + extra), values))
 
@@ -74,25 +68,23 @@ def test_every_choice_is_read_back_from_the_changed_scenario() -> None:
         "networks.shop.encrypted": "true",
     }
 
-    changed = {
-        each.path: each.value for each in list_adjustable_settings(change_quickstart(values))
-    }
+    changed = list_controls(change_quickstart(values))
 
-    assert {path: changed[path] for path in values} == values
+    assert {path: changed[path].text for path in values} == values
 
 
 @pytest.mark.parametrize(
     ("web", "changes", "expected"),
     [
-        ("{}", {"interval": 2, "start_period": 9}, (2, 9, 3)),
-        ("{}", {"start_period": 9}, None),
-        ("{healthcheck: {interval: 4s, retries: 7}}", {"start_period": 9}, (4, 9, 7)),
-        ("{healthcheck: {interval: 4s}}", {"interval": None, "start_period": 9}, None),
-        ("{healthcheck: {disable: true, retries: 7}}", {"interval": 2}, (2, 0, 7)),
+        ("{}", {"interval": "2s", "start_period": "9s"}, (2, 9, 3)),
+        ("{}", {"start_period": "9s"}, None),
+        ("{healthcheck: {interval: 4s, retries: 7}}", {"start_period": "9s"}, (4, 9, 7)),
+        ("{healthcheck: {interval: 4s}}", {"interval": "", "start_period": "9s"}, None),
+        ("{healthcheck: {disable: true, retries: 7}}", {"interval": "2s"}, (2, 0, 7)),
     ],
 )
 def test_interval_decides_whether_a_service_has_a_health_check(
-    web: str, changes: dict[str, float | None], expected: tuple[int, int, int] | None
+    web: str, changes: dict[str, str], expected: tuple[int, int, int] | None
 ) -> None:
     values = {f"services.web.healthcheck.{key}": value for key, value in changes.items()}
 
@@ -129,7 +121,7 @@ def test_encryption_by_driver_option_can_be_turned_off() -> None:
 
 
 def test_new_cpu_time_keeps_the_shape_of_the_distribution() -> None:
-    cpu = change_quickstart({"services.api.work.cpu": 12}).services["api"].work.cpu
+    cpu = change_quickstart({"services.api.work.cpu": "12ms"}).services["api"].work.cpu
 
     assert (cpu.kind, cpu.cv, cpu.mean) == ("lognormal", 1, 0.012 * PS_PER_S)
 
@@ -143,26 +135,64 @@ def test_machine_type_replaces_the_hardware_in_the_file() -> None:
 
 
 @pytest.mark.parametrize(
-    "values",
+    ("path", "text"),
     [
-        {"stack": "other.yml"},
-        {"nodes.worker.machine": "other.yml"},
-        {"nodes.worker.machine": 0},
-        {"services.web.replicas": "4"},
-        {"services.web.replicas": 2.5},
-        {"services.web.replicas": 51},
-        {"services.web.replicas": None},
-        {"services.web.update_config.order": "{x: y}"},
-        {"services.web.healthcheck.interval": 0},
-        {"services.api.ports": "host"},
-        {"networks.shop.encrypted": 1},
-        {"load": 240 * 33},
-        {"load": math.nan},
+        ("nodes.worker.machine", "other.yml"),
+        ("nodes.worker.nic.rate", "10"),
+        ("services.web.replicas", "2.5"),
+        ("services.web.replicas", "12,5"),
+        ("services.web.replicas", "51"),
+        ("services.web.replicas", ""),
+        ("services.web.resources.limits.cpus", "0,5"),
+        ("services.web.update_config.order", "{x: y}"),
+        ("services.web.healthcheck.interval", "0s"),
+        ("services.web.healthcheck.interval", "ten"),
+        ("services.api.work.cpu", "{empirical: other.csv}"),
+        ("services.api.work.cpu", "[1"),
+        ("networks.shop.encrypted", "1"),
+        ("load", "33x"),
+        ("load", "300"),
+        ("load", "1,000/s"),
+        ("load", ".nan"),
     ],
 )
-def test_value_outside_the_controls_is_refused(values: dict[str, float | str | None]) -> None:
-    with pytest.raises(InvalidChangeError):
-        change_quickstart(values)
+def test_text_that_a_control_cannot_take_is_a_problem_at_its_path(path: str, text: str) -> None:
+    with pytest.raises(ScenarioError) as caught:
+        change_quickstart({path: text, "nodes.worker.count": "many"})
+
+    assert [each.path for each in caught.value.problems] == [path, "nodes.worker.count"]
+
+
+def test_only_controls_with_a_new_value_become_overrides() -> None:
+    scenario = netsim.load(QUICKSTART)
+    typed = {path: f" {each.text} " for path, each in list_controls(scenario).items()}
+
+    assert build_overrides(scenario, typed | {"stack": "other.yml", "load": "1x"}) == Overrides()
+
+
+def test_typing_an_assumed_value_makes_it_given() -> None:
+    file = REPO_ROOT / "benchmarks/scenarios/first-stack.yml"
+    scenario = netsim.load(file)
+    typed = {path: x.text for path, x in list_controls(scenario).items() if x.is_assumed}
+
+    changed = netsim.load(file, build_overrides(scenario, typed))
+
+    assert {"load", "nodes.node.count", "services.app.work.cpu"} <= typed.keys()
+    assert list_unknowns(changed) == ()
+
+
+def test_patch_gives_the_scenario_of_the_overrides(tmp_path: Path) -> None:
+    file = Path(shutil.copy(QUICKSTART, tmp_path))
+    original = netsim.load(file)
+    overrides = build_overrides(original, {"load": "2x", "services.api.replicas": "9"})
+    expected = netsim.load(file, overrides)
+
+    edits = edit_files(file, original, overrides)
+    edits.patch.write()
+
+    patched = netsim.load(file)
+    assert (patched.load, patched.services["api"].replicas) == (expected.load, 9)
+    assert edits.manual_keys == []
 
 
 def test_action_on_an_unknown_node_is_refused() -> None:
@@ -175,13 +205,13 @@ def test_setting_without_an_effect_has_no_control() -> None:
 
     scenario = change_small_swarm(web, {})
 
-    kinds = {each.kind for each in list_adjustable_settings(scenario) if each.subject == "web"}
-    assert kinds == {"cpus", "workers", "order", "check_interval_s", "start_period_s"}
+    kinds = {each.kind for each in list_controls(scenario).values() if each.subject == "web"}
+    assert kinds == {"cpus", "workers", "order", "check_interval", "start_period"}
 
 
 def test_users_are_scaled_by_a_factor_and_workers_can_be_unlimited() -> None:
     load = "load: {users: {from: outside, to: 'web:80', users: 6, think_time: 1s}}"
-    values = {"load": 2.5, "services.web.work.workers": None}
+    values = {"load": "2.5x", "services.web.work.workers": "none"}
 
     scenario = change_small_swarm("{ports: ['80:80'], work: {workers: 3}}", values, load)
 

@@ -38,7 +38,7 @@ def list_stages(updates: list[dict[str, str]]) -> list[str]:
 def test_answer_starts_with_a_preview_and_writes_no_file(
     client: TestClient, scenario_file: Path
 ) -> None:
-    stages = list_stages(ask(client, values={"load": 20}))
+    stages = list_stages(ask(client, typed={"load": "20/s"}))
 
     assert (stages[0], stages[-1]) == ("preview", "final")
     assert sorted(os.listdir(scenario_file.parent)) == ["shop.yaml", "stack.yml"]
@@ -64,7 +64,13 @@ def test_foreign_or_malformed_request_is_refused(
 
 
 def test_value_outside_its_range_is_an_error_on_the_page(client: TestClient) -> None:
-    assert list_stages(ask(client, values={"nodes.node.count": 10_000})) == ["error"]
+    *_, update = ask(client, typed={"nodes.node.count": "10000"})
+
+    assert (update["stage"], list(update["errors"])) == ("error", ["nodes.node.count"])
+
+
+def test_only_a_recommendation_that_was_offered_can_be_applied(client: TestClient) -> None:
+    assert list_stages(ask(client, applied="stack=other.yml")) == ["error"]
 
 
 def test_question_is_stopped_at_the_time_limit(
@@ -109,7 +115,7 @@ def test_saving_the_stack_changes_the_revision_and_shows_its_error(
 def test_repeated_questions_keep_no_runs_or_models(client: TestClient) -> None:
     counts = []
     for load in (20, 21, 22):
-        ask(client, values={"load": load})
+        ask(client, typed={"load": f"{load}/s"})
         gc.collect()
         counts.append(count_large_objects())
 

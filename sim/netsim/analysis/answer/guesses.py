@@ -88,6 +88,9 @@ def _list_service_limits(
         tasks = model.services.get(name)
         if name in guessed or not (tasks and rps and demand.cpus.get(name)):
             continue
+        service = scenario.services[name]
+        if not (service.work.cpu.mean or service.routes):  # Only its network costs are known.
+            continue
         cores: float = sum({task.node.name: task.node.cores for task in tasks}.values())
         if scenario.are_nodes_assumed:
             cores = math.inf

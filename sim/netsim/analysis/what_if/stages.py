@@ -11,7 +11,7 @@ from netsim.analysis.experiment.replay import build_event_overrides
 from netsim.analysis.experiment.run_length import fit_period
 from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.run import run
-from netsim.analysis.what_if.controls import InvalidChangeError
+from netsim.analysis.what_if.changes import InvalidChangeError
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.demand import compute_demand

@@ -103,11 +103,12 @@ def list_known_tiles(result: ResultData, view: RunView) -> list[StatTile]:
 
 
 def list_run_tiles(
-    result: ResultData, view: RunView, *, is_pending: bool = False
+    result: ResultData, view: RunView, *, is_pending: bool = False, has_matrix: bool = True
 ) -> Iterator[StatTile]:
     """Yield the tiles that apply to a result: max load, latency, errors, failures and cost.
 
     With `is_pending`, the simulation is still in progress, and missing figures get a placeholder.
+    Without `has_matrix`, there is no tile for the worst node crash.
     """
     summary = result.summary
     if view.max_load and summary.capacity:
@@ -127,10 +128,8 @@ def list_run_tiles(
         yield from _list_workload_tiles(result, main_workload)
     if view.events:
         yield _build_event_tile(result, view.events)
-    if is_pending and not summary.failure_matrix:
-        yield StatTile("Worst node crash", "…", "simulating")
-    elif not view.events or (result.workload_metrics and not _has_worst_crash_as_fault(result)):
-        yield _build_node_failure_tile(result)
+    if has_matrix:
+        yield from _list_crash_tiles(result, view, is_pending=is_pending)
     if view.availability:
         each = view.availability[0]
         check = find_absolute_threshold_for_metric(result, f"{each.workload}.availability")
@@ -143,6 +142,13 @@ def list_run_tiles(
         traffic = summary.monthly_cost.traffic
         rest = ", without" if traffic is None else f" and {format_cost(result, traffic)} for"
         yield StatTile("Cost per month", cost, f"{nodes}{rest} traffic")
+
+
+def _list_crash_tiles(result: ResultData, view: RunView, *, is_pending: bool) -> Iterator[StatTile]:
+    if is_pending and not result.summary.failure_matrix:
+        yield StatTile("Worst node crash", "…", "simulating")
+    elif not view.events or (result.workload_metrics and not _has_worst_crash_as_fault(result)):
+        yield _build_node_failure_tile(result)
 
 
 def _has_worst_crash_as_fault(result: ResultData) -> bool:

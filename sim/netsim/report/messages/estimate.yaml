@@ -10,7 +10,8 @@ few_requests: >-
   {{ percentile }} needs at least {{ needed | number }} completed requests in every run, but one run had
   only {{ completed | number }}
 few_pooled: >-
-  {{ percentile }} needs about {{ needed | number }} completed requests, but got only {{ completed | number }};
+  {{ percentile }} needs about {{ needed | number }} completed requests
+  {%- if completed < needed %}, but got only {{ completed | number }}{% else %}, spread over several runs{% endif %};
   use --runs {{ runs }} or a longer duration
 few_waits: p99 needs at least {{ needed | number }} samples in every run
 zero_baseline: the baseline value is 0, so a relative change is undefined

@@ -209,6 +209,7 @@ def describe_recommendation(
         _describe_caveat(recommendation),
         recommendation.is_first_step,
         settings if recommendation.edits_stack else (),
+        recommendation.set,
     )
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Literal, NamedTuple
 
 from netsim.core.harm_levels import HarmLevel
@@ -241,6 +242,7 @@ class RecommendationView(NamedTuple):
         caveat: What the change risks or leaves wrong, which even a short report says.
         is_first_step: Whether a change that goes further follows.
         settings_in_diff: The keys that `diff` sets in a stack file.
+        values: The values of `flags`, by path.
     """
 
     title: str
@@ -254,6 +256,7 @@ class RecommendationView(NamedTuple):
     caveat: str = ""
     is_first_step: bool = False
     settings_in_diff: tuple[str, ...] = ()
+    values: Mapping[str, str] = {}
 
 
 class AssumptionRow(NamedTuple):

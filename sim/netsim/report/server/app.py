@@ -12,6 +12,7 @@ import socket
 import threading
 from collections.abc import AsyncIterator
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any
 
 import uvicorn
 from pydantic import ValidationError
@@ -89,9 +90,9 @@ class WhatIfServer:
 
     async def _stream(self, question: Question, cancel: threading.Event) -> AsyncIterator[str]:
         loop = asyncio.get_running_loop()
-        updates = asyncio.Queue[dict[str, str] | None]()
+        updates = asyncio.Queue[dict[str, Any] | None]()
 
-        def publish(update: dict[str, str] | None) -> None:
+        def publish(update: dict[str, Any] | None) -> None:
             if not cancel.is_set():
                 loop.call_soon_threadsafe(updates.put_nowait, update)
 

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import gc
+import hashlib
 import os
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Any, Literal, NamedTuple
+from functools import partial
+from typing import Annotated, Any, Literal, NamedTuple
 
-from pydantic import BaseModel, ConfigDict
+from pydantic import AfterValidator, BaseModel, ConfigDict
 
 from netsim.analysis.experiment.runner import Execution
 from netsim.analysis.loading import load
@@ -17,20 +19,28 @@ from netsim.analysis.plan.planner import SearchOptions
 from netsim.analysis.plan.result import PlanQuestion
 from netsim.analysis.plan.search import plan
 from netsim.analysis.progress import ProgressCallbacks
-from netsim.analysis.recommend.patch import Patcher, convert_overrides_to_changes
 from netsim.analysis.run import run
-from netsim.analysis.what_if.controls import build_overrides, list_adjustable_settings
+from netsim.analysis.what_if.changes import (
+    InvalidChangeError,
+    build_overrides,
+    compute_load_factor,
+    edit_files,
+    find_control_of_problem,
+)
+from netsim.analysis.what_if.controls import list_controls
 from netsim.analysis.what_if.stages import Action, add_what_if_fault_or_operation, simulate_preview
 from netsim.core.errors import Interrupted, NetsimError
+from netsim.core.grouping import group_by_key
 from netsim.core.interrupt import stop_simulations_on_event
 from netsim.core.portability import quote_arguments
 from netsim.core.units import format_decimal
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.html.network_map import NetworkMap
 from netsim.report.html.page import load_template
-from netsim.report.html.tiles import StatTile, list_run_tiles
+from netsim.report.html.tiles import StatTile, list_known_tiles, list_run_tiles
 from netsim.report.presentation import build_run_view
-from netsim.report.presentation.view import RunView
+from netsim.report.presentation.phrases import to_sentence
+from netsim.report.presentation.view import RecommendationView, RunView
 from netsim.report.text import plan as plan_wording
 from netsim.results.result import ResultData
 from netsim.results.versions import get_versions
@@ -42,24 +52,42 @@ from netsim.scenario.schema.root import Scenario
 DEBOUNCE_BEFORE_FULL_RUN_S = 0.25
 #: `preview` is one short run, `partial` lacks some sections, and `final` equals `netsim run`.
 Stage = Literal["preview", "partial", "final"]
-#: Receives new HTML by the ID of the element to put it in, and the `stage` of the answer.
-Publish = Callable[[dict[str, str]], None]
+#: Receives a part of an answer. It can have the `stage`, new `html` by the ID of its element, the
+#: `errors` and the changed `texts` by the path of their control, and the `load_factor`.
+Publish = Callable[[dict[str, Any]], None]
+MAX_TYPED_LENGTH = 100
 
 
 class Question(BaseModel):
     """What the page asks.
 
     Attributes:
-        values: The changed settings, by the path of their control.
+        typed: What the user has typed or chosen, by the path of the control.
+        applied: The key of the recommendation that was applied last. `typed` comes on top of it.
         action: A crash, drain or deploy to play.
         size_group: A node group whose minimum size with one node down is wanted.
     """
 
-    model_config = ConfigDict(extra="forbid", allow_inf_nan=False)
+    model_config = ConfigDict(extra="forbid")
 
-    values: dict[str, float | str | None] = {}
+    typed: dict[str, Annotated[str, AfterValidator(lambda text: text[:MAX_TYPED_LENGTH])]] = {}
+    applied: str | None = None
     action: Action | None = None
     size_group: str | None = None
+
+
+class _Offer(NamedTuple):
+    """A recommendation that a click applies. The page gets only its key, so it can name no file.
+
+    Attributes:
+        title: The change, as an instruction.
+        values: Its `--set` options, after those of the question that it was made for.
+        question: That question, to which the user can return.
+    """
+
+    title: str
+    values: Mapping[str, object]
+    question: Question
 
 
 class _Summary(NamedTuple):
@@ -74,9 +102,11 @@ class _Summary(NamedTuple):
     def from_result(cls, result: ResultData, stage: Stage) -> _Summary:
         view = build_run_view(result)
         named = copy_result_with_node_hostnames(result)
-        return cls(
-            stage, named, view, list(list_run_tiles(named, view, is_pending=stage != "final"))
-        )
+        if view.unknowns:
+            return cls(stage, named, view, list_known_tiles(named, view))
+        has_matrix = not result.failovers or bool(result.summary.failure_matrix)
+        tiles = list_run_tiles(named, view, is_pending=stage != "final", has_matrix=has_matrix)
+        return cls(stage, named, view, list(tiles))
 
 
 class WhatIfSession:
@@ -92,6 +122,7 @@ class WhatIfSession:
         self._revision = ""
         self._original: Scenario | None = None
         self._baseline: _Summary | None = None
+        self._offers: dict[str, _Offer] = {}
 
     def read_file_change_token(self) -> str:
         """Return a text that changes whenever the file, or a file that it names, is saved."""
@@ -104,19 +135,16 @@ class WhatIfSession:
     def render_page(self) -> str:
         """Return the page with its controls, or with the problems of the file if it is invalid."""
         try:
-            scenario = self._load_unmodified_scenario()
+            controls = list_controls(self._load_unmodified_scenario())
             error = ""
         except ScenarioError as problem:
-            scenario = None
+            controls = {}
             error = str(problem)
             named = {each.file for each in problem.problems if os.path.isfile(each.file)}
             self._watched_files = list({*self._watched_files, *named})
         return load_template("what_if/page.html.j2").render(
             title=os.path.basename(self._files[0]),
-            controls=list(list_adjustable_settings(scenario)) if scenario else [],
-            assumed={".".join(map(str, each.path)) for each in scenario.assumptions}
-            if scenario
-            else set(),
+            controls=group_by_key(((x.section, x.subject), x) for x in controls.values()),
             error=error,
             revision=self.read_file_change_token(),
             version=get_versions()["netsim"],
@@ -134,7 +162,7 @@ class WhatIfSession:
             with stop_simulations_on_event(cancel), suppress(Interrupted):
                 self._answer(question, cancel, publish)
         except NetsimError as error:
-            publish({"stage": "error", **_render("problem", text=str(error))})
+            publish({"stage": "error", **_describe_error(error, question)})
 
     def _load_unmodified_scenario(self) -> Scenario:
         if self._original is None or self._revision != self.read_file_change_token():
@@ -147,45 +175,70 @@ class WhatIfSession:
             self._original = scenario
         return self._original
 
+    def _read_overrides(self, question: Question) -> Overrides:
+        """Return the overrides of a question, apart from its action."""
+        original = self._load_unmodified_scenario()
+        if question.applied is None:
+            return build_overrides(original, question.typed)
+        if question.applied not in self._offers:
+            raise InvalidChangeError("the server was restarted, so apply the recommendation again")
+        applied = Overrides(self._offers[question.applied].values)
+        return applied.merge(build_overrides(load(self._files, applied), question.typed))
+
     def _answer(self, question: Question, cancel: threading.Event, publish: Publish) -> None:
         original = self._load_unmodified_scenario()
-        overrides = build_overrides(original, question.values)
-        scenario = load(self._files, overrides)
+        offer = self._offers.get(question.applied or "")
+        publish({"html": _render("trial", question=question, offer=offer)})
+        changes = overrides = self._read_overrides(question)
+        scenario = original if changes == Overrides() else load(self._files, changes)
+        factor = compute_load_factor(original, changes)
+        publish({"texts": _list_changed_texts(original, scenario), "load_factor": factor})
+        offer_key = partial(self._make_offer, question, changes)
 
-        def show(result: ResultData, stage: Stage, *parts: str) -> None:
+        def show(result: ResultData, stage: Stage) -> None:
             if cancel.is_set():  # The result may be incomplete.
                 return
             summary = _Summary.from_result(result, stage)
             if overrides == Overrides() and not self._has_final_baseline():
                 self._baseline = summary
-            html = _render("summary", "details", summary=summary)
-            if parts:
-                named = summary.result
-                html |= _render(*parts, result=named, stage=stage, map=NetworkMap(named))
-            publish({"stage": stage, **html, **self._render_baseline(overrides)})
+            html = _render("summary", "details", summary=summary, offer_key=offer_key)
+            if stage != "partial" or not question.action:
+                # A node needs a name of its own to be crashed, even if netsim has made it up.
+                named = copy_result_with_node_hostnames(result, names_assumed_nodes=True)
+                html |= _render("map", "playback", result=named, stage=stage, map=NetworkMap(named))
+            publish({"stage": stage, "html": html | self._render_baseline(overrides)})
 
         if question.action is None:
-            publish(self._render_changes(overrides))
-            show(simulate_preview(scenario), "preview", "map", "playback")
+            show(simulate_preview(scenario), "preview")
         else:
-            overrides = add_what_if_fault_or_operation(self._files, overrides, question.action)
-            publish(self._render_changes(overrides))
+            overrides = add_what_if_fault_or_operation(self._files, changes, question.action)
             scenario = load(self._files, overrides)
-            show(run(scenario, runs=1, effort="verdict"), "preview", "map", "playback")
+            show(run(scenario, runs=1, effort="verdict"), "preview")
+        if cancel.is_set():
+            return
+        publish({"html": self._render_changes(changes, overrides)})
         if self._baseline is None and not cancel.is_set():
             self._set_baseline(simulate_preview(original), "preview", cancel)
-            publish(self._render_baseline(overrides))
+            publish({"html": self._render_baseline(overrides)})
         if cancel.wait(DEBOUNCE_BEFORE_FULL_RUN_S):
             return
         gc.collect()  # Finished runs are reference cycles that hold large arrays.
         if question.size_group is not None:
-            publish(self._render_min_node_count(question, question.size_group))
-        parts = () if question.action else ("map",)
-        progress = ProgressCallbacks(on_partial_result=lambda each: show(each, "partial", *parts))
-        show(run(scenario, progress=progress), "final", *parts)
+            publish({"html": self._render_min_node_count(changes, question.size_group)})
+        progress = ProgressCallbacks(on_partial_result=lambda each: show(each, "partial"))
+        # The matrix would give the action a second set of figures, from another run.
+        has_matrix = False if question.action else None
+        show(run(scenario, progress=progress, failure_matrix=has_matrix), "final")
         if not self._has_final_baseline() and not cancel.is_set():
             self._set_baseline(run(original), "final", cancel)
-            publish(self._render_baseline(overrides))
+            publish({"html": self._render_baseline(overrides)})
+
+    def _make_offer(self, question: Question, changes: Overrides, view: RecommendationView) -> str:
+        """Remember a recommendation for a question, and return the key that applies it."""
+        values = changes.with_values(view.values).set
+        key = hashlib.blake2b(repr((values, question)).encode(), digest_size=8).hexdigest()
+        self._offers[key] = _Offer(view.title, values, question)
+        return key
 
     def _has_final_baseline(self) -> bool:
         return self._baseline is not None and self._baseline.stage == "final"
@@ -197,41 +250,56 @@ class WhatIfSession:
     def _render_baseline(self, overrides: Overrides) -> dict[str, str]:
         return _render("baseline", summary=self._baseline, is_changed=overrides != Overrides())
 
-    def _render_changes(self, overrides: Overrides) -> dict[str, str]:
-        """Render the command-line options and the stack override file that apply `overrides`.
-
-        Return the HTML by the ID of its element on the page.
-        """
+    def _render_changes(self, changes: Overrides, overrides: Overrides) -> dict[str, str]:
+        """Render the patch of `changes`, and the flags of `overrides`, which add the action."""
         flags = [] if overrides.load == 1 else ["--load", f"{overrides.load:.9g}x"]
         if overrides.load_rps is not None:
             flags += ["--load", f"{format_decimal(overrides.load_rps, 9)}/s"]
         for path, text in overrides.set.items():
             flags += ["--set", f"{path}={text}"]
-        diff = ""
-        manual = []
-        if overrides.set:
-            # The load is a question to netsim, and no change to the deployment.
-            values = overrides.filter_by_top_key(("load",), invert=True).set
-            changes = convert_overrides_to_changes(load(self._files, overrides), values)
-            patcher = Patcher(self._load_unmodified_scenario())
-            diff = patcher.build_patch(changes).format_excerpt()
-            manual = [key for each in patcher.edit(changes).manual for key in each.cli_overrides]
+        if overrides != changes:
+            flags.append("--no-failure-matrix")
+        edits = None
+        if changes != Overrides():
+            edits = edit_files(self._files, self._load_unmodified_scenario(), changes)
         files = quote_arguments(*self._files)
-        return _render(
-            "changes", file=files, flags=quote_arguments(*flags), diff=diff, manual=manual
-        )
+        return _render("changes", file=files, flags=quote_arguments(*flags), edits=edits)
 
-    def _render_min_node_count(self, question: Question, group: str) -> dict[str, str]:
+    def _render_min_node_count(self, overrides: Overrides, group: str) -> dict[str, str]:
         found = plan(
             self._files,
             PlanQuestion(max_load=None, min_nodes=group, n_plus=1),
             thresholds=(),
-            overrides=build_overrides(self._load_unmodified_scenario(), question.values),
+            overrides=overrides,
             search=SearchOptions(),
             execution=Execution(),
             progress=ProgressCallbacks(),
         )
         return _render("sizing", plan=found, wording=plan_wording)
+
+
+def _list_changed_texts(original: Scenario, changed: Scenario) -> dict[str, str]:
+    """Return what the controls now show, if that differs from the file, as after a new machine."""
+    old = list_controls(original)
+    controls = (x for x in list_controls(changed).values() if x.path in old and x.kind != "load")
+    return {
+        x.path: x.text
+        for x in controls
+        if (x.text, x.is_assumed) != (old[x.path].text, old[x.path].is_assumed)
+    }
+
+
+def _describe_error(error: NetsimError, question: Question) -> dict[str, Any]:
+    """Return the problems that belong to a control by its path, and the others as HTML."""
+    errors = {}
+    others = [] if isinstance(error, ScenarioError) else [str(error)]
+    for problem in error.problems if isinstance(error, ScenarioError) else ():
+        path = find_control_of_problem(problem, question.typed)
+        if path is None:
+            others.append(problem.text())
+        else:
+            errors[path] = to_sentence("; ".join(filter(None, (problem.message, problem.help))))
+    return {"errors": errors, "html": _render("problem", text="\n".join(others))}
 
 
 def _render(*parts: str, **context: Any) -> dict[str, str]:

@@ -1,22 +1,26 @@
 // The what-if page. Each change sends a question, and the server streams back HTML for the elements
 // that show the answer. A new question aborts the old one, so an old answer can never arrive late.
+// The page reads no value: it sends what was typed, and shows what the server has made of it.
 const $ = (selector) => document.querySelector(selector);
 const $$ = (selector, root = document) => [...root.querySelectorAll(selector)];
 const REVISION = document.currentScript.dataset.revision;
 const PLAYBACK_MS = 8000;
+const TYPING_PAUSE_MS = 300;
 const STATUS_BY_STAGE = {
   asking: "Simulating…",
   preview: "Showing one short run. Refining…",
   partial: "Refining…",
   final: "Finished. These figures equal those of netsim run.",
-  error: "Correct the settings below.",
+  error: "Correct the marked settings. The figures are those of the last valid ones.",
   stopped: "The simulation was stopped before it finished, by another tab or by its time limit.",
   offline: "The server does not answer. Start netsim serve again.",
 };
 const form = $("#controls");
-let action = null;
+// The question, apart from a search for a size. The address keeps it across a reload.
+let state = { typed: {}, applied: null, action: null };
 let request = new AbortController();
 let animation = 0;
+let typingTimer = 0;
 
 const listFields = () => $$("[name]", form);
 const getOriginal = (field) => field.defaultValue ?? $$("option[selected]", field)[0].value;
@@ -27,38 +31,51 @@ function setStage(stage) {
   $(".workbench").classList.toggle("stale", ["asking", "error", "offline"].includes(stage));
 }
 
-function readValues() {
-  const values = {};
+// `texts` has the values that differ from the file, including those that follow from another change.
+function showFields(texts) {
   for (const field of listFields()) {
-    const isChanged = field.value !== getOriginal(field);
-    field.classList.toggle("changed", isChanged);
-    if (!isChanged) continue;
-    const isNumber = field.type === "number";
-    values[field.name] = field.value === "" ? null : isNumber ? field.valueAsNumber : field.value;
+    const text = state.typed[field.name] ?? texts[field.name] ?? getOriginal(field);
+    if (field.value !== text) field.value = text;
+    field.classList.toggle("changed", text !== getOriginal(field));
   }
-  return values;
 }
 
-function showLoadFactor() {
-  const field = form.elements.load;
-  if (!field) return;
-  const factor = field.value / field.defaultValue;
-  $("#load-slider").value = Math.log2(factor);
-  $("#load-slider").ariaValueText = $("#load-factor").textContent =
-    `${+factor.toPrecision(3)}× the load in the file`;
+function showErrors(errors) {
+  $$(".field-error").forEach((note) => note.remove());
+  for (const field of listFields()) {
+    const error = errors[field.name];
+    field.ariaInvalid = error ? "true" : null;
+    if (!error) continue;
+    const note = Object.assign(document.createElement("p"), { className: "field-error", role: "alert" });
+    note.textContent = `${field.ariaLabel}: ${error}`;
+    field.closest(".fields, .load").after(note);
+  }
+  const notes = $$(".field-error");
+  (notes.find((note) => note.parentNode.contains(document.activeElement)) ?? notes[0])?.scrollIntoView({ block: "nearest" });
+}
+
+function showLoadFactor(factor) {
+  const slider = $("#load-slider");
+  if (!slider) return;
+  slider.value = Math.log2(factor);
+  slider.ariaValueText = $("#load-factor").textContent = `${+factor.toPrecision(3)}× the load in the file`;
+}
+
+function dropAnswer() {
+  request.abort();
+  clearTimeout(typingTimer);
+  cancelAnimationFrame(animation);
+  history.replaceState(null, "", `#${encodeURIComponent(JSON.stringify(state))}`);
+  setStage("asking");
 }
 
 async function ask(sizeGroup = null) {
-  request.abort();
+  dropAnswer();
   selectedKey = null; // A new answer starts at its own bottleneck.
   const { signal } = (request = new AbortController());
-  const question = { values: readValues(), action, size_group: sizeGroup };
-  // The address keeps the changes across a reload.
-  history.replaceState(null, "", `#${encodeURIComponent(JSON.stringify(question.values))}`);
-  cancelAnimationFrame(animation);
-  showLoadFactor();
-  setStage("asking");
+  const question = { ...state, size_group: sizeGroup };
   $("#problem").replaceChildren();
+  $("#changes").replaceChildren();
   $("#sizing").innerHTML = sizeGroup ? '<p class="panel">Searching for the smallest size…</p>' : "";
   try {
     const response = await fetch("/answer", { method: "POST", body: JSON.stringify(question), signal });
@@ -75,17 +92,26 @@ async function ask(sizeGroup = null) {
   }
 }
 
-function show({ stage, ...parts }) {
+function show({ stage, html = {}, errors, texts, load_factor }) {
   const focusedId = document.activeElement.id;
-  for (const [id, html] of Object.entries(parts)) document.getElementById(id).innerHTML = html;
+  const time = $("#clock")?.value;
+  for (const [id, part] of Object.entries(html)) document.getElementById(id).innerHTML = part;
   if (focusedId) document.getElementById(focusedId)?.focus({ preventScroll: true });
-  if (parts.map && selectedKey) showSelection();
+  if (html.map && selectedKey) showSelection();
   if (stage) setStage(stage);
+  if (errors || texts) showErrors(errors ?? {});
+  if (texts) showFields(texts);
+  if (load_factor) showLoadFactor(load_factor);
   if (stage === "error") $("#sizing").replaceChildren();
-  if (parts.sizing) $("#sizing").scrollIntoView({ block: "nearest" });
-  if (parts.playback && $("#clock")) {
+  if ($("#problem .panel")) $("#problem").scrollIntoView({ block: "center" });
+  if (html.sizing) $("#sizing").scrollIntoView({ block: "nearest" });
+  if (!html.playback || !$("#clock")) return;
+  if (stage === "preview") {
     $("#playback").scrollIntoView({ block: "nearest" });
     play();
+  } else {
+    $("#clock").value = time;
+    showTime();
   }
 }
 
@@ -124,25 +150,29 @@ function showTime() {
 }
 
 function play() {
-  const clock = $("#clock");
   const isInstant = matchMedia("(prefers-reduced-motion: reduce)").matches;
   const start = performance.now() - (isInstant ? PLAYBACK_MS : 0);
   cancelAnimationFrame(animation);
   (function step() {
     const done = (performance.now() - start) / PLAYBACK_MS;
-    clock.value = done * clock.max;
+    $("#clock").value = done * $("#clock").max;
     showTime();
     if (done < 1) animation = requestAnimationFrame(step);
   })();
 }
 
 function handleClick({ target }) {
-  const { verb, size, set } = target.dataset;
+  const { verb, size, set, apply, state: changes } = target.dataset;
   if (target.id === "play") return play();
-  if (verb) action = [verb, target.value];
-  if (size || target.id === "clear-action") action = null;
-  if (set) form.elements[set].value = target.value;
-  if (verb || size || set || target.id === "clear-action") ask(size);
+  if (verb) state.action = [verb, target.value];
+  else if (size) state.action = null;
+  else if (set) state.typed[set] = target.value;
+  // A recommendation includes all that was typed, apart from the load.
+  else if (apply) state = { ...state, applied: apply, typed: "load" in state.typed ? { load: state.typed.load } : {} };
+  else if (changes) state = { ...state, ...JSON.parse(changes) };
+  else return;
+  if (apply) $("#answer").scrollIntoView({ block: "end" });
+  ask(size);
 }
 
 function handleInput({ target }) {
@@ -151,20 +181,23 @@ function handleInput({ target }) {
     return showTime();
   }
   if (target.id === "load-slider") {
-    const load = form.elements.load;
-    const value = +(load.defaultValue * 2 ** target.value).toPrecision(3);
-    load.value = +target.value ? Math.min(Math.max(value, load.min), load.max) : load.defaultValue;
-  }
-  ask();
+    state.typed.load = form.elements.load.value = `${+(2 ** target.value).toPrecision(4)}x`;
+  } else if (target.name && form.contains(target)) {
+    state.typed[target.name] = target.value;
+    for (const name of JSON.parse(target.dataset.resets ?? "[]")) delete state.typed[name];
+  } else return;
+  dropAnswer();
+  typingTimer = setTimeout(ask, target.type === "text" ? TYPING_PAUSE_MS : 0);
 }
 
-function restoreValues() {
+function restoreState() {
   try {
-    const values = JSON.parse(decodeURIComponent(location.hash.slice(1)));
-    for (const field of listFields()) if (field.name in values) field.value = values[field.name] ?? "";
+    const { typed = {}, applied = null, action = null } = JSON.parse(decodeURIComponent(location.hash.slice(1)));
+    state = { typed, applied, action };
   } catch {
     // The address holds no changes.
   }
+  showFields({});
 }
 
 setInterval(async () => {
@@ -176,10 +209,6 @@ if (form) {
   document.addEventListener("click", handleClick);
   document.addEventListener("input", handleInput);
   form.addEventListener("submit", (event) => event.preventDefault());
-  form.addEventListener("reset", () => {
-    action = null;
-    setTimeout(ask); // The fields are reset after this event.
-  });
-  restoreValues();
+  restoreState();
   ask();
 }
