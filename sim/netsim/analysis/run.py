@@ -331,8 +331,18 @@ def summarize_single_run(model: Model, record: RunRecord, engine: str, wall_s: f
     name of the simulation engine, and `wall_s` the real time that the run took.
     """
     evidence = judge_runs(Experiment(model.scenario), model, [record])
+    return summarize_evidence(evidence, engine, wall_s)
+
+
+def summarize_evidence(
+    evidence: Evidence, engine: str, wall_s: float, *, is_judged: bool = True
+) -> ResultData:
+    """Build a result that has only what the runs of one experiment show.
+
+    Without `is_judged`, it does not say whether the load is sustained.
+    """
     assert evidence.metrics is not None
-    summary = summarize_verdict([evidence])
+    summary = summarize_verdict([evidence], is_judged=is_judged)
     result = build_result(
         evidence.metrics, list_reported_checks([evidence], summary), engine, wall_s
     )

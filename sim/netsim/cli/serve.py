@@ -13,6 +13,7 @@ from netsim.cli import options
 from netsim.cli.errors import UsageError
 from netsim.cli.progress import CompileProgress
 from netsim.core.extras import require_extra
+from netsim.core.process_pool import freeze_long_lived_objects
 
 DEFAULT_PORT = 8765
 
@@ -58,5 +59,6 @@ def serve_what_if_page(
         ) from None
     with listener, suppress(KeyboardInterrupt):
         precompile_engine(CompileProgress(), everything=True)
+        freeze_long_lived_objects()
         typer.echo(f"Open http://127.0.0.1:{listener.getsockname()[1]}/ (press Ctrl-C to stop)")
         WhatIfServer(*map(str, files)).serve(listener)

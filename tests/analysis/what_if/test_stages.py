@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.analysis.what_if.stages import simulate_preview
+from netsim.analysis.what_if.stages import choose_preview_period, simulate_preview
+from netsim.simulation.runner.models import ModelCache
 
 pytestmark = pytest.mark.slow
 
@@ -19,6 +20,9 @@ load:
 
 
 def test_busiest_cpu_is_not_overstated() -> None:
-    hosts = simulate_preview(loads(HALF_BUSY)).network.hosts
+    scenario, models = loads(HALF_BUSY), ModelCache()
+    period = choose_preview_period(scenario, 1, models)
+
+    hosts = simulate_preview(scenario, period, models).network.hosts
 
     assert max(each.cpu for each in hosts) == pytest.approx(0.5, abs=0.02)

@@ -42,8 +42,11 @@ from netsim.scenario.schema.root import Scenario
 from netsim.scenario.unknowns import list_missing_options, list_unknowns
 
 
-def summarize_verdict(verdict: Sequence[Evidence]) -> Summary:
-    """Return what the evidence of `Runner.iter_verdict` shows."""
+def summarize_verdict(verdict: Sequence[Evidence], *, is_judged: bool = True) -> Summary:
+    """Return what the evidence of `Runner.iter_verdict` shows.
+
+    Without `is_judged`, it does not say whether the load is sustained.
+    """
     original = verdict[0]
     trial = get_trial(original)
     assert trial is not None
@@ -68,7 +71,7 @@ def summarize_verdict(verdict: Sequence[Evidence]) -> Summary:
     )
     summary = add_causes(summary, _explain_unhealthy_services(original))
     summary = add_causes(summary, list_reached_ceilings(trial))
-    update = _judge_current_load(summary, verdict, trial)
+    update = _judge_current_load(summary, verdict, trial) if is_judged else {}
     update["peak_latency_s"] = _measure_peak_latency_s(verdict, summary.workload)
     return summary.model_copy(update=update)
 

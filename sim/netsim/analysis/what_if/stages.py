@@ -6,18 +6,20 @@ import math
 from dataclasses import replace
 from typing import Literal, NamedTuple
 
+from netsim.analysis.experiment.effort import get_effort
 from netsim.analysis.experiment.experiment import Experiment, override_duration, select_held_peaks
 from netsim.analysis.experiment.replay import build_event_overrides
-from netsim.analysis.experiment.run_length import fit_period
+from netsim.analysis.experiment.run_length import RunPeriod, fit_period
+from netsim.analysis.experiment.runner import Execution, open_runner
 from netsim.analysis.loading import InputFiles, load
-from netsim.analysis.run import run
+from netsim.analysis.run import run, summarize_evidence
 from netsim.analysis.what_if.changes import InvalidChangeError
 from netsim.core.time_units import PS_PER_S
-from netsim.network.build import build_model
 from netsim.network.demand import compute_demand
 from netsim.results.result import ResultData
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.schema.root import Scenario
+from netsim.simulation.runner.models import ModelCache
 
 #: A preview simulates about this many events, which takes less than a tenth of a second.
 SIM_EVENTS_PER_PREVIEW = 40_000
@@ -33,19 +35,33 @@ class Action(NamedTuple):
     target: str
 
 
-def simulate_preview(scenario: Scenario) -> ResultData:
+def choose_preview_period(scenario: Scenario, load_factor: float, models: ModelCache) -> RunPeriod:
+    """Return the length of the previews of a scenario at a multiple of its load.
+
+    Other changes hardly alter the work of a request, and estimating it again would take longer than
+    the run.
+    """
+    model = models.get(_select_peak(scenario).loaded)
+    return fit_period(model, SIM_EVENTS_PER_PREVIEW / load_factor)
+
+
+def _select_peak(scenario: Scenario) -> Experiment:
+    return select_held_peaks(Experiment(scenario, thresholds=()).list_peaks())[0]
+
+
+def simulate_preview(scenario: Scenario, period: RunPeriod, models: ModelCache) -> ResultData:
     """Simulate one short run at the peak load, without faults, thresholds or a capacity search.
 
     The CPU utilization in `network.hosts` is calculated, as in the estimate of `netsim run`.
+    `models` lets the previews of one file share their packet routes.
     """
-    (peak, *_) = select_held_peaks(Experiment(scenario, thresholds=()).list_peaks())
-    model = build_model(peak.loaded)
-    period = fit_period(model, SIM_EVENTS_PER_PREVIEW)
-    result = run(
-        replace(peak, period=period).build().model_copy(update={"thresholds": ()}),
-        runs=1,
-        effort="verdict",
-    )
+    peak = _select_peak(scenario)
+    short = replace(peak, period=period).build().model_copy(update={"thresholds": ()})
+    model = models.get(short)
+    with open_runner(Execution(jobs=1), get_effort("verdict"), short.seed, "fast") as runner:
+        runner.models = models
+        evidence = runner.decide(Experiment(short))
+    result = summarize_evidence(evidence, "fast", wall_s=0.0, is_judged=False)
     # In so short a run, the busiest of many nodes is far above its long-run utilization by chance.
     demand = {each.name: min(1.0, each.utilization) for each in compute_demand(model).resources}
     hosts = [

@@ -28,7 +28,12 @@ from netsim.analysis.what_if.changes import (
     find_control_of_problem,
 )
 from netsim.analysis.what_if.controls import list_controls
-from netsim.analysis.what_if.stages import Action, add_what_if_fault_or_operation, simulate_preview
+from netsim.analysis.what_if.stages import (
+    Action,
+    add_what_if_fault_or_operation,
+    choose_preview_period,
+    simulate_preview,
+)
 from netsim.core.errors import Interrupted, NetsimError
 from netsim.core.grouping import group_by_key
 from netsim.core.interrupt import stop_simulations_on_event
@@ -47,6 +52,7 @@ from netsim.results.versions import get_versions
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
+from netsim.simulation.runner.models import ModelCache
 
 #: The full simulation starts once no new question has arrived for this long.
 DEBOUNCE_BEFORE_FULL_RUN_S = 0.25
@@ -122,6 +128,7 @@ class WhatIfSession:
         self._revision = ""
         self._original: Scenario | None = None
         self._baseline: _Summary | None = None
+        self._models = ModelCache()
         self._offers: dict[str, _Offer] = {}
 
     def read_file_change_token(self) -> str:
@@ -167,6 +174,7 @@ class WhatIfSession:
     def _load_unmodified_scenario(self) -> Scenario:
         if self._original is None or self._revision != self.read_file_change_token():
             self._original = self._baseline = None
+            self._models = ModelCache()  # A host profile may have changed.
             scenario = load(self._files)
             folder = os.path.dirname(self._files[0])
             named = (os.path.join(folder, name) for name in (*scenario.stack, *scenario.env_file))
@@ -209,7 +217,7 @@ class WhatIfSession:
             publish({"stage": stage, "html": html | self._render_baseline(overrides)})
 
         if question.action is None:
-            show(simulate_preview(scenario), "preview")
+            show(self._simulate_preview(scenario, factor), "preview")
         else:
             overrides = add_what_if_fault_or_operation(self._files, changes, question.action)
             scenario = load(self._files, overrides)
@@ -218,7 +226,7 @@ class WhatIfSession:
             return
         publish({"html": self._render_changes(changes, overrides)})
         if self._baseline is None and not cancel.is_set():
-            self._set_baseline(simulate_preview(original), "preview", cancel)
+            self._set_baseline(self._simulate_preview(original, 1.0), "preview", cancel)
             publish({"html": self._render_baseline(overrides)})
         if cancel.wait(DEBOUNCE_BEFORE_FULL_RUN_S):
             return
@@ -232,6 +240,10 @@ class WhatIfSession:
         if not self._has_final_baseline() and not cancel.is_set():
             self._set_baseline(run(original), "final", cancel)
             publish({"html": self._render_baseline(overrides)})
+
+    def _simulate_preview(self, scenario: Scenario, load_factor: float) -> ResultData:
+        period = choose_preview_period(self._load_unmodified_scenario(), load_factor, self._models)
+        return simulate_preview(scenario, period, self._models)
 
     def _make_offer(self, question: Question, changes: Overrides, view: RecommendationView) -> str:
         """Remember a recommendation for a question, and return the key that applies it."""

@@ -50,7 +50,7 @@ INITIAL_FLOW_RECORD_COUNT = 4096
 #: A record has up to two keys, so the hash table is at most two thirds full.
 MIN_SLOTS_PER_RECORD = 3
 #: Untouched pages use no memory, whereas growing the array copies all of it.
-INITIAL_TABLE_MEMORY_INTEGERS = 1 << 24
+INITIAL_TABLE_MEMORY_INTEGERS = 1 << 25
 MIN_MOVED_TABLE_MEMORY_INTEGERS = 1 << 26
 #: The array cannot move while compiled code runs, so it keeps this multiple of its used part free.
 SPARE_SPACE_FACTOR = 1

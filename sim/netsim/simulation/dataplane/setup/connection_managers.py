@@ -18,6 +18,9 @@ def compute_dns_cache_time_ps(dns: DnsSpec) -> int:
     return max(dns.min_interval, load_dns_constants().ttl_ps if dns.cache is True else dns.cache)
 
 
+_DEFAULT_RECONNECT = ReconnectSpec.defaults()
+
+
 def add_connection_manager(builder: TableRows, client: SimulatedClient, client_id: int) -> int:
     """Add the row with a client's keepalive, maximum age and reconnect settings.
 
@@ -28,7 +31,7 @@ def add_connection_manager(builder: TableRows, client: SimulatedClient, client_i
     if not policy.needs_connection_manager or client.is_udp or client.pool_owner:
         return NULL_ROW_INDEX
     keepalive = policy.keepalive
-    reconnect = policy.reconnect or ReconnectSpec.defaults()
+    reconnect = policy.reconnect or _DEFAULT_RECONNECT
     delay_distribution = builder.add_distribution(reconnect.delay)
     builder.floats += [reconnect.multiplier, reconnect.jitter]
     network = client.networks[0]
