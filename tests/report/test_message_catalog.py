@@ -76,3 +76,10 @@ def test_message_without_wording_names_the_file_and_the_entry(group: str) -> Non
 def test_missing_parameter_is_named_with_its_message() -> None:
     with pytest.raises(LookupError, match=r"\"jobs\.lost\".*'service'"):
         render(message("jobs.lost"))
+
+
+def test_percentile_with_enough_requests_in_one_run_does_not_say_that_it_got_too_few() -> None:
+    params = {"percentile": "p99", "needed": 300, "runs": 2}
+
+    assert "665" not in render(message("estimate.few_pooled", completed=665, **params))
+    assert "65" in render(message("estimate.few_pooled", completed=65, **params))

@@ -153,3 +153,13 @@ load:
         {"service": "api", "limit": pytest.approx(80, rel=0.01), "is_rate": True}
     ]
     assert [each.is_rps_guessed for each in summary.service_limits] == [True, True]
+
+
+def test_service_without_a_cpu_time_has_no_limit() -> None:
+    model = make_web(
+        "calls: [{to: api}]",
+        "api: {work: {cpu: 5ms}}",
+        assumed="{nodes.node.cores: {value: 2, range: [1, 8]}}",
+    )
+
+    assert [each.service for each in weigh_guesses(0.5, model).summary.service_limits] == ["api"]

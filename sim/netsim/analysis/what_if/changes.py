@@ -99,7 +99,7 @@ def _list_superseded_keys(scenario: Scenario, control: Control) -> list[str]:
 
 def find_control_of_problem(problem: Problem, typed: Mapping[str, str]) -> str | None:
     """Return the path of the changed control that has caused a problem, if one has for certain."""
-    if problem.file.startswith("--load"):
+    if problem.file == "load" or problem.file.startswith("--load"):
         return "load"
     keys = problem.file.removeprefix("--set "), problem.path
     parts = [f"{key}.".replace("[", ".") for key in keys]

@@ -137,6 +137,19 @@ def test_round_robin_spreads_open_connections_evenly(tmp_path: Path) -> None:
     assert hosts["m-2"].ipvs.active_connections == {}
 
 
+def test_counters_follow_the_clock_and_the_commands_of_one_instant(tmp_path: Path) -> None:
+    plane = build(tmp_path, TO_VIP.replace("pool: 1", "pool: 6"), replicas=3)
+    host = attach_hosts(plane)["m-1"]
+    assert host.vxlan.tx_packets == 0
+
+    run_hosts(plane)
+    assert host.vxlan.tx_packets > 0
+    assert sum(host.ipvs.active_connections.values()) == 6
+
+    plane.apply([DataPlaneCommand(CommandKind.NODE_DOWN, "m-1", at_ps=plane.now_ps)])
+    assert host.ipvs.active_connections == attach_hosts(plane)["m-1"].ipvs.active_connections
+
+
 def test_crashed_node_counts_nothing_while_its_peer_retransmits(tmp_path: Path) -> None:
     plane = build(tmp_path, TO_VIP.replace("{pool: 1}", "new"))
     plane.apply([DataPlaneCommand(CommandKind.NODE_DOWN, "m-2", at_ps=-1)])

@@ -140,6 +140,7 @@ def set_transmits_left(queues, node, message, count):
 
     A `count` of 0 removes the message from the node's queue.
     """
+    assert message < queues.remaining_transmit_counts.shape[1], "the gossip queues are full"
     previous = queues.remaining_transmit_counts[node, message]
     queues.remaining_transmit_counts[node, message] = count
     queues.message_count_by_transmits_left[node, previous] -= 1
@@ -218,7 +219,9 @@ def add_delayed_message(queues, arrival_ps, receiver, message, version):
     `message` is the message's index in the queues. `version` is the incarnation number of the
     member, or the version of the NetworkDB entry, that the message is about.
     """
-    delayed = queues.delayed_messages[queues.counters.delayed_message_count]
+    count = queues.counters.delayed_message_count
+    assert count < len(queues.delayed_messages), "the list of delayed gossip messages is full"
+    delayed = queues.delayed_messages[count]
     queues.counters.delayed_message_count += 1
     delayed.arrival_ps, delayed.receiver = arrival_ps, receiver
     delayed.message_index, delayed.version = message, version
