@@ -158,8 +158,8 @@ load:
 def test_service_without_a_cpu_time_has_no_limit() -> None:
     model = make_web(
         "calls: [{to: api}]",
-        "api: {work: {cpu: 5ms}}",
-        assumed="{nodes.node.cores: {value: 2, range: [1, 8]}}",
+        "api: {work: {cpu: 5ms}}, mail: {work: {cpu: 3ms}}",
+        assumed="{services.mail.work.cpu: {value: 3ms, range: [1ms, 9ms]}}",
     )
 
     assert [each.service for each in weigh_guesses(0.5, model).summary.service_limits] == ["api"]

@@ -20,6 +20,8 @@ from netsim.scenario.schema.services import ServiceSpec
 
 #: These node group keys take precedence over a machine type, so choosing a type removes them.
 _KEYS_SET_BY_MACHINE = ("cores", "cpu_baseline", "cpu_model", "memory", "nic", "price")
+#: The places at which a workload can have a constant rate.
+_KEYS_BELOW_RATE = ((), ("poisson",), ("constant",), ("lognormal", "rate"))
 
 
 class InvalidChangeError(NetsimError):
@@ -141,10 +143,13 @@ def _scale_workloads(scenario: Scenario, factor: float) -> dict[str, str]:
     """Return the overrides that multiply each workload, or none if one is not a plain number."""
     values = {}
     for name, workload in scenario.workloads.items():
-        written = scenario.get_input_at(("load", name, "rate"))
-        if workload.rate and isinstance(written, str) and len(workload.rate.points) == 1:
+        if workload.rate:
+            paths = [("load", name, "rate", *keys) for keys in _KEYS_BELOW_RATE]
+            plain = [path for path in paths if isinstance(scenario.get_input_at(path), str)]
+            if not plain or workload.rate.points[1:]:
+                return {}
             rate = format_decimal(workload.rate.peak_per_s * factor, 6)
-            values[f"load.{name}.rate"] = f"{rate}/s"
+            values[format_key_path(plain[0])] = f"{rate}/s"
         elif key := next((x for x in ("sessions", "users") if getattr(workload, x)), None):
             values[f"load.{name}.{key}"] = str(max(1, round(getattr(workload, key) * factor)))
         else:
