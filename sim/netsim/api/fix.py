@@ -55,8 +55,8 @@ def fix(
 ) -> Fix:
     """Find a patch with which a stack or scenario meets its goals. No file is changed.
 
-    The thresholds are always a goal. Without other goals, the patch also removes the failures in
-    updates and crashes that it can remove without new hardware.
+    The thresholds are always a goal. Without other goals or another load, the patch also removes
+    the failures in updates and crashes that it can remove without new hardware.
 
     Args:
         file: One or several paths, as for `netsim.load`.

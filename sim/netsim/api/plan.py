@@ -21,6 +21,7 @@ from netsim.core.output_files import write_text_files
 from netsim.report.html.plan_page import render_plan
 from netsim.report.messages import render
 from netsim.report.text.plan import render_plan_text
+from netsim.report.text.purchase import PATCH_FILE
 from netsim.results.io import REPORT_FILE
 from netsim.scenario.overrides import Overrides
 
@@ -29,7 +30,7 @@ if TYPE_CHECKING:
 
 
 class Plan(PlanData, JsonDocument):
-    """The result of `netsim.plan`. The answer is in `summary` or `forecast`."""
+    """The result of `netsim.plan`. The answer is in `summary`, `purchase` or `forecast`."""
 
     @property
     def frame(self) -> pd.DataFrame:
@@ -51,10 +52,11 @@ class Plan(PlanData, JsonDocument):
         return pd.DataFrame(rows)
 
     def save(self, directory: str | os.PathLike[str]) -> list[str]:
-        """Write `plan.json` and `report.html` to a directory, and return their paths."""
-        return write_text_files(
-            directory, {"plan.json": self.to_json(), REPORT_FILE: render_plan(self)}
-        )
+        """Write `plan.json`, any `plan.patch` and `report.html`, and return their paths."""
+        # An empty patch replaces that of an earlier plan.
+        patch = {PATCH_FILE: self.purchase.patch} if self.purchase else {}
+        files = {"plan.json": self.to_json(), **patch, REPORT_FILE: render_plan(self)}
+        return write_text_files(directory, files)
 
     def _repr_html_(self) -> str:
         return f"<pre>{escape(render_plan_text(self))}</pre>"
@@ -82,7 +84,10 @@ def plan(
     execution: Execution | None = None,
     progress: ProgressCallbacks | None = None,
 ) -> Plan:
-    """Find the maximum load, the minimum node count or the cheapest machines, or check redundancy.
+    """Find what a load needs, the fewest nodes or the cheapest machines, or check redundancy.
+
+    With `Overrides(load=3)` and no other question, the answer is in `purchase`: what to change and
+    what to buy for three times the load, with the goals below.
 
     Args:
         file: One or several paths, as for `netsim.load`.

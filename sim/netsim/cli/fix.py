@@ -56,9 +56,10 @@ def fix_scenario(
 ) -> None:
     """Find a patch that meets your goals, and verify it by simulation.
 
-    The thresholds are always a goal. Without other goals, the patch also removes the failures in
-    updates and crashes that it can remove without new hardware. No file changes without --write.
-    Exits with code 0 if all goals are met after the change, 99 if not, and 98 if that is undecided.
+    The thresholds are always a goal. Without other goals or another load, the patch also removes
+    the failures in updates and crashes that it can remove without new hardware. No file changes
+    without --write. Exits with code 0 if all goals are met after the change, 99 if not, and 98 if
+    that is undecided.
 
     Examples:
         netsim fix docker-stack.yml --load 120/s --zero-downtime --accept db --patch fix.patch

@@ -19,7 +19,7 @@ from netsim.cli.output import (
     print_result,
     save_report,
 )
-from netsim.cli.progress import CompileProgress, show_search_progress
+from netsim.cli.progress import CompileProgress, show_search_progress, show_steps
 
 PLANNING_HELP_HEADING = "Planning options"
 _GROWTH_RATE_PATTERN = re.compile(
@@ -133,19 +133,20 @@ def plan_capacity(
     no_cache: options.NoCacheOption = False,
     dask: options.DaskOption = None,
     out: Annotated[
-        Path | None, options.declare_out_directory_option("report.html and plan.json")
+        Path | None, options.declare_out_directory_option("report.html, plan.json and plan.patch")
     ] = None,
     output_format: options.FormatOption = OutputFormat.TEXT,
     verbose: options.VerboseOption = False,
     quiet: options.QuietOption = False,
 ) -> None:
-    """Find what to buy: how many nodes, which machines, and by when.
+    """Find what to change and what to buy: for a load, or by when.
 
-    Simulates the scenario at different loads or sizes until it finds the point at which the
-    thresholds fail. Exits with code 0 if it finds an answer, 98 if the result is inconclusive, and
-    99 if the thresholds cannot be met. For the max load of the current swarm, use netsim run.
+    With --load, it lists the free changes and then the purchases, verifies them, and writes a patch
+    and a page to forward. Exits with code 0 if it finds an answer, 98 if the result is
+    inconclusive, and 99 if the thresholds cannot be met. For today's max load, use netsim run.
 
     Examples:
+        netsim plan scenario.yaml --load 3x --zone-down -o out
         netsim plan scenario.yaml --growth 8%/month -o out
         netsim plan scenario.yaml --min-nodes worker --n-plus 1 --threshold "p99 < 200ms"
         netsim plan scenario.yaml --cheapest worker --catalog hetzner --n-plus 1
@@ -156,14 +157,17 @@ def plan_capacity(
     from netsim.analysis.progress import ProgressCallbacks
     from netsim.api.plan import plan
     from netsim.core.units import parse_relative_precision
+    from netsim.report.messages import render
     from netsim.report.text.plan import describe_verdict, render_plan_text
 
     precision = None
     if tolerance is not None:
         precision = options.parse_quantity("--tolerance", tolerance, parse_relative_precision)
     create_output_directory(out)
+    has_steps = bool(loads) and not (max_load or min_nodes or cheapest or growth)
     with (
-        show_search_progress(precision or TOLERANCE, quiet=quiet) as show_point,
+        show_search_progress(precision or TOLERANCE, quiet=quiet or has_steps) as show_point,
+        show_steps(quiet=quiet or not has_steps) as show_step,
         prepare_report_in_background(out, "plan.html.j2") as prepare_report,
     ):
 
@@ -192,7 +196,12 @@ def plan_capacity(
                 set_values, add_values, loads, nodes, cpu_times, managers, zones, labels
             ),
             search=SearchOptions(
-                tolerance=precision, max_runs=max_runs, seed=seed, engine=engine, on_point=on_point
+                tolerance=precision,
+                max_runs=max_runs,
+                seed=seed,
+                engine=engine,
+                on_point=on_point,
+                on_step=lambda step: show_step(render(step)) if show_step else None,
             ),
             execution=options.choose_execution(jobs, dask, no_cache=no_cache, quiet=quiet),
             progress=ProgressCallbacks(on_compile=None if quiet else CompileProgress()),

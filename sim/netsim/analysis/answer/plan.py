@@ -78,7 +78,7 @@ def select_steps(
 
 
 def simulate_matrix(runner: Runner, original: Evidence) -> Summary:
-    """Return a summary with only the failure matrix, with every row at the full load.
+    """Return a summary with only the failure matrix.
 
     Args:
         runner: Decides the experiments.
@@ -86,7 +86,7 @@ def simulate_matrix(runner: Runner, original: Evidence) -> Summary:
     """
     base = original.experiment
     size = RunSize.of_setup(runner.models.get(base.loaded))
-    answer = Answer(runner, base, size, wants_all_figures=True, verdict=[original])
+    answer = Answer(runner, base, size, verdict=[original])
     run_steps(answer, MATRIX_STEPS)
     return answer.build_summary()
 

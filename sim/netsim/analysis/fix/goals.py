@@ -8,15 +8,12 @@ from functools import partial
 from typing import Any
 
 from netsim.analysis.capacity.explain import explain_failure
-from netsim.analysis.experiment.case import Case
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.judging import reject
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import PROBE, StoppingRule
-from netsim.analysis.failures.resolving import resolve_event
 from netsim.analysis.failures.series import CaseSeries, screen_cases
-from netsim.analysis.failures.zero_failure import count_lossless_runs
 from netsim.analysis.fix.result import GoalFigures, GoalKind, GoalName
 from netsim.analysis.recommend.change import ScenarioChange
 from netsim.analysis.recommend.goals import (
@@ -28,6 +25,7 @@ from netsim.analysis.recommend.goals import (
     must_survive_spine,
 )
 from netsim.analysis.recommend.harm import EventImpact
+from netsim.analysis.recommend.lossless import create_lossless_goal
 from netsim.analysis.recommend.proposals.network import list_unreachable_callees
 from netsim.analysis.recommend.search import Assessment, Goal
 from netsim.analysis.recommend.violations import Violations, list_causes_to_fix
@@ -67,9 +65,16 @@ _SETTING_CHECKS: dict[GoalKind, tuple[Callable[[Scenario, str], bool], str]] = {
 }
 
 
+def asks_only_for_load(options: Goals, scenario: Scenario) -> bool:
+    """Return whether the question is about a multiple of the load, and about no event."""
+    has_events = any(x.needs_matrix or read_goals(x) for x in parse_thresholds(scenario))
+    is_scaled = scenario.overrides.load != 1 and scenario.stated_load_rps is None
+    return is_scaled and not (options.list_thresholds() or has_events)
+
+
 def iter_setting_goals(options: Goals, base: Experiment) -> Iterator[tuple[GoalName, Goal[Any]]]:
     """Yield a goal for each setting that is wrong at any load, and so needs no simulation."""
-    for name in base.system.services:
+    for name in () if asks_only_for_load(options, base.system) else base.system.services:
         for kind in _SETTING_CHECKS:
             is_accepted = name in options.accept and kind == "restarts"
             if _check_setting(kind, name, base) and not is_accepted:
@@ -85,6 +90,8 @@ def iter_event_goals(
     A goal is None if no event can be simulated, as when the swarm fails even without one.
     """
     base = original.experiment
+    if asks_only_for_load(options, base.system):
+        return
     cases = screen_cases(runner, base, original)
     is_testable = not isinstance(cases, Message)  # A message says why no event can be simulated.
     spine_down = must_survive_spine(base.system, is_requested=options.spine_down)
@@ -116,7 +123,7 @@ def _iter_lossless_goals(
     for series in sorted(cases, key=lambda each: each.case.description.kind != "update"):
         case = series.case
         row = case.description
-        lossless = _create_lossless_goal(runner, series.peak, case)
+        lossless = create_lossless_goal(runner, series.peak, case)
         if row.kind == "update" and row.target not in ignored:
             if options.zero_downtime or wants_all:
                 yield GoalName(kind="update", target=row.target), lossless, options.zero_downtime
@@ -152,29 +159,6 @@ def _check_setting(
     if not is_unsafe(base.system, name):
         return []
     return [reject(base, message("fix.unsafe_setting", service=name), [(cause, name)])]
-
-
-def _create_lossless_goal(runner: Runner, peak: Experiment, case: Case) -> Goal[EventImpact]:
-    def gather(base: Experiment, rule: StoppingRule) -> list[Evidence]:
-        experiment = resolve_event(runner.models, peak.on(base).during(case, is_lossless=True))
-        if rule.runs > 1 and not case.nodes:
-            first = runner.decide(experiment)
-            if first.runs:
-                rule = _limit_runs(runner, first, case, rule)
-        return [runner.decide(experiment, rule)]
-
-    def read(found: Sequence[Evidence]) -> EventImpact | None:
-        return EventImpact(runner, found[0]) if found[0].runs else None
-
-    return Goal(gather, read, PROBE, () if case.nodes else (case.subject,))
-
-
-def _limit_runs(runner: Runner, first: Evidence, case: Case, rule: StoppingRule) -> StoppingRule:
-    """Return a rule with the runs that show an update to be lossless."""
-    model = runner.models.get(first.experiment.loaded)
-    affordable_runs = runner.effort.lossless_events / first.records[0].events
-    runs = count_lossless_runs(model, case, rule.runs, affordable_runs)
-    return rule._replace(runs=runs).at_most(runs)
 
 
 def describe_assessment(assessment: Assessment | None) -> GoalFigures:

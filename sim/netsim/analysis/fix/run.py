@@ -18,6 +18,7 @@ from netsim.analysis.experiment.runner import Execution, open_runner
 from netsim.analysis.experiment.stopping import EVENT
 from netsim.analysis.first_estimate import estimate_capacity
 from netsim.analysis.fix.fixer import Aim, Fixer
+from netsim.analysis.fix.goals import asks_only_for_load
 from netsim.analysis.fix.result import (
     Alternative,
     FixData,
@@ -99,8 +100,9 @@ def fix(
             _describe_goal(fixer, x) for x in fixer.aims if x.is_required or x.name in changed
         )
         base = fixer.original.experiment
-        on_step(message("fix.remaining"))
-        matrix = simulate_matrix(runner, fixer.original)
+        if not asks_only_for_load(goals, scenario):
+            on_step(message("fix.remaining"))
+            matrix = simulate_matrix(runner, fixer.original)
         results[0] = _add_checks(results[0], judge_matrix(base, matrix))
         results = [check_against_matrix(each, matrix.failure_matrix) for each in results]
         notes.append(_warn_of_few_runs(results, EVENT.runs))

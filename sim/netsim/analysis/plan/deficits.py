@@ -1,17 +1,25 @@
-"""What a month of a forecast lacks, as goals for the change search."""
+"""What a swarm lacks for a higher load, as goals for the change search."""
 
 from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 
+from netsim.analysis.capacity.bottlenecks.base import TARGET_UTILIZATION
 from netsim.analysis.capacity.trial import get_trial
-from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.improvement import is_larger
 from netsim.analysis.experiment.judging import check_deployment
 from netsim.analysis.recommend.change import ScenarioChange, can_scale, change_replicas
 from netsim.analysis.recommend.violations import Violations
+from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.network.model.entities import Model
+
+#: A change makes room if it lowers the excess demand by this factor.
+MIN_RELIEF = 1.05
+#: A check that is undecided counts as met if its value is this fraction within its limit.
+MIN_MARGIN = 0.05
 
 
 class CapacityDeficit(Violations):
@@ -24,14 +32,15 @@ class CapacityDeficit(Violations):
         return all(each.point_status != "fail" and each.margin > 0 for each in self.unmet)
 
     def propose_changes(self) -> Iterator[ScenarioChange]:
-        """Yield the usual changes, those with a known price first."""
+        """Yield the usual changes, the cheapest first. Those without a price come last."""
         system = self.evidence[0].experiment.system
 
-        def lacks_price(change: ScenarioChange) -> bool:
-            return change.apply_to(system).price is None
+        def get_price_per_h(change: ScenarioChange) -> float:
+            price = change.apply_to(system).price
+            return price.per_h if price else math.inf
 
         changes = map(self._add_replicas_if_deployable, super().propose_changes())
-        yield from sorted(changes, key=lacks_price)
+        yield from sorted(changes, key=get_price_per_h)
 
     def _add_replicas_if_deployable(self, change: ScenarioChange) -> ScenarioChange:
         """Add replicas for a change's new nodes, unless they exceed a limit such as a subnet."""
@@ -43,6 +52,61 @@ class CapacityDeficit(Violations):
             return change
         rejection = check_deployment(evidence.experiment.with_changes([extended]))
         return change if rejection else extended
+
+
+class Overload(CapacityDeficit):
+    """A load that needs more of some resources than there is, by calculation.
+
+    No other change can be judged until these have room, and any change that makes room helps.
+    """
+
+    @classmethod
+    def read(cls, evidence: Sequence[Evidence]) -> Overload:
+        """Assess some short runs. Those that collapse have a cause in nearly every setting."""
+        trial = get_trial(evidence[-1])
+        candidates = trial.bottleneck_candidates if trial else ()
+        full = [x for x in candidates if trial and trial.get_demand(x) >= SATURATED_UTILIZATION]
+        return cls(evidence, [x for x in full if not x.is_on_load_generator])
+
+    @property
+    def is_met(self) -> bool:
+        """Whether the swarm can be deployed, and passes or has room everywhere."""
+        return super().is_met or (bool(self.evidence[-1].runs) and not self.suspects)
+
+    def improves_on(self, before: Violations) -> bool:
+        """Return whether less is blocked, or the resources need clearly less."""
+        old, new = (_measure_excess(x.evidence[-1]) for x in (before, self))
+        return MIN_RELIEF * new < old if old < math.inf else super().improves_on(before)
+
+
+def _measure_excess(evidence: Evidence) -> float:
+    """Return the product of the factors by which resources are beyond their target utilization."""
+    trial = get_trial(evidence)
+    if trial is None:
+        return math.inf
+    excess = (max(1.0, each / TARGET_UTILIZATION) for each in trial.demands.values())
+    return math.prod(excess)
+
+
+class UnprovenLoad(CapacityDeficit):
+    """A load that has yet to pass its long runs, with enough margin to pass others too."""
+
+    @cached_property
+    def unmet(self) -> list[Evidence]:
+        """The evidence that fails, or that is undecided and near its limit, the worst first."""
+        close = (x for x in self.evidence if x.point_status != "pass" or x.margin < MIN_MARGIN)
+        unmet = (x for x in close if x.status != "pass")
+        return sorted(unmet, key=lambda each: each.severity, reverse=True)
+
+    @property
+    def is_met(self) -> bool:
+        """Whether every peak passes."""
+        return not self.unmet
+
+    def improves_on(self, before: Violations) -> bool:
+        """Return whether less is missed, or the closest check has clearly gained margin."""
+        old, new = (min(each.margin for each in x.evidence) for x in (before, self))
+        return super().improves_on(before) or (old >= 0 and is_larger(1 + new, 1 + old))
 
 
 class InconclusiveMonth(CapacityDeficit):
@@ -58,14 +122,21 @@ class InconclusiveMonth(CapacityDeficit):
             return cls(evidence, [trial.busiest_resource])
         return cls(evidence, ())
 
+    @classmethod
+    def read_worst(cls, evidence: Sequence[Evidence]) -> InconclusiveMonth:
+        """Assess the worst of the experiments of a plain run."""
+        return cls.read([find_worst(evidence)])
+
     @property
     def is_met(self) -> bool:
         """Whether the run passes."""
         return self.evidence[0].status == "pass"
 
     def improves_on(self, before: Violations) -> bool:
-        """Return whether the worst check has clearly gained margin."""
-        return is_larger(1 + self.evidence[0].margin, 1 + before.evidence[0].margin)
+        """Return whether less is missed, or the worst check has clearly gained margin."""
+        return super().improves_on(before) or is_larger(
+            1 + self.evidence[0].margin, 1 + before.evidence[0].margin
+        )
 
 
 def _add_replicas_for_new_nodes(model: Model, change: ScenarioChange) -> ScenarioChange:

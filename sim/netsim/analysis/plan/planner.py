@@ -38,6 +38,7 @@ from netsim.analysis.recommend.goals import (
     verify,
     verify_matrix,
 )
+from netsim.analysis.recommend.violations import Violations
 from netsim.analysis.result_base import get_hostnames
 from netsim.core.cause import Cause
 from netsim.core.errors import EngineError, Interrupted
@@ -55,6 +56,8 @@ from netsim.scenario.thresholds import (
 
 # The search stays within this factor of the scenario's node count.
 MAX_NODE_COUNT_FACTOR = 64
+#: If this many times the nodes do not help at all, the limit is elsewhere.
+STALL_FACTOR = 4
 #: If updates fail requests at the max load, loads down to this many times less are tried, and the
 #: limit is found within this fraction. Each load needs several runs of every update.
 UPDATE_LOAD_RANGE, UPDATE_TOLERANCE = 16, 0.1
@@ -73,6 +76,7 @@ class SearchOptions:
         seed: The random seed, which all points share. Defaults to the scenario's seed.
         engine: The simulation engine, as for `netsim.run`.
         on_point: Receives each point as soon as it is evaluated.
+        on_step: Receives what a plan for a load is simulating.
     """
 
     tolerance: float | None = None
@@ -80,6 +84,7 @@ class SearchOptions:
     seed: int | None = None
     engine: str = "auto"
     on_point: Callable[[PlanPoint], None] | None = None
+    on_step: Callable[[Message], None] | None = None
 
 
 def get_scalable_load(scenario: Scenario, name: str) -> float:
@@ -95,6 +100,13 @@ def get_scalable_load(scenario: Scenario, name: str) -> float:
     raise EngineError(
         f'--max-load needs a workload with "rate" or "users", but {name} is a bulk transfer'
     )
+
+
+def _has_stalled(failures: Mapping[float, Violations], count: float) -> bool:
+    """Return whether four times the nodes have not helped, so that a higher count cannot either."""
+    most = max(failures, default=0)
+    fewer = max((each for each in failures if STALL_FACTOR * each <= most), default=None)
+    return bool(fewer and count > most and not failures[most].improves_on(failures[fewer]))
 
 
 @dataclass
@@ -135,7 +147,7 @@ class CapacityPlanner:
         is_that_of_run = len(scenario.load) == 1 and not (tolerance or self.goal.has_events)
         with suppress(Interrupted):
             if is_that_of_run:
-                search = self._search_as_run(base, record)
+                search = self.search_as_run(base, record)
             else:
                 alone = replace(base, workload=name)
                 rule = LOAD._replace(runs=self.options.max_runs) if tolerance else LOAD
@@ -191,7 +203,7 @@ class CapacityPlanner:
         low = edge.passing_bound
         return found.model_copy(update={"value": low, "low": low, "high": edge.failing_bound})
 
-    def _search_as_run(self, base: Experiment, on_load: _OnLoad) -> MaxLoad | None:
+    def search_as_run(self, base: Experiment, on_load: _OnLoad = lambda *_: None) -> MaxLoad | None:
         """Take the first steps of `netsim run`."""
         rule = self.runner.choose_rule(base, None, Stopping())
         verdict = list(self.runner.iter_verdict(base, rule))
@@ -237,8 +249,16 @@ class CapacityPlanner:
         """Find the smallest number of nodes in a node group that meets all thresholds."""
         current = base.system.nodes[group].count
 
+        failures: dict[float, Violations] = {}
+
         def evaluate(at: float) -> SearchPointVerdict:
-            return to_point_verdict(find_worst(self.evaluate_node_count(base, group, at)))
+            if _has_stalled(failures, at):
+                return SearchPointVerdict("fail")
+            found = self.evaluate_node_count(base, group, at)
+            worst = find_worst(found)
+            if worst.runs and worst.point_status == "fail" and at >= current:
+                failures[at] = Violations(found)
+            return to_point_verdict(worst)
 
         max_count = self._compute_max_node_count(base.system, current)
         space = SearchSpace(max_count, 1, 0.0, steps_per_unit=1)

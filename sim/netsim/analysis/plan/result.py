@@ -13,6 +13,7 @@ from netsim.analysis.result_base import AnalysisModel
 from netsim.core.cause import Cause
 from netsim.core.messages import Message
 from netsim.core.stats.intervals import Estimate, RoundedFloat
+from netsim.results.schema.failure_matrix import FailureCase, FailureImpact
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.results.schema.summary import AssumedInput, ResourceLimit, Slowdown
 from netsim.results.schema.thresholds import Status, ThresholdResult
@@ -79,6 +80,13 @@ class PlanQuestion(AnalysisModel):
     growth: Growth | None = None
     months: int | None = None
     start: datetime.date | None = None
+
+    @property
+    def has_search(self) -> bool:
+        """Whether it asks for a max load, a count of nodes, machines or a forecast."""
+        return any(
+            x is not None for x in (self.max_load, self.min_nodes, self.cheapest, self.growth)
+        )
 
     @property
     def goals(self) -> Goals:
@@ -253,6 +261,80 @@ class Forecast(AnalysisModel):
         return self.today, *self.steps
 
 
+class PurchaseStep(AnalysisModel):
+    """One step of a plan for a load.
+
+    Attributes:
+        kind: "buy" for new or larger hardware, and "change" for what needs none.
+        set: The step as values for `--set`, by path.
+        monthly_cost: What its nodes cost more in a month. None if a price is unknown.
+        changes: What to do.
+        machine: The type of the nodes that it adds.
+        notes: Its side effects.
+        max_rps: The max load with all nodes up, after this and all earlier steps.
+        event: The failure or update that needs it, if the load alone does not.
+        is_in_patch: False if it must be made by hand.
+    """
+
+    kind: Literal["change", "buy"]
+    set: dict[str, str]
+    monthly_cost: RoundedFloat | None
+    changes: tuple[Message, ...]
+    machine: str | None = None
+    notes: tuple[Message, ...] = ()
+    max_rps: Estimate | None = None
+    event: FailureCase | None = None
+    is_in_patch: bool = True
+
+
+class Purchase(AnalysisModel):
+    """What to change and to buy for a load.
+
+    Attributes:
+        load_rps: The load that the plan is for.
+        current_rps: Today's load.
+        max_rps: Today's max load.
+        bottleneck: What limits that.
+        current_monthly_cost: The cost of today's nodes.
+        steps: The changes, and then the purchases.
+        verified_rps: The load at which a plain run with all steps has passed. It is below
+            `load_rps` if no plan reaches that.
+        command: The command for that run.
+        limit: Why there is no plan, if there is none.
+        event: The failure or update that no plan lets the swarm survive.
+        worst_before: Today's worst loss of a zone or, without zones, of a node.
+        worst_after: The same after all steps, at `verified_rps`.
+        defaults: The defaults that decide today's max load.
+        assumed: The keys whose values an import has only assumed.
+        patch: The steps as a diff for `git apply`.
+        patch_folder: The folder to which its paths are relative.
+    """
+
+    load_rps: RoundedFloat
+    current_rps: RoundedFloat
+    max_rps: Estimate
+    bottleneck: Cause | None = None
+    current_monthly_cost: RoundedFloat | None = None
+    steps: tuple[PurchaseStep, ...] = ()
+    verified_rps: RoundedFloat | None = None
+    command: str | None = None
+    limit: Message | None = None
+    event: FailureCase | None = None
+    worst_before: FailureImpact | None = None
+    worst_after: FailureImpact | None = None
+    defaults: tuple[AssumedInput, ...] = ()
+    assumed: tuple[str, ...] = ()
+    patch: str = ""
+    patch_folder: str = "."
+
+    @computed_field  # type: ignore[prop-decorator]
+    @property
+    def monthly_cost(self) -> RoundedFloat | None:
+        """What all steps cost more in a month. None if a price is unknown."""
+        costs = [step.monthly_cost for step in self.steps]
+        return None if None in costs else math.fsum(filter(None, costs))
+
+
 class PlanPrice(AnalysisModel):
     """The cost of nodes and traffic, in the currency of the scenario's prices.
 
@@ -289,18 +371,20 @@ class PlanData(AnalysisModel):
         thresholds: The thresholds that every point had to meet.
         implicit_thresholds: Number of thresholds at the end of the list that netsim added.
         status: For a search, "found", "impossible" (no value passes) or "inconclusive". For a
-            redundancy check, "pass", "fail" or "inconclusive".
+            redundancy check, "pass", "fail" or "inconclusive". A plan for a load has "pass" if it
+            is verified, and "impossible" if there is none.
         machine: The cheapest machine type that passes, if that was the question.
         count: The number of those machines.
         monthly_cost: Their cost per month, without other node groups.
-        changes: The replicas, workers and limits that no machine type passes without. All
-            candidates include them.
+        changes: The settings, replicas, workers and limits that no hardware passes without. The
+            answer includes them.
         set: The same changes as values for `--set`, by path.
         diff: The lines of the stack file or scenario that they alter.
         candidates: The answer, why each type fails at a lower cost, and some more expensive
             alternatives, ordered by cost.
         limited_by: The failing point next to the answer, which shows what sets the limit.
         forecast: The forecast, if that was the question.
+        purchase: The steps for a load, if that was the question.
         price: The cost, if every node group has a price.
         counts_traffic: Whether traffic has a price, which `price` and `forecast` then include.
         currency: The currency of all costs, such as "EUR". None if the prices name none.
@@ -327,6 +411,7 @@ class PlanData(AnalysisModel):
     candidates: tuple[PlanCandidate, ...] = ()
     limited_by: PlanPoint | None = None
     forecast: Forecast | None = None
+    purchase: Purchase | None = None
     price: PlanPrice | None = None
     counts_traffic: bool = False
     currency: str | None = None

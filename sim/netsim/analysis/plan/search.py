@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, replace
 from datetime import date
 
 from netsim.analysis.capacity.search import TOLERANCE
-from netsim.analysis.experiment.effort import SEARCH_EFFORT
+from netsim.analysis.experiment.effort import EFFORTS, SEARCH_EFFORT
 from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
 from netsim.analysis.experiment.models import own_invalid_variants
 from netsim.analysis.experiment.rates import has_only_users_without_think_time
@@ -26,6 +26,7 @@ from netsim.analysis.plan.planner import (
     SearchOptions,
     get_scalable_load,
 )
+from netsim.analysis.plan.purchase import Purchaser
 from netsim.analysis.plan.result import (
     PlanCandidate,
     PlanData,
@@ -35,13 +36,13 @@ from netsim.analysis.plan.result import (
     PlanQuestion,
     PlanSummary,
 )
-from netsim.analysis.plan.sizing import size_services
+from netsim.analysis.plan.sizing import find_service_changes, size_services
 from netsim.analysis.plan.thresholds import expand_thresholds
 from netsim.analysis.plan.variants import add_nodes, lacks_nodes, resize_group
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.analysis.recommend.change import ScenarioChange
 from netsim.analysis.recommend.goals import NPlus, list_redundancy_caveats, must_survive_spine
-from netsim.analysis.recommend.patch import describe_edits
+from netsim.analysis.recommend.patch import Patcher, describe_edits
 from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
 from netsim.analysis.result_base import get_hostnames, require_known_name
 from netsim.core.errors import EngineError, Interrupted
@@ -54,6 +55,7 @@ from netsim.results.docker_releases import list_newer_release_notes
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.scenario.goals import Goals
 from netsim.scenario.instance_types import load_machine_catalog
+from netsim.scenario.load_factor import compute_load_factor_for_rate
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
@@ -74,6 +76,7 @@ class _Answer:
     candidates: list[PlanCandidate] = field(default_factory=list)
     change: ScenarioChange | None = None
     forecaster: Forecaster | None = None
+    purchaser: Purchaser | None = None
 
 
 def plan(
@@ -88,7 +91,9 @@ def plan(
     catalog: str | os.PathLike[str] | None = None,
 ) -> PlanData:
     """Answer a capacity question. `netsim.plan` documents the arguments."""
-    _validate_plan_goal(question, has_catalog=catalog is not None)
+    given = Overrides.coerce(overrides)
+    is_purchase = asks_for_purchase(question, given)
+    _validate_plan_goal(question, has_catalog=catalog is not None, has_load=is_purchase)
     engine = resolve_engine(search.engine)
     original = load(file, overrides)
     question, original, notes = _apply_growth(question, original)
@@ -107,19 +112,26 @@ def plan(
     if engine == "fast":
         precompile_engine(progress.on_compile, scenario)
 
+    tasks = sum(each.initial_task_count for each in scenario.services.values())
+    effort = EFFORTS["quick"].for_tasks(tasks) if is_purchase else SEARCH_EFFORT
     seed = scenario.seed if search.seed is None else search.seed
     started_at_s = time.perf_counter()
     answer = _Answer(PlanSummary(unit="/s" if question.max_load else "nodes"))
     is_interrupted = True
     with (
         own_invalid_variants(original),
-        open_runner(execution, SEARCH_EFFORT, seed, engine) as runner,
+        open_runner(execution, effort, seed, engine) as runner,
         suppress(Interrupted),
         stop_promptly(runner.stop),
     ):
         goal = NPlus(question.n_plus, question.accept, question.spine_down, question.zone_down)
         planner = CapacityPlanner(runner, goal, search)
-        _run_search(planner, base, question, types, answer)
+        if is_purchase:
+            answer.summary = PlanSummary(unit="/s")
+            answer.purchaser = _prepare_purchase(planner, file, given, base, question)
+            answer.purchaser.run()
+        else:
+            _run_search(planner, base, question, types, answer)
         is_interrupted = runner.stop()
 
     planner.notes += _list_closing_notes(planner, scenario, question, answer.summary)
@@ -153,6 +165,7 @@ def plan(
         candidates=tuple(answer.candidates),
         limited_by=planner.limiting_point,
         forecast=answer.forecaster.forecast if answer.forecaster else None,
+        purchase=answer.purchaser.purchase if answer.purchaser else None,
         price=_estimate_price(scenario, question, answer.summary, machine),
         counts_traffic=bool(scenario.traffic_prices.by_kind),
         currency=price.currency if price else None,
@@ -169,6 +182,48 @@ def plan(
             tolerance=search.tolerance or TOLERANCE,
             interrupted=is_interrupted,
         ),
+    )
+
+
+def asks_for_purchase(question: PlanQuestion, overrides: Overrides) -> bool:
+    """Return whether a load is given with no other question."""
+    has_load = overrides.load != 1 or overrides.load_rps or overrides.service_rps
+    return bool(has_load) and not question.has_search
+
+
+def _prepare_purchase(
+    planner: CapacityPlanner,
+    file: InputFiles,
+    overrides: Overrides,
+    target: Experiment,
+    question: PlanQuestion,
+) -> Purchaser:
+    """Return the search for the load of `target`. If today's is only assumed, that is the same."""
+    if has_only_users_without_think_time(target.system):
+        raise EngineError('--load needs a workload with "rate", or with "users" and "think_time"')
+    current = replace(overrides, load=1.0, load_rps=None)
+    scenario = load(file, current)
+    factor = target.scenario.overrides.load
+    if overrides.load_rps and not scenario.is_load_assumed:
+        factor = overrides.load * compute_load_factor_for_rate(scenario, overrides.load_rps)
+    elif scenario.is_load_assumed:
+        current, scenario, factor = overrides, target.scenario, 1.0
+
+    def reload(values: Mapping[str, str], load_factor: float) -> Experiment:
+        scaled = replace(current, load=current.load * load_factor)
+        chosen = overrides if load_factor == factor else scaled
+        return replace(target, scenario=load(file, chosen.with_values(values)))
+
+    is_patchable = scenario.source and os.path.isfile(scenario.source)
+    goals = question.goals.include(parse_thresholds(target.system))
+    return Purchaser(
+        planner,
+        replace(target, scenario=scenario),
+        factor,
+        goals,
+        reload,
+        Patcher(scenario, current) if is_patchable else None,
+        planner.options.on_step or (lambda _: None),
     )
 
 
@@ -204,9 +259,32 @@ def _run_search(
         if Goals().include(parse_thresholds(base.system)).zero_downtime:
             answer.summary = planner.limit_by_updates(base, question.max_load, answer.summary)
     elif question.min_nodes is not None:
-        answer.summary = planner.find_min_nodes(base, question.min_nodes)
+        _find_min_nodes(planner, base, question.min_nodes, answer)
     else:
         answer.summary = planner.check_node_failure_tolerance(base)
+
+
+def _find_min_nodes(
+    planner: CapacityPlanner, base: Experiment, group: str, answer: _Answer
+) -> None:
+    """Search for the fewest nodes. If no count passes, change the services and search again."""
+    answer.summary = planner.find_min_nodes(base, group)
+    point = planner.limiting_point
+    if (
+        planner.status != "impossible"
+        or not (point and point.runs and point.at)
+        or point.nodes_down
+    ):
+        return
+    ample = base.with_system(add_nodes(base.system, group, round(point.at)))
+    change = find_service_changes(planner.runner, ample)
+    if change is None:
+        return
+    retry = CapacityPlanner(planner.runner, planner.goal, planner.options)
+    summary = retry.find_min_nodes(base.with_changes([change]), group)
+    if retry.status != "impossible":
+        answer.summary, answer.change = summary, change
+        vars(planner).update(vars(retry), notes=[*change.list_notes(), *retry.notes])
 
 
 def _get_resized_group(question: PlanQuestion) -> str | None:
@@ -293,15 +371,15 @@ def _apply_growth(
     return question.model_copy(update={"max_load": None}), scenario, notes
 
 
-def _validate_plan_goal(question: PlanQuestion, *, has_catalog: bool) -> None:
+def _validate_plan_goal(question: PlanQuestion, *, has_catalog: bool, has_load: bool) -> None:
     exclusive_options = (question.max_load, question.min_nodes, question.cheapest)
     goals = [each for each in exclusive_options if each is not None]
     if len(goals) > 1:
         raise EngineError("--max-load, --min-nodes and --cheapest cannot be used together")
-    if not (goals or question.goals.list_thresholds() or question.growth):
+    if not (goals or question.goals.list_thresholds() or question.growth or has_load):
         raise EngineError(
-            "nothing to plan: pass --growth 5%/month, --min-nodes GROUP or --cheapest GROUP; "
-            "netsim run reports the max load"
+            "nothing to plan: pass --load 3x, --growth 5%/month, --min-nodes GROUP or "
+            "--cheapest GROUP; netsim run reports the max load"
         )
     if question.months is not None and not (question.growth and 0 < question.months <= MAX_MONTHS):
         raise EngineError(f"--months requires --growth, and must be from 1 to {MAX_MONTHS}")

@@ -1,4 +1,4 @@
-"""Finds the replicas, workers and limits that a load needs on any machine type."""
+"""Finds the settings, replicas, workers and limits that a load needs on any hardware."""
 
 from __future__ import annotations
 
@@ -47,15 +47,24 @@ def size_services(
         machine.apply_to(scenario, group), group, max(count, scenario.nodes[group].count)
     )
 
+    return find_service_changes(runner, base.with_system(ample))
+
+
+def find_service_changes(runner: Runner, ample: Experiment) -> ScenarioChange | None:
+    """Return the changes of the services that help a swarm with ample hardware, if any do."""
+    services = ample.system.services
+
     def veto(_: Changes, new: ScenarioChange) -> Message | None:
-        services = (scenario.services.get(str(path[1])) for path in new.values_by_key_path)
+        changed = [services.get(str(path[1])) for path in new.values_by_key_path]
         # A global service grows with the number of nodes.
-        can_grow = all(each and not each.is_global for each in services)
-        is_sizing = new.cost == "resources" and not new.is_manual and can_grow
-        return None if is_sizing else message("veto.not_sizing")
+        can_grow = new.cost == "resources" and all(x and not x.is_global for x in changed)
+        is_setting = new.cost == "free" and all(changed)
+        return (
+            None if (can_grow or is_setting) and not new.is_manual else message("veto.not_sizing")
+        )
 
     goal = Goal(partial(iter_thresholds, runner), Violations, PATCH)
-    search = ChangeSearch(base.with_system(ample).with_changes, veto=veto)
+    search = ChangeSearch(ample.with_changes, veto=veto)
     changes = search.prune([], search.improve(goal, (), MAX_STEPS))
     return join_changes(changes) if changes else None
 

@@ -144,11 +144,17 @@ def iter_n_plus(
 
 
 def iter_crashes(
-    runner: Runner, goal: NPlus, peak: Experiment, rule: StoppingRule, skip: Container[str] = ()
+    runner: Runner,
+    goal: NPlus,
+    peak: Experiment,
+    rule: StoppingRule,
+    skip: Container[str] = (),
+    cases: Iterable[Case] = (),
 ) -> Iterator[Evidence]:
     """Yield the evidence after each set of crashes, and that during it if clients do not recover.
 
-    `skip` has the subjects of the cases whose outcome is already known.
+    `skip` has the subjects of the cases whose outcome is already known. If there are `cases`, they
+    replace those of the goal.
     """
     model = runner.models.get(peak.loaded)
     down = (list_managers(model) * goal.size)[: goal.size]
@@ -161,7 +167,7 @@ def iter_crashes(
         yield reject(peak, reason, status="inconclusive")
         return
     screener = Screener(model, compute_demand(model)) if list_movable_stores(model) else None
-    for case in goal.list_cases(model, peak.pilot):
+    for case in cases or goal.list_cases(model, peak.pilot):
         if case.subject in skip:
             continue
         stores = screener.predict(case, is_exact=False).lost_data if screener else ()

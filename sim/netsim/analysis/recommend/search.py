@@ -194,6 +194,7 @@ class ChangeSearch:
         on_try: Receives each change before it is simulated.
         runner: If given, equally cheap changes are simulated at the same time.
         on_veto: Receives each change that is not simulated, and the reason.
+        tries_again: Whether a change that has not helped a goal is tried after the next step too.
     """
 
     apply: Callable[[Changes], Experiment]
@@ -202,11 +203,14 @@ class ChangeSearch:
     on_try: OnTry = lambda change: None
     runner: Runner | None = None
     on_veto: OnVeto = lambda change, reason: None
+    tries_again: bool = True
     _assessments: dict[tuple[Goal[Any], str], Any] = field(default_factory=dict)
     #: The problem that an attempt has left in place. Other premises with it need no new attempt.
     _futile: dict[object, Assessment] = field(default_factory=dict)
     #: -1 for a change that has helped at an earlier step, and 1 for one that has not.
     _priors: dict[tuple[Goal[Any], str], int] = field(default_factory=dict)
+    #: Each goal with the keys of a change that has not helped it, whatever their values were.
+    _in_vain: set[tuple[object, ...]] = field(default_factory=set)
     _reasons: dict[str, Goal[Any]] = field(default_factory=dict)
 
     def remember(self, goal: Goal[AssessmentT], changes: Changes, known: AssessmentT) -> None:
@@ -275,6 +279,8 @@ class ChangeSearch:
         def is_worth_trying(change: ScenarioChange) -> bool:
             if any(keys <= change.cli_overrides.keys() for keys in helpful):
                 return False
+            if not self.tries_again and (goal, *change.cli_overrides) in self._in_vain:
+                return False
             futile = self._futile.get(self._identify_attempt(goal, add_change(changes, change)))
             if goal.premises and futile and before.is_like(futile):
                 return False
@@ -313,6 +319,8 @@ class ChangeSearch:
         for change, variant in zip(batch, variants, strict=True):
             has_helped = self._helps(goal, changes, variant, ())
             self._priors[goal, _identify(change)] = -1 if has_helped else 1
+            if not has_helped:
+                self._in_vain.add((goal, *change.cli_overrides))
 
         def compare(one: ScenarioChange, other: ScenarioChange) -> int:
             is_better = self._is_better(goal, add_change(changes, one), add_change(changes, other))
@@ -367,21 +375,33 @@ class ChangeSearch:
         for change in sorted(changes, key=lambda each: -COSTS.index(each.cost)):
             others = tuple(each for each in changes if each is not change)
             must_keep = self.stop() or self._adds_memory_shortage(changes, others)
-            judges = (self.get_reason(change), *goals)
+            judges = filter(None, (self._reasons.get(_identify(change)), *goals))
             if must_keep or any(self._is_better(goal, changes, others) for goal in judges):
                 continue
             changes = others
         return changes
 
-    def shrink(self, goals: Sequence[Goal[Any]], changes: Changes) -> Changes:
-        """Return changes with the fewest new nodes and replicas that do as well, by bisection."""
+    def shrink(
+        self,
+        goals: Sequence[Goal[Any]],
+        changes: Changes,
+        only: Sequence[ScenarioChange] = (),
+        tolerance: float = COUNT_TOLERANCE,
+    ) -> Changes:
+        """Return changes with the fewest new nodes and replicas that do as well, by bisection.
+
+        All changes shrink by the same share, unless `only` has some of them.
+        """
         system = self.apply(()).system
-        total = max(map(count_additions, changes))
+        chosen = only or changes
+        total = max(map(count_additions, chosen))
         too_few, enough = 0, total
         best = changes
-        while enough - too_few > max(1, COUNT_TOLERANCE * enough) and not self.stop():
+        while enough - too_few > max(1, tolerance * enough) and not self.stop():
             count = (too_few + enough) // 2
-            fewer = tuple(reduce_additions(each, system, count / total) for each in changes)
+            fewer = tuple(
+                reduce_additions(x, system, count / total) if x in chosen else x for x in changes
+            )
             if all(self._does_as_well(goal, fewer, changes) for goal in goals):
                 best, enough = fewer, count
             else:
@@ -389,7 +409,10 @@ class ChangeSearch:
         return best
 
     def _does_as_well(self, goal: Goal[Any], changes: Changes, others: Changes) -> bool:
-        return self._helps(goal, (), changes, ()) and not self._is_better(goal, others, changes)
+        found = self.assess(goal, changes)
+        if found and found.is_met:
+            return True
+        return not self._is_better(goal, others, changes) and self._helps(goal, (), changes, ())
 
     def _helps(
         self, goal: Goal[Any], old: Changes, new: Changes, guards: Sequence[Goal[Any]]

@@ -9,6 +9,7 @@ from netsim.core.formatting import format_quantity
 from netsim.report.html import charts
 from netsim.report.html.forecast_page import render_forecast
 from netsim.report.html.page import render_page
+from netsim.report.html.purchase_page import render_purchase
 from netsim.report.text import plan as wording
 
 if TYPE_CHECKING:
@@ -19,6 +20,8 @@ _AXIS_TITLES = {"/s": "Load (req/s)", "users": "Concurrent users", "nodes": "Nod
 
 def render_plan(plan: PlanData) -> str:
     """Return the result of a capacity search (`netsim plan`) as a self-contained HTML report."""
+    if plan.purchase:
+        return render_purchase(plan, plan.purchase)
     if plan.forecast:
         return render_forecast(plan, plan.forecast)
     figures = {

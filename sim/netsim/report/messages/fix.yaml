@@ -2,7 +2,7 @@
 simulating: >-
   Simulating {{ {"thresholds": "the load", "update": "an update of " ~ target, "node": "a crash of " ~ target,
   "n_plus": "node failures", "spine": "the loss of a spine", "restarts": "the load", "one_copy": "the load",
-  "network": "the load"}[kind] }}
+  "network": "the load", "zone": "the loss of " ~ (target or "a zone")}[kind] }}
 trying: "Trying to {{ change }}"
 alternatives: Simulating the alternatives of the guesses
 verifying: >-

@@ -9,17 +9,19 @@ from netsim.core.formatting import (
     join_with_conjunction,
 )
 from netsim.core.portability import quote_arguments
-from netsim.core.prices import Price, format_monthly_cost, sum_prices
+from netsim.core.prices import format_monthly_cost
 from netsim.report.presentation.view import SizingRow, SizingView
 from netsim.results.result import ResultData
 from netsim.results.schema.sizing import GroupSizing, Sizing
 
+MAX_NAMED_SAVINGS = 3
 _CONDITION_BY_TOLERANCE = {
     "zone": "with the worst zone down",
     "node": "with the worst node down",
     "none": "with all nodes up, because the managers tolerate no crash",
 }
 _OPTIONS_BY_TOLERANCE = {"zone": ["--zone-down"], "node": ["--n-plus", "1"], "none": []}
+_CAVEAT = "With fewer nodes, a crash hits more requests. Simulate it before you remove a node:"
 _CLAUSE_BY_SHORTAGE = {
     "cpu": "the CPUs of {} nodes would be too busy",
     "latency": "{} would miss its latency threshold",
@@ -46,12 +48,16 @@ def describe_sizing(result: ResultData) -> SizingView | None:
     is_fragile = any(row.method != "screened" and row.has_lasting_errors for row in rows)
     headline = _write_headline(result, sizing, spare)
     if spare and is_fragile:
-        headline += f" First fix the lasting errors after the loss of a {sizing.tolerance}."
+        headline = (
+            f"No node should go, because the loss of a {sizing.tolerance} already leaves lasting "
+            "errors."
+        )
+        spare = []
     return SizingView(
         headline=headline,
         scope=f"calculated, {_CONDITION_BY_TOLERANCE[sizing.tolerance]}",
         rows=[_describe_group(name, each) for name, each in groups],
-        note=f"{note} Simulate it before you remove a node:" if spare else note,
+        note=f"{note} {_CAVEAT}" if spare else note,
         commands=[_format_command(result, sizing, name) for name in spare],
     )
 
@@ -59,19 +65,17 @@ def describe_sizing(result: ResultData) -> SizingView | None:
 def _write_headline(result: ResultData, sizing: Sizing, spare: list[str]) -> str:
     if not spare:
         return "No node could go."
-    counts = sizing.spare_nodes
-    parts = [
-        f"{counts[name]:,} of {format_count(sizing.groups[name].count, f'{name} node')}"
-        for name in spare
-    ]
-    price = sum_prices(
-        (counts[x.group], None if x.price_per_h is None else Price(x.price_per_h, x.currency))
-        for x in result.setup.nodes
-        if x.group in spare
-    )
-    saving = f", which would save {format_monthly_cost(*price)} per month" if price else ""
-    caveat = " Each count assumes that the other groups stay." if spare[1:] else ""
-    return f"{join_with_conjunction(parts, limit=5)} could go{saving}.{caveat}"
+    groups = {each.group: each for each in result.setup.nodes}
+    parts = []
+    for name in spare[:MAX_NAMED_SAVINGS]:
+        count = sizing.spare_nodes[name]
+        text = f"{count:,} of {format_count(sizing.groups[name].count, f'{name} node')} could go"
+        if price_per_h := groups[name].price_per_h:
+            cost = format_monthly_cost(count * price_per_h, groups[name].currency)
+            text += f", which would save {cost} per month"
+        parts.append(text)
+    # Each count assumes that the other groups stay, so the savings do not add up.
+    return f"{'. Or instead, '.join(parts)}."
 
 
 def _describe_group(name: str, group: GroupSizing) -> SizingRow:

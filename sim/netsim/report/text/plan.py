@@ -27,6 +27,7 @@ from netsim.report.text.page import (
     format_notes,
     replace_node_names,
 )
+from netsim.report.text.purchase import PurchaseText
 
 #: A resource with a lower utilization is unlikely to be what makes a point fail.
 MIN_BOTTLENECK_UTILIZATION = 0.7
@@ -41,6 +42,8 @@ def render_plan_text(
 
     `verbose` adds a table of every load or node count that was simulated.
     """
+    if plan.purchase:
+        return PurchaseText(plan, plan.purchase).render(report_path, verbose=verbose)
     if plan.forecast:
         return ForecastText(plan, plan.forecast).render(report_path, verbose=verbose)
     explicit_count = len(plan.thresholds) - plan.implicit_thresholds
@@ -62,7 +65,7 @@ def render_plan_text(
         format_section("THRESHOLDS", *thresholds),
         format_section("RESULT", format_table(facts)),
         format_section(
-            "CHANGES (no machine type passes without them)",
+            "CHANGES (no hardware passes without them)",
             *(wrap(each, "  - ") for each in list_plan_changes(plan)),
             format_diff(plan.diff),
         ),
@@ -128,25 +131,27 @@ def describe_verdict(plan: PlanData) -> tuple[str, str]:
     The verdict is PASS, FAIL, INCONCLUSIVE or INTERRUPTED. It is DONE for an answer that needs
     less load or more nodes than the scenario has.
     """
+    if plan.purchase:
+        return PurchaseText(plan, plan.purchase).verdict
     if plan.forecast:
         return ForecastText(plan, plan.forecast).verdict[:2]
     summary = plan.summary
     is_load = plan.question.max_load is not None
     subject = ("Max load" if is_load else "Minimum") + _describe_tolerated_node_failures(plan)
+    after_changes = f", after {format_count(len(plan.changes), 'change')}" if plan.changes else ""
     if plan.question.cheapest is not None and plan.status != "inconclusive":
         failures = _describe_tolerated_node_failures(plan)
         if plan.machine is None:
             return "FAIL", f"No machine type in the catalog passes{failures}."
         cost = _format_cost(plan, plan.monthly_cost)
-        changes = f", after {format_count(len(plan.changes), 'change')}" if plan.changes else ""
-        answer = f"{plan.count} x {plan.machine} for {cost} per month{changes}"
+        answer = f"{plan.count} x {plan.machine} for {cost} per month{after_changes}"
         return "PASS", f"Cheapest{failures}: {answer}."
     if plan.status == "found":
         spare = ((summary.value or 0) - (summary.current or 0)) * (1 if is_load else -1)
         return (
-            "PASS" if spare >= 0 else "DONE",
+            "PASS" if spare >= 0 and not plan.changes else "DONE",
             f"{subject}: {format_load_or_node_count(plan, summary.value)} "
-            f"({_compare_to_current_scenario(plan)}).",
+            f"({_compare_to_current_scenario(plan)}){after_changes}.",
         )
     if plan.status == "pass":
         return "PASS", f"All thresholds are met{_describe_tolerated_node_failures(plan)}."

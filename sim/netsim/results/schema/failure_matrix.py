@@ -136,13 +136,12 @@ class TypicalRun(ResultModel):
 
 
 class FailureCoverage(ResultModel):
-    """How many calls and workloads a simulated event has hit. Only stored results have it."""
+    """How many calls and workloads a simulated event has hit."""
 
     calls: int
-    """Those whose destination an event of the matrix takes away, in whole or in part."""
+    """All of them."""
     simulated: int
-    """Those whose destination crashed or hung in a run, or one that is called alike. If the nodes
-    are unknown, an update counts."""
+    """Those whose destination lost a task, or hung, in a run."""
 
 
 class FailureImpact(OtherWork, ExplainedEvent, FailureCase):

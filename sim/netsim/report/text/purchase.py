@@ -1,0 +1,226 @@
+"""The wording of `netsim plan --load`, for the terminal and for the page to forward."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+
+from netsim.analysis.plan.result import PlanData, Purchase, PurchaseStep
+from netsim.core.formatting import format_count, format_number, format_rps, join_with_conjunction
+from netsim.core.prices import HOURS_PER_MONTH, format_monthly_cost
+from netsim.core.stats.intervals import Estimate
+from netsim.report.messages import render
+from netsim.report.presentation.case_names import format_failure_condition
+from netsim.report.presentation.defaults import list_default_notes
+from netsim.report.presentation.matrix_figures import format_error_duration, format_failures
+from netsim.report.presentation.phrases import drop_period, to_sentence
+from netsim.report.text.forecast import name_tolerated_failures
+from netsim.report.text.layout import format_section, wrap
+from netsim.report.text.page import (
+    FormattedTable,
+    format_command_output,
+    format_notes,
+    replace_node_names,
+)
+from netsim.results.schema.failure_matrix import FailureImpact
+from netsim.results.schema.summary import Summary
+
+PATCH_FILE = "plan.patch"
+#: A step names this many of its changes, and the page this many assumptions. -v has them all.
+MAX_NAMED_CHANGES, MAX_ASSUMPTIONS = 4, 2
+
+
+class PurchaseText:
+    """The sentences and tables of a plan for a load."""
+
+    def __init__(self, plan: PlanData, purchase: Purchase) -> None:
+        self.plan = plan
+        self.purchase = purchase
+
+    @property
+    def goal(self) -> str:
+        """The load and the failures that the plan is for."""
+        goals = [name_tolerated_failures(self.plan)]
+        goals.append("updates that fail no request" if self.plan.question.zero_downtime else "")
+        conditions = f", with {' and '.join(filter(None, goals))}" if any(goals) else ""
+        return format_rps(self.purchase.load_rps) + conditions
+
+    @property
+    def question(self) -> str:
+        """The question, for a reader who has not asked it."""
+        current = format_rps(self.purchase.current_rps)
+        now = "" if current == format_rps(self.purchase.load_rps) else f"The load is {current}. "
+        return f"{now}What does {self.plan.scenario.name} need for {self.goal}?"
+
+    @property
+    def verdict(self) -> tuple[str, str]:
+        """A word such as PASS, and the answer."""
+        purchase = self.purchase
+        if self.plan.manifest.interrupted:
+            return "INTERRUPTED", "The plan is not complete."
+        if self.plan.status == "pass":
+            return "PASS", f"{self._summarize_steps()} Verified at {self.goal}."
+        limit = drop_period(self._rename(render(purchase.limit))) if purchase.limit else ""
+        if self.plan.status == "inconclusive":
+            reason = f": {limit}" if limit else ""
+            return "INCONCLUSIVE", f"The runs could not verify these steps{reason}."
+        if purchase.event:
+            text = (
+                f"No plan helps {self._rename(format_failure_condition(purchase.event))}: {limit}."
+            )
+        elif self.plan.status == "fail":
+            text = f"{to_sentence(limit)}"
+        else:
+            text = f"No plan reaches {format_rps(purchase.load_rps)}."
+            text += f" No change or purchase lifts this limit: {limit}." if limit else ""
+        if purchase.verified_rps:
+            subject = "The steps reach" if purchase.steps else "The swarm carries"
+            text += f" {subject} {format_rps(purchase.verified_rps)} with all nodes up."
+        return "FAIL", text
+
+    def _summarize_steps(self) -> str:
+        steps = self.purchase.steps
+        changes = sum(len(each.changes) for each in steps if each.kind == "change")
+        bought = sum(each.kind == "buy" for each in steps)
+        if not steps:
+            return "Nothing has to change."
+        if not bought:
+            return f"It takes {format_count(changes, 'free change')}, and no purchase."
+        free = f"{format_count(changes, 'free change')} and " if changes else ""
+        cost = self.purchase.monthly_cost
+        price = "at an unknown price" if cost is None else f"for {self._format_cost(cost)} a month"
+        return f"It takes {free}{format_count(bought, 'purchase')}, {price}."
+
+    def list_key_figures(self) -> Iterator[tuple[str, str, str]]:
+        """Yield a label, a value and a detail for each tile."""
+        purchase = self.purchase
+        yield "Max load today", _format_max_load(purchase.max_rps), "with all nodes up"
+        if purchase.steps:
+            yield (
+                "After the plan",
+                _format_max_load(purchase.steps[-1].max_rps),
+                "with all nodes up",
+            )
+        current = purchase.current_monthly_cost
+        today = "" if current is None else f"today's nodes: {self._format_cost(current)}"
+        if purchase.monthly_cost is None:
+            yield "Added cost", "unknown", "the new hardware has no price"
+        else:
+            yield "Added cost", f"{self._format_cost(purchase.monthly_cost)} a month", today
+
+    def describe_today(self) -> str:
+        """Return today's max load, and what limits it."""
+        purchase = self.purchase
+        text = f"holds up to {_format_max_load(purchase.max_rps)}"
+        if purchase.max_rps.value == 0:
+            text = "fails at any load"
+        cause = purchase.bottleneck
+        return self._rename(f"{text}; the limit is {render(cause.message)}" if cause else text)
+
+    def build_step_table(self, *, is_complete: bool = False) -> FormattedTable:
+        """Return a row for each step."""
+        rows: list[tuple[str, ...]] = []
+        before: Estimate | None = self.purchase.max_rps
+        for number, step in enumerate(self.purchase.steps, 1):
+            old = format_number(before.value, 3) if before and before.value else "?"
+            load = f"{old} -> {_format_max_load(step.max_rps)}"
+            action = f"{number}. {step.kind.capitalize()}"
+            rows.append((action, self._describe_step(step, is_complete), load, self._price(step)))
+            before = step.max_rps
+        return FormattedTable(("Step", "What", "Max load, all nodes up", "Cost a month"), rows)
+
+    def _describe_step(self, step: PurchaseStep, is_complete: bool) -> str:  # noqa: FBT001
+        limit = len(step.changes) if is_complete else MAX_NAMED_CHANGES
+        texts = [render(each) for each in step.changes[:limit]]
+        if step.machine:
+            texts[0] += f" ({step.machine})"
+        if more := len(step.changes) - len(texts):
+            texts.append(f"{more} more")
+        text = to_sentence(join_with_conjunction(texts))
+        if step.event:
+            text += f" It is needed {format_failure_condition(step.event)}."
+        return self._rename(text)
+
+    def _price(self, step: PurchaseStep) -> str:
+        if step.kind == "change":
+            return "free"
+        cost = step.monthly_cost
+        return "no price" if cost is None else f"{'+' * (cost >= 0)}{self._format_cost(cost)}"
+
+    def build_failure_table(self) -> FormattedTable:
+        """Return the worst loss of hardware, today and after the plan."""
+        purchase = self.purchase
+        stages = (
+            ("Today", purchase.current_rps, purchase.worst_before),
+            ("After the plan", purchase.verified_rps, purchase.worst_after),
+        )
+        rows = [
+            (f"{name}, at {format_rps(rps)}", *self._describe_failure(row))
+            for name, rps, row in stages
+            if row and rps
+        ]
+        return FormattedTable(("When", "Worst case", "Errors for", "Failed in 30 min"), rows)
+
+    def _describe_failure(self, row: FailureImpact) -> tuple[str, str, str]:
+        event = format_failure_condition(row).removeprefix("if ")
+        if row.lost_data:
+            event += f", and {join_with_conjunction(row.lost_data)} loses its data"
+        figures = format_error_duration(row), format_failures(row, {})
+        return self._rename(event), *(each.value for each in figures)  # type: ignore[return-value]
+
+    def list_assumptions(self) -> Iterator[str]:
+        """Yield what could change the answer."""
+        purchase = self.purchase
+        yield "All workloads grow alike, and each request costs what it does today."
+        if assumed := purchase.assumed:
+            names = join_with_conjunction(assumed, limit=MAX_ASSUMPTIONS)
+            yield f"netsim has assumed {names}. Measure them before you buy."
+        yield from list_default_notes(Summary(assumptions=purchase.defaults))[:MAX_ASSUMPTIONS]
+        if purchase.steps and not name_tolerated_failures(self.plan):
+            yield "The plan leaves no room for a lost node. To add that, use --n-plus 1."
+        if any(each.kind == "buy" for each in purchase.steps):
+            yield "The costs are for nodes only, without traffic, storage or discounts."
+
+    def list_notes(self) -> Iterator[str]:
+        """Yield the side effects of the steps, and what the patch cannot do."""
+        steps = self.purchase.steps
+        if manual := [str(n) for n, each in enumerate(steps, 1) if not each.is_in_patch]:
+            yield f"The patch lacks step {join_with_conjunction(manual)}. Make that by hand."
+        notes = (note for step in steps for note in step.notes)
+        yield from dict.fromkeys(self._rename(render(x)) for x in (*notes, *self.plan.notes))
+
+    def render(self, report_path: str | None, *, verbose: bool) -> str:
+        """Return the plan for the terminal."""
+        steps = [wrap(self.describe_today(), "  Today      ")]
+        for action, what, load, cost in self.build_step_table(is_complete=verbose).rows:
+            price = cost if cost in ("free", "no price") else f"{cost} a month"
+            steps += [wrap(what, f"  {action:<11}"), f"{'':13}Max load {load}; {price}"]
+        failures = self.build_failure_table()
+        notes = [*self.list_notes(), *self.list_assumptions()] if verbose else []
+        word, sentence = self.verdict
+        if report_path and self.purchase.patch:
+            sentence += f" The patch is {os.path.join(os.path.dirname(report_path), PATCH_FILE)}."
+        elif self.purchase.patch:
+            sentence += " To save the patch and a page to forward, use -o DIR."
+        command = self.purchase.command
+        return format_command_output(
+            f"{self.plan.scenario.name}: plan for {self.goal}",
+            format_section("PLAN", *steps),
+            format_section("WORST FAILURE", failures.format()) if failures.rows else "",
+            format_notes(notes or list(self.list_notes())[:1]),
+            format_section("TO VERIFY", f"  {command}") if verbose and command else "",
+            verdict=(word, sentence),
+            report_path=report_path,
+        )
+
+    def _format_cost(self, monthly_cost: float) -> str:
+        return format_monthly_cost(monthly_cost / HOURS_PER_MONTH, self.plan.currency)
+
+    def _rename(self, text: str) -> str:
+        return replace_node_names(text, self.plan.hostnames)
+
+
+def _format_max_load(rps: Estimate | None) -> str:
+    if rps is None or not (rps.value or rps.low):
+        return "unknown" if rps is None or rps.value is None else format_rps(0)
+    return format_rps(rps.value) if rps.value else f"over {format_rps(rps.low)}"

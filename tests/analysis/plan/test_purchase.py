@@ -1,0 +1,134 @@
+"""Plans for a load, against queueing arithmetic and plain runs of their steps."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from functools import cache
+from pathlib import Path
+from tempfile import mkdtemp
+
+import pytest
+from bs4 import BeautifulSoup
+
+import netsim
+from netsim.report.html.plan_page import render_plan
+from netsim.report.text.plan import describe_verdict
+
+pytestmark = pytest.mark.slow
+
+#: Web needs 2 of the 6 CPUs of the app nodes, and db a fifth of its one thread.
+SHOP = """\
+netsim: 1
+duration: 10s
+nodes:
+  manager: {role: manager, count: 3, cores: 2, price: 10 USD/month, labels: {zone: [a, b, c]}}
+  app: {count: 3, cores: 2, price: 50 USD/month, labels: {zone: [a, b, c], tier: app}}
+networks: {shop: {}}
+services:
+  web:
+    replicas: 6
+    networks: [shop]
+    ports: ["80:80"]
+    placement: {constraints: [node.labels.tier == app]}
+    work: {cpu: 40ms, threads: 1}
+    calls: [{to: db, timeout: 1s}]
+  db:
+    networks: [shop]
+    storage: local
+    placement: {constraints: [node.hostname == manager-1]}
+    work: {cpu: 4ms, threads: 1}
+load:
+  users: {from: outside, to: "web:80", rate: 50/s, connection: new, timeout: 3s}
+thresholds: [users.latency.p99 < 1s, users.errors < 1%]
+"""
+
+
+@cache
+def write_shop() -> Path:
+    path = Path(mkdtemp()) / "shop.yaml"
+    path.write_text(SHOP)
+    return path
+
+
+@cache
+def plan(load: float, **goals: object) -> netsim.Plan:
+    return netsim.plan(write_shop(), overrides=netsim.Overrides(load=load), **goals)
+
+
+def run_with(steps: list, load: float) -> str:
+    values = {path: value for step in steps for path, value in step.set.items()}
+    scenario = netsim.load(write_shop(), netsim.Overrides(values | {"duration": "60s"}, load=load))
+    return netsim.run(scenario, effort="verdict", runs=3, seed=7).status
+
+
+def test_load_that_passes_needs_no_step() -> None:
+    found = plan(1.5)
+
+    assert (found.status, found.purchase.steps, found.purchase.monthly_cost) == ("pass", (), 0)
+    assert found.purchase.verified_rps == 75
+
+
+def test_plan_passes_a_long_run_and_needs_each_of_its_steps() -> None:
+    """Four times the load keeps 8 CPUs busy, so it needs a fifth node and more replicas."""
+    found = plan(4)
+    steps = found.purchase.steps
+
+    assert (found.status, [step.kind for step in steps]) == ("pass", ["change", "buy"])
+    added = int(steps[1].set["nodes.app.count"]) - 3
+    assert added in (2, 3)
+    assert [step.monthly_cost for step in steps] == pytest.approx([0, 50 * added])
+    assert steps[-1].max_rps.value >= 200
+    assert run_with(steps, 4) == "pass"
+    assert [run_with([step], 4) for step in steps] == ["fail", "fail"]
+
+
+def test_saved_patch_gives_the_swarm_that_was_verified(tmp_path: Path) -> None:
+    found = plan(4)
+    found.save(tmp_path / "out")
+    (tmp_path / "shop.yaml").write_text(SHOP)
+
+    subprocess.run(["git", "apply", "out/plan.patch"], cwd=tmp_path, check=True)
+
+    steps = json.loads((tmp_path / "out/plan.json").read_text())["purchase"]["steps"]
+    values = {path: value for step in steps for path, value in step["set"].items()}
+    patched, expected = netsim.load(tmp_path / "shop.yaml"), netsim.load(write_shop(), values)
+    assert (patched.nodes, patched.services) == (expected.nodes, expected.services)
+
+
+def test_page_has_at_most_600_words_before_its_details() -> None:
+    page = BeautifulSoup(render_plan(plan(4)), "html.parser")
+    for hidden in page.select("script, style, details"):
+        hidden.decompose()
+
+    assert 150 < len(page.get_text(" ").split()) <= 600
+
+
+@pytest.mark.full
+def test_one_database_is_named_with_the_load_that_can_be_reached() -> None:
+    """The one thread of db is full at 250 req/s."""
+    found = plan(8)
+
+    assert (found.status, describe_verdict(found)[0]) == ("impossible", "FAIL")
+    assert found.purchase.limit.params["service"] == "db"
+    assert 170 < found.purchase.verified_rps < 250
+    assert run_with(found.purchase.steps, found.purchase.verified_rps / 50) == "pass"
+
+
+@pytest.mark.full
+def test_no_plan_saves_a_pinned_database_unless_its_loss_is_accepted() -> None:
+    """At 2.5 times the load, web needs 5 CPUs, and two zones have 4."""
+    lost, accepted = plan(2.5, zone_down=True), plan(2.5, zone_down=True, accept=("db",))
+
+    assert (lost.status, lost.purchase.event.target) == ("impossible", "zone=a")
+    assert accepted.status == "pass"
+    assert [step.event.kind for step in accepted.purchase.steps if step.kind == "buy"] == ["zone"]
+
+
+@pytest.mark.full
+def test_fewest_nodes_come_with_the_replicas_that_they_need() -> None:
+    found = netsim.plan(write_shop(), min_nodes="app", overrides=netsim.Overrides(load=4))
+
+    assert (found.status, list(found.set)) == ("found", ["services.web.replicas"])
+    assert found.summary.value in (5, 6)
+    assert max(point.at for point in found.points) <= 50
