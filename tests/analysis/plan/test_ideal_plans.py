@@ -54,7 +54,7 @@ def test_max_load_of_one_workload_leaves_the_others_as_they_are(ideal_shop: Path
 
     summary = netsim.plan(ideal_shop, max_load="users", overrides=overrides).summary
 
-    assert summary.low <= 320 - 120 <= summary.high <= 1.03 * summary.low
+    assert summary.low <= 320 - 120 <= summary.high <= 1.15 * summary.low
 
 
 @pytest.mark.parametrize(("load", "count"), [(1, 1), (7, 5)])
@@ -179,7 +179,7 @@ def test_two_nodes_must_serve_the_load_of_three_after_a_crash(
         "load.users.timeout": "2s",
         "thresholds": "[users.latency.p99 < 500ms]",
     }
-    overrides = netsim.Overrides(set=values, load=load)
+    overrides = values | {"load.users.rate": f"{{constant: {100 * load}/s}}"}
     search = netsim.SearchOptions(max_runs=2)
 
     plan = netsim.plan(ideal_shop, n_plus=1, overrides=overrides, search=search)

@@ -234,7 +234,7 @@ def test_growing_backlog_limits_the_load_even_without_errors(global_service: Pat
 
 
 def test_impossible_plan_blames_a_simulated_point(global_service: Path) -> None:
-    """Three single-threaded tasks never serve 400 req/s, and 384 nodes exceed the subnet."""
+    """Three single-threaded tasks never serve 400 req/s."""
     overrides = netsim.Overrides(
         set={
             "duration": "1s",
@@ -254,7 +254,7 @@ def test_impossible_plan_blames_a_simulated_point(global_service: Path) -> None:
     )
 
     assert plan.status == "impossible"
-    assert plan.points[-1].runs == 0
+    assert plan.points[-1].at == 24  # Four times the nodes have not helped.
     assert plan.limited_by.runs > 0
 
 

@@ -14,7 +14,7 @@ from netsim.results.impact.outcome import ClientImpact
 from netsim.results.records.run_record import JobInterruption
 from netsim.results.schema.place import Place
 from netsim.scenario.call_graph import iter_endpoint_calls
-from netsim.scenario.load_factor import list_request_workloads, scale_scenario_load
+from netsim.scenario.load_factor import list_request_workloads
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.root import Scenario
@@ -25,14 +25,17 @@ MIN_POOL_SIZE = 8
 MIN_SESSIONS = 200
 
 
-def thin_load(scenario: Scenario, share: float) -> Scenario:
-    """Return a scenario with a share of its requests, and of the pools and limits that serve them.
+def list_thinned_workloads(scenario: Scenario, share: float) -> list[str]:
+    """Return the workloads that get a share. What a bulk transfer loses is not in its size."""
+    sessions = scenario.sessions.items()
+    many = [name for name, load in sessions if share * (load.sessions or 0) >= MIN_SESSIONS]
+    return [*list_request_workloads(scenario), *many]
 
-    Bulk transfers stay, because what they lose does not follow from their size.
-    """
-    names = list_request_workloads(scenario)
+
+def thin_limits(scenario: Scenario, share: float) -> Scenario:
+    """Return a scenario with a share of the pools and rate limits that serve its requests."""
     values: dict[PathTuple, Any] = {}
-    for name in names:
+    for name in list_request_workloads(scenario):
         policy = scenario.load[name].connection
         if policy.pool and not (policy.is_channel or policy.reuse_interval):
             size = max(round(share * policy.pool), min(policy.pool, MIN_POOL_SIZE))
@@ -42,10 +45,7 @@ def thin_load(scenario: Scenario, share: float) -> Scenario:
     for path, limit in (*limits, *external):
         if limit:
             values[*path, "rate_limit", "rate"] = share * limit.rate
-    many = [
-        x for x, load in scenario.sessions.items() if share * (load.sessions or 0) >= MIN_SESSIONS
-    ]
-    return replace_values(scale_scenario_load(scenario, share, [*names, *many]), values)
+    return replace_values(scenario, values)
 
 
 def measure_share(full: Scenario, light: Scenario, place: Place, share: float) -> float:

@@ -172,7 +172,9 @@ class Purchaser:
         if verified and find_worst(verified).status == "pass":
             final = self.reload(_collect_values(changes), search.load)
             seed = self.planner.runner.seed
-            command = describe_command(final.scenario, seed=seed, runs=None, engine="auto")
+            command = describe_command(
+                final.scenario, seed=seed, runs=None, engine="auto", effort="verdict"
+            )
             self._update(
                 verified_rps=search.load * self.purchase.current_rps,
                 command=command.format_for_shell(),
