@@ -48,6 +48,7 @@ _SCENARIOS = {
         _CLUSTER + "load: {metrics: {from: web, to: db, datagram: 300B, rate: {poisson: 99/s}}}\n",
         "verdict",
     ),
+    "busy": (_CLUSTER + _LOAD + "thresholds: [bottleneck.utilization < 80%]\n", "quick"),
     "large": (
         _CLUSTER.replace("count: 3", "count: 999").replace("runs: 2", "runs: 1")
         + _LOAD
@@ -55,7 +56,7 @@ _SCENARIOS = {
         "verdict",
     ),
 }
-QUICK_KINDS = [kind for kind in _SCENARIOS if kind != "large"]
+QUICK_KINDS = [kind for kind in _SCENARIOS if kind not in ("busy", "large")]
 
 
 @cache

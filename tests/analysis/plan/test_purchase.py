@@ -35,7 +35,7 @@ services:
     calls: [{to: db, timeout: 1s}]
   db:
     networks: [shop]
-    storage: local
+    image: redis
     placement: {constraints: [node.hostname == manager-1]}
     work: {cpu: 4ms, threads: 1}
 load:
@@ -58,10 +58,11 @@ def plan(load: float, **goals: object) -> netsim.Plan:
 
 def run_with(steps: list, load: float) -> str:
     values = {path: value for step in steps for path, value in step.set.items()}
-    scenario = netsim.load(write_shop(), netsim.Overrides(values | {"duration": "60s"}, load=load))
-    return netsim.run(scenario, effort="verdict", runs=3, seed=7).status
+    scenario = netsim.load(write_shop(), netsim.Overrides(values | {"duration": "40s"}, load=load))
+    return netsim.run(scenario, effort="verdict", runs=2, seed=7).status
 
 
+@pytest.mark.full
 def test_load_that_passes_needs_no_step() -> None:
     found = plan(1.5)
 

@@ -36,7 +36,7 @@ from tests.report.simulated_results import simulate
 @pytest.mark.parametrize("name", FIGURE_BUILDERS)
 def test_every_figure_has_data_for_some_result(name: str) -> None:
     results = chain([simulate_limit("uplink")], map(simulate, ("steady", "fault", "no_load")))
-    results = chain(results, map(get_default_answer, ["quickstart"]))
+    results = chain(results, map(get_default_answer, ["quickstart"]), map(simulate, ["busy"]))
 
     assert any(build_figure(result, name).data for result in results)
 

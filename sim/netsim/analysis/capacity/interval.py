@@ -31,8 +31,9 @@ from netsim.results.schema.thresholds import combine_statuses
 COLLAPSE_SAFETY_FACTOR = 0.9
 #: Below this, a request in an M/M/1 queue waits for less time than it is served.
 LIGHT_UTILIZATION = 0.5
-#: With more noise than this fraction of the load, the check hardly depends on the load.
-MAX_NOISE = 1.0
+#: The noise of a check whose runs are too few for an interval, as a fraction of the load. Beyond
+#: the second number, a check hardly depends on the load.
+USUAL_NOISE, MAX_NOISE = 0.05, 1.0
 #: Other deployments are tested down to this fraction of the low end, and to this precision.
 MIN_DEPLOYMENT_FRACTION, DEPLOYMENT_TOLERANCE = 0.1, 0.12
 
@@ -66,8 +67,10 @@ def _measure_noise(tester: LoadTester, bracket: SearchResult, value: float) -> f
         if check.text == bracket.limiting_check
     }
     near = checks.get(bracket.passing_bound or 0)
-    if not (near and near.value and near.low is not None and near.high is not None):
+    if not (near and near.value):
         return 0.0
+    if near.low is None or near.high is None:
+        return USUAL_NOISE
     # The lowest load is far enough from the limit that noise hardly changes the slope.
     lowest = min(checks)
     rise = straighten_margin(checks[lowest])

@@ -163,8 +163,10 @@ class CapacityPlanner:
             low = None
             bracket = bracket._replace(end_reason="wide")
             self.notes.append(message("summary.rare_failure"))
-        elif search.factor.value and tolerance is None:  # The interval shows its precision.
-            bracket = bracket._replace(end_reason="found")
+        elif search.factor.value:  # Without a tolerance, the interval shows its precision.
+            width = (search.factor.high or 0) / (search.factor.low or 1) - 1
+            is_wide = tolerance is not None and width > 2 * tolerance
+            bracket = bracket._replace(end_reason="wide" if is_wide else "found")
         self._conclude(bracket._replace(passing_bound=low, failing_bound=high))
         if bracket.end_reason == "all_pass":
             self.notes.append(message("analysis.search_range_exhausted"))

@@ -25,6 +25,7 @@ from netsim.analysis.failures.thresholds import has_matrix_thresholds
 from netsim.analysis.plan.deficits import InconclusiveMonth, Overload, UnprovenLoad
 from netsim.analysis.recommend.change import ScenarioChange, join_changes
 from netsim.analysis.recommend.goals import NPlus, iter_crashes, iter_thresholds, verify_matrix
+from netsim.analysis.recommend.load_generator import edits_load_generator
 from netsim.analysis.recommend.lossless import iter_lossless_updates
 from netsim.analysis.recommend.search import Changes, ChangeSearch, Goal
 from netsim.analysis.recommend.violations import Violations
@@ -37,8 +38,8 @@ from netsim.scenario.goals import Goals
 MAX_CHANGES = 30
 #: A change for one goal can break another, so the goals are checked up to this many times.
 MAX_ROUNDS = 8
-#: The fewest new nodes are found to within this fraction.
-COST_TOLERANCE = 0.08
+#: The fewest new nodes and replicas are found to within these fractions.
+COST_TOLERANCE, REPLICA_TOLERANCE = 0.08, 0.4
 
 
 @dataclass
@@ -70,6 +71,7 @@ class PurchaseSearch:
     events: dict[str, FailureCase] = field(default_factory=dict)
     unmet: Any = None
     unmet_event: FailureCase | None = None
+    _is_about_events: bool = False
     _met: list[Goal[Any]] = field(default_factory=list)
 
     @cached_property
@@ -77,7 +79,18 @@ class PurchaseSearch:
         def announce(change: ScenarioChange) -> None:
             self.on_step(message("fix.trying", change=change.title))
 
-        return ChangeSearch(self.today.at_load(self.load).with_changes, on_try=announce)
+        apply = self.today.at_load(self.load).with_changes
+        return ChangeSearch(apply, veto=self._veto, on_try=announce)
+
+    def _veto(self, _: Changes, change: ScenarioChange) -> Message | None:
+        """A plan changes neither the clients nor, for mere capacity, where services may run."""
+        paths = change.values_by_key_path
+        if change.cli_additions:
+            return message("veto.new_service")
+        if edits_load_generator(self.today.system, change.cli_overrides):
+            return message("veto.clients")
+        moves = any(path[2:] == ("placement", "constraints") for path in paths)
+        return message("veto.constraints") if moves and not self._is_about_events else None
 
     @cached_property
     def _plain(self) -> Goal[InconclusiveMonth]:
@@ -103,6 +116,7 @@ class PurchaseSearch:
     def survive_events(self) -> bool:
         """Add changes until each event is survived. If one cannot be, take them all back."""
         without = self.changes
+        self._is_about_events = True
         for _ in range(MAX_ROUNDS):
             earlier = self.changes
             is_met = all(self._meet(goal, event) for event, goal in self._iter_event_goals())
@@ -159,6 +173,9 @@ class PurchaseSearch:
             self.changes = search.shrink(self._met, self.changes, [bought], COST_TOLERANCE)
             if bought in self.changes:  # Fewer nodes may only have had no room for the replicas.
                 self.changes = search.shrink(self._met, self.changes, tolerance=COST_TOLERANCE)
+        replicas = [x for x in self.changes if x.cost != "hardware" and x not in trimmed]
+        if replicas and not self.max_load.is_costly:  # Spare ones cost only memory.
+            self.changes = search.shrink(self._met, self.changes, replicas, REPLICA_TOLERANCE)
 
     def _run_peaks(
         self, peaks: Sequence[Experiment], changed: Experiment, rule: StoppingRule

@@ -101,8 +101,8 @@ class PlanSummary(AnalysisModel):
         unit: "/s" (requests per second), "users" or "nodes".
         current: The load or node count in the scenario.
         value: The max load, or the lowest node count that was simulated and passed.
-        low: Lower end of the 95% confidence interval.
-        high: Upper end of the 95% confidence interval.
+        low: The low end of its interval.
+        high: The high end.
     """
 
     unit: Literal["/s", "users", "nodes"]
@@ -171,7 +171,7 @@ class PlanCandidate(PlanPoint):
 
 
 class Runway(AnalysisModel):
-    """A simulated max load, and the time until the load reaches it, with 95% confidence intervals.
+    """A simulated max load, and the time until the load reaches it, with their intervals.
 
     Attributes:
         factor: The max load as a multiple of today's load, as in `summary.capacity` of a run.

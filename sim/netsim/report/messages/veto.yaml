@@ -15,3 +15,4 @@ similar: it is too like an earlier recommendation, or costs more
 hardware: only a goal that was asked for justifies new hardware
 manual: a patch cannot make it
 not_sizing: it does not size a service
+constraints: your constraints say where the service belongs

@@ -208,7 +208,7 @@ def list_plan_key_figures(plan: PlanData) -> Iterator[tuple[str, str, str]]:
         if summary.high is not None and summary.low != summary.high:
             low = format_load_or_node_count(plan, summary.low)
             high = format_load_or_node_count(plan, summary.high)
-            detail = f"95% CI {join_range(low, high)}, {detail}"
+            detail = f"{join_range(low, high)}, {detail}"
         yield (
             "Max load" if is_load else "Minimum size",
             format_load_or_node_count(plan, summary.value),

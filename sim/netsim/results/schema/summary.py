@@ -190,8 +190,7 @@ class Capacity(ResultModel):
     passed_rps: RoundedFloat | None = None
     """The highest load that passed in the search. Null if none did."""
     failed_rps: RoundedFloat | None = None
-    """The lowest load that failed, in its runs or by the utilization law. It is never one that
-    stayed undecided. Null if there was none."""
+    """The lowest load that failed, in its runs or by the utilization law. Null if none did."""
     saturated_rps: RoundedFloat | None = None
     """The load from which a resource is full. Callers that avoid a full task can go beyond it.
     Null if the thresholds fail first."""
