@@ -127,6 +127,22 @@ def test_full_effort_and_thresholds_need_the_full_load(options: dict[str, str]) 
     assert kinds == (set() if options else {"node", "drain"})
 
 
+@pytest.mark.usefixtures("_light")
+@pytest.mark.parametrize(("errors", "leaders"), [(Errors(3), {False, True}), (Errors(80), {False})])
+def test_zone_is_lost_with_the_leader_too_unless_its_outage_lasts(
+    errors: Errors, leaders: set[bool], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(schedule, "choose_load_share", lambda *_: 0.1)
+    zones = {f"nodes.{group}.labels": "{zone: [a, b, c]}" for group in ("manager", "worker")}
+    matrix = screen(zones, lambda *_: errors, **NO_BUDGET)
+    occurrences = sum(series.occurrences for series in matrix.series)
+
+    simulate_all_rows(matrix)
+
+    assert {row.has_leader for row, _ in matrix.list_rows() if row.kind == "zone"} == leaders
+    assert sum(series.occurrences for series in matrix.series) == pytest.approx(occurrences)
+
+
 def test_approximate_row_passes_no_threshold() -> None:
     matrix = screen(FEW_FAILURES, only_updates=True)
     for series in matrix.series:

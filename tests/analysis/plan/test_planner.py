@@ -107,7 +107,7 @@ def test_min_nodes_warns_if_twice_as_many_fail(monkeypatch: pytest.MonkeyPatch) 
     assert list_notes(planner) == ["analysis.not_monotone"]
 
 
-# Four times the nodes do not help. With spares, they grow by one for the task, and two for each crash.
+# Four times the nodes do not help. With spares, they grow by one for the task, and two per crash.
 @pytest.mark.parametrize(("n_plus", "most"), [(0, 4 * 4), (3, 4 + 1 + 6)])
 def test_impossible_node_count_is_explained_by_the_largest_swarm(
     n_plus: int, most: int, monkeypatch: pytest.MonkeyPatch

@@ -3,8 +3,9 @@
 1. Each case gets a first run. If they do not all fit, they have the same share of the load.
 2. A light run that `validity` doubts is repeated at the full load. If the two agree, the repeat
    also clears the rows that have the same doubt, and go no further.
-3. The first row is repeated at the full load, as is any that then takes its place.
-4. Rows are averaged over further runs, as far as that is cheap.
+3. The loss of a zone is also tested with the Raft leader in it, unless its outage lasts anyway.
+4. The first row is repeated at the full load, as is any that then takes its place.
+5. Rows are averaged over further runs, as far as that is cheap.
 
 Decisions read only the work of the matrix, and the runs of a batch are chosen before any starts.
 The result is therefore the same with any number of jobs, and beside any other step.
@@ -42,8 +43,18 @@ def simulate_all_rows(matrix: FailureMatrix, *, at_full_load: bool = False) -> N
     if at_full_load or effort.is_thorough:
         simulate_in_full(matrix, matrix.series)
     simulate_in_full(matrix, [x for x in matrix.series if matrix.is_covered(x.case.description)])
-    _simulate_first_runs(matrix)
-    _repeat_doubtful_rows(matrix)
+    lacking = _sort_by_kind(series for series in matrix.series if not series.during)
+    share = choose_load_share(lacking, effort.rows_s) if lacking else 1.0
+    lacking = _select_affordable(matrix, lacking, share)
+    twins = _pair_zones_with_leader(lacking) if share < 1 else {}
+    repeats = _Repeats(matrix)
+    _simulate_first_runs(matrix, [series for series in lacking if series not in twins], share)
+    repeats.run()
+    for with_leader, without in twins.items():
+        if without.row.is_ongoing:  # An election adds nothing to that.
+            matrix.merge(with_leader, without)
+    _simulate_first_runs(matrix, [series for series in twins if series in matrix.series], share)
+    repeats.run()
     _repeat_first_row(matrix)
     _average_rows(matrix)
 
@@ -94,70 +105,95 @@ def _include_all_workloads(series: CaseSeries) -> None:
     series.work_s = estimate_work_s(series)
 
 
-def _simulate_first_runs(matrix: FailureMatrix) -> None:
+def _select_affordable(
+    matrix: FailureMatrix, cases: Sequence[CaseSeries], share: float
+) -> list[CaseSeries]:
+    """Return all cases or, beyond `Effort.budget_tasks`, the first ones that fit the budget."""
     effort = matrix.runner.effort
-    lacking = _sort_by_kind(series for series in matrix.series if not series.during)
-    if not lacking:
-        return
-    share = choose_load_share(lacking, effort.rows_s)
-    max_work_s = math.inf
-    if len(lacking[0].screener.model.tasks) > effort.budget_tasks:
-        max_work_s = FRACTIONS[Share.FAILURES] * effort.budget_s
-    sums_s = accumulate(estimate_work_s(series, share) for series in lacking)
-    chosen = [x for x, sum_s in zip(lacking, sums_s, strict=True) if sum_s <= max_work_s]
+    if not cases or len(cases[0].screener.model.tasks) <= effort.budget_tasks:
+        return list(cases)
+    max_work_s = FRACTIONS[Share.FAILURES] * effort.budget_s
+    sums_s = accumulate(estimate_work_s(series, share) for series in cases)
+    return [x for x, sum_s in zip(cases, sums_s, strict=True) if sum_s <= max_work_s]
 
+
+def _pair_zones_with_leader(cases: Sequence[CaseSeries]) -> dict[CaseSeries, CaseSeries]:
+    """Return the loss of each zone without the leader, by that of the same zone with it."""
+    zones = [
+        x for x in cases if x.case.description.kind == "zone" and not x.case.description.unlucky
+    ]
+    without = {x.case.subject: x for x in zones if not x.case.has_leader}
+    return {
+        x: without[x.case.subject] for x in zones if x.case.has_leader and x.case.subject in without
+    }
+
+
+def _simulate_first_runs(matrix: FailureMatrix, cases: Sequence[CaseSeries], share: float) -> None:
     def simulate(series: CaseSeries) -> None:
         if (own_share := fit_load_share(series, share)) < 1:
             _simulate(matrix, series, own_share)
         else:
             _add_plain_runs(matrix, [series])
 
-    matrix.runner.map(simulate, chosen)
+    matrix.runner.map(simulate, cases)
 
 
-def _repeat_doubtful_rows(matrix: FailureMatrix) -> None:
-    """Repeat the rows that go furthest first. One that stays in doubt says so."""
-    effort = matrix.runner.effort
-    limit_s = matrix.work_s + FRACTIONS[Share.FAILURES] * effort.budget_s
-    doubts = {x: list_doubts(x) for x in matrix.series if x.during and not x.runs}
-    cleared: dict[Hashable, float] = {}
-    while batch := _choose_repeats(doubts, cleared, limit_s - matrix.work_s):
-        for series in batch:
-            if any(each.is_overload for each in doubts[series]):
-                _include_all_workloads(series)
-        _add_plain_runs(matrix, batch)
-        for series in batch:
-            for subject, level, _ in doubts.pop(series):
-                if series.confirmed_light:
-                    cleared[subject] = max(level, cleared.get(subject, level))
-    for series, left in doubts.items():
-        if any(each.is_overload for each in _select_open(left, cleared)):
-            series.mark_unconfirmed()
+class _Repeats:
+    """Repeats the light rows that are in doubt at the full load, those that go furthest first."""
 
+    def __init__(self, matrix: FailureMatrix) -> None:
+        self._matrix = matrix
+        self._spent_s = 0.0
+        #: The level up to which a repeat has agreed with its light run, for each doubt.
+        self._cleared: dict[Hashable, float] = {}
+        #: The doubts for which a repeat has shown that light runs are wrong.
+        self._refuted: set[Hashable] = set()
 
-def _select_open(doubts: Sequence[Doubt], cleared: Mapping[Hashable, float]) -> list[Doubt]:
-    return [each for each in doubts if each.level > cleared.get(each.subject, -math.inf)]
+    def run(self) -> None:
+        """Repeat rows as far as the budget allows. One that stays in doubt says so."""
+        matrix = self._matrix
+        doubts = {x: list_doubts(x) for x in matrix.series if x.during and not x.runs}
+        while batch := self._choose_batch(doubts):
+            for series in batch:
+                if any(each.is_overload for each in doubts[series]):
+                    _include_all_workloads(series)
+            started_s = matrix.work_s
+            _add_plain_runs(matrix, batch)
+            self._spent_s += matrix.work_s - started_s
+            for series in batch:
+                for subject, level, _ in doubts.pop(series):
+                    if series.confirmed_light:
+                        self._cleared[subject] = max(level, self._cleared.get(subject, level))
+                    else:
+                        self._refuted.add(subject)
+        for series, left in doubts.items():
+            if any(each.is_overload for each in self._select_open(left)):
+                series.mark_unconfirmed()
 
+    def _select_open(self, doubts: Sequence[Doubt]) -> list[Doubt]:
+        return [x for x in doubts if x.level > self._cleared.get(x.subject, -math.inf)]
 
-def _choose_repeats(
-    doubts: Mapping[CaseSeries, Sequence[Doubt]], cleared: Mapping[Hashable, float], left_s: float
-) -> list[CaseSeries]:
-    """Return the next rows to repeat. No two have the same doubt, as one may clear the other."""
-    open_doubts = {series: _select_open(each, cleared) for series, each in doubts.items()}
-    ranked = sorted(
-        ((doubt, series) for series, each in open_doubts.items() for doubt in each),
-        key=lambda pair: (pair[0].is_overload, pair[0].level, -pair[1].work_s),
-        reverse=True,
-    )
-    batch: list[CaseSeries] = []
-    taken = set[Hashable]()
-    for doubt, series in ranked:
-        if doubt.subject in taken or series.work_s > left_s or len(batch) == BATCH_SIZE:
-            continue
-        batch.append(series)
-        taken.update(each.subject for each in open_doubts[series])
-        left_s -= series.work_s
-    return batch
+    def _choose_batch(self, doubts: Mapping[CaseSeries, Sequence[Doubt]]) -> list[CaseSeries]:
+        """Return the next rows. No two have the same open doubt, as one may clear the other."""
+        budget_s = self._matrix.runner.effort.budget_s
+        open_doubts = {series: self._select_open(each) for series, each in doubts.items()}
+        ranked = sorted(
+            ((doubt, series) for series, each in open_doubts.items() for doubt in each),
+            key=lambda pair: (pair[0].is_overload, pair[0].level, -pair[1].work_s),
+            reverse=True,
+        )
+        batch: list[CaseSeries] = []
+        taken = set[Hashable]()
+        spent_s = self._spent_s
+        for doubt, series in ranked:
+            # A figure that is known to be wrong is worth more than the share of the matrix.
+            fraction = 1 if doubt.subject in self._refuted else FRACTIONS[Share.FAILURES]
+            fits = spent_s + series.work_s <= fraction * budget_s
+            if fits and doubt.subject not in taken and series not in batch:
+                batch.append(series)
+                taken.update({each.subject for each in open_doubts[series]} - self._refuted)
+                spent_s += series.work_s
+        return batch[:BATCH_SIZE]
 
 
 def _repeat_first_row(matrix: FailureMatrix) -> None:
