@@ -91,7 +91,9 @@ runs:
           exit 2
         }
         # A runner may keep its workspace, and not every command below writes all of these.
-        rm -f "$NETSIM_OUT"/{junit.xml,netsim.sarif,change.md}
+        for name in junit.xml netsim.sarif change.md; do
+          if grep -qs netsim "$NETSIM_OUT/$name"; then mv -f "$NETSIM_OUT/$name"{,.previous}; fi
+        done
         # Split as a shell does, but expand and run nothing.
         words=$(mktemp)
         python -I - > "$words" <<'END' || refuse "The input arguments has an unclosed quote."
@@ -158,9 +160,23 @@ runs:
       env:
         GH_TOKEN: ${{ inputs.token }}
         NETSIM_OUT: ${{ inputs.out }}
+        NETSIM_SCENARIO: ${{ inputs.scenario }}
         PR_NUMBER: ${{ github.event.number }}
       run: |
-        if [ -f "$NETSIM_OUT/change.md" ]; then
-          gh pr comment "$PR_NUMBER" --edit-last --body-file "$NETSIM_OUT/change.md" \
-            || gh pr comment "$PR_NUMBER" --body-file "$NETSIM_OUT/change.md"
-        fi
+        [ -f "$NETSIM_OUT/change.md" ] || exit 0
+        # Other workflows comment under the same name, so a marker identifies this one's comment.
+        marker="<!-- netsim $(printf %s "$NETSIM_SCENARIO" | git hash-object --stdin) -->"
+        body=$(mktemp)
+        { echo "$marker"; cat "$NETSIM_OUT/change.md"; } > "$body"
+        issues="repos/$GITHUB_REPOSITORY/issues"
+        post() {
+          local own
+          own=$(gh api --paginate "$issues/$PR_NUMBER/comments" \
+            --jq ".[] | select(.body | startswith(\"$marker\")) | .id") || return
+          if [ -n "$own" ]; then
+            gh api --silent --method PATCH "$issues/comments/${own##*$'\n'}" --field "body=@$body"
+          else
+            gh api --silent --method POST "$issues/$PR_NUMBER/comments" --field "body=@$body"
+          fi
+        }
+        post || echo "::warning::The comparison could not be posted. A fork's token is read-only."

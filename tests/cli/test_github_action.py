@@ -160,7 +160,7 @@ def test_action_splits_all_lines_of_its_arguments_as_a_shell_does(
 ) -> None:
     Path("bin/netsim").write_text('#!/bin/sh\nprintf "%s\\n" "$@"\n')
     Path("out").mkdir()
-    Path("out/change.md").touch()
+    Path("out/change.md").write_text("## netsim compare: earlier")
 
     result = run_action(shell_environment, arguments)
 

@@ -152,3 +152,40 @@ after_variables:
 min_resources:
   cpus: {value: 0.001, unit: CPUs, source: "SwarmKit manager/controlapi/service.go validateResources", confidence: high}
   memory: {value: 4194304, unit: B, source: "SwarmKit manager/controlapi/service.go validateResources", confidence: high}
+
+# The key of a stack file for each field of a service spec, including those of its task and its
+# container. A second word names a conversion, or a further table. With "!", zero is a value of its own.
+# Source: docker/cli 28.2.2, cli/compose/convert/service.go.
+spec_fields:
+  service:
+    EndpointSpec.Ports: ports port
+    Mounts: volumes mount
+    Hostname: hostname hidden
+    Init: init
+    Sysctls: sysctls
+    Ulimits: ulimits ulimits
+    StopSignal: stop_signal
+    StopGracePeriod: stop_grace_period duration !
+    Healthcheck: healthcheck healthcheck
+    LogDriver.Name: logging.driver
+    Mode.Replicated.Replicas: deploy.replicas !
+    Mode.ReplicatedJob.TotalCompletions: deploy.replicas !
+    EndpointSpec.Mode: deploy.endpoint_mode
+    Placement.Constraints: deploy.placement.constraints
+    Placement.Preferences: deploy.placement.preferences preference
+    Placement.MaxReplicas: deploy.placement.max_replicas_per_node
+    Resources.Limits: deploy.resources.limits resources
+    Resources.Reservations: deploy.resources.reservations resources
+    RestartPolicy: deploy.restart_policy restart_policy
+    UpdateConfig: deploy.update_config update
+    RollbackConfig: deploy.rollback_config update
+  port: {TargetPort: target, PublishedPort: published, Protocol: protocol, PublishMode: mode}
+  mount: {Type: type, Source: source, Target: target, ReadOnly: read_only, VolumeOptions.DriverConfig.Name: volume.driver,
+          VolumeOptions.DriverConfig.Options.type: volume.driver_opts.type}
+  healthcheck: {Test: test test, Interval: interval duration, Timeout: timeout duration, StartPeriod: start_period duration,
+                StartInterval: start_interval duration, Retries: retries}
+  preference: {Spread.SpreadDescriptor: spread}
+  resources: {NanoCPUs: cpus cpus, MemoryBytes: memory bytes, Pids: pids}
+  restart_policy: {Condition: condition, Delay: delay duration !, MaxAttempts: max_attempts, Window: window duration}
+  update: {Parallelism: parallelism !, Delay: delay duration, FailureAction: failure_action, Monitor: monitor duration,
+           MaxFailureRatio: max_failure_ratio, Order: order}

@@ -101,6 +101,16 @@ stack:
     severity: error
     why: Swarm adds a task to DNS only after it is healthy, so services whose checks connect to each other never start. The same holds for the members of a cluster whose checks all need a quorum. `netsim check` exits with code 3.
     fix: Make each health check test only its own container.
+  healthcheck-invalid:
+    title: Health check does not start with CMD
+    harm: cannot_serve
+    severity: error
+    why: The daemon runs a `test` that is a list only if its first word is CMD or CMD-SHELL. Swarm still waits for the task to become healthy, so it never starts.
+    fix: Put "CMD" first in the list, or write the test as one string.
+  encrypted-false:
+    title: Network is encrypted although the option says false
+    why: The overlay driver turns IPsec on if the option `encrypted` exists, whatever its value is.
+    fix: To turn encryption off, remove the option. To keep it, set it to "".
   loopback-only:
     title: Server listens only on loopback
     harm: cannot_serve
@@ -113,6 +123,12 @@ stack:
     severity: error
     why: With Docker Compose, network_mode lets containers reach each other at localhost. `docker stack deploy` ignores that key, so each task has its own loopback address, and the proxy's connections are refused. `netsim check` exits with code 3.
     fix: Use the names of the services as upstream servers, remove network_mode, and publish the proxy's port.
+  loopback-store:
+    title: Data store is sought at localhost
+    short: "{} looks for its data store at localhost"
+    harm: cannot_serve
+    why: Each task has its own loopback address, so it does not reach another service there.
+    fix: Use the name of the store's service as its host.
   wrong-port:
     title: Server listens on another port
     harm: cannot_serve
@@ -162,6 +178,12 @@ stack:
     harm: data_loss
     why: Swarm gives each new task a new container and new anonymous volumes. The data is gone after every update, crash or restart.
     fix: Export the data first. Then mount a named volume at the data directory, pin the service to one node, and restore the data.
+  data-under-hostname:
+    title: Data directory is named after a random hostname
+    short: "Every new task of {} starts empty"
+    harm: data_loss
+    why: The program keeps its data in a directory that is named after its host. Swarm gives each task a new hostname, so a volume alone keeps nothing, even on one node.
+    fix: Export its definitions first. Then give the service a fixed `hostname`, and pin it to the node with its volume.
   wrong-data-mount:
     title: Volume is not where the data is
     short: "A restart of {} can lose data that is outside its volume"

@@ -74,7 +74,7 @@ rules:
       - 'services\.logging\.(?:driver=(?:json-file|local|none|journald|)$|options\.)'
       - '(?:configs|secrets)\.(?:name|file|external|labels|template_driver)[.=]'
       - 'volumes\.(?:name|driver|driver_opts|external|labels)[.=]'
-      - 'networks\.(?:labels\.|ipam\.driver=default$|enable_ipv6=false|driver_opts\.com\.docker\.network\.bridge\.name=)'
+      - 'networks\.(?:labels[.=]|ipam\.driver=default$|enable_ipv6=false|driver_opts\.com\.docker\.network\.bridge\.name=)'
       - 'services\.(?:deploy\.)?labels\.traefik\.[^=]*(?:sticky|stickiness|swarm)=false$'
       # Traefik labels that only rewrite or filter requests, or configure certificates.
       - 'services\.(?:deploy\.)?labels\.traefik\.(?:constraint(?:-label)?|tags|[\w.-]*(?:protocol|passhostheader|priority|server\.scheme))='

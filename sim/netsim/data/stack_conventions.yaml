@@ -12,7 +12,9 @@ other_ports:
   directory: [53, 389, 636, 853]
   media: [554, 1935, 3478, 5060, 5061, 5349, 8554]
   data_store: [1433, 1883, 3306, 4222, 5432, 5672, 6379, 6432, 8883, 9092, 11211, 27017]
-  administration: [514, 1936, 2019, 2375, 2376, 8404, 9100, 9229, 9323, 9901, 15672]
+  administration: [514, 1936, 2019, 2375, 2376, 8404, 9100, 9229, 9323, 9901, 10050, 10051, 15672]
+# The ports of an API that changes a gateway's routes, by image.
+admin_ports: {kong: [8001, 8002, 8444], kong-gateway: [8001, 8002, 8444], apisix: [9180], caddy: [2019], envoy: [9901]}
 
 # The volume that the official image of a database declares for its data. The first entry applies whose
 # `since` is not above the major release. `variable` moves the data, and the image can refuse a mount at
@@ -24,6 +26,8 @@ data_directories:
   mysql: [{since: 0, path: /var/lib/mysql}]
   mariadb: [{since: 0, path: /var/lib/mysql}]
   mongo: [{since: 0, path: /data/db}]
+  redis: [{since: 0, path: /data}]
+  valkey/valkey: [{since: 0, path: /data}]
 
 # One way between two zones of `--zones`.
 zone_latency:
@@ -80,6 +84,7 @@ patterns:
   data_file: '\.(db|sqlite3?|duckdb|rdb|aof)$|acme\.json$'
   config_target: '\.\w{2,10}$|initdb\.d|\.d/?$|file$|^/(etc|host|rootfs|proc|sys|dev|run|var/run)\b'
   config_folder: './(conf|configs?|configuration|settings|etc|scripts|templates|provisioning)/?$'
+  settings_file: '\.(conf|cfg|cnf|ya?ml|json|toml|ini|properties|xml|tmpl|template|hcl|rules|lua|vcl|sh|py|js|php|html|css|md)$|file$'
   system_source: '^/$|^/(etc|proc|sys|dev|run|var/run|usr|lib)\b'
   log_target: '/logs?/?$|^/var/log/|^/tmp/?$'
   # Files that come with nginx, and have no routes or addresses.

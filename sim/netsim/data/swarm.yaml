@@ -28,8 +28,8 @@ slow_follower_entries: {value: 500, unit: count, source: "SwarmKit manager/state
 store_object_bytes: {value: 2000, unit: B, source: "estimated protobuf size of a task with its spec, networks, ports and status", confidence: low}
 scheduler_debounce_s: {value: 0.05, unit: s, source: "SwarmKit manager/scheduler/scheduler.go commitDebounceGap", confidence: high}
 scheduler_max_latency_s: {value: 1, unit: s, source: "SwarmKit manager/scheduler/scheduler.go maxLatency", confidence: high}
-failure_window_s: {value: 300, unit: s, source: "SwarmKit manager/scheduler/nodeinfo.go monitorFailures", confidence: high}
-max_node_failures: {value: 5, unit: count, source: "SwarmKit manager/scheduler/nodeinfo.go maxFailures", confidence: high}
+failure_window_s: {value: 300, unit: s, source: "SwarmKit manager/scheduler/scheduler.go monitorFailures", confidence: high}
+max_node_failures: {value: 5, unit: count, source: "SwarmKit manager/scheduler/scheduler.go maxFailures", confidence: high}
 old_task_wait_s: {value: 60, unit: s, source: "SwarmKit manager/orchestrator/restart/restart.go defaultOldTaskTimeout", confidence: high}
 controller_retry_s: {value: 1, unit: s, source: "SwarmKit agent/task.go: a controller retries 1 s after a new assignment cancels its operation. On a real drained node, SIGTERM comes after 3.1 s rather than 2.1 s", confidence: medium}
 binding_drain_s: {value: 2, unit: s, source: "Moby daemon/cluster/executor/container/controller.go defaultGossipConvergeDelay", confidence: high}

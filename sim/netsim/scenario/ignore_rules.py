@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.scenario.findings import Finding, load_finding_kinds, make_finding
 from netsim.scenario.problems import find_closest_name
@@ -71,9 +72,11 @@ def drop_ignored_findings(
     A service's rule applies to findings about that service, and to findings without a subject that
     point at one of its lines. A finding about several services needs a rule for each of them.
     """
+    by_code = group_by_key((rule.code, rule) for rule in rules)
+    services_by_code = {code: {rule.service for rule in own} for code, own in by_code.items()}
     for finding in findings:
-        matching = [rule for rule in rules if rule.code == finding.code]
-        services = {rule.service for rule in matching}
+        matching = by_code.get(finding.code, ())
+        services = services_by_code.get(finding.code, set())
         is_ignored_by_service = (
             services.issuperset(finding.subjects)
             if finding.subjects

@@ -76,10 +76,12 @@ class YamlDialect(NamedTuple):
     Attributes:
         convert_scalar: Converts a scalar event to a Python value.
         ignores_later_documents: Whether to ignore extra YAML documents instead of rejecting them.
+        needs_text_keys: Whether a key that is a number or a boolean is an error.
     """
 
     convert_scalar: Callable[[yaml.ScalarEvent], Scalar]
     ignores_later_documents: bool = False
+    needs_text_keys: bool = False
 
 
 @dataclass(slots=True)
@@ -415,6 +417,8 @@ class _TreeBuilder:
             text = f"expected a name as the key, got {format_yaml_value(node.to_python())}"
             self._report("BAD_KEY", text, position)
             return None
+        if self.dialect.needs_text_keys and not isinstance(node.value, str):
+            self._report("BAD_KEY", "a key is not a string; put it in quotes", position)
         return sanitize_strings(node.value if isinstance(node.value, str) else node.text), position
 
     def _add_entry(

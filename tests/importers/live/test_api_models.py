@@ -13,6 +13,7 @@ from netsim.importers.live.anonymize import anonymize_swarm
 from netsim.importers.live.api_models import RecordedNode, RecordedSwarm
 from netsim.importers.live.as_stack import strip_stack_prefixes
 from netsim.importers.live.redact import drop_secret_labels, select_routing_labels
+from netsim.importers.live.service_specs import parse_services_response
 
 S = 10**9
 NETWORKS = {"n1": ("acme_back", {})}
@@ -63,7 +64,7 @@ SPEC = {
 
 
 def convert(spec: dict[str, Any]) -> dict[str, Any]:
-    return api_models.parse_services_response([{"Spec": spec}], NETWORKS)["acme_cart"]
+    return parse_services_response([{"Spec": spec}], NETWORKS)["acme_cart"]
 
 
 def test_service_gets_the_settings_of_the_stack_file_that_made_it() -> None:
@@ -104,7 +105,7 @@ def test_service_gets_the_settings_of_the_stack_file_that_made_it() -> None:
         "networks": {"acme_back": {"aliases": ["acme-alias"]}},
         "ports": [{"target": 80, "published": 81, "protocol": "udp", "mode": "host"}],
         "volumes": [{"type": "volume", "source": "acme_data", "target": "/acme"}],
-        "healthcheck": {"disable": True},
+        "healthcheck": {"test": ["NONE"]},
         "stop_grace_period": "4s",
     }
 
@@ -129,7 +130,10 @@ OPTIONS = {"encrypted": "", "com.docker.network.driver.mtu": "1400"}
     ("fields", "settings"),
     [
         ({"Scope": "local", "Internal": True}, {"external": True, "name": "a"}),
-        ({"Driver": "macvlan", "Internal": True}, {"driver": "macvlan", "internal": True}),
+        (
+            {"Driver": "macvlan", "Internal": True},
+            {"driver": "macvlan (swarm scope)", "internal": True},
+        ),
         ({"Options": OPTIONS | {"other": "1"}}, {"driver_opts": OPTIONS}),
         ({"IPAM": {"Config": [{"Subnet": "x"}]}}, {"ipam": {"config": [{"subnet": "x"}]}}),
     ],

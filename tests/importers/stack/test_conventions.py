@@ -28,7 +28,7 @@ def test_web_ports_are_ordered_by_how_likely_users_call_them() -> None:
     ("name", "settings", "runs_once", "is_finished"),
     [
         ("a", "deploy: {mode: global-job}", True, False),
-        ("a", "restart: 'no'", True, False),
+        ("a", "restart: 'no'", False, False),  # Swarm ignores it.
         ("a", "command: alembic upgrade head", True, False),
         ("a", f"command: alembic upgrade head, {restart('none')}", True, True),
         ("a", f"command: alembic upgrade head, {restart('on-failure')}", True, False),

@@ -93,9 +93,8 @@ def test_only_a_known_data_store_has_data(
     image: str, code: str, harm: HarmLevel, tmp_path: Path
 ) -> None:
     web = WEB | {"environment": {"STORE_URL": "tcp://store:1234"}}
-    file = write(
-        tmp_path, web=web, store={"image": image, "volumes": ["files:/var/lib/postgresql/data"]}
-    )
+    target = "/data" if "redis" in image else "/var/lib/postgresql/data"
+    file = write(tmp_path, web=web, store={"image": image, "volumes": [f"files:{target}"]})
 
     scenario = netsim.load(file)
     rows = list_rows_by_service(scenario)

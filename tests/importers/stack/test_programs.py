@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.importers.live.api_models import parse_services_response
+from netsim.importers.live.service_specs import parse_services_response
 from netsim.importers.stack.container_facts import iter_container_guesses, list_container_facts
 from netsim.importers.stack.loader import parse_stack
 from netsim.importers.stack.programs import identify_service, read_service_options

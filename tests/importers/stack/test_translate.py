@@ -145,7 +145,6 @@ def test_names_that_a_scenario_cannot_have_are_changed() -> None:
         ("internal: true, attachable: false", {"internal": True}),
         ("attachable: true, driver: overlay", {"attachable": True}),
         ("external: true, driver: bridge", {}),
-        ("driver_opts: {encrypted: 0}", {}),
         ("ipam: {config: [{subnet: 'fd00::/64'}, {subnet: 10.2.0.0/30}]}",
          {"subnet": "10.2.0.0/30"}),
         ("ipam: {config: [{subnet: 10.2.0.0/31}]}", {}),

@@ -7,7 +7,7 @@ image_contains: [phpmyadmin, pgadmin, mongo-express, redis-commander, redisinsig
   temporalio/ui, temporalio/web, temporalio/admin-tools, almir/webhook, adnanh/webhook, redpandadata/console,
   minio/console, minio/mc, registry-ui, registry-frontend, kafka-manager, kowl, schema-registry-ui,
   elasticsearch-head, elasticvue, dejavu, redis-insight, mongoku, nosqlclient, supabase/studio, postgres-meta,
-  gantry, docker-gc, docker-prune, dockge, cloudflare-ddns, ofelia]
+  gantry, docker-gc, docker-prune, dockge, cloudflare-ddns, ofelia, pgweb, pghero, dbgate, cloudbeaver]
 cost:
   cpu: [300us, 5ms, 200ms]
   source: >-

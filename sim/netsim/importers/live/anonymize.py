@@ -127,8 +127,14 @@ def _anonymize_service(
     }
     renamed["command"] = [_anonymize_address(text, hosts) for text in settings.get("command", ())]
     renamed["volumes"] = [
-        {**item, "source": names.get_placeholder("volume", item["source"]), "target": "/data"}
-        for item in settings.get("volumes", ())
+        {
+            **item,
+            "source": names.get_placeholder("volume", item["source"]),
+            "target": f"/data{index or ''}",
+        }
+        for index, item in enumerate(
+            x for x in settings.get("volumes", ()) if x["type"] == "volume" and "source" in x
+        )
     ]
     if program := settings.get(NETSIM_EXTENSION_KEY):
         options = dict(program.get("software_options", {}))

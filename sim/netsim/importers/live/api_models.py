@@ -9,26 +9,18 @@ from __future__ import annotations
 import re
 from bisect import insort
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Annotated, Any
 
 from pydantic import Field
 
-from netsim.importers.command_line import CommandLine
-from netsim.importers.live.dropped_options import list_dropped_options
 from netsim.importers.live.redact import (
     drop_secret_labels,
-    extract_service_addresses,
-    select_routing_labels,
 )
-from netsim.importers.repository.container_files import ContainerFiles
-from netsim.importers.repository.processes import Process, find_main_process
-from netsim.scenario.health_commands import redact_health_command
-from netsim.scenario.programs import identify_program
+from netsim.importers.live.service_specs import STACK_NAMESPACE_LABEL
 
-_STACK_NAMESPACE_LABEL = "com.docker.stack.namespace"
 _SERVICE_NAME_LABEL = "com.docker.swarm.service.name"
 #: Ethernet, IPv4 and TCP (with timestamps) headers of one segment.
 ETHERNET_IP_TCP_HEADER_BYTES = 14 + 20 + 32
@@ -169,7 +161,7 @@ def parse_networks_response(
         if item["Scope"] != "swarm":
             settings = {"external": True, "name": item["Name"]}
         elif item["Driver"] != "overlay":
-            settings["driver"] = item["Driver"]
+            settings["driver"] = f"{item['Driver']} (swarm scope)"
         options = item.get("Options") or {}
         kept = {
             key: str(options[key])
@@ -183,31 +175,9 @@ def parse_networks_response(
                 {"subnet": config["Subnet"]}
                 for config in (item.get("IPAM") or {}).get("Config") or ()
             ]
-            settings |= {"ipam": {"config": subnets[:1]}} if subnets else {}
+            settings |= {"ipam": {"config": subnets}} if subnets else {}
         networks[item["Id"]] = (item["Name"], settings)
     return networks
-
-
-def parse_services_response(
-    response: Sequence[Mapping[str, Any]], networks: Mapping[str, tuple[str, Mapping[str, Any]]]
-) -> dict[str, dict[str, Any]]:
-    """Convert the Docker API's `GET /services` response to stack file settings by service name.
-
-    `networks` maps each network ID to its name and settings, as from `parse_networks_response`.
-    """
-    names = {item["Spec"]["Name"].lower() for item in response}
-    for item in response:
-        names |= {
-            alias.lower()
-            for net in _get_network_attachments(item["Spec"])
-            for alias in net.get("Aliases") or ()
-        }
-        names.add(_strip_stack_prefix(item["Spec"]).lower())
-    by_name = {
-        item["Spec"]["Name"]: _convert_service_to_compose(item["Spec"], networks, frozenset(names))
-        for item in response
-    }
-    return dict(sorted(by_name.items()))
 
 
 def parse_stack_names(response: Iterable[Mapping[str, Any]]) -> list[str]:
@@ -216,7 +186,7 @@ def parse_stack_names(response: Iterable[Mapping[str, Any]]) -> list[str]:
         {
             name
             for item in response
-            if (name := (item["Spec"].get("Labels") or {}).get(_STACK_NAMESPACE_LABEL))
+            if (name := (item["Spec"].get("Labels") or {}).get(STACK_NAMESPACE_LABEL))
         }
     )
 
@@ -283,191 +253,3 @@ def parse_stats_response(response: Mapping[str, Any]) -> ContainerStatsSample | 
     return ContainerStatsSample(
         at, usage / 1e9, received, sent, max(0, memory.get("usage", 0) - cached)
     )
-
-
-def _get_network_attachments(spec: Mapping[str, Any]) -> list[Mapping[str, Any]]:
-    return spec["TaskTemplate"].get("Networks") or spec.get("Networks") or []
-
-
-def _strip_stack_prefix(spec: Mapping[str, Any]) -> str:
-    """Return a service's name without its stack prefix."""
-    namespace = (spec.get("Labels") or {}).get(_STACK_NAMESPACE_LABEL, "")
-    return str(spec["Name"]).removeprefix(f"{namespace}_")
-
-
-def _convert_service_to_compose(
-    spec: Mapping[str, Any],
-    networks: Mapping[str, tuple[str, Mapping[str, Any]]],
-    names: frozenset[str],
-) -> dict[str, Any]:
-    task = spec["TaskTemplate"]
-    container = task.get("ContainerSpec") or {}
-    environment = [
-        (key, value)
-        for key, _, value in (item.partition("=") for item in container.get("Env") or ())
-    ]
-    arguments = [*(container.get("Command") or ()), *(container.get("Args") or ())]
-    settings: dict[str, Any] = {
-        "image": str(container.get("Image", "")).partition("@")[0],
-        "environment": dict(extract_service_addresses(environment, names)),
-        "command": [
-            address
-            for _, address in extract_service_addresses([("", item) for item in arguments], names)
-        ],
-        "networks": {
-            networks[item["Target"]][0]: {"aliases": item["Aliases"]}
-            if item.get("Aliases")
-            else None
-            for item in _get_network_attachments(spec)
-            if item["Target"] in networks
-        },
-        "ports": [
-            {
-                "target": port["TargetPort"],
-                "published": port.get("PublishedPort"),
-                "protocol": port["Protocol"],
-                "mode": port.get("PublishMode", "ingress"),
-            }
-            for port in (spec.get("EndpointSpec") or {}).get("Ports") or ()
-        ],
-        "volumes": [
-            {"type": "volume", "source": item["Source"], "target": item["Target"]}
-            for item in container.get("Mounts") or ()
-            if item.get("Type") == "volume" and item.get("Source")
-        ],
-        "x-netsim": _describe_program(spec, Process(arguments, dict(environment))),
-        "healthcheck": _convert_healthcheck(container.get("Healthcheck") or {}),
-        "stop_grace_period": _format_docker_duration(container.get("StopGracePeriod")),
-        "deploy": _drop_empty_settings(_build_deploy_section(spec, task)),
-    }
-    return _drop_empty_settings(settings)
-
-
-def _describe_program(spec: Mapping[str, Any], start: Process) -> dict[str, Any]:
-    """Return the name and options of the software that a service runs, as scenario settings.
-
-    A recording stores these instead of the command line.
-    """
-    image = str((spec["TaskTemplate"].get("ContainerSpec") or {}).get("Image", ""))
-    name = _strip_stack_prefix(spec)
-    process = find_main_process(start, ContainerFiles(), image)
-    command = CommandLine(process.arguments, process.environment, " ".join(start.arguments))
-    program = identify_program(image, name, command.recognize_software(image, name))
-    options = command.read_options(program)
-    settings = {
-        "software": program.name,
-        "software_options": options.values,
-        "unmodeled_options": list_dropped_options(
-            command, program, options, spec.get("Labels") or {}
-        ),
-    }
-    return _drop_empty_settings(settings)
-
-
-def _build_deploy_section(spec: Mapping[str, Any], task: Mapping[str, Any]) -> dict[str, Any]:
-    mode, settings = next(iter(spec["Mode"].items()))
-    modes = {"ReplicatedJob": "replicated-job", "GlobalJob": "global-job"}
-    placement = task.get("Placement") or {}
-    policy = task.get("RestartPolicy") or {}
-    spread = [item["Spread"]["SpreadDescriptor"] for item in placement.get("Preferences") or ()]
-    return {
-        "mode": modes.get(mode, mode.lower()),
-        "replicas": (settings or {}).get("Replicas", (settings or {}).get("TotalCompletions")),
-        "endpoint_mode": "dnsrr"
-        if (spec.get("EndpointSpec") or {}).get("Mode") == "dnsrr"
-        else None,
-        "labels": select_routing_labels(spec.get("Labels")),
-        "placement": _drop_empty_settings(
-            {
-                "constraints": placement.get("Constraints"),
-                "preferences": [{"spread": item} for item in spread],
-                "max_replicas_per_node": placement.get("MaxReplicas"),
-            }
-        ),
-        "resources": _drop_empty_settings(
-            {
-                key.lower(): _convert_resources((task.get("Resources") or {}).get(key) or {})
-                for key in ("Limits", "Reservations")
-            }
-        ),
-        "restart_policy": _drop_empty_settings(
-            {
-                "condition": policy.get("Condition"),
-                "delay": _format_docker_duration(policy.get("Delay")),
-                "max_attempts": policy.get("MaxAttempts"),
-                "window": _format_docker_duration(policy.get("Window")),
-            }
-        ),
-        "update_config": _convert_update_config(spec.get("UpdateConfig") or {}),
-        "rollback_config": _convert_update_config(spec.get("RollbackConfig") or {}),
-    }
-
-
-def _convert_resources(values: Mapping[str, Any]) -> dict[str, Any]:
-    cpus = values.get("NanoCPUs")
-    memory = values.get("MemoryBytes")
-    pids = values.get("Pids")
-    return _drop_empty_settings(
-        {
-            "cpus": f"{cpus / 1e9:g}" if cpus else None,
-            "memory": f"{memory}b" if memory else None,
-            "pids": pids,
-        }
-    )
-
-
-def _convert_update_config(values: Mapping[str, Any]) -> dict[str, Any]:
-    return _drop_empty_settings(
-        {
-            "parallelism": values.get("Parallelism"),
-            "delay": _format_docker_duration(values.get("Delay")),
-            "failure_action": values.get("FailureAction"),
-            "monitor": _format_docker_duration(values.get("Monitor")),
-            "max_failure_ratio": values.get("MaxFailureRatio"),
-            "order": values.get("Order"),
-        }
-    )
-
-
-def _convert_healthcheck(values: Mapping[str, Any]) -> dict[str, Any]:
-    """Convert a health check from the Docker API's format to stack file settings.
-
-    The command is replaced by a placeholder, because it can contain a password. The placeholder
-    shows only what the command needs from the service.
-    """
-    test = values.get("Test") or []
-    if not test:
-        return {}
-    if test[0] == "NONE":
-        return {"disable": True}
-    times = {"interval": "Interval", "timeout": "Timeout", "start_period": "StartPeriod"}
-    durations = {word: _format_docker_duration(values.get(key)) for word, key in times.items()}
-    placeholder = redact_health_command(tuple(test))
-    return _drop_empty_settings(
-        {"test": ["CMD", placeholder], **durations, "retries": values.get("Retries")}
-    )
-
-
-def _format_docker_duration(nanoseconds: int | None) -> str | None:
-    """Format nanoseconds as a Docker duration such as `30s` or `500ms`.
-
-    Returns None for 0 or None, for which Docker applies its default.
-    """
-    if not nanoseconds:
-        return None
-    for unit, size in (("s", 10**9), ("ms", 10**6), ("us", 10**3)):
-        if nanoseconds % size == 0:
-            return f"{nanoseconds // size}{unit}"
-    return f"{nanoseconds}ns"
-
-
-def _drop_empty_settings(settings: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the settings without those whose value is empty or zero.
-
-    A zero is kept for `replicas` and `parallelism`, where it differs from the default.
-    """
-    return {
-        key: item
-        for key, item in settings.items()
-        if item or (key in ("replicas", "parallelism") and item == 0)
-    }

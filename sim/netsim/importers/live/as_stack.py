@@ -39,7 +39,7 @@ def convert_swarm_to_stack(swarm: RecordedSwarm) -> Stack:
         for node in swarm.nodes
         if node.availability == "drain" and node.state == "ready"
     ]
-    tree: dict[str, Any] = {"version": "3.8", "services": {}, "networks": {}, "volumes": {}}
+    tree: dict[str, Any] = {"services": {}, "networks": {}, "volumes": {}}
     for name, settings in swarm.services.items():
         own = {
             networks[net]: settings
@@ -55,7 +55,8 @@ def convert_swarm_to_stack(swarm: RecordedSwarm) -> Stack:
             values["deploy"] = {**deploy, "placement": placement}
         tree["services"][services[name]] = {key: value for key, value in values.items() if value}
         for volume in settings.get("volumes", ()):
-            tree["volumes"][volume["source"]] = None
+            if volume["type"] == "volume" and "source" in volume:
+                tree["volumes"][volume["source"]] = volume.get("volume")
     tree["networks"] = {
         networks[name]: settings or None for name, settings in swarm.networks.items()
     }

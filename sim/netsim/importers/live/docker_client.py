@@ -19,11 +19,11 @@ from netsim.importers.live.api_models import (
     parse_container_response,
     parse_networks_response,
     parse_nodes_response,
-    parse_services_response,
     parse_stack_names,
     parse_stats_response,
 )
 from netsim.importers.live.errors import SwarmReadError
+from netsim.importers.live.service_specs import list_attachments, parse_services_response
 
 #: Heavily loaded nodes have been seen to take 50 s to respond.
 DEFAULT_TIMEOUT_S = 60.0
@@ -175,6 +175,9 @@ def _read_swarm_state_from_manager(client: Any, swarm: RecordedSwarm) -> None:
     services = client.services()
     swarm.nodes = parse_nodes_response(nodes)
     known = parse_networks_response(networks)
+    # A service names the host network by an ID of the swarm, which the daemon does not list.
+    for attachment in (each for item in services for each in list_attachments(item["Spec"])):
+        known.setdefault(attachment["Target"], ("host", {"external": True, "name": "host"}))
     swarm.services = parse_services_response(services, known)
     used = {name for item in swarm.services.values() for name in item.get("networks", ())}
     swarm.networks = {

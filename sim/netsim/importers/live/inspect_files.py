@@ -13,12 +13,12 @@ from netsim.importers.live.api_models import (
     RecordedSwarm,
     parse_networks_response,
     parse_nodes_response,
-    parse_services_response,
     parse_stack_names,
 )
 from netsim.importers.live.errors import SwarmFileError, SwarmReadError
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import SwarmRecording
+from netsim.importers.live.service_specs import list_attachments, parse_services_response
 from netsim.importers.stack.importer import ImportedStack
 from netsim.scenario.cluster_options import ClusterOptions
 from netsim.scenario.file_scope import COMMAND_LINE
@@ -58,8 +58,7 @@ def read_inspect_files(paths: Sequence[Path]) -> RecordedSwarm:
         attached = dict.fromkeys(
             attachment["Target"]
             for service in services
-            for spec in (service["Spec"]["TaskTemplate"], service["Spec"])
-            for attachment in spec.get("Networks") or ()
+            for attachment in list_attachments(service["Spec"])
         )
         unknown = {
             key: (f"network-{key[:6]}", dict[str, Any]()) for key in attached.keys() - networks

@@ -14,6 +14,7 @@ from dataclasses import dataclass, field, replace
 from netsim.core.grouping import group_by_key
 from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
 from netsim.importers.stack.conventions import (
+    get_external_kinds,
     is_for_operators,
     is_named_like,
     is_one_shot,
@@ -42,6 +43,7 @@ from netsim.scenario.programs import DATA_STORE_ROLES, MONITORING_ROLES
 from netsim.scenario.yaml_tree import YamlNode
 
 CONFIDENCE_EXPLICIT, CONFIDENCE_INFERRED, CONFIDENCE_ASSUMED = "explicit", "inferred", "assumed"
+_LOOPBACK_PATTERN = re.compile(r"([\w+]+://([^/@]*@)?)?(localhost|127\.0\.0\.1)([:/]|$)")
 _CLI_OPTION_PATTERN = re.compile(r"--?([A-Za-z][\w.-]*)(?:=(.*))?", re.DOTALL)
 _SHELL_VARIABLE_PATTERN = re.compile(r"\$\{?(\w+)")
 _CONFIG_WRITING_COMMAND_PATTERN = re.compile(
@@ -98,6 +100,8 @@ class CallCollector:
     stack: Stack
     roles: dict[str, str]
     calls: dict[tuple[str, str], StackCall] = field(default_factory=dict)
+    _callers: dict[str, list[str]] = field(default_factory=dict)
+    _callees: dict[str, list[str]] = field(default_factory=dict)
 
     def add(
         self,
@@ -115,6 +119,8 @@ class CallCollector:
         """
         if source == to or (source, to) in self.calls:
             return
+        self._callers.setdefault(to, []).append(source)
+        self._callees.setdefault(source, []).append(to)
         file, line = node if isinstance(node, tuple) else (node.file, node.line)
         shown = re.sub(r"(://[^:/@\s]*:)[^@\s]*@", r"\1***@", " ".join(evidence.split()))
         self.calls[source, to] = StackCall(
@@ -143,11 +149,11 @@ class CallCollector:
 
     def list_callers(self, name: str) -> list[str]:
         """Return the services that call the given one."""
-        return [source for source, to in self.calls if to == name]
+        return list(self._callers.get(name, ()))
 
     def list_callees(self, name: str) -> list[str]:
         """Return the services that the given one calls."""
-        return [to for source, to in self.calls if source == name]
+        return list(self._callees.get(name, ()))
 
 
 def infer_calls(stack: Stack) -> list[StackCall]:
@@ -161,10 +167,40 @@ def infer_calls(stack: Stack) -> list[StackCall]:
     _add_inferred_calls(graph)
     _add_calls_to_unused_data_stores(graph)
     order = {name: k for k, name in enumerate(stack.services)}
-    calls = sorted(graph.calls.values(), key=lambda call: (order[call.source], call.line))
+    astray = {
+        (name, role)
+        for name, each in stack.services.items()
+        for _, _, role in list_loopback_stores(stack, each)
+    }
+    # The order of a start, for example, is no evidence of a call that the settings send elsewhere.
+    kept = (
+        call
+        for call in graph.calls.values()
+        if call.confidence == CONFIDENCE_EXPLICIT
+        or (call.source, graph.roles[call.to]) not in astray
+    )
+    calls = sorted(kept, key=lambda call: (order[call.source], call.line))
     for replica_set in list_replica_sets(stack):
         calls = _merge_calls_to_replica_set(stack, calls, replica_set)
     return calls
+
+
+def list_loopback_stores(stack: Stack, service: StackService) -> list[tuple[str, YamlNode, str]]:
+    """Return the variable, node and role of each store of a stack that is sought at localhost."""
+    if infer_service_role(service) not in ("app", "worker") or service.process.others:
+        return []
+    if any(stack.get_external_name("networks", each) == "host" for each in service.networks):
+        return []
+    found = []
+    for key, node in service.get_mapping_at_path("environment").items():
+        # A default in the file yields to the value that the deployment supplies.
+        if "$" in node.text or not _LOOPBACK_PATTERN.match(str(node.value)):
+            continue
+        for role, kind in get_external_kinds().items():
+            is_store = role in DATA_STORE_ROLES and re.search(kind["pattern"], key, re.IGNORECASE)
+            if is_store and role in map(infer_service_role, stack.services.values()):
+                found.append((key, node, role))
+    return found
 
 
 def list_proxies(stack: Stack) -> dict[str, StackProxy]:
@@ -367,8 +403,13 @@ def _add_inferred_calls(graph: CallCollector) -> None:
     for name, service in graph.stack.services.items():
         if not _lists_backends(graph.stack, name):
             _add_dependency_calls(graph, name, service)
+    stores = group_by_key(
+        (identify_service(each).product, name)
+        for name, each in graph.stack.services.items()
+        if graph.roles[name] in DATA_STORE_ROLES and each.task_count
+    )
     for name, service in graph.stack.services.items():
-        _add_calls_from_variable_names(graph, service)
+        _add_calls_from_variable_names(graph, service, stores)
         _add_calls_typical_for_image(graph, service)
         if graph.roles[name] == "tunnel":
             _add_tunnel_to_proxy_call(graph, name)
@@ -459,7 +500,9 @@ def _add_calls_typical_for_image(graph: CallCollector, service: StackService) ->
             )
 
 
-def _add_calls_from_variable_names(graph: CallCollector, service: StackService) -> None:
+def _add_calls_from_variable_names(
+    graph: CallCollector, service: StackService, stores_by_product: dict[str, list[str]]
+) -> None:
     """Infer a service's calls to data stores from the names of its environment variables.
 
     For example, `KAFKA_TOPIC` implies a call to the stack's Kafka service. If several services run
@@ -476,15 +519,9 @@ def _add_calls_from_variable_names(graph: CallCollector, service: StackService) 
         if key in stored:
             continue
         product = key.lower().partition("_")[0]
-        stores = [
-            name
-            for name, other in graph.stack.services.items()
-            if identify_service(other).product == product
-            and graph.roles[name] in DATA_STORE_ROLES
-            and other.task_count
-            and graph.stack.list_shared_networks(name, service.name)
-        ]
-        if product and stores and product not in used:
+        candidates = () if product in used else stores_by_product.get(product, ())
+        stores = [x for x in candidates if graph.stack.list_shared_networks(x, service.name)]
+        if product and stores:
             target = max(stores, key=lambda name: count_shared_prefix(name, service.name))
             graph.add(service.name, target, node, f"{key} is set", CONFIDENCE_INFERRED)
 

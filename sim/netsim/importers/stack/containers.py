@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
+from netsim.core.data_files import load_data_table
 from netsim.core.messages import message
 from netsim.importers.repository.builds import Build, read_build_key
 from netsim.importers.repository.container_files import ContainerFiles, Layer
@@ -51,8 +52,21 @@ def inspect_services(
         )
         start = _make_first_process(service, service.built_image, files.workdir)
         process = find_main_process(start, files, service.base_image)
-        result[name] = replace(service, files=files, first_process=start, process=process)
+        folders = tuple(
+            x.source for x in service.mounts if _has_only_settings(repository, x.source)
+        )
+        result[name] = replace(
+            service, files=files, first_process=start, process=process, settings_folders=folders
+        )
     return result
+
+
+def _has_only_settings(repository: Repository, source: str) -> bool:
+    folder = os.path.join(repository.folder, source)
+    names = repository.list_folder(folder) if source.startswith(".") else []
+    files = [x for x in names if x[0] != "." and os.path.isfile(os.path.join(folder, x))]
+    pattern = load_data_table("stack_conventions.yaml")["patterns"]["settings_file"]
+    return bool(files) and all(re.search(pattern, each) and each != "acme.json" for each in files)
 
 
 def _list_images(

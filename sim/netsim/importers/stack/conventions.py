@@ -59,10 +59,17 @@ def is_named_like(kind: str, service: StackService) -> bool:
     return kind != "web" and re.fullmatch(words[kind], image) is not None
 
 
+def list_admin_ports(service: StackService) -> list[int]:
+    """Return the ports at which the program in a service's image can be reconfigured."""
+    name = re.split("[:@]", service.image.rpartition("/")[2])[0]
+    return list(_load_conventions()["admin_ports"].get(name, ()))
+
+
 def list_web_ports(service: StackService) -> list[StackPort]:
     """Return the published TCP ports that can carry web requests, the most likely first."""
     web = _load_conventions()["web_ports"]
     other = {port for ports in _load_conventions()["other_ports"].values() for port in ports}
+    other.update(list_admin_ports(service))
     return sorted(
         (port for port in service.ports if port.protocol == "tcp" and port.target not in other),
         key=lambda port: (
@@ -104,7 +111,7 @@ def is_one_shot(service: StackService) -> bool:
         return False
     if identify_service(service).is_stateful and not service.arguments:
         return False  # Only another command makes the image of a data store run a client.
-    return _get_restart_condition(service) in ("none", "no") or _is_setup_step(service)
+    return _get_restart_condition(service) == "none" or _is_setup_step(service)
 
 
 def has_finished(service: StackService) -> bool:

@@ -13,6 +13,7 @@ from netsim.importers.stack.call_graph import (
     CONFIDENCE_EXPLICIT,
     StackCall,
     infer_calls,
+    list_loopback_stores,
     list_proxies,
     list_replica_sets,
 )
@@ -20,6 +21,7 @@ from netsim.importers.stack.closed_ports import find_closed_ports, find_loopback
 from netsim.importers.stack.container_facts import find_container_notes
 from netsim.importers.stack.conventions import (
     is_one_shot,
+    list_admin_ports,
 )
 from netsim.importers.stack.deploy_checks import (
     find_base_file,
@@ -69,6 +71,7 @@ from netsim.importers.stack.service import (
     is_kept_on_managers,
     parse_constraints,
 )
+from netsim.importers.stack.spec_rules import find_rejected_specs
 from netsim.importers.stack.storage import (
     classify_storage,
 )
@@ -130,9 +133,11 @@ def collect_findings(
     if base := find_base_file(stack):
         detail = message("stack.override_file", base=os.path.basename(base))
         linted = [make_finding(FINDING_OVERRIDE_FILE, (stack.files[0], 0), detail)]
+        rejected = []
     else:
+        rejected = list(find_rejected_specs(stack))
         linted = lint_stack(stack, calls)
-    unique = list(dict.fromkeys([*findings, *find_deploy_errors(stack), *linted]))
+    unique = list(dict.fromkeys([*findings, *find_deploy_errors(stack), *rejected, *linted]))
     unique = separate_unchecked(stack, unique)
     unique += dict.fromkeys(find_dropped_settings(stack))
     unique += [*find_unmodeled_settings(stack), *find_container_notes(stack)]
@@ -191,8 +196,10 @@ def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
     stack = replace(stack, ignore_rules=[*stack.ignore_rules, *rules])
     findings = [
         *find_health_check_cycles(stack),
+        *_find_checks_without_probe(stack),
         *find_closed_ports(stack),
         *find_loopback_upstreams(stack),
+        *_find_stores_at_loopback(stack),
         *_find_builds_without_image(stack),
         *_find_unmet_constraints(stack),
         *_find_unreachable_callees(stack, calls),
@@ -236,6 +243,27 @@ def _rank_for_users(finding: Finding, auxiliary: Collection[str]) -> Finding:
     if is_auxiliary and finding.is_risk and finding.code != "exposed-port":
         return finding.model_copy(update={"harm": HarmLevel.LOST_RESERVE})
     return finding
+
+
+def _find_checks_without_probe(stack: Stack) -> Iterator[Finding]:
+    """Find the health checks that the daemon never runs, so that their tasks wait forever."""
+    for service in stack.list_services_to_check("healthcheck-invalid"):
+        if service.has_healthcheck and service.health_test[:1] not in (
+            (),
+            ("CMD",),
+            ("CMD-SHELL",),
+        ):
+            detail = message("stack.check_without_probe", service=service.name)
+            yield make_finding(
+                "healthcheck-invalid", service.healthcheck or service.location, detail
+            )
+
+
+def _find_stores_at_loopback(stack: Stack) -> Iterator[Finding]:
+    for service in stack.list_services_to_check("loopback-store"):
+        for key, node, _ in list_loopback_stores(stack, service)[:1]:
+            detail = message("stack.loopback_store", service=service.name, key=key)
+            yield make_finding("loopback-store", node, detail)
 
 
 def _find_builds_without_image(stack: Stack) -> Iterator[Finding]:
@@ -325,7 +353,9 @@ def _find_exposed_ports(stack: Stack) -> Iterator[Finding]:
         ports = [
             port
             for port in service.ports
-            if role in (*_INTERNAL_ONLY_SERVICE_ROLES, *_OPERATOR_ROLES) and port.published
+            if port.published
+            if role in (*_INTERNAL_ONLY_SERVICE_ROLES, *_OPERATOR_ROLES)
+            or port.target in list_admin_ports(service)
         ]
         if ports:
             detail = message(

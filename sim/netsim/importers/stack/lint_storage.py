@@ -68,7 +68,8 @@ def find_data_on_node_local_disks(stack: Stack) -> Iterator[Finding]:
         matters = program.is_stateful or program.role == "metrics" or is_single
         if mount is None or not matters or "global" in service.mode or is_one_shot(service):
             continue
-        if _describe_wrong_data_mount(service) and _names_release(service):
+        is_misplaced = _describe_wrong_data_mount(service) and _names_release(service)
+        if is_misplaced or _needs_hostname(service):
             continue
         is_pinned = find_pinning_constraint(service) or find_label_constraint(service)
         if is_pinned and program.has_data:
@@ -118,23 +119,25 @@ def find_databases_without_volumes(stack: Stack) -> Iterator[Finding]:
     """Warn about data stores whose data is inside the container, or in an anonymous volume."""
     for name, service in stack.services.items():
         program = identify_service(service)
-        if not (
-            program.has_data and find_well_known_image_name(service.image) and service.has_tasks
-        ):
+        if not (find_well_known_image_name(service.image) and service.has_tasks):
             continue
         has_data_mount = any(map(is_data_mount, service.mounts))
-        if not has_data_mount and not is_one_shot(service):
+        if program.has_data and not has_data_mount and not is_one_shot(service):
             detail = message("stack.no_data_volume", service=name)
             fix = message("stack_fix.mount_with_hostname") if _needs_hostname(service) else None
             yield make_finding("no-data-volume", service.location, detail, fix)
-        elif finding := _describe_wrong_data_mount(service):
+        elif has_data_mount and _needs_hostname(service):
+            detail = message("stack.data_under_hostname", service=name)
+            yield make_finding("data-under-hostname", service.location, detail)
+        elif program.is_stateful and (finding := _describe_wrong_data_mount(service)):
             yield finding
 
 
 def _needs_hostname(service: StackService) -> bool:
     """Return whether a store keeps its data under its hostname, which each task gets anew."""
     rule = identify_service(service).facts.get("data_under_hostname")
-    if not rule or service.get_text_at_path("hostname"):
+    hostname = service.get_text_at_path("hostname")
+    if not rule or (hostname and ".Task.ID" not in hostname) or service.node.get_child("env_file"):
         return False
     return rule["unless_variable"] not in service.variables
 

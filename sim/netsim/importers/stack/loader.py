@@ -80,6 +80,10 @@ class Stack:
     origins: Mapping[str, Stack] = field(default_factory=dict)
     #: Holds the result of `list_proxies`, which parses files.
     proxy_cache: dict[str, Any] | None = field(default=None, init=False, compare=False)
+    #: The services with each image and cluster seed, once `classify_storage` has needed them.
+    services_by_seed: dict[tuple[str, str], list[str]] = field(
+        default_factory=dict, init=False, compare=False
+    )
     repository: Repository = field(default_factory=Repository)
     variables: SubstitutedValues = field(default_factory=SubstitutedValues)
     defaulted_variables: Mapping[str, YamlNode] = field(default_factory=dict)
@@ -183,6 +187,7 @@ def parse_stack(
         services = merge_services(services, own) if services else own
         for section in TOP_LEVEL_RESOURCE_SECTIONS:
             sections[section] |= get_mapping_entries(tree.get_child(section))
+    _join_networks_of_one_name(services, sections["networks"])
     by_name = {name: StackService(name, entry) for name, entry in services.items()}
     # A running swarm or a set of traces has a name instead of a path, and no files around it.
     first = texts[0][0]
@@ -205,6 +210,23 @@ def parse_stack(
         variables=interpolator.substituted,
         defaulted_variables=interpolator.defaulted_variables,
     )
+
+
+def _join_networks_of_one_name(
+    services: Mapping[str, YamlEntry], networks: Mapping[str, YamlEntry]
+) -> None:
+    """Attach services by the first of several keys that stand for the same network."""
+    first_by_name: dict[str, str] = {}
+    first_by_key = {}
+    for key, entry in networks.items():
+        is_external = entry.value.get_value("external") not in (None, False)
+        name = entry.value.get_value("name") or entry.value.get_value("external", "name")
+        if name or is_external:
+            first_by_key[key] = first_by_name.setdefault(str(name or key), key)
+    for service in services.values():
+        attached = get_mapping_entries(service.value.get_child("networks"))
+        for key in [each for each in attached if first_by_key.get(each, each) != each]:
+            attached.setdefault(first_by_key[key], attached.pop(key))
 
 
 def _parse_yaml(file: str, text: str, findings: FindingLog) -> YamlNode:

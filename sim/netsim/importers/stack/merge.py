@@ -30,8 +30,8 @@ _LISTS_REPLACED_ON_MERGE = ("command", "entrypoint")
 _KEYS_WHERE_ZERO_OVERRIDES = ("replicas", "parallelism", "max_attempts", "retries")
 #: Mappings in which an empty string does override.
 _KEYS_WHERE_EMPTY_STRING_OVERRIDES = ("labels", "sysctls", "options")
-#: Durations, for which zero does not override.
-_DURATION_KEYS = (
+#: Durations and sizes, for which zero does not override.
+QUANTITY_KEYS = (
     "delay",
     "window",
     "monitor",
@@ -39,6 +39,8 @@ _DURATION_KEYS = (
     "timeout",
     "start_period",
     "start_interval",
+    "stop_grace_period",
+    "memory",
 )
 ZERO_DURATION_PATTERN = re.compile(r"(0+(\.0*)?(ns|us|µs|ms|s|m|h)?)+")
 
@@ -97,7 +99,7 @@ def _merge_values(key: str, base: YamlNode, override: YamlNode, parent: str) -> 
         return override.with_value(_merge_mappings(base, override, key))
     if parent in _KEYS_WHERE_EMPTY_STRING_OVERRIDES or key in _KEYS_WHERE_ZERO_OVERRIDES:
         return base if override.value is None else override
-    if key in _DURATION_KEYS and ZERO_DURATION_PATTERN.fullmatch(str(override.value)):
+    if key in QUANTITY_KEYS and ZERO_DURATION_PATTERN.fullmatch(str(override.value)):
         return base
     return override if override.value else base
 

@@ -8,6 +8,7 @@ commands become lists. A value that Docker would reject is read as it was probab
 from __future__ import annotations
 
 import os
+import re
 import shlex
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -22,6 +23,10 @@ from netsim.scenario.problems import ScenarioError
 from netsim.scenario.text_files import read_text
 from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode
 
+#: A `#` starts a comment only where a word would start.
+_WORD_OR_COMMENT_PATTERN = re.compile(
+    r"""#[^\n]*|((?:\\.|"(?:\\.|[^"\\])*+"|'[^']*+'|[^\s\\"'])++)""", re.DOTALL
+)
 _NormalizerByKey = Mapping[str, Callable[[YamlNode], YamlNode]]
 
 
@@ -124,7 +129,7 @@ class ServiceSyntaxNormalizer:
         if isinstance(node.value, list):
             return node
         try:
-            settings = shlex.split(format_scalar(node.value))
+            settings = shlex.split(_WORD_OR_COMMENT_PATTERN.sub(r"\1", format_scalar(node.value)))
         except ValueError:
             self.findings.add_docker_rejection(
                 node, message("stack.unterminated_command"), message("stack_fix.close_quotes")
@@ -192,7 +197,12 @@ class ServiceSyntaxNormalizer:
         entries = {}
         for line, said in enumerate(text.splitlines(), 1):
             variable, equals, value = said.lstrip().partition("=")
-            if variable and not variable.startswith("#") and (equals or variable in self.values):
+            if variable.startswith("#") or not said.strip():
+                continue
+            if not variable or re.search(r"\s", variable):
+                reason = "a variable's name is empty or contains whitespace, as after export"
+                self.findings.add_docker_rejection((path, line), f"invalid env file: {reason}")
+            elif equals or variable in self.values:
                 node = YamlNode(path, line, 1, value if equals else self.values[variable])
                 entries[variable] = YamlEntry(line, 1, node)
         return entries

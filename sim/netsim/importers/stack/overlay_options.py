@@ -6,7 +6,6 @@ subtracts the tunnel headers (`maxMTU` in drivers/overlay/encryption.go).
 
 from __future__ import annotations
 
-from netsim.importers.stack.scalars import format_scalar
 from netsim.scenario.yaml_tree import YamlNode
 
 MTU_OPTION = "com.docker.network.driver.mtu"
@@ -16,9 +15,8 @@ _ESP_ALIGNMENT_BYTES = 4
 
 
 def is_encrypted(network: YamlNode | None) -> bool:
-    """Return whether the options of a network turn IPsec on, which an empty value does too."""
-    option = network.find(("driver_opts", "encrypted")) if network else None
-    return option is not None and format_scalar(option.value).lower() not in ("false", "0")
+    """Return whether the options of a network turn IPsec on, which any value does."""
+    return network is not None and network.find(("driver_opts", "encrypted")) is not None
 
 
 def to_container_mtu_bytes(network: YamlNode | None, option_bytes: int) -> int:

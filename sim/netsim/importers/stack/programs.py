@@ -74,16 +74,20 @@ def _runs_no_server(service: StackService) -> bool:
     start = r"(?:^|[;&|\n(]|\b(?:exec|until|while|do|then|gosu \S+)\s|sh\s-\w*c\s)\s*(?:[\w./-]*/)?"
     runs_client = re.search(rf"{start}(?:{rules['store_clients']})(?!\S)", text)
     runs_server = re.search(rf"{start}(?:{rules['store_servers']})(?!\S)", text)
-    return bool(runs_client or _runs_other_script(service)) and not runs_server
+    script = re.search(rf"{start}([\w.-]+\.sh)\b", command)
+    runs_script = _runs_other_script(service, service.process.text) or (
+        script and _runs_other_script(service, script[1])
+    )
+    return bool(runs_client or runs_script) and not runs_server
 
 
-def _runs_other_script(service: StackService) -> bool:
-    """Return whether the main process is a script, and nothing suggests that it starts a server."""
+def _runs_other_script(service: StackService, command: str) -> bool:
+    """Return whether a command is a script, and nothing suggests that it starts a server."""
     rules = load_process_rules()
-    script = re.match(rules["scripts"], service.process.text)
+    script = re.match(rules["scripts"], command)
     if not script or service.has_healthcheck or not find_software_for_image(service.base_image):
         return False
-    return not re.search(rules["server_scripts"], service.process.text)
+    return not re.search(rules["server_scripts"], command)
 
 
 def _has_data_volume(service: StackService) -> bool:

@@ -9,11 +9,20 @@ from __future__ import annotations
 
 import math
 import re
+from contextlib import suppress
 from datetime import UTC, datetime
 from decimal import Decimal
+from fractions import Fraction
 
 import yaml
 
+from netsim.core.units import (
+    DURATION_UNITS,
+    MAX_DURATION_PS,
+    UnitError,
+    format_exact_duration,
+    parse_duration,
+)
 from netsim.scenario.yaml_tree import INF_OR_NAN_PATTERN, Scalar, YamlDialect
 
 _FLOAT_PATTERN = re.compile(r"[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?")
@@ -22,7 +31,9 @@ _TIMESTAMP_PATTERN = re.compile(
     r"(\d{4})-(\d{1,2})-(\d{1,2})"
     r"(?:(?:([Tt])|\s+)(\d{1,2}):(\d{1,2}):(\d{1,2})(\.\d{1,9})?(Z|[-+]\d\d:\d\d)?)?"
 )
-_MEMORY_SIZE_PATTERN = re.compile(r"(\d+(?:\.\d*)?|\.\d+) ?(?:([kmgtp])(?:i?b)?|b)?", re.IGNORECASE)
+_MEMORY_SIZE_PATTERN = re.compile(
+    r"(\+?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d{1,2})?) ?(?:([kmgtp])(?:i?b)?|b)?", re.IGNORECASE
+)
 _DURATION_PART_PATTERN = re.compile(r"(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)")
 #: An integer outside this range is read as a float.
 _MIN_INTEGER = -(2**63)
@@ -44,7 +55,7 @@ def parse_scalar(event: yaml.ScalarEvent) -> Scalar:
 
 
 #: The YAML dialect of stack files. Only the first document of a file is read.
-DOCKER_YAML_DIALECT = YamlDialect(parse_scalar, ignores_later_documents=True)
+DOCKER_YAML_DIALECT = YamlDialect(parse_scalar, ignores_later_documents=True, needs_text_keys=True)
 
 
 def _parse_number(text: str) -> Scalar:
@@ -104,6 +115,24 @@ def parse_memory_bytes(text: str) -> int | None:
         if match is None
         else int(float(match[1]) * 1024 ** " kmgtp".index((match[2] or " ").lower()))
     )
+
+
+def parse_cpus(text: str) -> float | None:
+    """Parse a number of CPUs, which is 0 if the text is empty. Return None if it is invalid."""
+    if not re.fullmatch(r"|\+?(\d+\.?\d*|\.\d+)([eE][-+]?\d{1,2})?|\d+/[1-9]\d*", text[:99]):
+        return None
+    cpus = Fraction(text[:99] or 0)
+    return float(cpus) if (cpus * 10**9).denominator == 1 else None
+
+
+def convert_duration(text: str) -> str:
+    """Return a Go duration in the notation and the range of a scenario."""
+    parts = _DURATION_PART_PATTERN.findall(text)
+    duration_ps = int(sum(Fraction(number) * DURATION_UNITS[unit] for number, unit in parts))
+    with suppress(UnitError):
+        parse_duration(text)
+        return text
+    return format_exact_duration(min(duration_ps, MAX_DURATION_PS))
 
 
 def is_duration(text: str) -> bool:

@@ -13,7 +13,7 @@ from netsim.importers.repository.dockerfile import BuiltImage, Setting
 from netsim.importers.repository.processes import Process
 from netsim.importers.stack.interpolation import load_compose_schema
 from netsim.importers.stack.normalize import get_list_items, get_mapping_entries
-from netsim.importers.stack.scalars import format_scalar
+from netsim.importers.stack.scalars import format_scalar, parse_cpus
 from netsim.scenario.programs import Program
 from netsim.scenario.schema.placement import parse_constraint
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode
@@ -47,12 +47,14 @@ class VolumeMount:
         source: The volume name or host path. Empty if there is none.
         target: The path in the container.
         node: The YAML node that defines the mount.
+        has_settings: Whether its source is a folder of settings or code in the repository.
     """
 
     kind: str
     source: str
     target: str
     node: YamlNode
+    has_settings: bool = False
 
     @property
     def is_read_only(self) -> bool:
@@ -74,6 +76,8 @@ class StackService:
     #: The entrypoint and command of its containers, and the main process that they lead to.
     first_process: Process = field(default_factory=Process, compare=False)
     process: Process = field(default_factory=Process, compare=False)
+    #: The sources of its bind mounts that hold only settings or code of the repository.
+    settings_folders: tuple[str, ...] = field(default=(), compare=False)
     #: Holds the result of `identify_service`, which most checks need.
     program_cache: list[Program] = field(default_factory=list, init=False, compare=False)
 
@@ -184,10 +188,8 @@ class StackService:
 
     def get_cpus(self, kind: str) -> float | None:
         """Return the CPUs in the service's "limits" or "reservations", or None if not valid."""
-        text = self.get_text_at_path("deploy", "resources", kind, "cpus")
-        if not re.fullmatch(r"\d*\.?\d+", text):
-            return None
-        return float(text) if float(text) >= get_min_resource("cpus") else None
+        cpus = parse_cpus(self.get_text_at_path("deploy", "resources", kind, "cpus"))
+        return cpus if cpus and cpus >= get_min_resource("cpus") else None
 
     @property
     def ports(self) -> tuple[StackPort, ...]:
@@ -198,8 +200,8 @@ class StackService:
             published = node.get_value("published")
             if isinstance(target, int):
                 outer = published if isinstance(published, int) and published else None
-                mode = str(node.get_value("mode") or "ingress")
-                protocol = str(node.get_value("protocol") or "tcp")
+                mode = str(node.get_value("mode") or "ingress").lower()
+                protocol = str(node.get_value("protocol") or "tcp").lower()
                 parsed.append(StackPort(target, outer, protocol, mode, node))
         return tuple(parsed)
 
@@ -212,6 +214,7 @@ class StackService:
                 str(node.get_value("source") or ""),
                 str(node.get_value("target") or ""),
                 node,
+                node.get_value("source") in self.settings_folders,
             )
             for node in get_list_items(self.get_yaml_node_at_path("volumes"))
         )

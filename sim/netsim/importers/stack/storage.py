@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from netsim.core.grouping import group_by_key
 from netsim.importers.stack.conventions import get_pattern, is_one_shot
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import identify_service
@@ -33,9 +34,13 @@ def _is_cluster_member(stack: Stack, service: StackService) -> bool:
     command = " ".join(str(node.value) for node in service.arguments)
     if get_pattern("cluster_command").search(command):
         return True
-    seeds = _list_seeds(service)
-    peers = (x for x in stack.services.values() if x.image == service.image)
-    return any(seeds & _list_seeds(peer) for peer in peers if peer.name != service.name)
+    if not stack.services_by_seed:
+        pairs = (
+            ((x.image, seed), x.name) for x in stack.services.values() for seed in _list_seeds(x)
+        )
+        stack.services_by_seed.update(group_by_key(pairs))
+    peers = (stack.services_by_seed.get((service.image, seed), ()) for seed in _list_seeds(service))
+    return any(name != service.name for names in peers for name in names)
 
 
 def _list_seeds(service: StackService) -> set[str]:
@@ -86,6 +91,8 @@ def may_be_shared(stack: Stack, mount: VolumeMount) -> bool:
 def is_data_mount(mount: VolumeMount) -> bool:
     """Return whether a service writes lasting data to a mount. Logs and settings do not count."""
     if mount.is_read_only or not mount.source or get_pattern("log_target").search(mount.target):
+        return False
+    if mount.has_settings:
         return False
     if mount.kind != "bind" or get_pattern("data_file").search(mount.target):
         return True

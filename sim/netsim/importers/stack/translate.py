@@ -7,10 +7,10 @@ settings that the Docker CLI accepts but the daemon rejects.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from ipaddress import IPv4Network
+from ipaddress import IPv4Address, IPv4Network, collapse_addresses
 from typing import Any
 
 from pydantic import ValidationError
@@ -26,7 +26,7 @@ from netsim.importers.stack.conventions import (
 from netsim.importers.stack.external import list_unreachable_ports
 from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.merge import ZERO_DURATION_PATTERN
+from netsim.importers.stack.merge import QUANTITY_KEYS, ZERO_DURATION_PATTERN
 from netsim.importers.stack.needs import NeedFinder
 from netsim.importers.stack.normalize import (
     get_list_items,
@@ -34,14 +34,14 @@ from netsim.importers.stack.normalize import (
     make_mapping_node,
     normalize_key_value_pairs,
 )
-from netsim.importers.stack.overlay_options import MTU_OPTION, is_encrypted, to_container_mtu_bytes
+from netsim.importers.stack.overlay_options import MTU_OPTION, to_container_mtu_bytes
 from netsim.importers.stack.programs import (
     correct_role_of_namesake,
     identify_service,
     identify_software_from_settings,
     read_service_options,
 )
-from netsim.importers.stack.scalars import format_scalar
+from netsim.importers.stack.scalars import convert_duration, format_scalar, is_duration, parse_cpus
 from netsim.importers.stack.service import StackService, get_min_resource
 from netsim.importers.stack.storage import (
     classify_storage,
@@ -65,9 +65,13 @@ _UPDATE_CONFIG_KEYS = (
     "max_failure_ratio",
     "order",
 )
+_LOCAL_DRIVERS = ("bridge", "host", "null", "macvlan", "ipvlan")
+#: The largest values that a scenario takes. Larger ones make no difference.
+_MAX_BY_KEY = {"retries": 1000, "max_attempts": 10**6, "parallelism": 10**6, "pids": 10**7}
 #: Docker's schema allows any text for these keys, but the conversion or the daemon does not.
 _CHOICES_BY_KEY = {
     "mode": ("replicated", "global", "replicated-job", "global-job"),
+    "endpoint_mode": ("vip", "dnsrr"),
     "condition": ("any", "on-failure", "none"),
     "failure_action": ("pause", "continue", "rollback"),
     "order": ("stop-first", "start-first"),
@@ -171,9 +175,11 @@ class StackTranslator:
             self.findings.add_docker_rejection(node, detail, fix)
         return False
 
-    def _read_policy(self, service: StackService, node: YamlNode) -> dict[str, YamlEntry]:
+    def _read_policy(
+        self, service: StackService, node: YamlNode, keeps_zero: str = ""
+    ) -> dict[str, YamlEntry]:
         """Return the keys of a restart or update policy that are set, and that Docker accepts."""
-        given = _drop_null_and_zero_values(node)
+        given = _read_settings(node, keeps_zero=keeps_zero)
         return {k: v for k, v in given.items() if self._check_choice(service, k, v.value)}
 
     def _translate_image(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
@@ -200,7 +206,8 @@ class StackTranslator:
 
     def _translate_endpoint_mode(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         mode = _locate(service, "deploy", "endpoint_mode")
-        if mode.value != "dnsrr":
+        mode = mode.with_value(mode.value.lower() if isinstance(mode.value, str) else None)
+        if not self._check_choice(service, "endpoint_mode", mode) or mode.value == "vip":
             return
         if any(port.mode != "host" for port in service.ports):
             detail = message("stack.dnsrr_with_ingress", service=service.name)
@@ -271,7 +278,7 @@ class StackTranslator:
             settings: dict[str, Scalar] = {
                 "target": port.target,
                 "published": port.published,
-                "protocol": port.protocol.lower(),
+                "protocol": port.protocol,
                 "mode": port.mode,
             }
             yield make_mapping_node(port.node, {k: v for k, v in settings.items() if v})
@@ -296,7 +303,8 @@ class StackTranslator:
             node
             for node in get_list_items(service.get_yaml_node_at_path(*path, "preferences"))
             if re.match(
-                r"(node|engine)\.labels\.", format_scalar((node.get_child("spread") or node).value)
+                r"(?i)(node|engine)\.labels\.",
+                format_scalar((node.get_child("spread") or node).value),
             )
         ]
         if preferences:
@@ -311,21 +319,22 @@ class StackTranslator:
             settings: dict[str, YamlEntry] = {}
             for key, entry in get_mapping_entries(given).items():
                 text = format_scalar(entry.value.value)
-                if key == "cpus" and not re.fullmatch(r"[0-9]*\.?[0-9]+", text):
+                amount = int(text) if key == "memory" else parse_cpus(text)
+                if key == "cpus" and amount is None:
                     detail = message("stack.invalid_cpus", value=text, service=service.name)
                     self.findings.add_docker_rejection(
                         entry.value, detail, message("stack_fix.cpus_syntax")
                     )
-                elif key in ("cpus", "memory") and 0 < float(text) < get_min_resource(key):
+                elif key in ("cpus", "memory") and 0 < (amount or 0) < get_min_resource(key):
                     detail = message("stack.tiny_resource", key=key, service=service.name)
                     fix = message("stack_fix.min_resource", key=key, least=get_min_resource(key))
                     self.findings.add_docker_rejection(entry.value, detail, fix)
-                elif key == "cpus" and float(text):
-                    settings[key] = entry.with_value(float(text))
+                elif key == "cpus" and amount:
+                    settings[key] = entry.with_value(amount)
                 elif key == "memory" and int(text):
                     settings[key] = entry.with_value(f"{text}b")
-                elif key == "pids" and text not in ("", "0"):
-                    settings[key] = entry
+                elif key == "pids" and amount:
+                    settings[key] = entry.with_value(min(int(amount), _MAX_BY_KEY[key]))
             if settings and given is not None:
                 yield part, given.to_entry(settings)
 
@@ -335,7 +344,7 @@ class StackTranslator:
         Yields a (scenario key, value) pair for each one that the stack file sets.
         """
         if policy := service.get_yaml_node_at_path("deploy", "restart_policy"):
-            yield "restart_policy", policy.to_entry(self._read_policy(service, policy))
+            yield "restart_policy", policy.to_entry(self._read_policy(service, policy, "delay"))
         elif restart := service.get_yaml_node_at_path("restart"):
             yield from self._translate_restart_policy(service.name, restart)
         for key in ("update_config", "rollback_config"):
@@ -344,7 +353,7 @@ class StackTranslator:
                 yield key, node.to_entry({k: given[k] for k in given if k in _UPDATE_CONFIG_KEYS})
         if check := service.healthcheck:
             # The command itself is left out, because it can contain a password.
-            settings = {k: v for k, v in _drop_null_and_zero_values(check).items() if k != "test"}
+            settings = {k: v for k, v in _read_settings(check).items() if k != "test"}
             test = service.health_test
             if test and test[0] == "NONE":
                 settings = {"disable": check.to_entry(value=True)}
@@ -356,7 +365,7 @@ class StackTranslator:
                 yield "healthcheck", check.to_entry(settings)
         grace = service.get_yaml_node_at_path("stop_grace_period")
         if grace is not None and grace.value is not None:
-            yield "stop_grace_period", grace.to_entry(grace.value)
+            yield "stop_grace_period", grace.to_entry(convert_duration(str(grace.value)))
 
     def _translate_restart_policy(
         self, service: str, node: YamlNode
@@ -390,7 +399,7 @@ class StackTranslator:
         driver = node.get_child("driver")
         if (
             driver is not None
-            and driver.value not in (None, "", "overlay")
+            and driver.value in _LOCAL_DRIVERS
             and not self.stack.is_external("networks", name)
         ):
             detail = message("stack.local_driver", driver=str(driver.value), network=name)
@@ -402,15 +411,18 @@ class StackTranslator:
         options = get_mapping_entries(node.get_child("driver_opts"))
         encrypted = options.get("encrypted")
         mtu = options.get(MTU_OPTION)
-        if encrypted and is_encrypted(node):
+        if encrypted:
+            value = format_scalar(encrypted.value.value)
+            if value.lower() in ("false", "0", "no", "off"):
+                detail = message("stack.encrypted_false", network=name, value=value)
+                self.findings.add("encrypted-false", encrypted.value, detail)
             yield "encrypted", encrypted.with_value(value=True)
         if mtu and format_scalar(mtu.value.value).isdigit():
             option_bytes = int(format_scalar(mtu.value.value))
             yield "mtu", mtu.with_value(to_container_mtu_bytes(node, option_bytes))
-        for _, subnet in (node.get_child("ipam") or node).find_all("config", "*", "subnet"):
-            if block := _parse_subnet(format_scalar(subnet.value)):
-                yield "subnet", subnet.to_entry(block)
-                return
+        given = [each for _, each in node.find_all("ipam", "config", "*", "subnet")]
+        if subnet := _combine_subnets(format_scalar(each.value) for each in given):
+            yield "subnet", given[0].to_entry(subnet)
 
 
 def _locate(service: StackService, *path: str) -> YamlNode:
@@ -423,21 +435,23 @@ def _make_mapping_entry(node: YamlNode, values: Mapping[str, Scalar]) -> YamlEnt
     return node.to_entry(make_mapping_node(node, values).value)
 
 
-def _drop_null_and_zero_values(node: YamlNode) -> dict[str, YamlEntry]:
-    """Return the entries of a YAML mapping without those that Docker treats as unset.
+def _read_settings(node: YamlNode, keeps_zero: str = "") -> dict[str, YamlEntry]:
+    """Return the entries of a policy or a health check, within the ranges of a scenario.
 
-    These are null values, zero durations such as `0s`, and `retries: 0`.
+    Docker treats null, `retries: 0` and a zero duration as unset, except for the key `keeps_zero`.
     """
-    return {
-        key: entry
-        for key, entry in get_mapping_entries(node).items()
-        if entry.value.value is not None
-        and not (
-            isinstance(entry.value.value, str)
-            and ZERO_DURATION_PATTERN.fullmatch(entry.value.value)
-        )
-        and not (key == "retries" and not entry.value.value)
-    }
+    settings = {}
+    for key, entry in get_mapping_entries(node).items():
+        value = entry.value.value
+        if key in QUANTITY_KEYS and isinstance(value, str) and is_duration(value):
+            value = convert_duration(value)
+            if ZERO_DURATION_PATTERN.fullmatch(value) and key != keeps_zero:
+                continue
+        elif key in _MAX_BY_KEY and isinstance(value, int | float):
+            value = int(min(value, _MAX_BY_KEY[key]))
+        if value is not None and (value or key != "retries"):
+            settings[key] = entry.with_value(value)
+    return settings
 
 
 def is_node_local_network(stack: Stack, name: str) -> bool:
@@ -458,12 +472,20 @@ def sanitize_network_name(name: str) -> str:
     )
 
 
-def _parse_subnet(text: str) -> str | None:
-    try:
-        subnet = IPv4Network(text, strict=False)
-    except ValueError:
+def _combine_subnets(texts: Iterable[str]) -> str | None:
+    """Return a network's IPv4 subnet. Docker fills several in turn, so their total stands in."""
+    subnets = []
+    for text in texts:
+        with suppress(ValueError):
+            subnets += [IPv4Network(text, strict=False)] if "/" in text else []
+    if not subnets:
         return None
-    return str(subnet) if "/" in text and subnet.prefixlen <= 30 else None
+    joined = list(collapse_addresses(subnets))
+    bits = sum(each.num_addresses for each in joined).bit_length() - 1
+    start = joined[0].network_address
+    if joined[1:]:  # Carrier-grade NAT has the addresses that the swarm's other networks lack.
+        start = IPv4Address(f"100.{64 + sum(start.packed) % 64}.0.0")
+    return str(IPv4Network((start, 32 - bits), strict=False)) if bits >= 2 else None
 
 
 def _read_sysctls(service: StackService) -> Iterator[tuple[str, Scalar]]:

@@ -111,7 +111,7 @@ class OverlayDriver(Driver):
 
 def is_encrypted(network: NetworkSpec) -> bool:
     """Return whether the `encrypted` key or driver option enables IPsec between nodes."""
-    return network.encrypted or is_option_enabled(network, "encrypted")
+    return network.encrypted or "encrypted" in network.options  # Its value does not count.
 
 
 def get_tunnel_protocol(network: NetworkSpec) -> str:

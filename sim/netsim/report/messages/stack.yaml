@@ -50,6 +50,8 @@ dropped_setting: >-
 health_check_own_name: >-
   {{ service }} never becomes healthy on its first start: its health check connects to {{ host }},
   which does not resolve until the task is healthy.
+check_without_probe: "{{ service }} never starts: the test of its health check is a list without CMD or CMD-SHELL."
+encrypted_false: 'Network {{ network }} is encrypted: Docker ignores the value "{{ value }}".'
 health_check_cycle: "{{ services | listed }} never start: their health checks wait for each other."
 health_check_quorum: >-
   {{ services | listed }} never start: their health checks need a quorum, and only healthy members
@@ -59,6 +61,9 @@ loopback_only: >-
   sets {{ variable }}{% endif %}.
 loopback_upstream: >-
   {{ service }} reaches no backend: it forwards to {{ address }}, but Swarm ignores network_mode.
+loopback_store: "{{ key }} of {{ service }} names localhost, but the store runs in another service."
+data_under_hostname: >-
+  Every new task of {{ service }} starts empty, despite its volume: its data directory is named after its random hostname.
 wrong_port: >-
   No request reaches {{ service }}: they go to port {{ target }}, but it listens on
   {{ ports | listed }}.

@@ -118,8 +118,8 @@ def summarize_not_modeled(findings: Iterable[Finding]) -> str:
 
 def _name_setting(finding: Finding) -> str:
     params = finding.detail.params
-    if "setting" in params and "service" in params:
-        return f"{params['setting']} of {params['service']}"
+    if "setting" in params and (owner := params.get("service") or params.get("owner")):
+        return f"{params['setting']} of {owner}"
     return finding.kind.title
 
 

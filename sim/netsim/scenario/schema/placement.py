@@ -44,12 +44,19 @@ def parse_constraint(value: Any) -> str:
     if match is None:
         raise UnitError("BAD_CONSTRAINT", expected)
     key, operator, operand = match.groups()
+    key = _lower_built_in_part(key)
+    operand = operand.lower() if key == "node.role" else operand
     if key not in _PLACEMENT_CONSTRAINT_KEYS and not key.startswith(_LABEL_PREFIXES):
         help = "use node.role, node.hostname, node.labels.NAME or engine.labels.NAME"
         raise UnitError("BAD_CONSTRAINT", expected, help)
     if key == "node.role" and operand not in ("worker", "manager"):
         raise UnitError("BAD_CONSTRAINT", 'the role "worker" or "manager"', found=f'"{operand}"')
     return f"{key} {operator} {operand}"
+
+
+def _lower_built_in_part(key: str) -> str:
+    """Swarm ignores the case of a key, apart from the name of a label."""
+    return re.sub(r"^\w+\.(?i:labels\.|.*)", lambda part: part[0].lower(), key)
 
 
 def parse_label_name(key: str) -> str:
@@ -60,9 +67,9 @@ def parse_label_name(key: str) -> str:
 def _parse_placement_preference(value: Any) -> str:
     if isinstance(value, dict) and set(value) == {"spread"}:
         value = value["spread"]
-    if not isinstance(value, str) or not value.startswith(_LABEL_PREFIXES):
+    if not isinstance(value, str) or not value.lower().startswith(_LABEL_PREFIXES):
         raise UnitError("BAD_VALUE", "a preference such as {spread: node.labels.zone}")
-    return value
+    return _lower_built_in_part(value)
 
 
 _PLACEMENT_PREFERENCE_SCHEMA = {

@@ -131,8 +131,13 @@ def _check_target_is_reachable(
         text = "the source and the target are both outside the swarm"
         collector.report(path, "BAD_LOAD", text, 'send to a published port, as in "web:8080"')
     elif source == "outside" and not find_endpoint_publishing_port(scenario, to, workload.protocol):
+        other = "udp" if workload.protocol == "tcp" else "tcp"
         text = f'no service or container is published at "{to}"'
-        collector.report(path, "BAD_LOAD", text, 'send to a published port, as in "web:8080"')
+        help = 'send to a published port, as in "web:8080"'
+        if find_endpoint_publishing_port(scenario, to, other):
+            text = f'"{to}" is published for {other.upper()}, not for {workload.protocol.upper()}'
+            help = f'publish the port with "protocol: {workload.protocol}"'
+        collector.report(path, "BAD_LOAD", text, help)
 
 
 def _check_port_is_published(
