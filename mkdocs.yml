@@ -98,6 +98,7 @@ nav:
       - glossary.md
   - Explanation:
       - how-it-works.md
+      - packet-path.md
       - statistics.md
       - limitations.md
       - platforms.md

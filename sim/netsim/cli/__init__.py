@@ -3,7 +3,7 @@
 `main` registers the commands. Each command has a module of the same name, and imports the library
 only inside its function, so that `--help` starts quickly. The other modules are shared:
 
-- `base` formats the help, accepts old option names and catches errors.
+- `base` formats the help and catches errors.
 - `options` and `live` declare the options that several commands have.
 - `errors` defines the exit codes and prints exceptions.
 - `output` and `ci` write to the terminal, to files and to CI services.
