@@ -69,6 +69,17 @@ def test_value_outside_its_range_is_an_error_on_the_page(client: TestClient) -> 
     assert (update["stage"], list(update["errors"])) == ("error", ["nodes.node.count"])
 
 
+@pytest.mark.slow
+def test_answer_says_why_requests_fail_without_replicas(
+    client: TestClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("NETSIM_EFFORT", "verdict")
+    updates = ask(client, typed={"services.web.replicas": "0"})
+
+    final = next(each for each in updates if each.get("stage") == "final")
+    assert "no running task" in final["html"]["summary"]
+
+
 def test_only_a_recommendation_that_was_offered_can_be_applied(client: TestClient) -> None:
     assert list_stages(ask(client, applied="stack=other.yml")) == ["error"]
 

@@ -155,7 +155,7 @@ ENTRIES = {
     "Replicas of web": ("4", "services.web.replicas=4", "ten", "12,5"),
     "CPU limit of web": ("0.5", "limits.cpus=0.5", "half", "0,5"),
     "Workers of web": ("1000", "workers=1000", "-1", "1.000"),
-    "CPU time per request of web": ("1.5ms", "1500us", "5", "1,5ms"),
+    "CPU per request of web": ("1.5ms", "1500us", "5", "1,5ms"),
     "Health check every of web": ("1m", "interval: 1m", "ten", "0,5s"),
     "NIC rate of node": ("2.5Gbit", "2.5Gbit", "fast", "2,5Gbit"),
 }

@@ -72,12 +72,13 @@ def simulate_preview(scenario: Scenario, period: RunPeriod, models: ModelCache) 
 
 
 def add_what_if_fault_or_operation(
-    file: InputFiles, overrides: Overrides, action: Action
+    file: InputFiles, overrides: Overrides, action: Action, *, is_preview: bool = True
 ) -> Overrides:
     """Extend `overrides` so that a crash, drain or deploy is the only event in the scenario `file`.
 
     The action replaces all faults and operations. The new overrides also set a duration that is
-    long enough for the swarm to recover, which is measured in a quick run without load.
+    long enough for the swarm to recover, which is measured in quick runs without load. A preview
+    has only the first run. Another can take much longer, as when its leader is the crashed node.
 
     Raises:
         InvalidChangeError: The scenario has no such node or service.
@@ -92,7 +93,9 @@ def add_what_if_fault_or_operation(
     values = build_event_overrides(scenario, verb, action.target, WHAT_IF_FAULT_START_S * PS_PER_S)
     longest = load(file, overrides.with_values(values | override_duration(MAX_WHAT_IF_FAULT_RUN_S)))
     idle = longest.model_copy(update={"load": {}, "thresholds": (), "precision": None})
-    settled_s = run(idle, runs=1, effort="verdict").timeline[-1].t_s
+    numbers = range(1, 2 if is_preview else scenario.runs + 1)
+    results = (run(idle, runs=1, first_run=number, effort="verdict") for number in numbers)
+    settled_s = max(result.timeline[-1].t_s for result in results)
     duration_s = min(
         MAX_WHAT_IF_FAULT_RUN_S, 10 * math.ceil((settled_s + OBSERVATION_AFTER_SETTLING_S) / 10)
     )

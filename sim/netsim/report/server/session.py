@@ -219,9 +219,14 @@ class WhatIfSession:
         if question.action is None:
             show(self._simulate_preview(scenario, factor), "preview")
         else:
-            overrides = add_what_if_fault_or_operation(self._files, changes, question.action)
+            add_event = partial(
+                add_what_if_fault_or_operation, self._files, changes, question.action
+            )
+            overrides = add_event()
             scenario = load(self._files, overrides)
             show(run(scenario, runs=1, effort="verdict"), "preview")
+            overrides = add_event(is_preview=False)
+            scenario = load(self._files, overrides)
         if cancel.is_set():
             return
         publish({"html": self._render_changes(changes, overrides)})
