@@ -71,6 +71,8 @@ def test_load_series_is_read(text):
         ("0,1,200\n5,1,300\n", "thousands"),
         ('0,"1,200"\n5,900\n', "thousands"),
         ("0;1.200\n5;900\n", "thousands"),
+        ("0;50,5\n5;1.200\n", "thousands"),
+        ("46391.25,50\n46401.5,600\n", "spreadsheet"),
         ("46391.25,50\n46391.5,600\n", "spreadsheet"),
         ("hour,requests\n0,50\n1,600\n", "unit"),
         ("time,web,api\n0,50,1\n", "column: NAME"),

@@ -26,7 +26,7 @@ _TIME_NAME_PATTERN = re.compile(r"(time|hour|minute|day|date)s?", re.IGNORECASE)
 #: Names that give a bare number another unit than the second.
 _TIME_UNIT_NAME_PATTERN = re.compile(r"(.*[\W_])?(ms|min|minute|h|hour|day)s?\W*", re.IGNORECASE)
 _SECONDS_BY_RATE_NAME = {r"rpm|(per[\W_]?|/)min": 60, r"rph|(per[\W_]?|/)h": 3600}
-_EXPECTED_ROW = 'a time and a rate, such as "60,1200" or "08:30,1200"'
+_EXPECTED_ROW = 'a time and a rate, such as "60,1200", "08:30,1200" or "2030-01-31 08:30,1200"'
 
 
 class _Row(NamedTuple):
@@ -58,10 +58,11 @@ def parse_load_csv(text: str, file: str, column: str | None = None) -> Iterator[
     period_s = next((s for x, s in _SECONDS_BY_RATE_NAME.items() if re.search(x, name)), 1)
     # A fraction of three digits is a thousands separator, unless another line shows otherwise.
     cells = ["".join(row.cells[index : index + 1]) for row in rows]
-    has_fractions = any(re.search(r"[.,](?!\d{3}$)|^(0|\d{4,})[.,]", cell) for cell in cells)
+    fractions = (re.search(r"[.,](?!\d{3}$)|(?<=^0)[.,]|(?<=\d{4})[.,]", cell) for cell in cells)
+    decimal_signs = {each[0] for each in fractions if each}
     first_ps = previous_ps = None
     for row, cell in zip(rows, cells, strict=True):
-        if not has_fractions and re.search(r"[.,]", cell):
+        if set(re.findall(r"[.,]", cell)) - decimal_signs:
             refuse("a rate without a thousands separator, or with 1, 2 or 4 decimals", row)
         try:
             time_ps = _parse_time_ps(row.cells[0])
@@ -124,7 +125,8 @@ def _check_time_unit(names: Sequence[str], rows: Sequence[_Row]) -> str | None:
         return None
     if names and _TIME_UNIT_NAME_PATTERN.fullmatch(names[0]):
         return f'times with a unit, such as 2h or 500ms, because their column is "{names[0]}"'
-    if first > 0 and int(first) in _SPREADSHEET_DAYS and 0 < last - first < len(rows):
+    is_like_days = 0 < last - first < len(rows) or first % 1 or last % 1
+    if first > 0 and int(first) in _SPREADSHEET_DAYS and is_like_days:
         return (
             "dates as text, such as 2030-01-31 08:00, or seconds from 0, not a spreadsheet's days"
         )
@@ -142,7 +144,7 @@ def _parse_time_ps(cell: str) -> int:
             return round(seconds * PS_PER_S)
     with suppress(UnitError):
         return parse_duration(cell)
-    moment = datetime.fromisoformat(cell)
+    moment = datetime.fromisoformat(re.sub(r"^(\d{4})/(\d\d)/", r"\1-\2-", cell))
     return round(moment.replace(tzinfo=moment.tzinfo or UTC).timestamp() * 10**6) * 10**6
 
 

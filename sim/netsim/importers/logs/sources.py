@@ -121,6 +121,8 @@ def _read_file(path: Path, log_format: str | None) -> AccessLog | Traffic:
         # k6's machine-readable summary is JSON that quotes the script.
         if not first.lstrip().startswith(b"{") and re.search(K6_SCRIPT_PATTERN.encode(), first):
             raise LogReadError(f"{path} is a k6 script. {K6_SCRIPT_HELP}")
+        if re.match(rb'(sep=|"?(Type|Timestamp|metric_name)"?[;\t"])', first):
+            raise LogReadError(f"{path} was saved again by a spreadsheet: pass the original file")
         if log_format is None:
             for source in TRAFFIC_FILE_KINDS:
                 if source.header_pattern.match(first):
