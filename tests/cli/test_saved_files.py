@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 import netsim
+from netsim.core.file_patch import FilePatch, decode_exactly
 from netsim.core.units import UnitError, parse_bit_rate, parse_duration, parse_events_per_second
 from netsim.importers.logs.formats import LogReadError
 from netsim.importers.logs.sources import read_traffic
@@ -152,3 +153,14 @@ def test_file_without_usable_requests_is_an_error(text):
 
     with pytest.raises(LogReadError):
         read_traffic("a.log")
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_patched_file_keeps_its_encoding(encoding):
+    file = Path("s.yml").resolve()
+    file.write_text("a: 1\n", encoding)
+    old = decode_exactly(file.read_bytes())
+
+    FilePatch({str(file): old}, {str(file): old.replace("1", "2")}).write()
+
+    assert file.read_text(encoding) == "a: 2\n"

@@ -7,11 +7,13 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from difflib import unified_diff
+from pathlib import Path
 
 from netsim.core.errors import InputFileError
 from netsim.core.output_files import write_files
 from netsim.core.portability import make_relative_path
 from netsim.core.secrets import mask_secrets
+from netsim.core.text import get_editing_encoding
 from netsim.core.yaml_edit import parse_spans
 
 _LEADING_CONTEXT_PATTERN = (
@@ -74,12 +76,15 @@ class FilePatch:
             OSError: A file cannot be written.
         """
         for path, text in self.old.items():
-            if not os.path.isfile(path) or _read_exact_text(path) != text:
+            if not os.path.isfile(path) or decode_exactly(Path(path).read_bytes()) != text:
                 raise InputFileError(
                     f"{path} has changed since it was read, so no file was written; "
                     "run the command again"
                 )
-        contents = {path: self.new[path].encode() for path in self.files}
+        contents = {
+            path: self.new[path].encode(get_editing_encoding(Path(path).read_bytes()))
+            for path in self.files
+        }
         write_files(contents, is_edit=True)
 
     def _iter_lines(self, path: str, context: int) -> Iterator[str]:
@@ -98,10 +103,9 @@ def _drop_secret_context(hunk: re.Match[str]) -> str:
     return f"@@ -{old_start + 1},{old_count - 1} +{new_start + 1},{new_count - 1} @@\n"
 
 
-def _read_exact_text(path: str) -> str:
-    """Read a UTF-8 file with its own line endings and any byte order mark."""
-    with open(path, encoding="utf-8", errors="replace", newline="") as file:
-        return file.read()
+def decode_exactly(raw: bytes) -> str:
+    """Return the text of a file to patch, with its own line endings and any UTF-8 mark."""
+    return raw.decode(get_editing_encoding(raw), "replace")
 
 
 def _find_parent_key(text: str, line: int) -> str:

@@ -39,3 +39,9 @@ class _Utf8Reader(io.RawIOBase):
     def close(self) -> None:
         self._text.close()
         super().close()
+
+
+def get_editing_encoding(raw: bytes) -> str:
+    """Return the codec with which a file's text becomes the same bytes again, with its mark."""
+    encoding = detect_encoding(raw)
+    return "utf-8" if encoding == "utf-8-sig" else encoding

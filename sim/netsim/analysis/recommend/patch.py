@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from netsim.analysis.loading import loads
 from netsim.analysis.recommend.change import ScenarioChange
-from netsim.core.file_patch import FilePatch
+from netsim.core.file_patch import FilePatch, decode_exactly
 from netsim.core.yaml_edit import YamlEditError, parse_spans, set_value
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER
 from netsim.scenario.key_paths import parse_key_path
@@ -62,7 +62,7 @@ class Patcher:
         #: The scenario file. None if the scenario was generated for a stack file.
         self._scenario_file = None if own in stack_files else own
         read = scenario.file_scope.read
-        self.texts = {path: read(path).decode(errors="replace") for path in (own, *stack_files)}
+        self.texts = {path: decode_exactly(read(path)) for path in (own, *stack_files)}
         self._edited: dict[str, EditedFiles] = {repr([]): EditedFiles(self.texts, scenario)}
         self._scenarios: dict[str, Scenario] = {}
 
