@@ -1,10 +1,14 @@
-"""Application of `--set` and `--add` overrides to the YAML tree, by key path."""
+"""Application of `--set` and `--add` overrides to the YAML tree, by key path.
+
+A `*` in a path stands for any part of a key, or for any item of a list.
+"""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from fnmatch import fnmatchcase
 from itertools import islice, pairwise
 from typing import NoReturn
 
@@ -59,9 +63,13 @@ def apply_overrides(tree: YamlNode, overrides: Overrides, problems: list[Problem
     for option, values in (("--add", overrides.add), ("--set", overrides.set)):
         for path, text in values.items():
             try:
-                _OverrideWriter(tree, option, path, problems).write_value_at_path(str(text))
+                _OverrideWriter(tree, option, path, problems).write_value(str(text))
             except ScenarioError as error:
                 problems += error.problems
+
+
+class _NoSuchPathError(ScenarioError):
+    """The tree lacks an override's path."""
 
 
 @dataclass(slots=True)
@@ -78,16 +86,26 @@ class _OverrideWriter:
         """The command-line option, which error messages show in place of a file name."""
         return f"{self.option} {self.path}"
 
-    def write_value_at_path(self, text: str) -> None:
-        """Parse `text` as YAML and store it in the scenario's tree at this override's key path.
+    def write_value(self, text: str) -> None:
+        """Parse `text` as YAML and store it in the tree, at each path that this override matches.
 
         If `text` is `null`, the value at that path is removed instead.
         """
-        path = self._resolve_path()
+        parts = _KEY_PATH_PART_PATTERN.findall(self.path)
+        if not parts:
+            self._abort("the path is empty", "write a path such as services.web.replicas")
+        paths = self._resolve_paths((), parts)
         if not text.strip():
             self._abort("the value is empty", "use null to remove a key")
-        if self.option == "--add" and self.tree.find(path) is not None:
+        if self.option == "--add" and any(self.tree.find(path) is not None for path in paths):
             self._abort("this path already exists", f"use --set {self.path} to replace its value")
+        value = None
+        if text.strip() not in ("null", "~"):
+            value = parse_yaml(text, self.origin, self.problems)
+        for path in reversed(paths):  # Removing an item of a list moves the later ones.
+            self._write_at_path(path, value)
+
+    def _write_at_path(self, path: PathTuple, value: YamlNode | None) -> None:
         parent = self.tree
         for part, next_part in pairwise(path):
             # Copy the node, because a YAML alias may share it with another part of the tree.
@@ -96,25 +114,22 @@ class _OverrideWriter:
                 child = YamlNode(self.origin, 1, 1, [] if isinstance(next_part, int) else {})
             elif isinstance(child.value, dict | list):
                 child = replace(child, value=child.value.copy())
-            else:  # `_resolve_path` has let this through because it is the name of an image.
+            else:  # `_resolve_paths` has let this through because it is the name of an image.
                 child = child.with_value({"name": child.to_entry(child.value)})
             _set_child(parent, part, child)
             parent = child
-        value = None
-        if text.strip() not in ("null", "~"):
-            value = parse_yaml(text, self.origin, self.problems)
         _set_child(parent, path[-1], value)
 
-    def _abort(self, text: str, help: str | None = None) -> NoReturn:
-        raise ScenarioError([Problem(self.origin, 0, 0, "BAD_PATH", self.path, text, help)])
+    def _abort(
+        self, text: str, help: str | None = None, kind: type[ScenarioError] = _NoSuchPathError
+    ) -> NoReturn:
+        raise kind([Problem(self.origin, 0, 0, "BAD_PATH", self.path, text, help)])
 
-    def _resolve_path(self) -> PathTuple:
-        """Split this option's path, such as `services.web.ports[0]`, into keys and list indices."""
-        parts = _KEY_PATH_PART_PATTERN.findall(self.path)
-        if not parts:
-            self._abort("the path is empty", "write a path such as services.web.replicas")
-        path: PathTuple = ()
+    def _resolve_paths(self, path: PathTuple, parts: list[str]) -> list[PathTuple]:
+        """Extend a path by parts such as `web`, `*` and `[0]`, as keys and list indices."""
         while parts:
+            if "*" in parts[0]:
+                return self._expand_wildcard(path, parts)
             node = self.tree.find(path)
             value = None if node is None else node.value
             if isinstance(value, str) and path[2:] == ("image",):
@@ -134,10 +149,35 @@ class _OverrideWriter:
                 name = format_key_path(path)
                 found = format_yaml_value(value)
                 help = f'set "{name}" as a whole'
-                self._abort(f'"{name}" is the single value {found} and has no "{parts[0]}"', help)
+                # A short form has the setting too, so a wildcard must not pass over it.
+                text = f'"{name}" is the single value {found} and has no "{parts[0]}"'
+                self._abort(text, help, ScenarioError)
             path = (*path, key)
             parts = parts[used:]
-        return path
+        return [path]
+
+    def _expand_wildcard(self, path: PathTuple, parts: list[str]) -> list[PathTuple]:
+        """Return the paths through each existing entry or item that the first part matches.
+
+        Those that lack the rest of the path are left out, but it is an error if all do.
+        """
+        node = self.tree.find(path)
+        pattern = "*" if parts[0] == "[*]" else parts[0]
+        children = node.get_children() if node else {}
+        keys = [key for key in children if fnmatchcase(str(key), pattern)]
+        if not keys:
+            where = f'"{format_key_path(path)}"' if path else "the scenario"
+            self._abort(f'{where} has no entry that matches "{parts[0]}"')
+        paths = []
+        misses = []
+        for key in keys:
+            try:
+                paths += self._resolve_paths((*path, key), parts[1:])
+            except _NoSuchPathError as error:
+                misses.append(error)
+        if not paths:
+            raise misses[0]
+        return paths
 
     def _resolve_key(
         self, parent: PathTuple, entries: dict[str, YamlEntry], parts: list[str]
@@ -169,7 +209,7 @@ class _OverrideWriter:
         problem = Problem(
             self.origin, 0, 0, "UNKNOWN_KEY", self.path, f"unknown key {name}", hint or None
         )
-        raise ScenarioError([problem])
+        raise _NoSuchPathError([problem])
 
     def _find_closest_path(
         self, parent: PathTuple, siblings: list[str], parts: list[str]

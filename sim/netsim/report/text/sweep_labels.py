@@ -65,9 +65,10 @@ class SweepLabels:
         number = to_base_unit(text)
         if is_load(path) and self._changing_loads == [path]:
             return _name_load(keys, text, number)
-        if number is not None and is_size(path) and keys[2] == "replicas":
+        is_one_size = is_size(path) and "*" not in path
+        if number is not None and is_one_size and keys[2] == "replicas":
             return format_count(number, "replica") + ("" if is_short else f" of {keys[1]}")
-        if number is not None and is_size(path) and keys[2] == "count":
+        if number is not None and is_one_size and keys[2] == "count":
             return format_count(number, format_group_node(str(keys[1])))
         label = self.values[path][text]
         return label if is_short or path == VARIANT_PARAMETER else f"{self.names[path]}={label}"
