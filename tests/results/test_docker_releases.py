@@ -115,10 +115,10 @@ def test_upgrade_without_relevant_differences_says_so() -> None:
     ("text", "release", "fixed_in"),
     [
         pytest.param(LINK_DOWN, "29.7", ["29.8"], id="link down 29.7"),
-        pytest.param(LINK_DOWN, "20.10", ["29.8"], id="link down 20.10"),
+        pytest.param(LINK_DOWN, "20.10", ["29.8", "29.6"], id="link down 20.10"),
         pytest.param(LINK_DOWN, "29.10", [], id="link down 29.10"),
         pytest.param(LINK_DOWN, "next", [], id="link down next"),
-        pytest.param(DRAIN, "29.1.2", ["29.1.5"], id="drain 29.1.2"),
+        pytest.param(DRAIN, "29.1.2", ["29.1.5", "29.6"], id="drain 29.1.2"),
         pytest.param(DRAIN, "29.7", [], id="drain 29.7"),
     ],
 )

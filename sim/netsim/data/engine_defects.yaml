@@ -10,7 +10,7 @@
 #   severity   warning if the defect occurs reliably, and note if it needs a race or a rare event.
 #   drops      Only for a defect of pairs: the traffic that is lost between a node with an affected
 #              release and a node with any other release. netsim simulates this loss.
-#   source     Commits and pull requests of moby/moby. None of the defects was reproduced for netsim.
+#   source     Commits and pull requests of moby/moby. Only those that netsim simulates were reproduced.
 engine-mixed-ipsec:
   title: Encrypted overlays fail between releases
   affected: [[25.0.13, 25.0.15], [28.2.2, 28.3.0], [29.0.0, 29.2.1]]
@@ -100,7 +100,7 @@ engine-stale-backends:
   title: Load balancers keep old backends
   affected: [[20.10.0, 25.0.13], [26.0.0, 29.0.0]]
   condition: nodes that join
-  effect: a node that misses a gossip message can keep an outdated backend in a service's load balancer
+  effect: a node that misses a gossip message can keep an outdated backend in a service's load balancer, which netsim simulates for stopping tasks
   severity: note
   source: "4538a1de0a, backported as f099e911bd"
 engine-gossip-deadlock:
@@ -163,7 +163,7 @@ engine-slow-overlay-join:
   title: Tasks start 30 s late on a node that joins several overlays
   affected: [[20.10.0, 29.6.0]]
   condition: several overlays
-  effect: when a node joins several overlay networks at once, as after a drain or a failover, its tasks can start 30, 60 or 90 s later than simulated
+  effect: when a node joins several overlay networks at once, as after a drain or a failover, its tasks can start 30, 60 or 90 s late, which netsim simulates
   severity: note
   source: "issues 51701, 47396 and 41524; pull request 52862 (07c6062e1f); release notes of 29.6.0"
 engine-own-node-port:

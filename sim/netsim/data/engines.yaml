@@ -71,12 +71,22 @@ behaviors:
       - {since: "20.10", value: silence, text: "gets no response, so clients wait 5 s and retry", evidence: measured, confidence: high, source: "queried for 7 s on an internal network and with an unreachable resolver"}
       - {since: "24.0", value: SERVFAIL, text: "gets SERVFAIL, immediately on internal networks", evidence: measured, confidence: high, source: "28.5.2 and 29.7.2; e6258e6590, and 790c3039d0 of 26.0 for internal networks"}
   slow_initial_sync:
-    subject: a node that joins or rejoins the swarm
+    subject: a node that joins several overlays at once
+    relevant_to: several overlays
+    harmful_value: true
+    steps:
+      - {since: "20.10", value: true, text: "can start its tasks 30, 60 or 90 s late", evidence: measured, confidence: high,
+         source: "28.5.2, in 3 of 5 drains of six tasks; 07c6062e1f: if two bulk syncs with one node overlap, the first waits 30 s for a response that went to the second"}
+      - {since: "29.6", value: false, text: "starts its tasks at once", evidence: read, confidence: medium, source: "07c6062e1f"}
+  syncs_stopping_tasks:
+    subject: a stopping task that a node learns of in a bulk sync
     relevant_to: nodes that join
     steps:
-      - {since: "20.10", value: true, text: "can lack the DNS records of remote tasks for 30 s", evidence: read, confidence: medium,
-         source: "commit message of 07c6062e1f: if two bulk syncs with one node overlap, the first waits 30 s for a response that went to the second"}
-      - {since: "29.6", value: false, text: "has the DNS records of remote tasks immediately", evidence: read, confidence: medium, source: "07c6062e1f"}
+      - {since: "20.10", value: true, text: "gets new connections until it exits", evidence: measured, confidence: high,
+         source: "28.5.2: 3 of 200 withdrawn tasks stayed in DNS, and a node that joined resolved all; handleEpTableEvent reads ServiceDisabled only in updates"}
+      - {since: 25.0.13, value: false, text: "gets no new connections", evidence: read, confidence: medium, source: "f099e911bd"}
+      - {since: "26.0", value: true, text: "gets new connections until it exits", evidence: measured, confidence: high, source: "28.5.2"}
+      - {since: "29.0", value: false, text: "gets no new connections", evidence: read, confidence: medium, source: "4538a1de0a"}
   service_work_s:
     subject: programming a service's VIP on a node
     relevant_to: overlays of many services

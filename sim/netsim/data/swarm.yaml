@@ -23,7 +23,7 @@ election_ticks: {value: 10, unit: ticks, source: "SwarmKit manager/state/raft/ra
 election_spread: {value: 10, unit: ticks, source: "etcd raft: the election timeout is uniform from 10 to 19 ticks", confidence: high}
 campaign_ticks: {value: 10, unit: ticks, source: "etcd raft: candidates and followers use the same election timeout", confidence: high}
 lease_ticks: {value: 10, unit: ticks, source: "etcd raft with CheckQuorum: a peer ignores vote requests for the minimum election timeout after it hears from a leader", confidence: high}
-fsync_s: {value: 0.004, unit: s, source: "etcd's write-ahead log: one fdatasync per append; 1 to 10 ms on server disks, etcd docs op-guide/hardware", confidence: low}
+fsync_s: {value: 0.002, unit: s, source: "the mean of an exponential time for one fdatasync per append. Its p99 is then just within the 10 ms that etcd asks of a disk (etcd docs, FAQ). With twice that, a swarm of 195 workers rejected tasks that a real one did not", confidence: low}
 slow_follower_entries: {value: 500, unit: count, source: "SwarmKit manager/state/raft/raft.go LogEntriesForSlowFollowers: log entries retained after a snapshot", confidence: high}
 store_object_bytes: {value: 2000, unit: B, source: "estimated protobuf size of a task with its spec, networks, ports and status", confidence: low}
 scheduler_debounce_s: {value: 0.05, unit: s, source: "SwarmKit manager/scheduler/scheduler.go commitDebounceGap", confidence: high}
@@ -75,7 +75,9 @@ gossip_nodes: {value: 3, unit: count, source: "memberlist config.go GossipNodes;
 member_packet_bytes: {value: 1400, unit: B, source: "memberlist config.go UDPBufferSize", confidence: high}
 member_message_bytes: {value: 70, unit: B, source: "msgpack size of a suspect or dead message: two names of 12 to 20 B, numbers, and a 2 B length", confidence: low}
 table_packet_bytes: {value: 1395, unit: B, source: "Moby networkdb/cluster.go: 1400 minus the compound header", confidence: high}
-table_message_bytes: {value: 180, unit: B, source: "protobuf size of an endpoint record: names, 25 B IDs and addresses", confidence: low}
+table_message_bytes: {value: 240, unit: B, source: "counted from the fields of a TableEvent with an EndpointRecord: a key of 64 B, IDs of 25 B, names and addresses (Moby networkdb.proto, agent.proto)", confidence: medium}
+peer_message_bytes: {value: 190, unit: B, source: "likewise, with the PeerRecord of overlay_peer_table: two addresses and a MAC address (Moby overlay.proto)", confidence: medium}
+table_compression: {value: 0.61, unit: ratio, source: "fitted: a bulk sync of 50 entries used 7,370 B on its two connections (tests/data/swarm/gossip-rate.jsonl)", confidence: medium}
 gossip_to_dead_s: {value: 30, unit: s, source: "memberlist config.go GossipToTheDeadTime", confidence: high}
 push_pull_interval_s: {value: 30, unit: s, source: "memberlist config.go DefaultLANConfig PushPullInterval; above 32 members it is multiplied by ceil(log2 n - 5) + 1 (util.go pushPullScale)", confidence: high}
 stream_timeout_s: {value: 10, unit: s, source: "memberlist config.go DefaultLANConfig TCPTimeout", confidence: high}
@@ -83,7 +85,7 @@ ping_bytes: {value: 177, unit: B on the wire, source: "measured on five idle Doc
 ack_bytes: {value: 114, unit: B on the wire, source: "measured like ping_bytes: a 90 B Ethernet frame", confidence: high}
 datagram_bytes: {value: 100, unit: B on the wire, source: "overhead of a datagram: Ethernet with preamble and gap 38, IP 20, UDP 8, AES-GCM 29 (memberlist security.go encryptOverhead), compound header 5", confidence: medium}
 stream_bytes: {value: 400, unit: B on the wire, source: "overhead of one side of a TCP connection: 278 to 370 B on the side that sends no data, and 5 packets on the other (tests/data/swarm/gossip-rate.jsonl)", confidence: medium}
-stream_compression: {value: 0.73, unit: ratio, source: "fitted: a bulk sync of 50 entries of 180 B used 7,370 B on its two connections (tests/data/swarm/gossip-rate.jsonl); memberlist config.go EnableCompression (LZW)", confidence: medium}
+stream_compression: {value: 0.73, unit: ratio, source: "estimate for the lists of members, which repeat less than the tables; memberlist config.go EnableCompression (LZW)", confidence: medium}
 member_state_bytes: {value: 100, unit: B, source: "fitted together with network_entry_bytes: a push/pull of five members on two networks used 1,080 B in each direction; memberlist net.go pushNodeState", confidence: medium}
 network_entry_bytes: {value: 42, unit: B, source: "see member_state_bytes; Moby networkdb NetworkEntry has a 25 B ID, a 12 B name and a timestamp", confidence: low}
 control_packet_bytes: {value: 200, unit: B on the wire, source: "typical size of an encrypted memberlist ping, or of a gRPC heartbeat on an open TLS connection", confidence: low}
@@ -99,6 +101,8 @@ raft_queue_messages: {value: 4096, unit: count, source: "SwarmKit manager/state/
 changes_per_write: {value: 200, unit: count, source: "SwarmKit manager/state/store/memory.go MaxChangesPerTransaction", confidence: high}
 bulk_sync_interval_s: {value: 30, unit: s, source: "Moby networkdb/cluster.go bulkSyncTables", confidence: high}
 bulk_sync_timeout_s: {value: 30, unit: s, source: "Moby networkdb/cluster.go bulkSyncNode: the wait for the peer's reply", confidence: high}
+bulk_sync_s: {value: 0.0028, unit: s, source: "the time until a bulk sync is answered on a LAN. Fitted, with join_gap_s, to the syncs that timed out on Docker 28.5.2 (docs/validation/failover.md)", confidence: low}
+join_gap_s: {value: 0.012, unit: s, source: "the mean time between two joins that a node starts at once: six began within about 60 ms on Docker 28.5.2", confidence: low}
 rejoin_interval_s: {value: 60, unit: s, source: "Moby networkdb/networkdb.go rejoinClusterInterval: how often a node that sees no manager in the gossip cluster looks for one", confidence: high}
 rejoin_duration_s: {value: 10, unit: s, source: "Moby networkdb/networkdb.go rejoinClusterDuration: how long it then tries, once per second", confidence: high}
 join_spacing_s: {value: 30, unit: s, source: "assumed: the mean time between the starts of two nodes. Gaps of up to a minute leave their rejoin and bulk sync timers unrelated, as in a swarm whose daemons have restarted one by one. Nodes that a script has just started find a manager and lost entries later", confidence: low}

@@ -50,3 +50,13 @@ def test_each_task_needs_a_slot(replicas: int, status: str) -> None:
     text = SWARM % ("to: tasks.api, discovery: 5s, max_backends: 4", f"replicas: {replicas}")
 
     assert amounts(text, "proxy-slots") == [(replicas, 4, status)]
+
+
+def test_dns_answer_size_of_a_workload_is_checked_too():
+    """On Docker 28.5.2, an answer of 4,096 B had 254 of the 270 records of `web`."""
+    text = """nodes: {m: {role: manager, count: 3}}
+networks: {net: {subnet: 10.9.0.0/22}}
+services: {web: {replicas: 270, networks: [net], endpoint_mode: dnsrr}, probe: {networks: [net]}}
+load: {test: {from: probe, to: web, rate: 1/s, dns: {max_answer_size: 4096B}}}
+"""
+    assert amounts(text, "dns-answer") == [(270, 254, "exceeded")]

@@ -196,6 +196,8 @@ services: {web: {replicas: 2, networks: [net]}, db: {networks: [alone]}}
         member_state_bytes=100,
         network_entry_bytes=50,
         table_message_bytes=200,
+        peer_message_bytes=200,
+        table_compression=0.5,
     )
     probes = (100 + 60) / 2
     # Three nodes are in the ingress network, two in net, and one in the third.

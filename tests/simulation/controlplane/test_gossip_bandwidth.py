@@ -46,9 +46,9 @@ def test_idle_gossip_rate_matches_hand_calculation() -> None:
     """
     model = build_test_model(SHOP_YAML, managers=1, workers=2)
     state_bytes = 3 * CONSTANTS.member_state_bytes + 6 * CONSTANTS.network_entry_bytes
-    entry_bytes = (12 + 3 + 3) * CONSTANTS.table_message_bytes
-    stream_bytes = 6 * CONSTANTS.stream_bytes + CONSTANTS.stream_compression * 2 * (
-        state_bytes + entry_bytes
+    entry_bytes = 6 * CONSTANTS.table_message_bytes + (6 + 3 + 3) * CONSTANTS.peer_message_bytes
+    stream_bytes = 6 * CONSTANTS.stream_bytes + 2 * (
+        CONSTANTS.stream_compression * state_bytes + CONSTANTS.table_compression * entry_bytes
     )
     assert steady_gossip_bps(model, CONSTANTS) == pytest.approx(
         [PROBE_BPS + 8 * stream_bytes / 30] * 3
@@ -65,8 +65,9 @@ def test_published_port_adds_two_table_entries_per_task() -> None:
         workers=2,
     )
     extra_bps = steady_gossip_bps(published, CONSTANTS) - steady_gossip_bps(model, CONSTANTS)
+    task_bytes = CONSTANTS.table_message_bytes + CONSTANTS.peer_message_bytes
     assert extra_bps == pytest.approx(
-        [8 * CONSTANTS.stream_compression * 2 * 12 * CONSTANTS.table_message_bytes / 30] * 3
+        [8 * CONSTANTS.table_compression * 2 * 6 * task_bytes / 30] * 3
     )
 
 

@@ -12,7 +12,9 @@ from netsim.network.path.dns import load_dns_constants
 from netsim.scenario.call_graph import iter_endpoint_calls
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.proxy_sizes import list_original_sizes
+from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.targets import Target
+from netsim.scenario.schema.work import CallSpec
 
 LIMIT_PROXY_SLOTS = "proxy-slots"
 
@@ -46,8 +48,11 @@ def check_message_sizes(model: Model) -> Iterator[Limit]:
 
 @limit_rule
 def check_dns_answer_sizes(model: Model) -> Iterator[Limit]:
-    """Count the tasks that fit into the DNS answer from which a proxy learns its backends."""
-    for path, proxy, call in iter_endpoint_calls(model.scenario):
+    """Count the tasks that fit into the DNS answer from which a client learns its backends."""
+    workloads = ((("load", name), name, load) for name, load in model.scenario.load.items())
+    clients: list[tuple[PathTuple, str, CallSpec | WorkloadSpec]]
+    clients = [*iter_endpoint_calls(model.scenario), *workloads]
+    for path, proxy, call in clients:
         for target in call.to.members if call.dns.max_answer_size else ():
             if not _resolves_to_tasks(model, target):
                 continue

@@ -41,13 +41,11 @@ class NetworkDbSizes:
             is_ingress = name == model.ingress_network
             counts = model.endpoint_counts.get(name, Counter())
             members = {model.nodes[node].index for node in (model.nodes if is_ingress else counts)}
-            entries = 2 * counts.total() + (
-                len(members) if deployed_network.load_balancer_ips or is_ingress else 0
-            )
+            balancers = len(members) if deployed_network.load_balancer_ips or is_ingress else 0
+            size_bytes = counts.total() * table.table_message_bytes
+            size_bytes += (counts.total() + balancers) * table.peer_message_bytes
             self.nodes[name] = members
-            self.bits[name] = (
-                BITS_PER_BYTE * table.stream_compression * entries * table.table_message_bytes
-            )
+            self.bits[name] = BITS_PER_BYTE * table.table_compression * size_bytes
 
 
 def push_pull_interval_ps(base_interval_ps: int, member_count: int) -> int:

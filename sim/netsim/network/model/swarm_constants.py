@@ -90,6 +90,8 @@ class SwarmConstants:
     member_message_bytes: int
     table_packet_bytes: int
     table_message_bytes: int
+    peer_message_bytes: int
+    table_compression: float
     gossip_to_dead_ps: int
     push_pull_interval_ps: int
     stream_timeout_ps: int
@@ -113,6 +115,8 @@ class SwarmConstants:
     changes_per_write: int
     bulk_sync_interval_ps: int
     bulk_sync_timeout_ps: int
+    bulk_sync_ps: int
+    join_gap_ps: int
     reconnect_interval_ps: int
     rejoin_interval_ps: int
     rejoin_duration_ps: int
@@ -147,6 +151,9 @@ class DockerdBehavior:
             starts to stop.
         checks_at_end_of_start_period: Whether the end of the start period cuts a start interval
             short.
+        loses_answers_of_overlapping_syncs: Whether a bulk sync waits for its timeout if another
+            one with the same peer starts before its answer.
+        lists_stopping_tasks_of_syncs: Whether a stopping task in a bulk sync counts as running.
     """
 
     container_start_cpu_ps: int
@@ -156,6 +163,8 @@ class DockerdBehavior:
     keeps_networkdb_entries_of_failed_nodes: bool
     closes_connections_at_stop: bool
     checks_at_end_of_start_period: bool
+    loses_answers_of_overlapping_syncs: bool
+    lists_stopping_tasks_of_syncs: bool
 
 
 @cache
@@ -165,7 +174,14 @@ def get_dockerd_behavior(engine_version: str) -> DockerdBehavior:
         round(get_engine_behavior_value(f"{name}_work_s", engine_version) * PS_PER_S)
         for name in ("start", "network", "service")
     ]
-    flags = ("start_interval", "remembers_failed", "cuts_at_stop", "checks_at_end_of_start_period")
+    flags = (
+        "start_interval",
+        "remembers_failed",
+        "cuts_at_stop",
+        "checks_at_end_of_start_period",
+        "slow_initial_sync",
+        "syncs_stopping_tasks",
+    )
     return DockerdBehavior(
         *work, *(bool(get_engine_behavior_value(name, engine_version)) for name in flags)
     )

@@ -1,4 +1,5 @@
 # Details of the events in the timeline.
+with_node: with {{ node }}
 on_node: "on {{ node }}"
 from_node: "from {{ node }}"
 primary_of: "primary of {{ replica_set }}"

@@ -277,7 +277,7 @@ def test_firewall_keeps_gossip_from_a_node_and_its_messages_count_as_traffic() -
     lab.swarm.networkdb.next_sync_ps[:] = ps(2)
     lab.swarm.networkdb.unpublish_task(lab.tasks()[0])
     assert count_backends(lab.run(3)) == [2, 1, 1]
-    sent_bits = 4 * 2 * 8 * (100 + 180)  # Four times to two peers.
+    sent_bits = 4 * 2 * 8 * (100 + 240 + 190)  # Four times to two peers.
     assert lab.swarm.traffic.sent_bits.tolist() == [0, sent_bits, sent_bits, 2 * sent_bits]
 
 

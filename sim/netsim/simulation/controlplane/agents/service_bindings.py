@@ -65,11 +65,12 @@ class ServiceBindings(SwarmComponent):
 
     def join_networks(self, task: StoredTask, node: int) -> SimpyProcessGenerator:
         """Wait while dockerd sets up those of a task's overlay networks that its node lacks."""
-        networks = self.traffic.join_networks(node, task.spec.networks)
-        for network in networks:
+        for network in task.spec.networks:  # One after the other (createNetworks in its adapter).
+            if not self.traffic.join_networks(node, [network]):
+                yield from self.joins.wait(node, network)
+                continue
             if node not in self._rejoined_nodes[network]:
                 self._start_join(node, network)
-        for network in networks:
             yield from self.cpus.run_dockerd_operation(
                 node, "network", self.context.engines[node].overlay_setup_cpu_ps
             )
@@ -97,6 +98,7 @@ class ServiceBindings(SwarmComponent):
     def _start_join(self, node: int, network: str) -> None:
         members = self.traffic.tables.nodes[network] | self._rejoined_nodes[network]
         self.joins.start(node, network, members)
+        self.views.on_network_join(node, network)
 
     def leave_network(self, node: int, network: str) -> SimpyProcessGenerator:
         """Wait while dockerd removes an overlay network from a node."""

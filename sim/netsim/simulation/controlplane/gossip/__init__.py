@@ -9,7 +9,7 @@ code does the work that is due on all nodes. A node failure passes through it in
 4. `attachments` tracks which NetworkDB entries a node loses when it declares another node dead,
    and `push_pull` finds nodes that come back.
 
-`networkdb` spreads the entries of tasks, and `backend_views` turns them into load balancer updates
-for the data plane. `traffic` computes the bandwidth that gossip uses. `joins` has the waits of
-nodes that join the cluster or a network.
+`networkdb` spreads the entries of tasks in `table_packets`, and `backend_views` turns them into
+load balancer updates for the data plane. `traffic` computes the bandwidth that gossip uses. `joins`
+has the waits of nodes that join the cluster or a network.
 """

@@ -7,6 +7,7 @@ arrays, so their cost in Python does not grow with the number of nodes.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import NamedTuple
@@ -136,6 +137,7 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         on_backend_change: Callbacks that receive the changes that nodes have applied at this
             instant. A node may be reported again for a change that it already has.
         on_member_change: Callbacks that receive a node whose entries others have lost or regained.
+        may_misread_syncs: Whether any node takes a stopping task in a bulk sync for a running one.
     """
 
     def __init__(self, context: SwarmContext, members: Memberlist) -> None:
@@ -153,6 +155,11 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         self.on_member_change: list[Callable[[int], None]] = []
         self._tasks: dict[int, StoredTask] = {}
         self._draining_tasks: set[StoredTask] = set()
+        self._misreads_syncs = np.array([x.lists_stopping_tasks_of_syncs for x in context.engines])
+        self.may_misread_syncs = bool(self._misreads_syncs.any())
+        #: For each draining task, the nodes that use it nevertheless, and those that know better.
+        self._misled_nodes: dict[StoredTask, set[int]] = defaultdict(set)
+        self._informed_nodes: dict[StoredTask, set[int]] = defaultdict(set)
         self._latest_entry_kinds: dict[int, CommandKind] = {}  # By task ID.
         self._write_count = 0
         self._endpoint_entries: dict[int, EndpointEntry] = {}
@@ -266,6 +273,43 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
                 self._report_entries(entry_ids[part], nodes[part], is_reported[part])
             start = end
 
+    def misread_withdrawals(
+        self, entry_ids: Int64Array, nodes: Int64Array, is_creation: Bools
+    ) -> Bools:
+        """Apply the withdrawals that their receivers take for new backends, and return their mask.
+
+        The arguments are those of `deliver_entries`, and whether each entry came as a creation.
+        """
+        kinds = self._table.latest_entry_kind[entry_ids.clip(0)]
+        is_withdrawal = (kinds == CommandKind.BACKEND_WEIGHT) & self._misreads_syncs[nodes]
+        for index in np.flatnonzero(is_withdrawal).tolist():
+            task = self._tasks[int(entry_ids[index])]
+            if is_creation[index]:
+                self.list_stopping_task(int(nodes[index]), task)
+            else:
+                self._informed_nodes[task].add(int(nodes[index]))
+        is_misread: Bools = is_withdrawal & is_creation
+        return is_misread
+
+    def list_stopping_task(self, node: int, task: StoredTask) -> None:
+        """Let a node use a stopping task that it has got in a bulk sync, if its version does so."""
+        assert task.node is not None
+        is_stopping = self._latest_entry_kinds.get(task.id) == CommandKind.BACKEND_WEIGHT
+        if not (is_stopping and task.is_published_as_backend and self._misreads_syncs[node]):
+            return
+        if node != task.node and is_networkdb_peer(self.members.state, node, task.node):
+            self._misled_nodes[task].add(node)
+            self._update_backend_presence_on_nodes(CommandKind.BACKEND_ADD, task, node)
+
+    def on_network_join(self, node: int, network: str) -> None:
+        """Give a node the stopping tasks of a network, which come with the syncs of its join."""
+        if not self._misreads_syncs[node]:
+            return
+        for task in sorted(self._draining_tasks, key=lambda each: each.id):
+            if network in task.spec.networks and task.is_published_as_backend and task.node != node:
+                self._update_backend_presence_on_nodes(CommandKind.BACKEND_REMOVE, task, node)
+                self.list_stopping_task(node, task)
+
     def _report_entries(self, task_ids: Int64Array, nodes: Int64Array, is_reported: Bools) -> None:
         """Notify the callbacks of the work of `apply_entries_to_node_views`."""
         kinds = self._table.latest_entry_kind[task_ids]
@@ -335,7 +379,8 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
 
     def is_scheduled_to(self, node: int, task: StoredTask) -> bool:
         """Return whether a node sends new connections to a task."""
-        return self.has_backend(node, task) and task not in self._draining_tasks
+        is_withdrawn = task in self._draining_tasks and node not in self._misled_nodes.get(task, ())
+        return self.has_backend(node, task) and not is_withdrawn
 
     def find_nodes_with_backend(self, task: StoredTask) -> Bools:
         """Return a boolean mask of the nodes that have a started task as a backend."""
@@ -364,6 +409,9 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
         """
         for task in self.channel.tasks_by_node.get(owner, ()):
             self.release_withheld_backend(observer, task)
+            is_missing = task in self._draining_tasks and not self.has_backend(observer, task)
+            if is_missing and observer not in self._informed_nodes.get(task, ()):
+                self.list_stopping_task(observer, task)
 
     def on_daemon_start(self, node: int) -> None:
         """Update the load balancer backends after dockerd has restarted on a node.
@@ -392,7 +440,8 @@ class PerNodeLoadBalancerBackends(SwarmComponent):
 
     def release_withheld_backend(self, node: int, task: StoredTask) -> None:
         """Add a task to a node's load balancer after it was held back, if it is still serving."""
-        if self._table.is_missing_on_node[task.id, node] and self._is_serving(task):
+        is_misled = node in self._misled_nodes.get(task, ()) and task.is_published_as_backend
+        if self._table.is_missing_on_node[task.id, node] and (is_misled or self._is_serving(task)):
             self._change_backend_without_gossip(CommandKind.BACKEND_ADD, task, node)
 
     def has_serving_tasks(self, node: int) -> bool:

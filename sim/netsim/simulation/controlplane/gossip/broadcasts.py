@@ -37,7 +37,7 @@ class DelayedMessage(Row, line=False):
     receiver: int
     message_index: int
     version: int  # The member's incarnation, or the version of the NetworkDB entry.
-    state: int  # Only for memberlist.
+    state: int  # The member's state, or 1 if the NetworkDB entry is sent as a creation.
     accuser: int  # Only for memberlist.
 
 

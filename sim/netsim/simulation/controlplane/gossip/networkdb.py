@@ -2,7 +2,12 @@
 """NetworkDB, which spreads the entries of tasks and endpoints by gossip and periodic bulk syncs.
 
 One table covers all networks, because in a swarm most nodes are on most networks. It holds only
-the entries that some node may not have received yet.
+the entries that some node may not have received yet. A task's update stands for those on all its
+networks, and waits in the queue of the largest one.
+
+A bulk sync sends each entry as a creation, which is also how its receiver passes it on. Before
+Docker 29, only an update is checked for the mark of a stopping task (Moby libnetwork/agent.go,
+handleEpTableEvent). A node that gets the mark in a creation uses that task until it has exited.
 """
 
 from __future__ import annotations
@@ -24,6 +29,7 @@ from netsim.simulation.controlplane.gossip.draws import (
     draw_one_way_delay_ps,
 )
 from netsim.simulation.controlplane.gossip.memberlist import Memberlist
+from netsim.simulation.controlplane.gossip.table_packets import fill_packets
 from netsim.simulation.controlplane.gossip.traffic import GossipTraffic
 from netsim.simulation.controlplane.gossip.views import NO_NODE, PICK_FROM_NETWORKDB_PEERS
 from netsim.simulation.controlplane.managers.store import StoredTask
@@ -42,6 +48,8 @@ class EntryUpdate(Row, line=False):
     entry_id: int
     owner_node: int  # The node that wrote the entry; `NO_NODE` if the message index is unused.
     version: int  # Counts the writes to all entries.
+    network: int  # The index of the network in whose queue it waits.
+    size_bytes: int
 
 
 class NetworkDbTable(NamedTuple):
@@ -50,11 +58,19 @@ class NetworkDbTable(NamedTuple):
     queues: BroadcastQueues
     updates: Any  # An `EntryUpdate` for each message.
     is_received_by_node: Bools  # By node and message.
+    is_creation_on_node: Bools  # Likewise: whether it has come through a bulk sync.
     # The first receptions in this step, each as message * node count + node.
     new_deliveries: Int64Array
+    # The working space of `table_packets`. All but the first two arrays are by network.
+    packet_bytes: Int64Array
+    selected_messages: Int64Array
+    queued_networks: Int64Array
+    queued_bytes: Int64Array  # Also by the number of transmissions left.
+    free_bytes: Int64Array
+    cutoffs: Int64Array
 
 
-def receive_gossiped_entry_update(table, members, node, message, delivery_count):
+def receive_gossiped_entry_update(table, members, node, message, is_creation, delivery_count):
     """Let a node accept a gossiped NetworkDB update, and queue it to be passed on.
 
     The node ignores an update that it already has. It also ignores updates written by a node whose
@@ -70,6 +86,7 @@ def receive_gossiped_entry_update(table, members, node, message, delivery_count)
     ):
         return delivery_count
     table.is_received_by_node[node, message] = True
+    table.is_creation_on_node[node, message] = is_creation
     broadcasts.set_transmits_left(
         table.queues, node, message, members.retransmit_limit_by_cluster_size[-1]
     )
@@ -88,25 +105,32 @@ def gossip_updates(table, members, node, delivery_count, now_ps):
     """
     queues = table.queues
     config = members.config
-    size = broadcasts.fill_packet_from_broadcast_queue(queues, node)
+    size = fill_packets(table, node)
+    size_bytes = config.datagram_bytes
+    for index in range(size):
+        size_bytes += table.updates[table.selected_messages[index]].size_bytes
     peer_count = views.pick_random_members(
         members, queues.rng, node, PICK_FROM_NETWORKDB_PEERS, config.gossip_nodes, now_ps
     )
     for peer_index in range(peer_count):
         peer = members.randomly_picked_members[peer_index]
-        broadcasts.count_sent_packet(queues, node, config.datagram_bytes, size)
+        broadcasts.count_sent_packet(queues, node, size_bytes, 0)
         delay_ps = draw_one_way_delay_ps(members.links, queues.rng, node, peer)
         for index in range(
             size if draw_datagram_delivery_success(members.links, queues.rng, node, peer) else 0
         ):
-            message = queues.message_indices_in_last_packet[index]
+            message = table.selected_messages[index]
+            is_creation = table.is_creation_on_node[node, message]
             if delay_ps <= config.gossip_step_ps:
                 delivery_count = receive_gossiped_entry_update(
-                    table, members, peer, message, delivery_count
+                    table, members, peer, message, is_creation, delivery_count
                 )
             else:
                 version = table.updates[message].version
-                broadcasts.add_delayed_message(queues, now_ps + delay_ps, peer, message, version)
+                sent = broadcasts.add_delayed_message(
+                    queues, now_ps + delay_ps, peer, message, version
+                )
+                sent.state = int(is_creation)
     return delivery_count
 
 
@@ -133,7 +157,7 @@ def run_networkdb_step(table, members, due_nodes, now_ps):
             and sent.version == table.updates[sent.message_index].version
         ):
             delivery_count = receive_gossiped_entry_update(
-                table, members, sent.receiver, sent.message_index, delivery_count
+                table, members, sent.receiver, sent.message_index, sent.state != 0, delivery_count
             )
     broadcasts.remove_arrived_messages(queues, now_ps)
     for index in range(len(due_nodes)):
@@ -150,6 +174,7 @@ def remove_message_from_all_nodes(table, message):
     table.updates[message].owner_node, table.updates[message].version = NO_NODE, 0
     for node in range(len(table.is_received_by_node)):
         table.is_received_by_node[node, message] = False
+        table.is_creation_on_node[node, message] = False
         broadcasts.set_transmits_left(table.queues, node, message, 0)
 
 
@@ -221,8 +246,24 @@ class NetworkDB(SwarmComponent):
             constants.table_packet_bytes,
             constants.table_message_bytes,
         )
+        # By size, so that a task's largest network has the highest index. 0 is for all others.
+        by_size = sorted(traffic.tables.bits, key=traffic.tables.bits.__getitem__)
+        self._network_indexes = {name: index for index, name in enumerate(by_size, 1)}
+        network_count = len(by_size) + 1
+        self._updates_per_packet = len(queues.message_indices_in_last_packet)
+        self._networks_in_use = {0}
         self.table = NetworkDbTable(
-            queues, EntryUpdate.array(0), np.zeros((count, 0), np.bool_), np.zeros(0, np.int64)
+            queues,
+            EntryUpdate.array(0),
+            is_received_by_node=np.zeros((count, 0), np.bool_),
+            is_creation_on_node=np.zeros((count, 0), np.bool_),
+            new_deliveries=np.zeros(0, np.int64),
+            packet_bytes=np.array([constants.table_packet_bytes], np.int64),
+            selected_messages=queues.message_indices_in_last_packet,
+            queued_networks=np.zeros(network_count, np.int64),
+            queued_bytes=np.zeros((network_count, self._retransmit_limit + 1), np.int64),
+            free_bytes=np.zeros(network_count, np.int64),
+            cutoffs=np.zeros(network_count, np.int64),
         )
         first_ps = self.rng.uniform("gossip", "rejoin phase", 0, constants.rejoin_interval_ps)
         max_gap_ps = 2 * constants.join_spacing_ps
@@ -265,12 +306,16 @@ class NetworkDB(SwarmComponent):
     def _write_task_backend_entry(self, kind: CommandKind, task: StoredTask) -> None:
         assert task.node is not None
         self.views.record_task_backend_change(kind, task)
-        self.write_entry(task.id, task.node)
+        network = max((self._network_indexes.get(x, 0) for x in task.spec.networks), default=0)
+        self.write_entry(task.id, task.node, network, moves_peer=kind != CommandKind.BACKEND_WEIGHT)
 
-    def write_entry(self, entry_id: int, owner: int) -> None:
+    def write_entry(
+        self, entry_id: int, owner: int, network: int = 0, *, moves_peer: bool = True
+    ) -> None:
         """Start gossiping a new version of a NetworkDB entry, written by the node `owner`.
 
-        Any earlier version of the entry stops spreading.
+        Any earlier version of the entry stops spreading. `network` is the index of its queue. With
+        `moves_peer`, the endpoint's entry in the table of overlay peers goes along.
         """
         self._stop_gossiping_entry(entry_id)
         counters = self.table.queues.counters
@@ -279,9 +324,14 @@ class NetworkDB(SwarmComponent):
             counters.message_count += 1
             if counters.message_count > len(self.table.updates):
                 self.grow_gossip_arrays(0)
+        if network not in self._networks_in_use:
+            self._networks_in_use.add(network)
+            self.grow_gossip_arrays(0)
         message = self.message_by_entry[entry_id] = self._free_messages.pop()
         self._write_count += 1
-        self.table.updates[message] = entry_id, owner, self._write_count
+        size_bytes = self.constants.table_message_bytes
+        size_bytes += self.constants.peer_message_bytes if moves_peer else 0
+        self.table.updates[message] = entry_id, owner, self._write_count, network, size_bytes
         self.table.is_received_by_node[owner, message] = True
         broadcasts.set_transmits_left(self.table.queues, owner, message, self._retransmit_limit)
         if not self.is_running:
@@ -300,15 +350,22 @@ class NetworkDB(SwarmComponent):
         """
         table = self.table
         packet_count = due_node_count * self.constants.gossip_nodes
+        selected = pad_with_zeros(
+            table.selected_messages, self._updates_per_packet * len(self._networks_in_use)
+        )
         queues = broadcasts.grow_broadcast_queues(
-            table.queues, table.queues.counters.message_count, packet_count
+            table.queues._replace(message_indices_in_last_packet=selected),
+            table.queues.counters.message_count,
+            packet_count,
         )
         capacity = queues.remaining_transmit_counts.shape[1]
-        self.table = NetworkDbTable(
-            queues,
-            pad_with_zeros(table.updates, capacity),
-            pad_with_zeros(table.is_received_by_node, capacity, axis=1),
-            pad_with_zeros(table.new_deliveries, len(queues.delayed_messages)),
+        self.table = table._replace(
+            queues=queues,
+            updates=pad_with_zeros(table.updates, capacity),
+            is_received_by_node=pad_with_zeros(table.is_received_by_node, capacity, axis=1),
+            is_creation_on_node=pad_with_zeros(table.is_creation_on_node, capacity, axis=1),
+            new_deliveries=pad_with_zeros(table.new_deliveries, len(queues.delayed_messages)),
+            selected_messages=selected,
         )
 
     def has_undelivered_entries(self, nodes: Bools) -> bool:
@@ -363,7 +420,16 @@ class NetworkDB(SwarmComponent):
             deliveries = self.table.new_deliveries[:count]
             deliveries.sort()
             messages, nodes = np.divmod(deliveries, len(self.underlay.names))
-            self.views.deliver_entries(self.table.updates["entry_id"][messages], nodes)
+            self._deliver(messages, nodes)
+
+    def _deliver(self, messages: Int64Array, nodes: Int64Array) -> None:
+        """Apply the update `messages[i]` on the node `nodes[i]`, for each i."""
+        entry_ids = self.table.updates["entry_id"][messages]
+        if self.views.may_misread_syncs:
+            is_creation = self.table.is_creation_on_node[nodes, messages]
+            is_read = ~self.views.misread_withdrawals(entry_ids, nodes, is_creation)
+            entry_ids, nodes = entry_ids[is_read], nodes[is_read]
+        self.views.deliver_entries(entry_ids, nodes)
 
     def run_due_bulk_syncs(self) -> None:
         """Run the periodic bulk syncs that are due now.
@@ -400,11 +466,19 @@ class NetworkDB(SwarmComponent):
         entry_ids = self.table.updates["entry_id"]
         union = received[node] | received[peer]
         differs = received[node] != received[peer]
-        to_deliver = entry_ids[
-            union & (differs | self.views.find_entries_needing_redelivery(entry_ids))
-        ]
-        if len(to_deliver):
-            self.views.deliver_entries(to_deliver.repeat(2), np.tile((node, peer), len(to_deliver)))
+        is_due = union & (differs | self.views.find_entries_needing_redelivery(entry_ids))
+        if self.views.may_misread_syncs:
+            # Other nodes only stand in for the gossip of a network's members.
+            members = self.traffic.tables.nodes
+            shared = [
+                i for name, i in self._network_indexes.items() if {node, peer} <= members[name]
+            ]
+            is_synced = differs & np.isin(self.table.updates["network"], shared)
+            for each in (node, peer):
+                self.table.is_creation_on_node[each] |= is_synced & ~received[each]
+        if is_due.any():
+            messages = np.flatnonzero(is_due)
+            self._deliver(messages.repeat(2), np.tile((node, peer), len(messages)))
         for message in np.flatnonzero(differs).tolist():  # The receiver gossips what is new to it.
             receiver = peer if received[node, message] else node
             broadcasts.set_transmits_left(
