@@ -11,9 +11,15 @@ from netsim.analysis.capacity.assumption_ranges import (
     list_assumed_inputs,
 )
 from netsim.analysis.experiment.budget import Share
+from netsim.core.cause import CauseCode, has_trait
+from netsim.core.messages import message
+from netsim.results.metrics.cost_range import estimate_network_cpu
+from netsim.results.schema.summary import CapacityRange
 
 #: One trial confirms each end of the range.
 USUAL_TRIALS = 2
+#: A smaller ratio between the fastest and the slowest kernel is within the interval of a search.
+MIN_KERNEL_SPREAD = 1.25
 
 
 def _estimate_work_s(answer: Answer) -> float:
@@ -25,6 +31,11 @@ def _estimate_work_s(answer: Answer) -> float:
 
 
 def _run(answer: Answer) -> None:
+    _vary_assumed_inputs(answer)
+    _vary_kernel_costs(answer)
+
+
+def _vary_assumed_inputs(answer: Answer) -> None:
     runner = answer.runner
     found = answer.limits[-1].found
     range_rps, effects = estimate_capacity_range(runner, found, answer.summary.load_rps or 0.0)
@@ -35,6 +46,33 @@ def _run(answer: Answer) -> None:
     runner.count_calculations(metrics.model, count_range_calculations(answer.base.scenario))
     assumptions = list_assumed_inputs(answer.base.system, effects)
     answer.update(range_per_s=range_rps, assumptions=tuple(assumptions))
+
+
+def _vary_kernel_costs(answer: Answer) -> None:
+    """Widen the range by the spread between machines, if the kernel's work sets the limit."""
+    summary = answer.summary
+    metrics = answer.original.metrics
+    capacity = summary.capacity
+    if not (metrics and capacity and capacity.cause and capacity.rps.value):
+        return
+    workload = metrics.workloads.get(summary.workload or "")
+    cpu = estimate_network_cpu(metrics.model, workload) if workload else None
+    if cpu is None or not has_trait(capacity.cause.code, "cpu_time"):
+        return
+    low, high = cpu.capacity_factors.low, cpu.capacity_factors.high
+    if capacity.cause.code == CauseCode.RECEIVE_QUEUE:  # Its CPU does nothing else.
+        low, high = cpu.time_s / cpu.range_s.high, cpu.time_s / cpu.range_s.low
+    if high < MIN_KERNEL_SPREAD * low:
+        return
+    known = summary.range_per_s or CapacityRange(
+        low=capacity.rps.low or capacity.rps.value, high=capacity.rps.high or capacity.rps.value
+    )
+    ends = {
+        "low": min(known.low, low * capacity.rps.value),
+        "high": max(known.high, high * capacity.rps.value),
+    }
+    notes = (*summary.notes, message("summary.kernel_costs"))
+    answer.update(range_per_s=known.model_copy(update=ends), notes=notes)
 
 
 CAPACITY_RANGE = Step(

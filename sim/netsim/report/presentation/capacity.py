@@ -325,8 +325,10 @@ def list_network_uncertainty_notes(result: ResultData) -> Iterator[str]:
         name: list(_describe_uncertain_metric_ranges(workload))
         for name, workload in result.workload_metrics.items()
     }
-    for name in [name for name in clauses if clauses[name]][:MAX_NETWORK_RANGES_SHOWN]:
-        yield f'Depending on the kernel and machine, "{name}" may have {", ".join(clauses[name])}.'
+    names = [name for name in clauses if clauses[name]][:MAX_NETWORK_RANGES_SHOWN]
+    for name in names:
+        text = f'Depending on the kernel and machine, "{name}" may have {", ".join(clauses[name])}.'
+        yield text + " netsim calibrate measures yours." * (name == names[-1])
 
 
 def _describe_uncertain_metric_ranges(workload: WorkloadMetrics) -> Iterator[str]:

@@ -18,6 +18,8 @@ from netsim.network.linux.cpu_speed import STAGES_WITHOUT_CPU_TIME
 from netsim.network.linux.host_profile import STAGE_DESCRIPTIONS
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.records.latency_components import LATENCY_COMPONENTS
+from netsim.results.records.run_record import WorkloadRecord
 from netsim.results.schema.resources import ResourceMetrics
 from netsim.results.schema.workloads import ValueRange, WorkloadMetrics
 from netsim.scenario.fan_out import get_fan_out
@@ -26,7 +28,8 @@ from netsim.scenario.schema.load import WorkloadSpec
 _LATENCY_COMPONENTS_USING_CPU = frozenset({*STAGE_DESCRIPTIONS, "app.work"}).difference(
     STAGES_WITHOUT_CPU_TIME
 )
-_CPU_WAIT_LATENCY_COMPONENTS = ("queue:cpu", "queue:threads", "queue:nic_rx")
+_NETWORK_CPU_STAGES = _LATENCY_COMPONENTS_USING_CPU - {"app.work"}
+_CPU_WAIT_LATENCY_COMPONENTS = ("queue:cpu", "queue:threads")
 _LINK_WAIT_LATENCY_COMPONENTS = ("queue:nic_tx", "queue:switch")
 #: Flows share CPUs unevenly, so a CPU that is this busy on average can limit the throughput.
 MIN_UTILIZATION_OF_LIMITING_CPU = 0.5
@@ -122,17 +125,23 @@ class NetworkCpu(NamedTuple):
 def estimate_network_cpu(model: Model, workload: WorkloadMetrics) -> NetworkCpu | None:
     """Add up the network stages of a workload's latency breakdown. Return None if it has none."""
     times_s = _get_latency_breakdown_s(workload, "p50") if "p50" in workload.attribution else {}
-    stages_s = {
-        name: time_s
-        for name, time_s in times_s.items()
-        if name in _LATENCY_COMPONENTS_USING_CPU and name != "app.work"
-    }
+    stages_s = {name: time_s for name, time_s in times_s.items() if name in _NETWORK_CPU_STAGES}
     if not (time_s := sum(stages_s.values())):
         return None
     ends = _list_stage_cost_factors(model, load_network_stack_uncertainty())
     low_s, high_s = (time_s * _compute_time_weighted_mean_factor(stages_s, each) for each in ends)
     high, low = (1 / _compute_cpu_time_scale_factor(times_s, each) for each in ends)
     return NetworkCpu(time_s, ValueRange(low=low_s, high=high_s), ValueRange(low=low, high=high))
+
+
+def measure_stage_cpu_s(record: WorkloadRecord) -> dict[str, float]:
+    """Return the mean CPU time of each network stage along the path of a completed request."""
+    totals_ps = zip(LATENCY_COMPONENTS, record.components_ps.sum(axis=0).tolist(), strict=False)
+    return {
+        name: total_ps / record.completed_count / PS_PER_S
+        for name, total_ps in totals_ps
+        if total_ps and name in _NETWORK_CPU_STAGES
+    }
 
 
 def _list_stage_cost_factors(
@@ -184,21 +193,23 @@ def _compute_latency_scale_factor(
     """Return the factor by which a request's latency changes if its components are scaled.
 
     `times_s` has the time of each latency component, such as `tcp.send`. `factors` has the number
-    by which each is multiplied. Waiting for a CPU grows with the CPU time per request. Waiting for
-    a worker, a connection or the TCP window grows with the rest of the latency. Waiting for a link
-    does not change.
+    by which each is multiplied. Waiting for a CPU grows with the CPU time per request, and in a
+    receive queue with the network's part of it. Waiting for a worker, a connection or the TCP
+    window grows with the rest of the latency. Waiting for a link does not change.
     """
+    network_s = {name: time_s for name, time_s in times_s.items() if name in _NETWORK_CPU_STAGES}
     factors = {
         **factors,
         **dict.fromkeys(
             _CPU_WAIT_LATENCY_COMPONENTS, _compute_cpu_time_scale_factor(times_s, factors)
         ),
+        "queue:nic_rx": _compute_time_weighted_mean_factor(network_s, factors),
     }
     direct_s = {
         name: time_s
         for name, time_s in times_s.items()
         if not name.startswith("queue:")
-        or name in (*_CPU_WAIT_LATENCY_COMPONENTS, *_LINK_WAIT_LATENCY_COMPONENTS)
+        or name in (*_CPU_WAIT_LATENCY_COMPONENTS, "queue:nic_rx", *_LINK_WAIT_LATENCY_COMPONENTS)
     }
     return _compute_time_weighted_mean_factor(direct_s, factors)
 

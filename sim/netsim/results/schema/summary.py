@@ -593,8 +593,8 @@ class Summary(ResultModel):
     failure_matrix_note: Message | None = None
     """Why the matrix is empty or incomplete."""
     range_per_s: CapacityRange | None = None
-    """The maximum load with the most influential assumed inputs at their worst and best values.
-    Null if no input is assumed."""
+    """The maximum load with the most influential assumed inputs at their worst and best values, and
+    on faster and slower machines if the kernel's work limits it. Null if neither applies."""
     guesses: tuple[GuessedFact, ...] = ()
     """The discrete facts that were assumed. `netsim fix` also simulates their alternatives."""
     assumptions: tuple[AssumedInput, ...] = ()

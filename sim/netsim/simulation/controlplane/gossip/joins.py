@@ -210,7 +210,7 @@ class NetworkJoins(SwarmComponent):
             name = self.underlay.names[node]
             half_ps = round(self.rng.lognormal(name, "sync", mean_ps, self.constants.work_cv) / 2)
             self.env.call_later(half_ps, partial(self._lose_channel, member, node))
-            self.env.call_later(2 * half_ps, on_answer)
+            self.env.call_later(2 * half_ps, partial(self._receive_answer, node, member))
             yield from self._wait_for_answer(node, member, answered)
             return
         connection = Connection(transport, node, member, TrafficKind.GOSSIP)
