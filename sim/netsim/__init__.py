@@ -21,6 +21,8 @@ if TYPE_CHECKING:
     from netsim.api.check import check as check
     from netsim.api.compare import Comparison as Comparison
     from netsim.api.compare import compare as compare
+    from netsim.api.compare_options import OptionComparison as OptionComparison
+    from netsim.api.compare_options import compare_options as compare_options
     from netsim.api.fix import Fix as Fix
     from netsim.api.fix import fix as fix
     from netsim.api.load import load as load
@@ -57,6 +59,7 @@ _MODULE_BY_NAME = {
     "MissingExtraError": "netsim.core.extras",
     "ModelError": "netsim.network.model.problems",
     "NetsimError": "netsim.core.errors",
+    "OptionComparison": "netsim.api.compare_options",
     "Overrides": "netsim.scenario.overrides",
     "Plan": "netsim.api.plan",
     "Problem": "netsim.scenario.problems",
@@ -74,6 +77,7 @@ _MODULE_BY_NAME = {
     "Trace": "netsim.api.trace",
     "check": "netsim.api.check",
     "compare": "netsim.api.compare",
+    "compare_options": "netsim.api.compare_options",
     "fix": "netsim.api.fix",
     "import_stack": "netsim.importers.stack.importer",
     "load": "netsim.api.load",

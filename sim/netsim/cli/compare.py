@@ -4,16 +4,19 @@ from __future__ import annotations
 
 from enum import StrEnum
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
 from netsim.cli import options
 from netsim.cli.ci import annotate_verdict, write_summary
-from netsim.cli.errors import get_exit_code, require_complete
+from netsim.cli.errors import UsageError, get_exit_code, require_complete
 from netsim.cli.options import OutputFormat, declare_option
 from netsim.cli.output import create_output_directory, print_result, save_report
 from netsim.cli.progress import show_progress
+
+if TYPE_CHECKING:
+    from netsim.api.compare_options import OptionComparison
 
 
 class FailCondition(StrEnum):
@@ -33,9 +36,19 @@ def compare_scenarios(
         ),
     ],
     after: Annotated[
-        Path, typer.Argument(metavar="AFTER", help="The changed version, in any of these forms.")
-    ],
+        Path | None,
+        typer.Argument(metavar="AFTER", help="The changed version, in any of these forms."),
+    ] = None,
     *,
+    tries: Annotated[
+        list[str] | None,
+        declare_option(
+            "--try OPTION",
+            "Instead of AFTER, show what an option costs or gains: encrypted, mtu=N, host-mode, "
+            "host-network, dnsrr, macvlan, scheduler=NAME or PATH=VALUE. Repeatable.",
+            "Comparison options",
+        ),
+    ] = None,
     fail_on: Annotated[
         FailCondition,
         declare_option(
@@ -85,10 +98,12 @@ def compare_scenarios(
 
     --set and --add change only AFTER. --load, --nodes and --cpu apply to both, and so does the
     seed. If one of them is a saved result, its seed, run count, engine and effort are reused.
+    With --try, all of them apply to every row.
 
     Examples:
         netsim compare before.yaml after.yaml --fail-on regression
         netsim compare scenario.yaml scenario.yaml --set services.web.replicas=2
+        netsim compare scenario.yaml --try encrypted --try mtu=9000
     """
     from netsim.api.compare import compare
     from netsim.report.text.compare import (
@@ -99,7 +114,29 @@ def compare_scenarios(
 
     overrides = options.parse_overrides(set_values, add_values)
     shared = options.parse_overrides(None, None, loads, nodes, cpu_times, managers, zones, labels)
+    if bool(tries) == (after is not None):
+        raise UsageError("give either a second file or --try OPTION, such as --try encrypted")
+    if tries and (like or fail_on is not FailCondition.NOTHING):
+        raise UsageError("--like and --fail-on need two files, so they do not work with --try")
     create_output_directory(out)
+    execution = options.choose_execution(jobs, None, no_cache=no_cache, quiet=quiet)
+    if after is None:
+        from netsim.api.compare_options import compare_options
+
+        with show_progress(quiet=quiet) as progress:
+            effects = compare_options(
+                _split_paths(before),
+                tries or (),
+                overrides=shared.merge(overrides),
+                seed=seed,
+                runs=runs,
+                engine=engine,
+                effort=effort,
+                execution=execution,
+                progress=progress,
+            )
+        _show_options(effects, out, summary_file, output_format, verbose=verbose, quiet=quiet)
+        return
     with show_progress(quiet=quiet) as progress:
         comparison = compare(
             _split_paths(before),
@@ -111,7 +148,7 @@ def compare_scenarios(
             runs=runs,
             engine=engine,
             effort=effort,
-            execution=options.choose_execution(jobs, None, no_cache=no_cache, quiet=quiet),
+            execution=execution,
             progress=progress,
         )
     comparison = comparison.model_copy(update={"is_gate": fail_on is FailCondition.REGRESSION})
@@ -126,6 +163,28 @@ def compare_scenarios(
     )
     require_complete(comparison.missing_parts)
     raise typer.Exit(get_exit_code(describe_verdict(comparison)[0]))
+
+
+def _show_options(
+    comparison: OptionComparison,
+    out: Path | None,
+    summary_file: Path | None,
+    output_format: OutputFormat,
+    *,
+    verbose: bool,
+    quiet: bool,
+) -> None:
+    from netsim.report.text.compare_options import render_options_markdown, render_options_text
+
+    write_summary(lambda: render_options_markdown(comparison), summary_file)
+    report_path = save_report(comparison, out)
+    print_result(
+        comparison.to_json,
+        lambda: render_options_text(comparison, report_path, verbose=verbose),
+        output_format,
+        quiet=quiet,
+    )
+    require_complete(comparison.missing_parts)
 
 
 def _split_paths(argument: Path) -> list[str]:

@@ -444,8 +444,8 @@ def simulate_with_summary(
     monkeypatch: pytest.MonkeyPatch, summary: Summary, measure: tuple[str, ...], extra: str = ""
 ) -> tuple[SweepPoint, dict[str, object]]:
     """Return a point whose result has a summary, and the options of its run."""
-    run = Mock(return_value=make_plain_result().model_copy(update={"summary": summary}))
-    monkeypatch.setattr("netsim.analysis.sweep.worker.run", run)
+    run = Mock(return_value=(make_plain_result().model_copy(update={"summary": summary}), None))
+    monkeypatch.setattr("netsim.analysis.sweep.worker.run_with_metrics", run)
     own = PointSettings(7, 4, "fast", measure)
     scenario = loads(SCENARIO_TEXT + extra)
     point = simulate_point(SweepPoint(point=0, values={}), scenario, own, netsim.Execution())
@@ -514,8 +514,8 @@ def test_point_has_each_failover_and_the_worst_time_of_each_run(
     check = samples.make_threshold("x < 1s", "fail", 30, metric="failover.recovery_time")
     made = samples.make_result(failovers=failovers, thresholds=[check])
     update = {"failovers": made.failovers, "thresholds": made.thresholds}
-    run = Mock(return_value=make_plain_result().model_copy(update=update))
-    monkeypatch.setattr("netsim.analysis.sweep.worker.run", run)
+    run = Mock(return_value=(make_plain_result().model_copy(update=update), None))
+    monkeypatch.setattr("netsim.analysis.sweep.worker.run_with_metrics", run)
     own = PointSettings(7, 3, "fast", ())
 
     point = simulate_point(

@@ -5,10 +5,13 @@ All points share their random numbers, so their runs are compared in pairs.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from netsim.analysis.paired import estimate_max_load_ratio, predict_max_load_ratio
 from netsim.analysis.sweep.result import (
+    LOAD_METRIC,
     MAX_LOAD_METRIC,
     WORST_FAILURE_METRIC,
     SweepData,
@@ -113,6 +116,8 @@ def _sort_best_first(points: Sequence[SweepPoint], metric: JudgedMetric) -> list
 
 def _is_clearly_better(a: SweepPoint, b: SweepPoint, metric: JudgedMetric, level: float) -> bool:
     """Return whether a paired test, or else the gap between their intervals, favors `a`."""
+    if metric.name == MAX_LOAD_METRIC and (gain := estimate_change(b, a, metric.name)).low:
+        return gain.low > 0 and (gain.value or math.inf) > MAX_NEGLIGIBLE_RELATIVE_CHANGE
     harm_a = metric.get_harm(a)
     harm_b = metric.get_harm(b)
     if harm_a is None or harm_b is None:
@@ -132,8 +137,18 @@ def _compare_runs(a: SweepPoint, b: SweepPoint, metric: str) -> MeanComparison:
     return compare_means(a.samples.get(metric, ()), b.samples.get(metric, ()), paired=True)
 
 
+def _estimate_max_load_ratio(reference: SweepPoint, point: SweepPoint) -> Estimate:
+    before, after = (each.get_estimate(MAX_LOAD_METRIC) for each in (reference, point))
+    load_rps = reference.get_number(LOAD_METRIC)
+    factor = before.value / load_rps if before.value and load_rps else None
+    predicted = predict_max_load_ratio(reference.load_profile, point.load_profile, factor)
+    return estimate_max_load_ratio(before, after, predicted)
+
+
 def estimate_change(reference: SweepPoint, point: SweepPoint, metric: str) -> Estimate:
     """Return by what fraction a point's metric exceeds that of another one."""
+    if metric == MAX_LOAD_METRIC:
+        return _estimate_max_load_ratio(reference, point).map_increasing(lambda each: each - 1)
     paired = _compare_runs(reference, point, metric).relative
     if paired.low is not None:
         return paired

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Literal
 
-from pydantic import Field
+from pydantic import Field, SkipValidation
 
+from netsim.analysis.paired import LoadProfile
 from netsim.analysis.result_base import AnalysisModel
 from netsim.core.messages import Message
 from netsim.core.missing_parts import MissingPart
@@ -59,6 +60,7 @@ class SweepPoint(AnalysisModel):
             in `.low` and `.high` hold the 95% confidence interval. Those that end in `.range_low`
             and `.range_high` hold the values with a faster or slower network stack.
         samples: The value of each run, for the metrics by which points are compared.
+        load_profile: What its runs say about its max load. It is not stored.
         unknowns: The inputs that are only assumed, as in `summary.unknowns` of a run.
         findings: The errors and warnings about the point's scenario.
         missing_parts: What internal errors have left out. If the verdict depends on it, the status
@@ -77,6 +79,7 @@ class SweepPoint(AnalysisModel):
     sustained: bool | None = None
     metrics: MetricValues = {}
     samples: dict[str, tuple[RoundedFloat | None, ...]] = {}
+    load_profile: SkipValidation[LoadProfile | None] = Field(default=None, exclude=True, repr=False)
     unknowns: tuple[Unknown, ...] = ()
     findings: tuple[Finding, ...] = ()
     missing_parts: tuple[MissingPart, ...] = ()

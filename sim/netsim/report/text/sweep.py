@@ -63,6 +63,7 @@ _VERBOSE_COLUMN_TITLE_BY_METRIC_SUFFIX = {
     ".throughput": "throughput",
     ".network_cpu": "network CPU",
 }
+_MIN_NETWORK_CPU_FACTOR = 1.1
 _WORD_BY_CRITERION = {"price": "cheapest", "size": "smallest", "metrics": "best"}
 _LABEL_BY_POINT_STATUS = {
     "invalid": "INVALID",
@@ -348,6 +349,8 @@ def _choose_metric_columns(sweep: SweepData, *, verbose: bool) -> dict[str, str]
     titles = {PRICE_METRIC: "Cost/month"} if PRICE_METRIC in known else {}
     columns = dict(_VERBOSE_COLUMN_TITLE_BY_METRIC_SUFFIX if verbose else {})
     thresholds = " ".join(text for point in sweep.points for text in point.thresholds)
+    if not verbose and (cpu := _find_changed_network_cpu(sweep, known)):
+        titles[cpu] = "Network CPU"
     limited = {
         match[0]: match["statistic"]
         for match in re.finditer(r"\.latency\.(?P<statistic>\w+)", thresholds)
@@ -360,10 +363,20 @@ def _choose_metric_columns(sweep: SweepData, *, verbose: bool) -> dict[str, str]
         names = [
             name for name in known if name.endswith(suffix) and not name.startswith("services.")
         ]
+        if not verbose:
+            names = [name for name in names if name in thresholds] or names
         for name in names[: None if verbose else MAX_COLUMNS_PER_METRIC_TYPE]:
             alone = title if title[-1].isdigit() else title[0].upper() + title[1:]
-            titles[name] = f"{name.removesuffix(suffix)} {title}" if len(names) > 1 else alone
+            has_peers = sum(x.endswith(suffix) and not x.startswith("services.") for x in known) > 1
+            titles[name] = f"{name.removesuffix(suffix)} {title}" if has_peers else alone
     return titles | ({UTILIZATION_METRIC: "Utilization"} if UTILIZATION_METRIC in known else {})
+
+
+def _find_changed_network_cpu(sweep: SweepData, known: Sequence[str]) -> str | None:
+    """Return the network CPU of the first workload, if it differs clearly between the points."""
+    name = next((name for name in known if name.endswith(".network_cpu")), None)
+    times_s = [time_s for point in sweep.points if name and (time_s := point.get_number(name))]
+    return name if times_s and max(times_s) > _MIN_NETWORK_CPU_FACTOR * min(times_s) else None
 
 
 def build_sensitivity_table(ranking: SensitivityRanking) -> FormattedTable:

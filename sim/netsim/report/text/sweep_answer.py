@@ -76,7 +76,9 @@ def format_change(change: Estimate) -> str:
     text = _format_rounded_percent(change.value)
     if change.low is None or change.high is None:
         return text
-    return f"{text} ±{_format_rounded_percent((change.high - change.low) / 2).removeprefix('+')}"
+    value = change.value or 0.0
+    half_width = max(change.high - value, value - change.low)
+    return f"{text} ±{_format_rounded_percent(half_width).removeprefix('+')}"
 
 
 def _format_rounded_percent(fraction: float | None) -> str:
@@ -216,7 +218,11 @@ class _AnswerText:
             return f"{names} is {rank}{where}: {figure}."
         if beaten:
             return f"{names} tie for the best{where}: {figure}."
-        return f"No measurable difference{where} between {names}: {figure}."
+        largest = _find_largest_change(best, metric)
+        if largest is None:
+            return f"The runs cannot tell {names} apart{where}: {figure}."
+        doubt = f" It may differ by up to {format_percent(largest, 2)}." if largest else ""
+        return f"No measurable difference{where} between {names}: {figure}.{doubt}"
 
     def _format_span(self, points: Sequence[SweepPoint], metric: JudgedMetric) -> str:
         """Format the values of the points that tie, from the lowest to the highest."""
@@ -264,6 +270,14 @@ class _AnswerText:
         if any(path.startswith("nodes.") for path in self._answer.choices):
             return "Add prices to the node groups to see the cheapest."
         return ""
+
+
+def _find_largest_change(points: Sequence[SweepPoint], metric: JudgedMetric) -> float | None:
+    """Return the largest relative difference from the first point that the intervals allow."""
+    first, *others = sorted(points, key=lambda point: point.point)
+    changes = [estimate_change(first, point, metric.name) for point in others]
+    ends = [end for change in changes for end in (change.low, change.high)]
+    return None if None in ends else max(abs(end or 0.0) for end in ends)
 
 
 def _join(names: Sequence[str], conjunction: str = "and") -> str:

@@ -280,6 +280,12 @@ class ResourceStatistics(Pageable, Mapping[str, ResourceMetrics]):
             return Busiest(name, samples, self.estimate_utilization(name))
         return Busiest(name, samples, estimate_mean(samples).clip(0, 1), tied)
 
+    def measure_mean(self, names: Iterable[str]) -> list[float]:
+        """Return the mean utilization of some resources in each run."""
+        columns = [self._index_by_name[name] for name in names]
+        means: list[float] = self._utilization_by_run[:, columns].mean(axis=1).tolist()
+        return means
+
     def find_fullest(self, names: Sequence[str], since_ps: int, until_ps: int) -> Fullest | None:
         """Return the resource closest to saturation, and its utilization in a part of each run.
 

@@ -18,6 +18,7 @@ from netsim.analysis.recommend.change import (
 from netsim.core.messages import Message, message
 from netsim.core.units import BIT_RATE_UNITS
 from netsim.network.model.bridge_mtus import list_oversize_bridges
+from netsim.network.model.entities import Model
 from netsim.network.model.mtu_checks import iter_largest_packet_per_network, largest_fitting_mtu
 from netsim.network.path.blockages import list_traffic_blockages
 from netsim.scenario.overrides import to_yaml_text
@@ -39,16 +40,20 @@ def propose_host_mode(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """
     trial = cause.trial
     is_in_ipvs = cause.code in ("port_reuse", "virtual_network")
-    if not (trial and (trial.has_mesh_traffic or is_in_ipvs)):
-        return
-    for name, service in trial.scenario.services.items():
-        nodes = [task.node.name for task in trial.model.tasks_of(name)]
+    if trial and (trial.has_mesh_traffic or is_in_ipvs):
+        yield from list_host_mode_changes(trial.model)
+
+
+def list_host_mode_changes(model: Model) -> Iterator[ScenarioChange]:
+    """Yield the change to host mode for each service that has one task on each entry node."""
+    for name, service in model.scenario.services.items():
+        nodes = [task.node.name for task in model.tasks_of(name)]
         ports: dict[PathTuple, Any] = {
             ("services", name, "ports", index): port.model_copy(update={"mode": "host"})
             for index, port in enumerate(service.ports)
             if port.mode != "host" and port.published
         }
-        if ports and len(set(nodes)) == len(nodes) and set(trial.model.entry_nodes()) <= set(nodes):
+        if ports and len(set(nodes)) == len(nodes) and set(model.entry_nodes()) <= set(nodes):
             # A port such as "80:80" can be overridden only as a whole.
             overrides = {
                 format_key_path(path): to_yaml_text(port.model_dump(exclude_defaults=True))

@@ -1,0 +1,82 @@
+"""The result of `compare --try`."""
+
+from __future__ import annotations
+
+from pydantic import Field
+
+from netsim.analysis.result_base import AnalysisModel
+from netsim.core.messages import Message
+from netsim.core.missing_parts import MissingPart
+from netsim.core.stats.intervals import Estimate, RoundedFloat
+from netsim.results.schema.failure_matrix import FailureImpact
+from netsim.scenario.assumptions import Unknown
+
+
+class FailoverChange(AnalysisModel):
+    """The crash of the same node without an option and with it."""
+
+    before: FailureImpact
+    after: FailureImpact
+
+
+class OptionEffect(AnalysisModel):
+    """What one option changes. Each change is a paired difference with its 95% interval.
+
+    Attributes:
+        name: The option as it was given.
+        reason: Why it cannot apply. It then has no figures.
+        changes: Its values for `--set`, by key path.
+        additions: Those for `--add`.
+        network_cpu_change_s: The change of the network's CPU time along the path of a request.
+        latency_changes_s: The changes of the latencies, by metric.
+        max_load_ratio: Its max load divided by today's, or else the same for the throughput.
+        is_calculated: Whether that ratio comes from the utilization law instead of two searches.
+        stage_changes_s: The CPU time that a request gains in each stage, such as `esp.encrypt`.
+        added_stages: The stages that requests pass only with it.
+        removed_stages: Those that they pass only without it.
+        new_failures: The thresholds that fail only with it.
+        failover: What it changes when a node crashes.
+    """
+
+    name: str
+    reason: Message | None = None
+    changes: dict[str, str] = {}
+    additions: dict[str, str] = {}
+    network_cpu_change_s: Estimate = Estimate()
+    latency_changes_s: dict[str, Estimate] = {}
+    max_load_ratio: Estimate = Estimate()
+    is_calculated: bool = False
+    stage_changes_s: dict[str, RoundedFloat] = {}
+    added_stages: tuple[str, ...] = ()
+    removed_stages: tuple[str, ...] = ()
+    new_failures: tuple[str, ...] = ()
+    failover: FailoverChange | None = None
+
+
+class OptionComparisonData(AnalysisModel):
+    """A scenario as it is today, and what each of some options would change.
+
+    Attributes:
+        scenario: Its name.
+        runs: The number of runs of each variant.
+        workload: The workload with the most requests, to which the network CPU refers.
+        network_cpu_s: Today's mean CPU time of the network along the path of a request.
+        latencies_s: Today's latencies, by metric.
+        max_load_rps: Today's max load, if it has one.
+        goodput_bps: Otherwise today's throughput, if the clients send as fast as they can.
+        unknowns: The inputs that are only assumed.
+        options: The options, in the given order.
+        missing_parts: What internal errors have left out.
+    """
+
+    schema_version: int = Field(default=1, alias="schema")
+    scenario: str
+    runs: int
+    workload: str
+    network_cpu_s: Estimate
+    latencies_s: dict[str, Estimate]
+    max_load_rps: Estimate | None
+    goodput_bps: Estimate | None
+    unknowns: tuple[Unknown, ...]
+    options: tuple[OptionEffect, ...]
+    missing_parts: tuple[MissingPart, ...] = ()

@@ -1,0 +1,201 @@
+"""The wording of `netsim compare --try`, for the terminal, Markdown and the HTML report."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from netsim.analysis.compare.option_result import OptionComparisonData, OptionEffect
+from netsim.core.formatting import (
+    format_bit_rate,
+    format_count,
+    format_duration,
+    format_percent,
+    join_with_conjunction,
+)
+from netsim.core.stats.intervals import Estimate
+from netsim.report.messages import render
+from netsim.report.presentation.failure_matrix import describe_client_impact
+from netsim.report.presentation.parts import INCOMPLETE, describe_missing_parts
+from netsim.report.presentation.phrases import format_max_load
+from netsim.report.presentation.unknowns import name_assumed
+from netsim.report.text.layout import format_section, wrap
+from netsim.report.text.markdown import escape_markdown, format_markdown_table
+from netsim.report.text.page import FormattedTable, format_command_output, format_notes
+from netsim.report.text.sweep_answer import name_metric
+from netsim.results.schema.failure_matrix import FailureImpact
+from netsim.results.schema.summary import Summary
+
+#: The table of stages leaves out smaller shares of today's network CPU.
+_MIN_STAGE_SHARE = 0.005
+
+
+def render_options_text(
+    comparison: OptionComparisonData, report_path: str | None = None, *, verbose: bool = False
+) -> str:
+    """Render a comparison of options for the terminal. `verbose` adds the stages and settings."""
+    return format_command_output(
+        describe_header(comparison),
+        format_section("OPTIONS", build_table(comparison).format(), wrap(explain(comparison))),
+        format_section("IF A NODE CRASHES", build_failover_table(comparison).format()),
+        format_section("STAGES", build_stage_table(comparison).format()) if verbose else "",
+        format_section("SETTINGS", build_settings_table(comparison).format()) if verbose else "",
+        format_notes(list_notes(comparison)),
+        verdict=describe_verdict(comparison),
+        report_path=report_path,
+    )
+
+
+def render_options_markdown(comparison: OptionComparisonData) -> str:
+    """Render the table and the notes for the summary page of a CI job."""
+    paragraphs = [
+        f"## netsim compare: {escape_markdown(describe_header(comparison))}",
+        format_markdown_table(*build_table(comparison)),
+        escape_markdown(explain(comparison)),
+        "\n".join(f"- {escape_markdown(note)}" for note in list_notes(comparison)),
+    ]
+    return "\n\n".join(filter(None, paragraphs)) + "\n"
+
+
+def describe_header(comparison: OptionComparisonData) -> str:
+    """Return the scenario's name and the number of runs."""
+    options = format_count(len(comparison.options), "option")
+    return f"{comparison.scenario}: {options}, {format_count(comparison.runs, 'paired run')} each"
+
+
+def describe_verdict(comparison: OptionComparisonData) -> tuple[str, str]:
+    """Return DONE, and which options fail a threshold or cannot apply."""
+    if comparison.missing_parts:
+        return INCOMPLETE, describe_missing_parts(comparison.missing_parts)
+    sentences = [
+        f"{option.name} fails {join_with_conjunction(option.new_failures, limit=2)}."
+        for option in comparison.options
+        if option.new_failures
+    ]
+    if not sentences and _list_applied(comparison):
+        sentences.append("No option makes a threshold fail.")
+    if refused := [option.name for option in comparison.options if option.reason]:
+        sentences.append(f"{join_with_conjunction(refused)} cannot apply.")
+    return "DONE", " ".join(sentences)
+
+
+def _list_applied(comparison: OptionComparisonData) -> list[OptionEffect]:
+    return [option for option in comparison.options if option.reason is None]
+
+
+def build_table(comparison: OptionComparisonData) -> FormattedTable:
+    """Build the table with a row for today, and one for the changes of each option."""
+    cells = {}
+    options = _list_applied(comparison)
+    if comparison.network_cpu_s.value:
+        cells["Network CPU per request"] = [
+            format_duration(comparison.network_cpu_s.value),
+            *(_format_change(x.network_cpu_change_s, format_duration) for x in options),
+        ]
+    for metric, latency_s in comparison.latencies_s.items():
+        cells[name_metric(metric).replace(" latency of", " of")] = [
+            format_duration(latency_s.value),
+            *(_format_change(x.latency_changes_s[metric], format_duration) for x in options),
+        ]
+    ratios = [_format_ratio(option.max_load_ratio) for option in options]
+    if comparison.max_load_rps:
+        cells["Max load"] = [format_max_load(comparison.max_load_rps), *ratios]
+    elif comparison.goodput_bps:
+        cells["Throughput"] = [format_bit_rate(comparison.goodput_bps.value), *ratios]
+    names = ["today", *(option.name for option in options)]
+    return FormattedTable(("Option", *cells), list(zip(names, *cells.values(), strict=True)))
+
+
+def _format_ratio(ratio: Estimate) -> str:
+    change = ratio.map_increasing(lambda each: each - 1)
+    return _format_change(change, lambda share: format_percent(share, 2))
+
+
+def _format_change(change: Estimate, format_size: Callable[[float], str]) -> str:
+    """Format a change as `+245 µs (±4 µs)`, or as `no change` with the largest possible one."""
+
+    def format_signed(value: float) -> str:
+        return f"{'-' if value < 0 else '+'}{format_size(abs(value))}"
+
+    value, low, high = change.value, change.low, change.high
+    if value is None:
+        if low is not None:
+            return f"{format_signed(low)} or more"
+        return "unknown" if high is None else f"{format_signed(high)} or less"
+    if low is None or high is None:
+        return format_signed(value)
+    if low == high == 0:
+        return "no change"
+    if low <= 0 <= high:
+        return f"no change (±{format_size(max(-low, high))})"
+    return f"{format_signed(value)} (±{format_size(max(value - low, high - value))})"
+
+
+def explain(comparison: OptionComparisonData) -> str:
+    """Return what the table's figures mean."""
+    sentences = ['± is a 95% confidence interval. "No change" has the largest that is possible.']
+    if comparison.network_cpu_s.value:
+        sentences.append(f"Network CPU is the mean along the path of {comparison.workload}.")
+    if calculated := [option.name for option in comparison.options if option.is_calculated]:
+        names = join_with_conjunction(calculated)
+        sentences.append(f"For {names}, the max load is calculated from the utilizations.")
+    return " ".join(sentences)
+
+
+def list_notes(comparison: OptionComparisonData) -> list[str]:
+    """Say why an option cannot apply, or which stages it adds and removes."""
+    notes = []
+    for option in comparison.options:
+        if option.reason:
+            notes.append(f"{option.name} cannot apply: {render(option.reason).rstrip('.')}.")
+        changes = {"adds": option.added_stages, "removes": option.removed_stages}
+        clauses = [f"{verb} {join_with_conjunction(x)}" for verb, x in changes.items() if x]
+        if clauses:
+            notes.append(f"{option.name} {', and '.join(clauses)}.")
+    if comparison.unknowns:
+        notes.append(f"This rests on {name_assumed(Summary(unknowns=comparison.unknowns))}.")
+    return notes
+
+
+def build_stage_table(comparison: OptionComparisonData) -> FormattedTable:
+    """Build a table of the CPU time that each option adds to a request, by stage."""
+    least_s = _MIN_STAGE_SHARE * (comparison.network_cpu_s.value or 0.0)
+    rows: list[tuple[str, ...]] = []
+    for option in comparison.options:
+        kinds = dict.fromkeys(option.added_stages, "added")
+        kinds |= dict.fromkeys(option.removed_stages, "removed")
+        for stage, change_s in sorted(option.stage_changes_s.items(), key=lambda x: -abs(x[1])):
+            if stage in kinds or abs(change_s) > least_s:
+                change = _format_change(Estimate(change_s), format_duration)
+                rows.append((option.name, stage, change, kinds.get(stage, "")))
+    return FormattedTable(("Option", "Stage", "CPU per request", "Path"), rows)
+
+
+def build_failover_table(comparison: OptionComparisonData) -> FormattedTable:
+    """Build a table of what a node's crash does to clients, today and with each option."""
+    rows: list[tuple[str, ...]] = [
+        (option.name, change.before.target, *map(_describe_crash, (change.before, change.after)))
+        for option in comparison.options
+        if (change := option.failover)
+    ]
+    return FormattedTable(("Option", "Node", "Today", "With the option"), rows)
+
+
+def _describe_crash(row: FailureImpact) -> str:
+    failed = row.failed
+    if failed.value is None:
+        return "not simulated"
+    if not row.errors_for_s.value:
+        return describe_client_impact(row)
+    spread = f" (±{failed.high - failed.value:,.0f})" if failed.high is not None else ""
+    return f"{describe_client_impact(row)}, {failed.value:,.0f} failed{spread}"
+
+
+def build_settings_table(comparison: OptionComparisonData) -> FormattedTable:
+    """Build a table of the arguments with which other commands simulate each option."""
+    rows: list[tuple[str, ...]] = [
+        (option.name, flag, f"{path}={value}")
+        for option in comparison.options
+        for flag, values in (("--add", option.additions), ("--set", option.changes))
+        for path, value in values.items()
+    ]
+    return FormattedTable(("Option", "Argument", "Value"), rows)

@@ -1,0 +1,131 @@
+"""`compare --try`: what each option changes, and its paired figures."""
+
+import json
+
+import pytest
+from typer.testing import CliRunner
+
+import netsim
+from netsim.analysis.compare.options import plan_option
+from netsim.analysis.paired import estimate_max_load_ratio
+from netsim.cli.main import app
+from netsim.core.errors import EngineError
+from netsim.core.stats.intervals import Estimate
+from netsim.network.build import build_model
+
+TEXT = """netsim: 1
+duration: 2s
+warmup: 0.5s
+nodes: {manager: {role: manager, count: 3, cores: 1}}
+networks: {back: {}}
+services:
+  web:
+    mode: global
+    networks: [back]
+    ports: [{published: 80, target: 80}]
+    work: {cpu: 1ms}
+    calls: [{to: api, response_size: 60kB}]
+  api: {mode: global, networks: [back], work: {cpu: 500us}}
+load:
+  users: {from: outside, to: "web:80", rate: 600/s}
+thresholds: [users.latency.p95 < 500ms]
+"""
+
+
+@pytest.fixture
+def file(tmp_path):
+    path = tmp_path / "swarm.yaml"
+    path.write_text(TEXT)
+    return str(path)
+
+
+def apply(file, option, **values):
+    plan = plan_option(option, build_model(netsim.load(file, values)))
+    return build_model(netsim.load(file, netsim.Overrides(values).merge(plan)))
+
+
+def test_encryption_includes_the_ingress_network(file):
+    networks = apply(file, "encrypted").networks
+
+    assert networks["back"].spec.encrypted
+    assert networks["ingress"].spec.encrypted
+
+
+def test_encryption_lowers_an_mtu_that_would_no_longer_fit(file):
+    assert apply(file, "encrypted", **{"networks.back.mtu": 1450}).networks["back"].spec.mtu == 1424
+
+
+def test_mtu_is_that_of_the_nics_and_overlays_get_what_fits(file):
+    model = apply(file, "mtu=9000")
+
+    assert {node.nic.mtu for node in model.nodes.values()} == {9000}
+    assert [model.networks[name].spec.mtu for name in ("back", "ingress")] == [8950, 8950]
+
+
+def test_dnsrr_leaves_out_a_service_of_the_routing_mesh(file):
+    services = apply(file, "dnsrr").scenario.services
+
+    assert [each.endpoint_mode for each in services.values()] == ["vip", "dnsrr"]
+
+
+@pytest.mark.parametrize("option", ["encrypt", "mtu", "mtu=big", "scheduler=", "dnsrr=yes"])
+def test_unknown_option_is_refused(file, option):
+    with pytest.raises(EngineError, match="host-mode"):
+        netsim.compare_options(file, [option])
+
+
+@pytest.mark.slow
+def test_options_get_paired_changes_or_a_reason(file):
+    options = ["encrypted", "host-mode", "services.api.work.cpu=500us", "services.db.replicas=2"]
+
+    comparison = netsim.compare_options(file, options, effort="verdict", runs=3)
+
+    encrypted, host_mode, same, invalid = comparison.options
+    change = encrypted.network_cpu_change_s
+    assert 0 < 0.9 * change.value < change.low < change.high < 1.1 * change.value
+    assert sum(encrypted.stage_changes_s.values()) == pytest.approx(change.value)
+    assert {"esp.encrypt", "esp.decrypt"} <= set(encrypted.added_stages)
+    assert encrypted.latency_changes_s["users.latency.p95"].value > 0
+    assert host_mode.network_cpu_change_s.high < 0
+    assert same.reason.code == "option.unchanged"
+    assert invalid.reason.code == "analysis.invalid_scenario"
+
+
+@pytest.mark.slow
+def test_calculated_max_load_agrees_with_the_throughput_of_saturated_cpus(file):
+    def measure_throughput(**values):
+        scenario = netsim.load(file, {"load.users.rate": None, "load.users.users": 900, **values})
+        result = netsim.run(scenario, effort="verdict", runs=2)
+        return result.workload_metrics["users"].throughput_per_s.value
+
+    (option,) = netsim.compare_options(
+        file, ["networks.back.encrypted=true"], effort="quick"
+    ).options
+
+    ratio = option.max_load_ratio
+    expected = measure_throughput(**{"networks.back.encrypted": True}) / measure_throughput()
+    assert expected < 0.97
+    assert option.is_calculated
+    assert ratio.value == pytest.approx(expected, abs=0.02)
+    assert ratio.high - ratio.low < 0.06
+    assert option.failover.after.failed.value > 0
+
+
+def test_searches_overrule_a_prediction_outside_their_intervals():
+    before, after = Estimate(100, 90, 110), Estimate(50, 45, 55)
+
+    ratio = estimate_max_load_ratio(before, after, Estimate(0.99, 0.98, 1.0))
+
+    assert ratio == Estimate(0.5, 45 / 110, 55 / 90)
+
+
+def test_command_writes_the_comparison_and_its_report(file, tmp_path):
+    arguments = ["compare", file, "--try", "mtu=9000", "--effort", "verdict", "--runs", "2"]
+
+    result = CliRunner().invoke(app, [*arguments, "--jobs", "1", "-o", str(tmp_path / "out")])
+
+    assert result.exit_code == 0
+    (option,) = json.loads((tmp_path / "out/comparison.json").read_text())["options"]
+    assert option["name"] == "mtu=9000"
+    assert option["network_cpu_change_s"]["value"] < 0
+    assert "networks.back.mtu=8950" in (tmp_path / "out/report.html").read_text()
