@@ -60,6 +60,12 @@ def _list_queues(result: ResultData) -> Rows:
         yield {"queue": name} | flatten_metrics(queue.model_dump())
 
 
+def _list_limits(result: ResultData) -> Rows:
+    for limit in result.limits:
+        keys = ("id", "where", "used", "max", "status")
+        yield {key: getattr(limit, key) for key in keys} | {"detail": render(limit.detail)}
+
+
 def flatten_threshold(threshold: ThresholdResult) -> dict[str, Any]:
     """Return the table cells of a threshold, with its reason as text."""
     keys = ("metric", "status", "value", "low", "high", "limit", "unit", "margin", "worst_match")
@@ -114,6 +120,7 @@ _TABLES: dict[str, tuple[list[str], Callable[[ResultData], Rows]]] = {
     "latency_breakdown": (["workload", "percentile", "stage"], _list_latency_stages),
     "services": (["service"], _list_services),
     "queues": (["queue"], _list_queues),
+    "limits": (["id", "where"], _list_limits),
     "thresholds": (["threshold"], lambda result: map(flatten_threshold, result.thresholds)),
     "failure_matrix": (["kind", "target"], _list_failure_cases),
     "calls": (["caller", "callee"], lambda result: _dump(result.calls)),

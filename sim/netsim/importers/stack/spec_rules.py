@@ -17,7 +17,7 @@ from netsim.scenario.findings import Finding
 from netsim.scenario.yaml_tree import YamlNode
 
 _Rejection = tuple[YamlNode, str]
-_RESTART_PATTERN = re.compile(r"|no|always|unless-stopped|on-failure(:\d*)?")
+_RESTART_PATTERN = re.compile(r"(|no|always|unless-stopped|on-failure)(:\d*)?")
 _MOUNT_TYPES = ("volume", "bind", "tmpfs", "npipe", "cluster", "image", "")
 #: A Go template that calls a function which the daemon does not define.
 _UNKNOWN_FUNCTION_PATTERN = re.compile(

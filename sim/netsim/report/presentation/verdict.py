@@ -151,6 +151,8 @@ def describe_threshold_scope(result: ResultData) -> str:
     Examples are `all nodes up` and `including the crash of worker-3`.
     """
     scope = f"including {name_all_events(result)}" if result.failovers else _ALL_NODES_UP
+    if not result.failovers and result.inputs.get("faults"):
+        scope = "after the scenario's faults"
     has_matrix = any(each.needs_matrix for each in result.thresholds)
     return f"{scope}, and the failure matrix" if has_matrix else scope
 
