@@ -6,12 +6,21 @@ load below saturation. `failures/validity` tests whether that held. Such a run n
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
+import numpy as np
+
+from netsim.core.criteria import MAX_ERROR_RATE
+from netsim.core.time_units import PS_PER_S
+from netsim.results.impact.causes import Loss, list_losses
 from netsim.results.impact.harm import Harm
-from netsim.results.impact.outcome import ClientImpact
-from netsim.results.records.run_record import JobInterruption
+from netsim.results.impact.history import History
+from netsim.results.impact.outcome import ClientImpact, measure_client_impact
+from netsim.results.impact.recovery import MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
+from netsim.results.records.accounts import BACKGROUND_KINDS
+from netsim.results.records.run_record import JobInterruption, RunRecord
 from netsim.results.schema.place import Place
 from netsim.scenario.call_graph import iter_endpoint_calls
 from netsim.scenario.load_factor import list_request_workloads
@@ -62,21 +71,58 @@ def measure_share(full: Scenario, light: Scenario, place: Place, share: float) -
     return (light.load[place.name].users or 0) / load.users if load.users else share
 
 
-def scale_impact(
-    impact: ClientImpact, full: Scenario, light: Scenario, share: float
+def measure_scaled_impact(
+    record: RunRecord, full: Scenario, light: Scenario, share: float
 ) -> ClientImpact:
-    """Return what an event costs at the full load, given its impact in a light run."""
-    harms = {
-        place: _scale_harm(harm, 1 / measure_share(full, light, place, share))
-        for place, harm in impact.harms.items()
-    }
+    """Return what the event of a light run costs at the full load."""
+    of_requests = [x for name in record.workloads for x in list_losses(record, name)]
+
+    def scale(place: Place, harm: Harm) -> Harm:
+        own_share = measure_share(full, light, place, share)
+        if any(each.failure.is_per_connection for each in harm.losses):
+            history = History.from_record(record.workloads[place.name])
+            harm = _shorten_outages(harm, history, own_share)
+            harm = _use_up_dead_connections(harm, harm.losses, history.bucket_ps)
+        elif of_requests and place.kind in BACKGROUND_KINDS and harm.problem:
+            # Jobs and asynchronous calls have no record of causes. They share the requests' pools.
+            history = History.from_record(next(iter(record.workloads.values())))
+            if not harm.problem.is_final:
+                harm = _use_up_dead_connections(harm, of_requests, history.bucket_ps)
+        return _scale_harm(harm, 1 / own_share)
+
+    impact = measure_client_impact(record, 0, scale)
     jobs = [_scale_jobs(each, 1 / share) for each in impact.interruptions.get("queue", ())]
     sessions = [
         each.scale_to(full.sessions[each.workload].sessions or 1)
         for each in impact.interruptions.get("session", ())
     ]
     scaled = {**impact.interruptions, "queue": jobs, "session": sessions}
-    return impact._replace(harms=harms, interruptions=scaled)
+    return impact._replace(interruptions=scaled)
+
+
+def _shorten_outages(harm: Harm, history: History, share: float) -> Harm:
+    """Return a harm in which dead connections weigh as little as among the full load."""
+    own = sum(x.by_bucket * (share if x.failure.is_per_connection else 1) for x in harm.losses)
+    start_ps = min((first_ps for first_ps, _ in harm.outages_ps), default=0)
+    end_ps = len(history.demand) * history.bucket_ps
+    outages_ps = history._replace(unserved=np.asarray(own)).list_outages_ps(start_ps, end_ps)
+    outage_s = sum(last_ps - first_ps for first_ps, last_ps in outages_ps) / PS_PER_S
+    return harm._replace(outages_ps=outages_ps, outage_s=outage_s)
+
+
+def _use_up_dead_connections(harm: Harm, losses: Sequence[Loss], bucket_ps: int) -> Harm:
+    """Return a harm without the last errors that the full load would long have put behind it.
+
+    Each dead connection of a pool fails one call. Few requests take minutes to find them all.
+    """
+    last = -(MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS // 2 // bucket_ps)
+    late = [(x.failure.is_per_connection, float(x.by_bucket[last:].sum())) for x in losses]
+    total = sum(count for _, count in late)
+    kept = sum(count for is_used_up, count in late if not is_used_up) / total if total else 1.0
+    final_error_rate = kept * (harm.final_error_rate or 0)
+    has_ended = harm.is_ongoing and kept < 1 and final_error_rate < MAX_ERROR_RATE
+    problem = None if has_ended else harm.problem
+    return harm._replace(final_error_rate=final_error_rate, problem=problem)
 
 
 def _scale_harm(harm: Harm, factor: float) -> Harm:

@@ -6,7 +6,7 @@ import os
 from collections.abc import Iterator
 
 from netsim.analysis.plan.result import PlanData, Purchase, PurchaseStep
-from netsim.core.formatting import format_count, format_number, format_rps, join_with_conjunction
+from netsim.core.formatting import format_count, format_rps, join_with_conjunction
 from netsim.core.prices import HOURS_PER_MONTH, format_monthly_cost
 from netsim.core.stats.intervals import Estimate
 from netsim.report.messages import render
@@ -122,7 +122,7 @@ class PurchaseText:
         rows: list[tuple[str, ...]] = []
         before: Estimate | None = self.purchase.max_rps
         for number, step in enumerate(self.purchase.steps, 1):
-            old = format_number(before.value, 3) if before and before.value else "?"
+            old = _format_max_load(before).removesuffix(" req/s")
             load = f"{old} -> {_format_max_load(step.max_rps)}"
             action = f"{number}. {step.kind.capitalize()}"
             rows.append((action, self._describe_step(step, is_complete), load, self._price(step)))

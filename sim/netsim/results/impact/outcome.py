@@ -16,7 +16,7 @@ event, together with what is known apart from them:
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from statistics import fmean
 from typing import Any, Literal, NamedTuple
@@ -149,10 +149,15 @@ class Ending(NamedTuple):
         return fields | {"outcome": self.outcome}
 
 
-def measure_client_impact(record: RunRecord, index: int) -> ClientImpact:
-    """Measure the impact of the fault or operation at `index` in one run."""
+def measure_client_impact(
+    record: RunRecord, index: int, adjust: Callable[[Place, Harm], Harm] = lambda _, harm: harm
+) -> ClientImpact:
+    """Measure the impact of the fault or operation at `index` in one run.
+
+    The outcome follows from what `adjust` makes of the harm at each place.
+    """
     event = record.failovers[index]
-    harms = meters.measure_harms(record, index)
+    harms = {x: adjust(x, harm) for x, harm in meters.measure_harms(record, index).items()}
     interruptions = {
         meter.place_kind: meter.list_interruptions(record, index) for meter in meters.METERS
     }
