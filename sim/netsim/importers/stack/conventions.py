@@ -7,6 +7,7 @@ from functools import cache
 from typing import Any
 
 from netsim.core.data_files import load_data_table
+from netsim.importers.repository.processes import load_process_rules
 from netsim.importers.stack.programs import identify_service, infer_service_role
 from netsim.importers.stack.service import StackPort, StackService
 from netsim.scenario.programs import MONITORING_ROLES, parse_image_version
@@ -109,7 +110,9 @@ def is_one_shot(service: StackService) -> bool:
         return True
     if service.ports or find_router(service):
         return False
-    if identify_service(service).is_stateful and not service.arguments:
+    program = str(service.arguments[0].value) if service.arguments else "-"
+    is_server = re.fullmatch(rf"-.*|{load_process_rules()['store_servers']}", program)
+    if identify_service(service).is_stateful and is_server:
         return False  # Only another command makes the image of a data store run a client.
     return _get_restart_condition(service) == "none" or _is_setup_step(service)
 
