@@ -8,6 +8,7 @@ from typer.testing import CliRunner
 import netsim
 from netsim.analysis.compare.options import plan_option
 from netsim.analysis.paired import estimate_max_load_ratio
+from netsim.analysis.sweep.ranking import estimate_change
 from netsim.cli.main import app
 from netsim.core.errors import EngineError
 from netsim.core.stats.intervals import Estimate
@@ -129,3 +130,24 @@ def test_command_writes_the_comparison_and_its_report(file, tmp_path):
     assert option["name"] == "mtu=9000"
     assert option["network_cpu_change_s"]["value"] < 0
     assert "networks.back.mtu=8950" in (tmp_path / "out/report.html").read_text()
+
+
+@pytest.mark.slow
+def test_sweep_pairs_the_max_loads_of_a_cost_but_not_of_another_change(file, tmp_path):
+    path = tmp_path / "sweep.yaml"
+    path.write_text(
+        """sweep:
+  scenario: swarm.yaml
+  measure: [max_load]
+  variants:
+    today: {}
+    encrypted: {"networks.*.encrypted": true}
+    timeout: {load.users.timeout: 9s}
+"""
+    )
+
+    today, encrypted, timeout = netsim.sweep(str(path), runs=3).points
+
+    paired, searched = (estimate_change(today, x, "max_load") for x in (encrypted, timeout))
+    assert -0.1 < paired.low < paired.high < -0.04
+    assert searched.low < -0.03 < 0.03 < searched.high

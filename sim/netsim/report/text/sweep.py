@@ -33,7 +33,7 @@ from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.report.presentation.findings import list_findings
 from netsim.report.presentation.parts import INCOMPLETE, describe_missing_parts
-from netsim.report.presentation.phrases import format_max_load
+from netsim.report.presentation.phrases import format_max_load, format_rps_range
 from netsim.report.presentation.verdict import format_measured_threshold_value, format_threshold
 from netsim.report.text.layout import format_section, wrap
 from netsim.report.text.markdown import escape_markdown, format_markdown_table
@@ -322,7 +322,10 @@ def format_point_metric(point: SweepPoint, metric: str) -> str:
         return format_monthly_cost(value, point.currency)
     if metric == MAX_LOAD_METRIC and metric in point.metrics:
         low, high = (point.get_number(f"{metric}.{end}") for end in ("low", "high"))
-        return format_max_load(Estimate(value, low, high))
+        text = format_max_load(Estimate(value, low, high))
+        if value and low and high and low < high:
+            text += f" ({format_rps_range(low, high).removesuffix(' req/s')})"
+        return text
     if metric == "failure_matrix.failed_requests" and metric in point.metrics:
         is_lasting = point.metrics["failure_matrix.ongoing"]
         effect = "no recovery" if is_lasting else f"{round(value or 0):,} failed"
