@@ -47,6 +47,7 @@ COMMANDS = {
     "trace": ("s.yaml", "outside web:80 -o notes.md"),
     "serve": ("bad.yaml", ""),
     "report": (".", ""),
+    "explain": ("replicas", "-o notes.md"),
     "schema": ("", "-o notes.md"),
 }
 

@@ -17,6 +17,7 @@ from netsim.cli.calibrate import calibrate_profile
 from netsim.cli.check import check_scenario
 from netsim.cli.compare import compare_scenarios
 from netsim.cli.errors import ExitCode, report_error
+from netsim.cli.explain import explain_name
 from netsim.cli.fix import fix_scenario
 from netsim.cli.import_ import import_scenario
 from netsim.cli.init import create_scenario
@@ -40,6 +41,7 @@ _HELP_EPILOG = """\b
 Get started:
   netsim run docker-stack.yml   Simulate an existing stack file
   netsim init                   Create an example scenario
+  netsim explain NAME           Explain a finding, cause, key, metric or term
   netsim COMMAND -h             Show the options of a command
 
 \b
@@ -75,6 +77,7 @@ _COMMANDS_BY_HEADING: dict[str, dict[str, Callable[..., None]]] = {
     },
     "Other commands": {
         "init": create_scenario,
+        "explain": explain_name,
         "compare": compare_scenarios,
         "trace": trace_request,
         "serve": serve_what_if_page,

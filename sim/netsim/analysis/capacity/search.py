@@ -104,9 +104,9 @@ class LoadSearch:
             and not (bracket.crossing or tester.is_costly)
         ):
             # No margin shows where between them the limit is, and more runs cost little.
-            ends = bracket.passing_bound, bracket.failing_bound
+            bounds = bracket.passing_bound, bracket.failing_bound
             bracket = find_pass_fail_boundary(
-                tester.test, space._replace(tolerance=fine), ends, self.stop
+                tester.test, space._replace(tolerance=fine), bounds, self.stop
             )
         estimate = estimate_max_load(bracket, tester, fine)
         is_at_bound = (estimate.value or 0) * (1 + self.tolerance) >= tester.bound.factor

@@ -110,7 +110,7 @@ class Purchaser:
         elif (matrix := search.verify_matrix()) and matrix.status != "pass":
             self.planner.status = matrix.status
             check = matrix.worst_check
-            self._update(limit=message("purchase.missed", threshold=check and check.text))
+            self._update(limit=message("purchase.missed", threshold=check.text if check else None))
         else:
             self.planner.status = "pass"
 
@@ -223,7 +223,7 @@ class Purchaser:
                 changes=joined.instructions,
                 machine=_name_machine(step[0], after) if is_bought else None,
                 notes=joined.list_notes(),
-                max_rps=found and found.compute_rps(self.purchase.current_rps),
+                max_rps=found.compute_rps(self.purchase.current_rps) if found else None,
                 event=next(filter(None, map(search.events.get, step[0].cli_overrides)), None),
                 is_in_patch=not any(each in manual for each in step),
             )

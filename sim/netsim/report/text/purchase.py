@@ -154,7 +154,7 @@ class PurchaseText:
             ("Today", purchase.current_rps, purchase.worst_before),
             ("After the plan", purchase.verified_rps, purchase.worst_after),
         )
-        rows = [
+        rows: list[tuple[str, ...]] = [
             (f"{name}, at {format_rps(rps)}", *self._describe_failure(row))
             for name, rps, row in stages
             if row and rps
