@@ -24,7 +24,7 @@ from benchmarks.star_transfers import LINK_BYTES_PER_S, generate_transfers
 from netsim.analysis.loading import load, loads
 from netsim.network.build import build_model
 from netsim.scenario import Scenario
-from netsim.simulation.analytic.fluid import FluidSimulation
+from netsim.simulation.flow.fluid import FluidSimulation
 from netsim.simulation.runner.precompile import precompile_engine
 from netsim.simulation.runner.run import get_simulator
 

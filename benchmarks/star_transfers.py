@@ -10,7 +10,7 @@ from pathlib import Path
 
 import numpy as np
 
-from netsim.simulation.analytic.fluid import Transfers
+from netsim.simulation.flow.fluid import Transfers
 
 LINK_BYTES_PER_S = 1.25e9
 LINK_UTILIZATION = 0.6

@@ -9,8 +9,8 @@ from unittest.mock import Mock
 import pytest
 
 import netsim
-from netsim.analysis import calibration, measured_fit
-from netsim.analysis.calibration import fit_imported_scenario, simulate_imported_scenario
+from netsim.analysis import import_runs, measured_fit
+from netsim.analysis.import_runs import fit_imported_scenario, simulate_imported_scenario
 from netsim.analysis.loading import loads
 from netsim.core.units import parse_duration
 from netsim.importers.live.service_times import Anchor
@@ -146,7 +146,7 @@ def test_only_the_first_service_on_a_path_gets_the_wait() -> None:
 def test_draft_of_an_import_is_simulated_with_local_clients(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(calibration, "choose_duration_ps", lambda *_: S)
+    monkeypatch.setattr(import_runs, "choose_duration_ps", lambda *_: S)
     text = ROUTES.partition(", measured")[0] + "}\noutside: {rtt: 80ms}\nwarmup: 0s\n"
 
     result = simulate_imported_scenario(text.replace("2ms", "10ms"), 20)

@@ -74,7 +74,7 @@ def test_stack_file_steps_succeed(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    "page", ["README.md", "CHANGELOG.md", "reports/README.md", "findings/README.md"]
+    "page", ["README.md", "CHANGELOG.md", "reports/README.md", "validation/behavior/README.md"]
 )
 def test_relative_links_point_to_existing_files(page: str) -> None:
     path = REPO_ROOT / page

@@ -38,7 +38,7 @@ from netsim.report.text.terminal import render_run
 from netsim.results.io import load_result
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.analytic.supported_keys import find_unsupported_scenario_setting
+from netsim.simulation.flow.supported_keys import find_unsupported_scenario_setting
 from netsim.simulation.runner.workload_size import estimate_workload_size
 
 MAX_CPU_S = 60

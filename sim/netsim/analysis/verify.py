@@ -12,9 +12,9 @@ from typing import Literal
 
 from pydantic import computed_field
 
-from netsim.analysis.calibration import choose_total_duration_ps
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.improvement import MIN_REMOVED_FRACTION
+from netsim.analysis.import_runs import choose_total_duration_ps
 from netsim.analysis.measured_fit import remove_client_latency
 from netsim.analysis.result_base import AnalysisModel
 from netsim.core.errors import ResultError

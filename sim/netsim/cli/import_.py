@@ -121,7 +121,7 @@ def import_scenario(
 
     source = live.TrafficSource(requests, log_format, prometheus_url)
     if swarm_count:
-        from netsim.analysis.calibration import simulate_imported_scenario
+        from netsim.analysis.import_runs import simulate_imported_scenario
 
         imported: ImportedStack | None = import_swarm(
             [live.measure_swarm(hosts, duration, source, quiet=quiet)]
@@ -144,7 +144,7 @@ def import_scenario(
                 *files, nodes=given.nodes, load=peak_rps, env_files=env_files or ()
             )
             if traffic is not None:
-                from netsim.analysis.calibration import fit_imported_scenario
+                from netsim.analysis.import_runs import fit_imported_scenario
 
                 _set_cpu_times(imported, given.set)  # The waits are fitted to them.
                 apply_traffic(

@@ -7,6 +7,6 @@ The packages, from the caller down:
 - `coupling` derives further data plane commands from those of the control plane.
 - `controlplane` models managers, agents, gossip and faults as SimPy processes.
 - `dataplane` simulates requests and packets event by event (the `fast` and `reference` engines).
-- `analytic` treats bulk transfers as fluids (the `flow` engine).
+- `flow` is the engine that treats bulk transfers as fluids.
 - `environment` is the SimPy environment, which counts picoseconds and shows seconds.
 """

@@ -7,7 +7,7 @@ import pytest
 import netsim
 from netsim.analysis.capacity.trial import Trial, get_trial
 from netsim.analysis.experiment.run_length import RunPeriod, limit_idle_time
-from netsim.analysis.experiment.slow_reactions import find_feedback_period_ps, may_fail_in_bursts
+from netsim.analysis.experiment.slow_reactions import find_feedback_period_ps, list_rarely_failing
 from netsim.analysis.loading import loads
 from netsim.core.time_units import PS_PER_S
 from tests.analysis.experiments import decide
@@ -41,7 +41,7 @@ def test_health_check_counts_only_if_requests_approach_its_timeout(timeout, peri
 def test_timeout_without_retries_can_fail_requests_in_bursts(timeout, is_near) -> None:
     trial = simulate({"load.users.timeout": timeout})
 
-    assert may_fail_in_bursts(trial.scenario, trial.records[0]) == is_near
+    assert list_rarely_failing(trial.scenario, trial.records, ["users"]) == ["users"] * is_near
     assert not find_feedback_period_ps(trial.scenario, trial.records[0])
 
 

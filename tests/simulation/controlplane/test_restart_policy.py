@@ -71,7 +71,7 @@ def test_new_leader_does_not_reset_attempts() -> None:
 def test_exit_code_decides_whether_unhealthy_task_is_replaced(
     keys: str, condition: str, *, is_replaced: bool
 ) -> None:
-    """Docker's side is in findings/swarm-unhealthy-task-counts-as-complete.sh."""
+    """Docker's side is in validation/behavior/swarm-unhealthy-task-counts-as-complete.sh."""
     keys += (
         f", healthcheck: {{interval: 2s, retries: 1}}, restart_policy: {{condition: {condition}}}"
     )

@@ -158,7 +158,7 @@ def test_copied_sources_reuse_cached_code(tmp_path: Path) -> None:
 
 def test_cache_key_covers_only_imported_modules() -> None:
     """A change to the flow engine must not recompile the data plane."""
-    import netsim.simulation.analytic.simulate  # noqa: F401
+    import netsim.simulation.flow.simulate  # noqa: F401
 
     needed = {loop.__name__}
     while (
@@ -176,7 +176,7 @@ def test_cache_key_covers_only_imported_modules() -> None:
         "netsim.core.jit.records",
         "netsim.core.jit.llvm",
     } <= needed
-    assert not [name for name in needed if name.startswith("netsim.simulation.analytic")]
+    assert not [name for name in needed if name.startswith("netsim.simulation.flow")]
 
 
 @pytest.mark.full

@@ -133,15 +133,6 @@ def _iter_edges(scenario: Scenario) -> Iterator[AnyEdge]:
     yield from (graph.workloads[name] for name in scenario.load)
 
 
-def may_fail_in_bursts(scenario: Scenario, record: RunRecord) -> bool:
-    """Return whether any request took half of any timeout, or a feedback loop was near."""
-    bound_ps = LatencyBounds(scenario, record).longest_ps
-    timeouts_ps = (edge.spec.timeout for edge in _iter_edges(scenario) if edge.spec.timeout)
-    if any(timeout_ps <= bound_ps for timeout_ps in timeouts_ps):
-        return True
-    return find_feedback_period_ps(scenario, record) > 0
-
-
 def list_rarely_failing(
     scenario: Scenario, records: Sequence[RunRecord], workloads: Sequence[str]
 ) -> list[str]:

@@ -1,3 +1,4 @@
+# Scripts that record its behavior: validation/behavior/aio-pika-*.sh
 description: aio-pika's connect_robust()
 measured_on: aio-pika 10.2.1
 options:

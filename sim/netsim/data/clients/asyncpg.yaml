@@ -1,3 +1,4 @@
+# Scripts that record its behavior: validation/behavior/asyncpg-*.sh
 description: asyncpg's connection pool
 measured_on: asyncpg 0.32.0
 options:

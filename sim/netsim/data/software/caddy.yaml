@@ -1,3 +1,4 @@
+# Scripts that record its behavior: validation/behavior/caddy-*.sh
 description: Caddy as a reverse proxy
 default_port: 80
 extends: [proxy, go]

@@ -1,3 +1,4 @@
+# Scripts that record its behavior: validation/behavior/granian-*.sh
 description: Granian
 extends: [python]
 role: app

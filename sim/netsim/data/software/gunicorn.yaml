@@ -1,3 +1,4 @@
+# Scripts that record its behavior: validation/behavior/gunicorn-*.sh
 description: gunicorn
 extends: [python]
 role: app

@@ -1,3 +1,4 @@
+# Scripts that record its behavior: validation/behavior/hypercorn-*.sh
 description: hypercorn
 extends: [python]
 role: app

@@ -1,3 +1,4 @@
+# Scripts that record its behavior: validation/behavior/nginx-*.sh
 description: nginx as a reverse proxy
 extends: [proxy]
 commands: [nginx]

@@ -1,3 +1,4 @@
+# Scripts that record its behavior: validation/behavior/traefik-*.sh
 description: Traefik with its swarm provider
 extends: [proxy, go]
 images: [traefik]

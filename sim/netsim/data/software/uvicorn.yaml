@@ -1,3 +1,4 @@
+# Scripts that record its behavior: validation/behavior/uvicorn-*.sh
 description: uvicorn
 extends: [python]
 role: app

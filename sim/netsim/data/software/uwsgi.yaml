@@ -1,3 +1,4 @@
+# Scripts that record its behavior: validation/behavior/uwsgi-*.sh
 description: uWSGI
 extends: [python]
 role: app

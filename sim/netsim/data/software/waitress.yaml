@@ -1,3 +1,4 @@
+# Scripts that record its behavior: validation/behavior/waitress-*.sh
 description: waitress
 extends: [python]
 role: app

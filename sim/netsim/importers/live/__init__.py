@@ -8,7 +8,7 @@ Read the modules in this order:
 3. `recording` stores the result, and `anonymize` replaces the names in it.
 4. `importer` builds the scenario from `as_stack`, `nodes`, `load`, `usage` and `connections`.
 5. `cost_fit` fits CPU usage to the load, `service_times` fits response times, and `routes` tells
-   URL routes apart. `costs` and `calibration` write their results to the scenario.
+   URL routes apart. `costs` and `work_fit` write their results to the scenario.
 6. Without a recording, `load` applies a log alone: `backends` divides its requests among the
    services, and `waits` records their response times for `analysis.measured_fit`.
 """

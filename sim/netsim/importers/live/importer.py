@@ -11,7 +11,6 @@ from typing import Any
 from netsim.core.messages import MessageRenderer
 from netsim.importers.live.api_models import RecordedSwarm
 from netsim.importers.live.as_stack import convert_swarm_to_stack, strip_stack_prefixes
-from netsim.importers.live.calibration import Calibration, CalibrationRunResult
 from netsim.importers.live.connections import assume_connection_reuse
 from netsim.importers.live.costs import measure_services
 from netsim.importers.live.errors import SwarmReadError
@@ -23,6 +22,7 @@ from netsim.importers.live.nodes import (
 )
 from netsim.importers.live.recording import SwarmRecording
 from netsim.importers.live.usage import ContainerUsage, measure_node_usage, measure_service_usage
+from netsim.importers.live.work_fit import Calibration, CalibrationRunResult
 from netsim.importers.stack.importer import ImportedStack, import_parsed_stack
 from netsim.importers.stack.include import read_stack_with_env_files
 from netsim.importers.stack.programs import identify_service

@@ -16,6 +16,7 @@ from netsim.importers.stack.host_names import (
 )
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.service import StackService
+from netsim.scenario.call_graph import find_reachable
 from netsim.scenario.findings import Finding, SourceLocation, make_finding
 
 #: The end of a command that only turns its failure into the exit code that Docker expects.
@@ -66,24 +67,13 @@ def _find_awaited(resolver: HostResolver, name: str, command: str) -> dict[str, 
 
 def _list_cycles(awaited: Mapping[str, Mapping[str, str]]) -> list[tuple[str, ...]]:
     """Return the groups of several services in which each one waits for all others."""
-    reached = {name: _find_reached(awaited, name) for name in awaited}
+    reached = {name: find_reachable(hosts, awaited.__getitem__) for name, hosts in awaited.items()}
     groups = (
         tuple(other for other in awaited if other in reached[name] and name in reached[other])
         for name in awaited
         if reached[name]
     )
     return [group for group in dict.fromkeys(groups) if len(group) > 1]
-
-
-def _find_reached(awaited: Mapping[str, Mapping[str, str]], start: str) -> set[str]:
-    reached = set[str]()
-    pending = list(awaited[start])
-    while pending:
-        name = pending.pop()
-        if name not in reached:
-            reached.add(name)
-            pending += awaited[name]
-    return reached
 
 
 def _find_quorum_checks(stack: Stack, commands: Mapping[str, str]) -> Iterator[Finding]:

@@ -192,13 +192,6 @@ class Recovery:
         """Return what the event at `index` caused, or None if only the time can tell."""
         return None
 
-    def measure_excess_error_rate(self, since_ps: int, until_ps: int) -> float | None:
-        """Return the unusual error rate in the second half of a period, or None without demand."""
-        half = self.measure_second_half(since_ps, until_ps)
-        if not half.demand:
-            return None
-        return max(0.0, half.error_rate - self.usual.error_rate)
-
     def measure_final_error_rate(self, settled_ps: int, until_ps: int) -> float | None:
         """Return the unusual error rate that is left at `until_ps`, or None without demand.
 

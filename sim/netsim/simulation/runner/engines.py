@@ -13,7 +13,7 @@ from netsim.network.model.entities import Model
 from netsim.scenario.peaks import get_peak_rates
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.analytic.supported_keys import find_unsupported_scenario_setting
+from netsim.simulation.flow.supported_keys import find_unsupported_scenario_setting
 from netsim.simulation.runner.cost_model import (
     RunTimeAndMemoryEstimate,
     check_fits_in_memory,

@@ -11,8 +11,8 @@ import numpy as np
 
 from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.jit.compiled import entry_point, hot
-from netsim.simulation.analytic import maxmin
-from netsim.simulation.analytic.maxmin import FlowNetwork
+from netsim.simulation.flow import maxmin
+from netsim.simulation.flow.maxmin import FlowNetwork
 
 #: Room for this many concurrent transfers at first. It doubles whenever it runs out.
 INITIAL_ACTIVE_TRANSFER_CAPACITY = 1024

@@ -11,7 +11,7 @@ from netsim.analysis.measured_fit import (
 )
 from netsim.analysis.run import run
 from netsim.core.errors import NetsimError
-from netsim.importers.live.calibration import CalibrationRunResult
+from netsim.importers.live.work_fit import CalibrationRunResult
 from netsim.scenario.load_factor import compute_load_factor_for_rate
 from netsim.scenario.measurement_fit import MeasurementFit, has_measured_limits
 from netsim.scenario.peaks import get_peak_rates

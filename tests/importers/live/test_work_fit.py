@@ -10,8 +10,7 @@ from typing import Any
 import numpy as np
 import pytest
 
-from netsim.importers.live import calibration, service_times
-from netsim.importers.live.calibration import Calibration, CalibrationRunResult
+from netsim.importers.live import service_times, work_fit
 from netsim.importers.live.connections import assume_connection_reuse
 from netsim.importers.live.cost_fit import CpuCost, CpuUsageAtLoad, split_into_load_levels
 from netsim.importers.live.costs import MeasuredService, measure_services
@@ -22,6 +21,7 @@ from netsim.importers.live.service_times import (
     run_searches,
     search_service_times,
 )
+from netsim.importers.live.work_fit import Calibration, CalibrationRunResult
 from netsim.importers.stack.importer import import_stack
 from netsim.scenario.programs import identify_program
 from tests.importers.live.made_up import build_container, build_swarm, build_traffic, to_ms
@@ -41,7 +41,7 @@ def ideal_model(monkeypatch: pytest.MonkeyPatch) -> None:
             fit_latencies=lambda times_s: ServiceTimeFit(0.5, times_s["p50"] - sum(cpu_times_s), 2)
         )
 
-    monkeypatch.setattr(calibration, "ResponseTimeModel", build)
+    monkeypatch.setattr(work_fit, "ResponseTimeModel", build)
 
 
 def make_draft(folder: Path, *services: str) -> Any:

@@ -27,9 +27,6 @@ from netsim.results.records.run_record import (
     WorkloadRecord,
 )
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.analytic.connections import BulkConnectionOpener, BulkFlow
-from netsim.simulation.analytic.flow_costs import FlowCost, FlowCostCalculator
-from netsim.simulation.analytic.fluid import FluidSimulation, Transfers
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import TCP
 from netsim.simulation.dataplane.tables.request_stats import (
@@ -38,6 +35,9 @@ from netsim.simulation.dataplane.tables.request_stats import (
     build_request_rows,
     choose_time_slice_ps,
 )
+from netsim.simulation.flow.connections import BulkConnectionOpener, BulkFlow
+from netsim.simulation.flow.flow_costs import FlowCost, FlowCostCalculator
+from netsim.simulation.flow.fluid import FluidSimulation, Transfers
 
 #: The cost of a byte depends on the skb size, which depends on the rate. The run is therefore
 #: solved this many times, each time with the mean rates of the previous solution.

@@ -17,7 +17,6 @@ from netsim.network.linux.congestion.bbr_model import PACKETS_PER_FULL_SKB
 from netsim.network.linux.congestion.steps import SKB_PACING_TIME_PS
 from netsim.network.linux.flow_hash import get_packet_hash, select_receive_hash, select_rps_core
 from netsim.network.stage import StageExecutionContext
-from netsim.simulation.analytic.connections import BulkFlow
 from netsim.simulation.dataplane.setup.route import (
     PacketRoute,
     RouteHop,
@@ -25,6 +24,7 @@ from netsim.simulation.dataplane.setup.route import (
 )
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables.routes import FRAGMENT_OVERHEAD_BYTES, MIN_FRAME_BYTES
+from netsim.simulation.flow.connections import BulkFlow
 
 BITS_PER_BYTE = 8
 #: An skb holds one tick of data at the pacing rate, which is 1.2 times the flow's rate

@@ -23,7 +23,7 @@ import numpy as np
 
 from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.jit.compiled import always_inline
-from netsim.simulation.analytic.heaps import pop, push, sift_down
+from netsim.simulation.flow.heaps import pop, push, sift_down
 
 #: The end of a linked list, or a flow without a bottleneck.
 NO_INDEX = -1

@@ -11,9 +11,9 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
-from netsim.simulation.analytic import simulate as flow_engine
+from netsim.simulation.flow import simulate as flow_engine
 from tests.helpers import SECOND_PS, simulate_data_plane
-from tests.simulation.analytic.random_scenarios import generate_scenario
+from tests.simulation.flow.random_scenarios import generate_scenario
 
 TOLERANCE = 0.05
 #: Each transfer has its own nodes and its own limit.

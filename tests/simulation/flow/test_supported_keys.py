@@ -6,7 +6,7 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
-from netsim.simulation.analytic.supported_keys import find_unsupported_scenario_setting
+from netsim.simulation.flow.supported_keys import find_unsupported_scenario_setting
 
 BULK_ONLY = """netsim: 1
 duration: 2s

@@ -7,7 +7,7 @@ from random import Random
 import numpy as np
 import pytest
 
-from netsim.simulation.analytic import fluid, maxmin
+from netsim.simulation.flow import fluid, maxmin
 from tests.helpers import REPO_ROOT
 
 INF = float("inf")
