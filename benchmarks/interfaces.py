@@ -16,6 +16,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
+from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
@@ -149,9 +150,11 @@ def main(arguments: list[str] | None = None) -> int:
         folders = {
             teams: [Path(tempfile.mkdtemp(dir=root)) for _ in checkouts] for teams in options.teams
         }
-        for teams, own_folders in folders.items():
-            for folder in own_folders:
-                write_inputs(folder, teams, options.seed)
+        # The peak memory of a child starts at that of this process, which must stay small.
+        with ProcessPoolExecutor(1) as writer:
+            for teams, own_folders in folders.items():
+                for folder in own_folders:
+                    writer.submit(write_inputs, folder, teams, options.seed).result()
         for name in options.cases:
             try:
                 for row in iter_rows(name, folders, checkouts):
