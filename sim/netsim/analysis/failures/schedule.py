@@ -17,7 +17,7 @@ import math
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from itertools import accumulate
+from itertools import accumulate, chain, zip_longest
 from typing import get_args
 
 from netsim.analysis.experiment.budget import FRACTIONS, Share
@@ -28,6 +28,7 @@ from netsim.analysis.failures.matrix import FailureMatrix
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.failures.thresholds import count_needed_runs, count_wanted_runs
 from netsim.analysis.failures.validity import Doubt, list_doubts
+from netsim.core.grouping import group_by_key
 from netsim.core.missing_parts import contain_errors
 from netsim.results.schema.failure_matrix import CaseKind
 
@@ -38,7 +39,7 @@ MAX_REQUESTED_WORK_S = EFFORTS["full"].budget_s
 
 
 def simulate_all_rows(matrix: FailureMatrix, *, at_full_load: bool = False) -> None:
-    """Give each case a figure. In a swarm beyond `Effort.budget_tasks`, some may be left over."""
+    """Give each case a figure. Beyond `Effort.all_rows_s`, some are left over."""
     effort = matrix.runner.effort
     if at_full_load or effort.is_thorough:
         simulate_in_full(matrix, matrix.series)
@@ -108,13 +109,22 @@ def _include_all_workloads(series: CaseSeries) -> None:
 def _select_affordable(
     matrix: FailureMatrix, cases: Sequence[CaseSeries], share: float
 ) -> list[CaseSeries]:
-    """Return all cases or, beyond `Effort.budget_tasks`, the first ones that fit the budget."""
+    """Return all cases if they fit `Effort.all_rows_s`, or else as many as fit the budget.
+
+    The kinds of event then take turns, each with the cases that screening ranks first.
+    """
     effort = matrix.runner.effort
-    if not cases or len(cases[0].screener.model.tasks) <= effort.budget_tasks:
+    work_s = {series: estimate_work_s(series, fit_load_share(series, share)) for series in cases}
+    if sum(work_s.values()) <= effort.all_rows_s:
         return list(cases)
-    max_work_s = FRACTIONS[Share.FAILURES] * effort.budget_s
-    sums_s = accumulate(estimate_work_s(series, share) for series in cases)
-    return [x for x, sum_s in zip(cases, sums_s, strict=True) if sum_s <= max_work_s]
+    by_kind = group_by_key((series.case.description.kind, series) for series in cases)
+    left_s = effort.budget_s
+    chosen = []
+    for series in filter(None, chain.from_iterable(zip_longest(*by_kind.values()))):
+        if work_s[series] <= left_s:
+            left_s -= work_s[series]
+            chosen.append(series)
+    return chosen
 
 
 def _pair_zones_with_leader(cases: Sequence[CaseSeries]) -> dict[CaseSeries, CaseSeries]:
