@@ -1,0 +1,1 @@
+sweep: {scenario: scenario.yaml, vary: {services.web.replicas: [1, 2]}}

@@ -1,0 +1,95 @@
+"""Files that released versions wrote still open, whole. Each folder is named after its commit.
+
+Never record these files again.
+"""
+
+import json
+
+import pytest
+
+import netsim
+from netsim.analysis.sweep.spec import read_sweep_file
+from netsim.importers.live.recording import read_recording
+from netsim.network.build import build_model
+from tests.cli.helpers import invoke, invoke_json
+from tests.helpers import REPO_ROOT
+
+STORED = REPO_ROOT / "tests/data/stored"
+
+
+def list_lost(old, new, path=""):
+    """Return the paths of the values of one JSON document that another lacks or has changed."""
+    if isinstance(old, dict) and isinstance(new, dict):
+        return [x for key in old for x in list_lost(old[key], new.get(key), f"{path}.{key}")]
+    if isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
+        return [x for i, each in enumerate(old) for x in list_lost(each, new[i], f"{path}[{i}]")]
+    return [] if old == new else [path]
+
+
+@pytest.mark.parametrize(
+    "file",
+    ["a496193b/result/result.json", "e30f45b6/result/result.json", "e30f45b6/sweep/sweep.json"],
+)
+def test_result_opens_whole(file):
+    stored = json.loads((STORED / file).read_text(encoding="utf-8"))
+
+    assert list_lost(stored, netsim.load_result(STORED / file).to_dict()) == []
+
+
+def list_lost_keys(old, new, path=""):
+    """Return the paths of the keys of one JSON document that another lacks."""
+    if isinstance(old, list) and isinstance(new, list) and old and new:
+        return list_lost_keys(old[0], new[0], f"{path}[]")
+    if not (isinstance(old, dict) and isinstance(new, dict)):
+        return []
+    nested = (list_lost_keys(old[x], new[x], f"{path}.{x}") for x in old.keys() & new.keys())
+    return [f"{path}.{key}" for key in old.keys() - new.keys()] + [x for xs in nested for x in xs]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "command"),
+    [
+        ("plan", "plan a496193b/scenario.yaml --min-nodes app --jobs 1"),
+        ("fix", "fix a496193b/scenario.yaml --zero-downtime --jobs 1"),
+        ("comparison", "compare e30f45b6/result e30f45b6/result"),
+    ],
+)
+def test_answer_keeps_its_keys(name, command, monkeypatch):
+    """Only users' programs read these, so today's must have the same form."""
+    monkeypatch.chdir(STORED)
+    stored = json.loads((STORED / f"e30f45b6/{name}.json").read_text(encoding="utf-8"))
+
+    assert list_lost_keys(stored, invoke_json(command)) == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("commit", ["a496193b", "e30f45b6"])
+def test_result_gets_a_report(commit, tmp_path):
+    result = invoke(f"report '{STORED / commit / 'result'}' -o '{tmp_path}'")
+
+    assert result.exit_code == 0, result.output
+    assert "users.errors" in (tmp_path / "report.html").read_text(encoding="utf-8")
+
+
+def test_scenario_opens_with_a_host_profile(tmp_path):
+    for file in ("a496193b/scenario.yaml", "e30f45b6/profile.yaml"):
+        (tmp_path / file.partition("/")[2]).write_bytes((STORED / file).read_bytes())
+
+    scenario = netsim.load(tmp_path / "scenario.yaml", {"nodes.app.profile": "profile.yaml"})
+
+    assert len(build_model(scenario).tasks) == 2
+
+
+def test_sweep_file_opens():
+    points = read_sweep_file(STORED / "a496193b/sweep.yaml").list_parameter_combinations()
+
+    assert points == [{"services.web.replicas": "1"}, {"services.web.replicas": "2"}]
+
+
+def test_recording_opens():
+    stored = json.loads((STORED / "e30f45b6/recording/swarm.json").read_text(encoding="utf-8"))
+
+    assert list(read_recording(STORED / "e30f45b6/recording").swarm.services) == list(
+        stored["services"]
+    )
