@@ -86,6 +86,8 @@ class PacketHarness:
         )
         self.memory.run.skbs[skb_id].last_packet_arrival_ps = at_ps
         SKB_HANDLERS.forward_skb(run, skb_id, at_ps)
+        if run.is_short_of_space:  # The engine does this between its steps.
+            self.memory._resize_tables()
 
     def run(self, until_ps: int) -> None:
         """Process all events before the given time."""

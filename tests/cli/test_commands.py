@@ -53,7 +53,7 @@ def input_files(workspace: None) -> None:
         (f"{PLAN} --n-plus 1 --threshold 'p99 < 1s' --add nodes.w.cores=2", 99, "FAIL"),
         (
             f"{PLAN} --max-load users --tolerance 1% --threshold 'p99 < 200ms' "
-            "--set load.users.rate=60.7/s "  # Inside the interval of the max load.
+            "--set load.users.rate=61.5/s "  # Inside the interval of the max load.
             "--set 'services.web.work.cpu={exponential: {mean: 10ms}}'",
             98,
             "INCONCLUSIVE",

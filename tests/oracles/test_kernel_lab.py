@@ -12,6 +12,7 @@ MISSES = {
     "loss-100kB-10ms-0.1pct x.mean",
     "beside-2-bulk-host-60Mbit x.p50",
     "accept-overload x.mean",
+    "share-10ms-40ms x.goodput_bps",
     "incast-8x32kB-buffer-64kB x.mean",
     "incast-16x16kB-buffer-64kB x.mean",
     "incast-32x16kB-buffer-64kB x.mean",

@@ -224,7 +224,9 @@ def test_users_with_a_fixed_think_time_start_spread_over_it() -> None:
 
 
 def test_trial_without_any_request_is_inconclusive() -> None:
-    scenario = loads(DATABASE, overrides={"load.users.rate": "1/h"})
+    # At this rate, a kept connection would outlast the timeout of IPVS, which fails.
+    rare = {"load.users.rate": "1/h", "services.app.calls[0].connection": "new"}
+    scenario = loads(DATABASE, overrides=rare | {"load.users.connection": "new"})
     assert decide(scenario).status == "inconclusive"
 
 

@@ -124,7 +124,9 @@ def test_docker_proxy_is_named_instead_of_the_thread_that_it_fills() -> None:
     summary = netsim.run(scenario, effort="quick", runs=2, failure_matrix=False).summary
 
     assert [each.code for each in summary.causes] == ["userland_proxy"]
-    assert summary.recommendations[0].set == {"nodes.host.userland_proxy": "false"}
+    bypass = summary.recommendations[0]
+    assert bypass.set["containers.redis.networks"] == "[host]"
+    assert [each.status for each in bypass.after.thresholds] == ["pass"]
 
 
 @pytest.mark.full

@@ -28,7 +28,6 @@ class Effort:
         cheap_runs_s: The runs of an experiment with at most this work are cheap to repeat.
         load_s: A load in the search for the max load gets further runs within this work.
         rows_s: The rows of the failure matrix get a share of the load if they would take more work.
-        all_rows_s: If even their light runs would take more work, only some rows get one.
         rare_cases_s: The work to find a run in which callers make the choices of the worst sample.
         large_scenario_events: A scenario whose runs have more events in total gets fewer or
             shorter ones. Only events count here, because no shorter run saves its setup.
@@ -48,7 +47,6 @@ class Effort:
     cheap_runs_s: float = 2
     load_s: float = 4
     rows_s: float = 20
-    all_rows_s: float = 400
     rare_cases_s: float = 10
     large_scenario_events: float = 25e6
     lossless_events: float = 10e6
@@ -85,7 +83,6 @@ EFFORTS: dict[str, Effort] = {
         level="full",
         budget_s=1_800,
         load_s=100,
-        all_rows_s=4_000,
         rare_cases_s=100,
         max_suspects=8,
         max_recommendations=4,

@@ -34,12 +34,14 @@ from netsim.results.schema.failure_matrix import CaseKind
 
 #: The most repeats that are chosen at once. It is fixed, so that no result depends on the cores.
 BATCH_SIZE = 2
+#: Hundreds of services each have a row, and no lighter load saves the setup of its run.
+MAX_BUDGETS_FOR_ALL_ROWS = 3
 #: Only the largest budget limits the runs that a threshold or an option asks for.
 MAX_REQUESTED_WORK_S = EFFORTS["full"].budget_s
 
 
 def simulate_all_rows(matrix: FailureMatrix, *, at_full_load: bool = False) -> None:
-    """Give each case a figure. Beyond `Effort.all_rows_s`, some are left over."""
+    """Give each case a figure. Beyond `MAX_BUDGETS_FOR_ALL_ROWS`, some are left over."""
     effort = matrix.runner.effort
     if at_full_load or effort.is_thorough:
         simulate_in_full(matrix, matrix.series)
@@ -109,16 +111,16 @@ def _include_all_workloads(series: CaseSeries) -> None:
 def _select_affordable(
     matrix: FailureMatrix, cases: Sequence[CaseSeries], share: float
 ) -> list[CaseSeries]:
-    """Return all cases if they fit `Effort.all_rows_s`, or else as many as fit the budget.
+    """Return all cases if the wait is bearable, or else as many as fit half of the budget.
 
     The kinds of event then take turns, each with the cases that screening ranks first.
     """
     effort = matrix.runner.effort
     work_s = {series: estimate_work_s(series, fit_load_share(series, share)) for series in cases}
-    if sum(work_s.values()) <= effort.all_rows_s:
+    if sum(work_s.values()) <= MAX_BUDGETS_FOR_ALL_ROWS * effort.budget_s:
         return list(cases)
     by_kind = group_by_key((series.case.description.kind, series) for series in cases)
-    left_s = effort.budget_s
+    left_s = effort.budget_s / 2
     chosen = []
     for series in filter(None, chain.from_iterable(zip_longest(*by_kind.values()))):
         if work_s[series] <= left_s:
