@@ -41,6 +41,7 @@ SCALED_FIELDS = (
     "split_write_ps",
     "full_after_idle_ps",
     "shallow_wakeup_ps",
+    "message_ps",
 )
 
 

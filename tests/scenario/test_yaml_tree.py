@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import Any
 
@@ -17,19 +18,22 @@ from tests.scenario.helpers import (
     SHIPPED_SCENARIOS,
 )
 
-#: Fragments of YAML. Most of their combinations are invalid.
+#: Fragments of YAML. Most of their combinations are invalid. Only libyaml keeps a tab in a value.
 FRAGMENTS = (
-    *"a{}[]:\n'\" \t\\%@é\u2028\x85~`",
+    *"a{}[]:\n'\" \\%@é\u2028\x85~`",
     *("b: ", "- ", ", ", "\n  ", "\n    ", "#c", "&x ", "*x", "!t ", "|\n", "> ", "8080:80"),
     *("? ", "---\n", "...\n", "<<: ", "0x1"),
 )
+#: An empty value has no characters, and the parsers put it at different ends of the gap.
+EMPTY_VALUE_POSITION = re.compile(r"line=\d+, col=\d+, (?=value=[^(]*?text='')")
 
 
 def describe_outcome(parse: Any, text: str) -> tuple[str, list[Problem]]:
     """Return the tree or the fatal problems as text, since NaN != NaN, and the other problems."""
     problems: list[Problem] = []
     try:
-        return repr(parse(text, "f", problems)), problems
+        tree = repr(parse(text, "f", problems))
+        return EMPTY_VALUE_POSITION.sub("", tree), problems
     except ScenarioError as error:
         return repr(error.problems), problems
 
