@@ -101,7 +101,12 @@ def test_closed_connections_cannot_use_up_snat_ports_since_linux_6_5() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("memory", "rate", "statuses"),
-    [("8GiB", 230, ["ok"]), ("8GiB", 240, ["near"]), ("8GiB", 600, ["risk"]), ("4GiB", 600, [])],
+    [
+        ("8GiB", 230, ["ok"]),
+        ("8GiB", 240, ["near"]),
+        ("8GiB", 600, ["risk"]),
+        ("4GiB", 600, ["near"]),
+    ],
 )
 def test_client_port_limit_depends_on_rate_and_memory(
     memory: str, rate: int, statuses: list[str]
