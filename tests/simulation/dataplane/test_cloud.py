@@ -232,7 +232,8 @@ services:
 load: {users: {from: proxy, to: search, rate: 1667/s, timeout: 2s}}
 """
 
-    outcomes, _, limits = simulate({}, text)
+    # A shorter run would have only the worst phase of the search for ports.
+    outcomes, _, limits = simulate({"duration": "60s"}, text)
 
     # Each entry is replaced when its port comes free after 60 s. Long runs fail 33% to 38%.
     assert np.mean(outcomes != RequestOutcome.COMPLETED) == pytest.approx(
