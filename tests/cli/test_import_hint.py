@@ -18,8 +18,9 @@ def test_suggested_command_can_read_the_stack(folder: str, monkeypatch: pytest.M
     for name in ("shop", "elsewhere"):
         Path(name).mkdir()
     Path("shop/stack.yml").write_text("services: {web: {image: nginx, ports: ['80:80']}}")
+    monkeypatch.chdir(folder)  # Files below the working directory need no option.
 
-    lines = invoke(f"import shop/stack.yml -o {folder}/swarm.yaml").stdout.splitlines()
+    lines = invoke("import ../shop/stack.yml -o swarm.yaml").stdout.splitlines()
 
     (command,) = (x.removeprefix("  netsim") for x in lines if x.startswith("  netsim "))
     assert ("--allow-read" in command) == (folder == "elsewhere")
