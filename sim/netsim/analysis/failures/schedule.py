@@ -8,7 +8,7 @@
 5. Rows are averaged over further runs, as far as that is cheap.
 
 Decisions read only the work of the matrix, and the runs of a batch are chosen before any starts.
-The result is therefore the same with any number of jobs, and beside any other step.
+The result is therefore the same with any number of jobs, whichever other steps run.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Answers `netsim plan --load`: what to change and to buy for a load, in steps.
 
-If no plan carries the load, the steps are those for the highest load that can be reached.
+If no plan sustains the load, the steps are those for the highest load that can be reached.
 """
 
 from __future__ import annotations
